@@ -10,6 +10,7 @@ use galera_rca_log::parse::line_prefix::{Producer, parse_line_prefix};
 use memchr::memmem;
 
 use super::activity::contains_sessions;
+use super::configuration::load::is_misnamed_option_file;
 use super::host_facts::HOST_FACTS_FILE;
 use super::kind::{InputKind, detect_kind, is_snapshot};
 use super::status::parse_snapshots;
@@ -150,6 +151,9 @@ pub fn classify_entry(name: &str, head: &[u8]) -> Option<FileKind> {
         _ if is_system_log(file) => Some(FileKind::SystemLog),
         _ if file.starts_with("maxscale.log") || file.starts_with("proxysql.log") => Some(FileKind::ProxyLog),
         "cnf" => Some(FileKind::OptionFile),
+        _ if is_collected && is_misnamed_option_file(file) && detect_kind(head) == InputKind::Configuration => {
+            Some(FileKind::OptionFile)
+        }
         _ if super::pod::is_description(head) => Some(FileKind::Pods),
         "yaml" | "yml" => None,
         // This tool's own JSON reports quote log lines too.

@@ -104,8 +104,8 @@ impl ClusterState {
         self.evidence_end = model.evidence_end().map(ReportTimestamp::from);
     }
 
-    /// Records that the logs are from several clusters. If these have the same name, they may be meant to be one, and
-    /// `--keep` then says which of them the others must join.
+    /// Records that the logs are from several clusters. If they may be meant to be one, `--keep`
+    /// says which of them the others must join.
     fn add_other_clusters(
         &mut self,
         model: &ClusterModel<'_>,
@@ -117,12 +117,13 @@ impl ClusterState {
             let nodes = model.nodes_of(group.id).filter(|node| group.members.contains(node.name));
             clusters.push(nodes.map(|node| sanitize(node.name)).collect());
         }
-        let have_same_name = model.has_one_cluster_name();
-        if have_same_name && self.choices.keep.is_none() {
-            self.choices.keep = only_side_with_data(model, groups).map(sanitize);
+        let may_be_one = model.may_be_one_cluster(groups);
+        if may_be_one && self.choices.keep.is_none() {
+            self.choices.keep = model.only_side_with_data(groups).map(|node| sanitize(node.name));
+            self.is_keep_inferred = self.choices.keep.is_some();
         }
-        let (Some(keep), true) = (&self.choices.keep, have_same_name) else {
-            self.gaps.push(EvidenceGap::SeveralClusters { clusters, have_same_name });
+        let (Some(keep), true) = (&self.choices.keep, may_be_one) else {
+            self.gaps.push(EvidenceGap::SeveralClusters { clusters, may_be_one });
             return;
         };
         let origin = Origin::History { reason: Reason::OtherUuid, is_likely: true };
@@ -194,20 +195,6 @@ fn contest_first_data(model: &ClusterModel<'_>, unique: &mut BTreeMap<String, Un
             unique.entry(name).or_insert(UniqueData::contested(origin, Side::Group(index))).is_contested = true;
         }
     }
-}
-
-/// Returns a serving node of the only group that has a database, if all nodes list a common member. The other groups
-/// were then bootstrapped by mistake during the installation, and there is nothing to choose.
-fn only_side_with_data<'a>(model: &ClusterModel<'a>, groups: &[RelatedNodes<'_>]) -> Option<&'a str> {
-    let kept = model.nodes().find(|node| node.is_serving() && node.has_user_databases() == Some(true))?;
-    let (own, hosts) = (groups.iter().find(|group| group.members.contains(kept.name))?, kept.live.cluster_address?);
-    let is_empty_peer = |name: &&str| {
-        let node = model.nodes().find(|node| node.name == *name && node.has_user_databases() == Some(false));
-        node.and_then(|node| node.live.cluster_address)
-            .is_some_and(|listed| listed.iter().any(|host| hosts.contains(host)))
-    };
-    let mut others = groups.iter().flat_map(|group| &group.members).filter(|name| !own.members.contains(*name));
-    others.all(is_empty_peer).then_some(kept.name)
 }
 
 /// Returns the nodes that may have writes that their main primary component lacks, by escaped name.
@@ -287,6 +274,7 @@ impl NodeReader<'_> {
             node.lacks_state_file = self.model.has_lost_state_file(history)
                 || (self.model.is_before_first_bootstrap() && !node.has_nil_state_uuid);
             node.is_new = self.model.is_new(history);
+            node.has_unused_rsync_sst = self.model.has_unused_rsync_sst(history);
             node.has_placeholder_name = !log.is_named_after_host();
             node.is_data_in_cluster = self.data_history(history).is_some_and(|data| data.is_contained(history.name));
         }

@@ -1,6 +1,7 @@
 //! Describes where a node's server runs and keeps its files, which its commands depend on.
 
-use std::path::Path;
+use std::collections::BTreeSet;
+use std::path::{Component, Path};
 
 use galera_rca_log::parse::version::Version;
 use galera_rca_model::facts::LogFact;
@@ -45,6 +46,9 @@ pub struct Host {
     pub may_have_tables_in_state_dir: bool,
     /// The files of the server outside the data directory.
     pub outside_files: Vec<FileSet>,
+    /// Shell patterns for the entries of the data directory that have keys or certificates, without which the server
+    /// cannot start. An SST does not transfer them.
+    pub key_entries: Vec<String>,
     /// The binary logs, if they also have the transactions of the other members.
     pub complete_binary_logs: Option<FileSet>,
     /// The settings that make every start a bootstrap, other than a flag in the container's command.
@@ -163,6 +167,24 @@ impl<'a> ServerOptions<'a> {
         files
     }
 
+    /// Returns the patterns for [`Host::key_entries`]. The `.pem` files at the top are left out, because they are always kept.
+    fn key_entries(self, datadir: &str, tls_files: &[(&str, String)]) -> Vec<String> {
+        let entry_of = |path: &str| {
+            let path = Path::new(datadir).join(path);
+            let Component::Normal(name) = path.strip_prefix(datadir).ok()?.components().next()? else { return None };
+            name.to_str().filter(|name| shell_word(name, CaptureType::Text).is_some()).map(str::to_owned)
+        };
+        let mut entries = BTreeSet::from_iter(self.value("file_key_management_filename").and_then(entry_of));
+        // The path of the file with the password of the keys is masked like the password itself.
+        if !entries.is_empty() && self.value("file_key_management_filekey").is_some() {
+            entries.insert("*.key".to_owned());
+        }
+        let for_clients = ["ssl_ca", "ssl_cert", "ssl_key"].into_iter().filter_map(|name| self.value(name));
+        let tls_entries = for_clients.chain(tls_files.iter().map(|(_, path)| path.as_str())).filter_map(entry_of);
+        entries.extend(tls_entries.filter(|name| Path::new(name).extension().is_none_or(|suffix| suffix != "pem")));
+        Vec::from_iter(entries)
+    }
+
     /// Returns the binary logs with their indexes, wherever they are.
     fn binary_logs(self, datadir: Option<&str>) -> Option<FileSet> {
         let is_off = self.settings.and_then(|settings| settings.get("log_bin")).is_some_and(|log| log.is_negated);
@@ -235,7 +257,9 @@ impl Host {
             // The managers of containers write the options again at each start.
             Some(_) => bootstrap_settings.clear(),
         }
+        let tls_files = options.tls_files(log);
         Self {
+            key_entries: datadir.as_deref().map(|datadir| options.key_entries(datadir, &tls_files)).unwrap_or_default(),
             platform,
             may_have_tables_in_state_dir: options.settings.is_none() && options.value("datadir").is_none(),
             datadir,
@@ -243,7 +267,7 @@ impl Host {
             outside_files,
             complete_binary_logs: binary_logs.filter(|_| logs_write_sets).map(without_indexes),
             bootstrap_settings,
-            tls_files: options.tls_files(log),
+            tls_files,
             provider: log.facts.get(LogFact::Provider).and_then(usable_directory),
             may_have_provider_plugin: version.is_none_or(|version| version >= Version(11, 0, 0)),
         }

@@ -963,7 +963,7 @@ impl Planner<'_> {
             let reason = if node.condition.is_member() { ", so that it cannot become a donor" } else { "" };
             self.push(stop(steps, &node, RunbookStage::Rejoin, reason));
         }
-        if state.choices.keep.is_some() && self.situation != Situation::Stopped {
+        if state.choices.keep.is_some() && !state.is_keep_inferred && self.situation != Situation::Stopped {
             let was_read_only = |node: &&Node| stops_writes_for_choice(node, &state.nodes);
             for node in state.nodes.iter().filter(was_read_only) {
                 if self.donors().contains(&node.name) {

@@ -41,7 +41,8 @@ impl Repairs {
                 node.condition = Condition::Unknown;
             }
             node.needs.is_failing_to_start = is_failing_to_start(node, is_at_fault, &failures);
-            if node.has_sst_filled_volume() && (node.condition == Condition::Down || node.needs.is_failing_to_start) {
+            let has_unusable_sst = node.has_sst_filled_volume() || observed.lacks_redo_log(node);
+            if has_unusable_sst && (node.condition == Condition::Down || node.needs.is_failing_to_start) {
                 node.needs.data = Suspicion::Damaged;
             }
         }
@@ -74,6 +75,12 @@ impl Repairs {
     fn add(&mut self, mut fault: Fault) {
         let is_lost = |name: &String| self.state.choices.without.contains(name);
         fault.remedies.retain(|remedy| remedy.nodes.is_empty() || !remedy.nodes.iter().all(is_lost));
+        // The files of the hosts show which setting, if any, has caused the second bootstrap, so no guess is needed.
+        let is_second_bootstrap =
+            self.state.is_keep_inferred && fault.remedies.iter().any(|remedy| remedy.kind == RemedyKind::Discard);
+        if is_second_bootstrap && self.state.nodes.iter().all(|node| node.unit.is_some()) {
+            fault.remedies.retain(|remedy| remedy.kind != RemedyKind::Fix || remedy.repair.is_some());
+        }
         let known_nodes = if fault.are_nodes_known { &fault.nodes[..] } else { &[] };
         for remedy in fault.remedies.iter_mut().filter(|remedy| remedy.kind != RemedyKind::Prevention) {
             if let Some(then) = &remedy.then

@@ -34,7 +34,8 @@ pub(crate) struct SaveTarget {
     pub free: Option<u64>,
     /// Whether the data directory is known to be on another file system than its parent.
     pub is_on_own_volume: bool,
-    /// Whether all files are in the data directory, and `directory` is known to be on the same file system.
+    /// Whether all files are in the data directory, none must stay there, and `directory` is known to be on the same file
+    /// system.
     pub can_rename: bool,
 }
 
@@ -58,7 +59,10 @@ impl SaveTarget {
             size: storage.data_bytes(),
             free: storage.free_in_parent.or(shared_volume.map(|volume| volume.free)).filter(|_| is_beside_data),
             is_on_own_volume: has_own_volume == Some(true),
-            can_rename: is_beside_data && has_own_volume == Some(false) && shell.host.outside_files.is_empty(),
+            can_rename: is_beside_data
+                && has_own_volume == Some(false)
+                && shell.host.outside_files.is_empty()
+                && shell.host.key_entries.is_empty(),
             stamp: stamp.unwrap_or_default(),
             datadir,
             directory,

@@ -14,7 +14,7 @@ use galera_rca_node::supervision::Hold;
 use galera_rca_rules::command::platform::{Platform, Supervisor};
 use galera_rca_text::timestamp::ReportTimestamp;
 
-use crate::host::Host;
+use crate::host::{FileKind, Host};
 use crate::shell::Shell;
 
 /// Everything that a plan knows about the cluster. All node names are escaped.
@@ -44,6 +44,9 @@ pub struct ClusterState {
     /// The reasons why the evidence is not current, or not from one cluster.
     pub gaps: Vec<EvidenceGap>,
     pub choices: OperatorChoices,
+    /// Whether the kept node follows from the evidence, because the other clusters are empty and were bootstrapped by
+    /// mistake. Nobody has then been asked to choose.
+    pub is_keep_inferred: bool,
     /// Whether the state comes from `galera-rca compare`.
     pub is_comparison: bool,
 }
@@ -65,7 +68,7 @@ pub struct OperatorChoices {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum EvidenceGap {
     /// The logs are from clusters that have never shared a view or a history. Each has a list of its nodes.
-    SeveralClusters { clusters: Vec<Vec<String>>, have_same_name: bool },
+    SeveralClusters { clusters: Vec<Vec<String>>, may_be_one: bool },
     /// Peers saw the node as a member after its log ends.
     StaleLog { node: String },
     /// A node stayed primary without quorum, and no log of this node of the other side covers that time.
@@ -94,6 +97,8 @@ pub struct Node {
     pub lacks_state_file: bool,
     /// Whether the node has never been a member, and its data directory has no database of a user.
     pub is_new: bool,
+    /// Whether its data came from an SST with rsync, and it has not been in service since.
+    pub has_unused_rsync_sst: bool,
     /// Whether `grastate.dat` has the all-zero UUID.
     pub has_nil_state_uuid: bool,
     /// Its data directory according to `collect`, and the sizes there.
@@ -299,6 +304,15 @@ impl ClusterState {
     /// Returns the node that `--keep` names.
     pub fn kept_node(&self) -> Option<&Node> {
         self.nodes.iter().find(|node| Some(&node.name) == self.choices.keep.as_ref())
+    }
+
+    /// Returns whether an SST has left `node` with data files but without their redo log, so that no start can succeed.
+    /// rsync does that if a node has its redo log outside the data directory.
+    pub(crate) fn lacks_redo_log(&self, node: &Node) -> bool {
+        let mut outside_files = self.nodes.iter().flat_map(|other| &other.host).flat_map(|host| &host.outside_files);
+        node.has_unused_rsync_sst
+            && node.runs.failed_starts > 0
+            && outside_files.any(|set| set.kind == FileKind::RedoLog)
     }
 
     /// Iterates over the nodes that the operator gave up, but that the StatefulSet creates again when it is scaled up.

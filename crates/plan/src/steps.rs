@@ -87,8 +87,13 @@ impl Step {
     }
 
     /// Appends the commands of an operation like [`Self::performing`], with these values.
-    fn then(mut self, shell: &Shell, operation: Operation, values: CommandValues) -> Self {
-        self.run.extend(shell.commands_with(operation, "", values));
+    fn then(self, shell: &Shell, operation: Operation, values: CommandValues) -> Self {
+        self.then_with(shell, operation, "", values)
+    }
+
+    /// Does the same as [`Self::then`] for an operation that takes `arguments`; see [`Shell::commands_with`].
+    fn then_with(mut self, shell: &Shell, operation: Operation, arguments: &str, values: CommandValues) -> Self {
+        self.run.extend(shell.commands_with(operation, arguments, values));
         self.needs_open_volume |= shell.host.platform.needs_open_volume(operation);
         self.with_note(shell, operation)
     }
@@ -901,13 +906,13 @@ impl<'a> Steps<'a> {
     /// Returns the step that ends a plan whose next step is not safe.
     pub(crate) fn close_gap(self) -> Step {
         match self.state.gaps.first() {
-            Some(EvidenceGap::SeveralClusters { have_same_name, .. }) => {
+            Some(EvidenceGap::SeveralClusters { may_be_one, .. }) => {
                 let text = "Collect the logs of one cluster at a time, and run `galera-rca runbook` on them.";
                 let step = Step::new(Rejoin, Action::Collect, text);
                 let merge = "If these nodes are meant to be one cluster, run the command with `--keep NODE` for the \
                              node with the correct data. That plan backs up the data of the other clusters before \
                              replacing it.";
-                if *have_same_name { step.unless(merge, Vec::new()) } else { step }
+                if *may_be_one { step.unless(merge, Vec::new()) } else { step }
             }
             Some(EvidenceGap::TimeWindow) => {
                 Step::new(Rejoin, Action::Collect, "Run `galera-rca runbook` on the same logs for the remaining steps.")
@@ -947,7 +952,11 @@ impl<'a> Steps<'a> {
             text =
                 format!("{text} If wsrep_cluster_address lists hosts other than {}, include them too.", list(&known));
         }
-        let keep = choices.keep.iter().map(|node| format!(" --keep {}", node_argument(node)));
+        let keep = choices
+            .keep
+            .iter()
+            .filter(|_| !self.state.is_keep_inferred)
+            .map(|node| format!(" --keep {}", node_argument(node)));
         let without = choices.without.iter().map(|node| format!(" --without {}", node_argument(node)));
         // The logs that show the size of the cluster are deleted with their pods.
         let loses_size = !recovered.is_empty() && self.has_stateful_set() && !self.state.may_lack_nodes;

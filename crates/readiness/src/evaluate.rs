@@ -89,9 +89,9 @@ impl Obstacle {
 
     /// Returns whether the obstacle causes the lines of the log rule with this id, which suggests another cause.
     pub fn has_symptom(&self, rule: &str) -> bool {
-        !self.is_latent
-            && rule != self.check_id
-            && self.fails.prerequisite().symptoms.iter().any(|symptom| symptom == rule)
+        let of_check = config_check(self.check_id).into_iter().flat_map(|check| &check.symptoms);
+        let mut symptoms = self.fails.prerequisite().symptoms.iter().chain(of_check);
+        !self.is_latent && rule != self.check_id && symptoms.any(|symptom| symptom == rule)
     }
 
     /// Returns `None` if the finding's check names no prerequisite.
@@ -118,7 +118,7 @@ impl Obstacle {
             change: change.unwrap_or_else(|| manual_change(node, check, finding)),
             takes_effect: if is_for_sst { TakesEffect::AtOnce } else { fails.prerequisite().takes_effect },
         };
-        let is_serving = |name: &str| model.nodes().any(|node| node.name == name && node.is_serving());
+        let is_serving = |name: &str| model.nodes().any(|node| node.name == name && model.has_joined_cluster(node));
         let keeps_out =
             Vec::from_iter(finding.keeps_out.iter().filter(|name| !is_serving(name)).map(|name| sanitize(name)));
         let awaits_join = repair.takes_effect == TakesEffect::AtNextStart || blocks != Stage::Start;

@@ -61,6 +61,7 @@ pub fn with_hidden_obstacles(
                 combine_edits(&mut all, &mut finding);
             }
             if round > 0 {
+                cite_original_files(&mut finding, &all);
                 cite_original_lines(&mut finding, nodes);
             }
             all.push(finding);
@@ -117,6 +118,11 @@ fn apply(node: &NodeConfig, change: &Change) -> Option<NodeConfig> {
         collected_path(&option.position.file).unwrap_or(&option.position.file) == file
     };
     match change {
+        Change::RenameFile { from, to } => {
+            for file in configuration.ignored_files.extract_if(.., |file| file.path.ends_with(from)) {
+                file.insert_into(options, &format!("{}{to}", file.path.strip_suffix(from)?));
+            }
+        }
         Change::RenameGroup { file, group } => {
             for option in options.iter_mut().filter(|option| is_in(option, file) && option.group == *group) {
                 "galera".clone_into(&mut option.group);
@@ -166,9 +172,23 @@ fn combine_edits(earlier: &mut [CheckFinding], later: &mut CheckFinding) {
     }
 }
 
+/// Restores the names of the cited files that the repairs of `earlier` findings have renamed in memory.
+fn cite_original_files(finding: &mut CheckFinding, earlier: &[CheckFinding]) {
+    for renaming in earlier {
+        let Some(Change::RenameFile { from, to }) = &renaming.change else { continue };
+        for cited in finding.evidence.iter_mut().filter(|_| renaming.node == finding.node) {
+            if let Some(root) = cited.input.strip_suffix(to) {
+                cited.input = format!("{root}{from}");
+            }
+        }
+    }
+}
+
 /// Removes the citations of lines that exist only in memory, or restores the text that they have in `nodes`.
 fn cite_original_lines(finding: &mut CheckFinding, nodes: &[NodeConfig]) {
-    let options = || nodes.iter().flat_map(|node| &node.configuration.options).map(|option| &option.position);
+    let ignored = || nodes.iter().flat_map(|node| &node.configuration.ignored_files).flat_map(|file| &file.options);
+    let options =
+        || nodes.iter().flat_map(|node| &node.configuration.options).chain(ignored()).map(|option| &option.position);
     let name = |text: &str| normalize_option_name(text.split('=').next().unwrap_or_default().trim()).into_owned();
     finding.evidence.retain_mut(|cited| {
         let Some(original) = options().find(|line| line.file == cited.input && line.line == cited.line) else {

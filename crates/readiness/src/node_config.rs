@@ -73,11 +73,14 @@ impl NodeConfig {
         Self { is_local: self.is_local, host: Arc::clone(&self.host), ..changed }
     }
 
-    /// Returns the node as it would be if the server read the group that has its cluster address.
+    /// Returns the node as it would be if the server read the file and the group that have its cluster address.
     #[must_use]
     pub fn with_all_galera_options(&self) -> Self {
         let mut configuration = self.configuration.clone();
         let is_unread = self.server.get("wsrep_cluster_address").is_none();
+        if let Some(file) = self.configuration.ignored_files.first().filter(|_| is_unread) {
+            file.insert_into(&mut configuration.options, &file.path);
+        }
         for option in configuration.options.iter_mut().filter(|option| is_unread && option.name.starts_with("wsrep")) {
             "galera".clone_into(&mut option.group);
         }

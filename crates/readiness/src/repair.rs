@@ -168,7 +168,18 @@ impl Change {
 
     /// Returns whether the option files after the change are known.
     pub(crate) fn edits_options(&self) -> bool {
-        matches!(self, Self::SetOption(_) | Self::RenameGroup { .. })
+        matches!(self, Self::SetOption(_) | Self::RenameGroup { .. } | Self::RenameFile { .. })
+    }
+
+    /// Returns whether `later` edits a file that has its name only after this change.
+    pub fn must_precede(&self, later: &Self) -> bool {
+        let (Self::SetOption(OptionEdit { file, .. })
+        | Self::ChooseValue { file, .. }
+        | Self::RenameGroup { file, .. }) = later
+        else {
+            return false;
+        };
+        matches!(self, Self::RenameFile { to, .. } if to == file)
     }
 
     /// Returns the edit that replaces a line of a collected file, or `None` if its path on the node is unknown or either

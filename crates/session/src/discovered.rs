@@ -154,6 +154,8 @@ impl DiscoveredFiles {
     fn combine_option_files(&self, top_level: &[NodeOptionFiles]) -> Option<NodeOptionFiles> {
         let mut start: Vec<&Path> =
             top_level.iter().filter_map(|top| Some(Path::new(&top.configuration.files.first()?.path))).collect();
+        let ignored = Vec::from_iter(top_level.iter().flat_map(|top| &top.configuration.ignored_files));
+        start.retain(|path| ignored.iter().all(|file| Path::new(&file.path) != *path));
         start.sort_by_key(|path| (path.components().count(), *path));
         if let Some(main) = ["my.cnf", "mariadb.cnf"].iter().find(|main| start.iter().any(|path| path.ends_with(main)))
         {

@@ -169,7 +169,15 @@ impl ScannedInputs {
     /// If one file has lines of several clusters, removes all clusters but the first and returns them for separate
     /// analysis. Otherwise returns an empty list.
     pub fn split_off_other_clusters(&mut self) -> Vec<Self> {
-        if !has_unrelated_clusters_in_one_input(&self.logs) {
+        if self.logs.iter().all(|log| log.cluster == ClusterId::MAIN) {
+            return Vec::new();
+        }
+        let mut cluster_addresses = Vec::new();
+        for node in self.node_files.configured_nodes(&self.logs) {
+            cluster_addresses
+                .push((node.name, Vec::from_iter(node.cluster.members.into_iter().map(|member| member.host))));
+        }
+        if !has_unrelated_clusters_in_one_input(&self.logs, &cluster_addresses) {
             return Vec::new();
         }
         let mut clusters: BTreeMap<ClusterId, Vec<Log>> = BTreeMap::new();

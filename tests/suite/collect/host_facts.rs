@@ -50,6 +50,8 @@ DropInPaths=/etc/systemd/system/mariadb.service.d/zorgfirst.conf"#;
 const UNIT_FILES: &str =
     "# /etc/systemd/system/mariadb.service.d/zorgfirst.conf\n[Service]\nEnvironment=MYSQLD_OPTS=--wsrep-new-cluster";
 
+const IGNORED_OPTIONS: &str = "[galera]\n# hunter22\nwsrep_sst_auth = sst:hunter22\nwsrep_cluster_name = zorgunread\n";
+
 fn host_with_facts() -> Sandbox {
     let sandbox = fake_hosts("kill9-one-restart");
     let print = |text: &str| format!("printf '%s\\n' '{text}'");
@@ -75,7 +77,8 @@ fn host_with_facts() -> Sandbox {
     for file in ["zorgshop/zorgorders.isl", "details/db.opt", "mysql/db.opt", "zorg-bin.000001", "grastate.dat"] {
         sandbox.write(&format!("db1/it's $(touch pwned)/{file}"), GRASTATE);
     }
-    let ignored = sandbox.write("db1/conf.d/zorgcluster.conf", "");
+    let ignored = sandbox.write("db1/conf.d/zorgcluster.conf", IGNORED_OPTIONS);
+    sandbox.write("db1/conf.d/zorgcluster.conf.old", "[galera]\nwsrep_node_name = zorgbackup\n");
     let options = fs::read_to_string(sandbox.path("db1/my.cnf")).expect("an option file");
     let galera = "[galera]\nwsrep_on=ON\nwsrep_provider=/usr/lib/none/libgalera_smm.so\nwsrep_sst_method=none";
     sandbox.write("db1/my.cnf", format!("{options}{galera}\n!includedir {}\n", ignored.with_file_name("").display()));
@@ -95,9 +98,13 @@ fn rules(facts: &HostFacts, tool: FirewallTool) -> Option<String> {
 fn the_facts_reach_the_configuration_of_their_node() {
     let sandbox = host_with_facts();
     run_collect(&sandbox, "db1");
-    open_archive(&sandbox).assert_no_secrets(&["hunter22", "zorg-bin", "sshd"]);
+    open_archive(&sandbox).assert_no_secrets(&["hunter22", "zorg-bin", "zorgbackup", "sshd"]);
     let inputs = galera_rca_input::discover_all(&[sandbox.path("all.tar.gz")], &[], &|_| None, true);
-    let facts = galera_rca_session::read_option_files(&inputs.node_dirs[0]).expect("a configuration").host;
+    let node = galera_rca_session::read_option_files(&inputs.node_dirs[0]).expect("a configuration");
+    let [ignored] = &node.configuration.ignored_files[..] else { panic!("{:#?}", node.configuration) };
+    assert_eq!(ignored.options[1].value.as_deref(), Some("zorgunread"));
+    assert_ne!(node.server.value("wsrep_cluster_name"), Some("zorgunread"));
+    let facts = node.host;
 
     let global = values(&facts.addresses).into_iter().filter(|own| own.is_global).map(|own| own.address);
     assert_eq!(Vec::from_iter(global), ["10.91.0.11", "fd91:77::11"]);
@@ -158,7 +165,17 @@ fn redacted_facts_have_no_names_and_keep_their_meaning() {
     assert!(report.code < 2, "{}", report.stderr);
     run_collect(&sandbox, "db1 --redact");
     for archive in [open_archive(&sandbox), CollectedArchive::open(&sandbox.path("bundle.tar.gz"))] {
-        archive.assert_no_secrets(&["zorg", "ZORG", "10.91.", "fd91:", "52:91:", "\tdb2", "\tdetails", "# round trip"]);
+        archive.assert_no_secrets(&[
+            "hunter22",
+            "zorg",
+            "ZORG",
+            "10.91.",
+            "fd91:",
+            "52:91:",
+            "\tdb2",
+            "\tdetails",
+            "# round trip",
+        ]);
         let facts = HostFacts::parse("", archive.file("", HOST_FACTS_FILE));
         assert_eq!(facts.user_databases().map(|databases| databases.len()), Some(2), "{}", facts.text);
         assert_eq!(values(&facts.addresses)[1].address, values(&facts.listeners)[1].local.address);

@@ -1,10 +1,12 @@
 //! First installations: all obstacles in one plan, quiet correct clusters, and the data of a joiner.
 
 use std::fs;
+use std::process::Command;
 
 use galera_rca_plan::{Action, Step};
+use galera_rca_readiness::repair::Change;
 
-use super::{Collection, edits};
+use super::{Collection, GALERA_OPTIONS, edits};
 
 impl Collection {
     /// Replaces the listing of a node's data directory.
@@ -17,6 +19,29 @@ impl Collection {
             lines.join("\n") + "\n"
         });
     }
+
+    /// Removes the lines of a file for which `is_removed` is true.
+    fn remove_lines(&self, node: &str, file: &str, is_removed: impl Fn(&str) -> bool) {
+        self.edit(node, file, |text| text.split_inclusive('\n').filter(|line| !is_removed(line)).collect());
+    }
+}
+
+/// Returns whether the plan verifies a copy of the node's data before it starts the node.
+fn is_saved_first(steps: &[Step], node: &str) -> bool {
+    position(&steps[..position(steps, Action::Start, node).expect("a start")], Action::VerifyCopy, node).is_some()
+}
+
+/// Returns the node and the text of each fix.
+fn fixes(steps: &[Step]) -> Vec<String> {
+    let fixes = steps.iter().filter(|step| step.action == Action::Fix);
+    fixes.map(|step| format!("{}: {} {}", step.on, step.text, step.paste)).collect()
+}
+
+/// Asserts that each fix starts with the node and contains the text of one of `expected`, and that none is missing.
+fn assert_fixes(steps: &[Step], expected: &[(&str, &str)]) {
+    let fixes = fixes(steps);
+    let has_fix = |(node, text): &(&str, &str)| fixes.iter().any(|fix| fix.starts_with(node) && fix.contains(text));
+    assert!(fixes.len() == expected.len() && expected.iter().all(has_fix), "{fixes:#?}");
 }
 
 fn position(steps: &[Step], action: Action, node: &str) -> Option<usize> {
@@ -92,12 +117,7 @@ fn a_listed_database_is_saved_whatever_the_log_shows() {
         let collection = Collection::of(name);
         assert_eq!(position(&collection.steps(), Action::VerifyCopy, node), None, "{name}");
         collection.list_databases(node, &["shop"]);
-        let steps = collection.steps();
-        assert!(
-            position(&steps[..position(&steps, Action::Start, node).expect("a start")], Action::VerifyCopy, node)
-                .is_some(),
-            "{name}"
-        );
+        assert!(is_saved_first(&collection.steps(), node), "{name}");
     }
 }
 
@@ -107,4 +127,112 @@ fn an_empty_cluster_does_not_replace_the_only_data_without_a_decision() {
     collection.list_databases("db1", &[]);
     fs::remove_file(collection.path("db1", "/catalog.tsv")).expect("removed");
     assert_eq!(collection.steps().last().map(|step| step.action), Some(Action::Decide));
+}
+
+#[test]
+fn a_joiner_is_saved_if_neither_a_listing_nor_its_log_shows_its_data() {
+    let collection = Collection::of("ufw-allows-only-ssh");
+    collection.remove_lines("db2", "/host-facts.tsv", |line| line.starts_with("data-entry"));
+    assert!(!is_saved_first(&collection.steps(), "db2"), "the log shows a fresh installation");
+    collection.edit("db2", "/journal.log", |text| {
+        let stop = text.find("Stopped mariadb.service").expect("the end of the first run");
+        text[stop..].split_once('\n').expect("a line").1.to_owned()
+    });
+    assert!(is_saved_first(&collection.steps(), "db2"));
+}
+
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs the GNU tools of a database host")]
+fn key_files_stay_in_a_data_directory_that_is_cleared() {
+    let collection = Collection::of("faults-behind-missing-wsrep-on");
+    for line in
+        ["file_key_management_filename = keys/all.enc", "ssl_key = /var/lib/mysql/db2.tls", "ssl_ca = /etc/ca.crt"]
+    {
+        collection.add_option("db2", line);
+    }
+    let steps = collection.steps();
+    assert!(is_saved_first(&steps, "db2"));
+    let command = &steps[position(&steps, Action::MoveDataAside, "db2").expect("a deletion")].run[0];
+    let (start, end) = (command.find("find /var/lib/mysql/ ").expect("find"), command.find("{} +").expect("its end"));
+    let files = ["keys/all.enc", "db2.tls", "ca.crt", "ibdata1", "shop/orders.ibd"];
+    let paths = files.map(|file| collection.0.write(&format!("data/{file}"), ""));
+    let script = command[start..end].replace("/var/lib/mysql/", "data/") + "{} +";
+    assert!(
+        Command::new("sh").args(["-c", &script]).current_dir(collection.0.path("")).status().expect("sh").success()
+    );
+    assert_eq!(paths.map(|path| path.exists()), [true, true, false, false, false]);
+}
+
+#[test]
+fn a_joiner_is_cleared_after_rsync_has_left_out_the_redo_log() {
+    let collection = Collection::of("rsync-with-redo-log-elsewhere");
+    let is_cleared = |node| position(&collection.steps(), Action::MoveDataAside, node).is_some();
+    assert!(is_cleared("db2") && !is_cleared("db3"));
+    collection.add_option("db2", "wsrep_sst_method = mariabackup");
+    assert!(is_cleared("db2"), "another method does not restore the files");
+}
+
+#[test]
+fn a_stalled_transfer_precedes_an_unexplained_stop() {
+    let collection = Collection::of("mtu-higher-than-path");
+    for node in ["db1", "db2"] {
+        collection.edit(node, "/journal.log", |text| {
+            text.split_inclusive('\n').take_while(|line| *line < "2026-12-30T01:37:30").collect()
+        });
+    }
+    let stalled = "connection\tESTAB\t192.0.2.11\t51234\t192.0.2.12\t4444\tSend-Q:89480 backoff:9 mss:8948 unacked:10";
+    collection.edit("db1", "/host-facts.tsv", |text| {
+        text.replace("connection\t1 found", &format!("connection\t2 found\n{stalled}"))
+    });
+    let diagnoses = &collection.document()["diagnoses"];
+    assert_eq!([&diagnoses[0]["rule"], &diagnoses[1]["rule"]], ["transfer-packets-lost", "member-out-of-service"]);
+}
+
+#[test]
+fn the_only_member_is_restarted_for_multicast_only_after_a_join_has_failed() {
+    let untried = Collection::of("ufw-allows-only-ssh");
+    for node in ["db1", "db2", "db3"] {
+        untried.edit(node, GALERA_OPTIONS, |text| {
+            text.replace("gcache.size", "gmcast.mcast_addr=239.192.0.11;gcache.size")
+        });
+    }
+    let steps = untried.steps();
+    assert!(position(&steps, Action::Stop, "db1").is_none() && edits(&steps).is_empty(), "{steps:#?}");
+    assert!(position(&Collection::of("multicast-forms-no-view").steps(), Action::Bootstrap, "db1").is_some());
+}
+
+#[test]
+fn a_misnamed_option_file_is_renamed_before_its_faults_are_repaired() {
+    let collection = Collection::of("misnamed-file-hides-faults");
+    let steps = collection.steps();
+    let renaming = steps.iter().position(|step| matches!(step.change(), Some(Change::RenameFile { .. })));
+    let later = edits(&steps[renaming.expect("a renaming")..]);
+    assert!(
+        later.len() == 2 && later.iter().all(|(node, edit)| *node == "db2" && edit.file == GALERA_OPTIONS),
+        "{later:?}"
+    );
+    let document = collection.document().to_string();
+    assert!(!document.contains(&format!("db2.node{GALERA_OPTIONS}")), "a file that does not exist is cited");
+}
+
+#[test]
+fn a_joiner_that_was_bootstrapped_gets_only_the_repairs_that_it_needs() {
+    let steps = Collection::of("bootstrapped-with-other-name").steps();
+    assert_fixes(&steps, &[("db2", "wsrep_cluster_name = shop")]);
+    assert!(is_saved_first(&steps, "db2"));
+    let steps = Collection::of("bootstrapped-with-other-addresses").steps();
+    assert_fixes(&steps, &[("db2", "Remove --wsrep-new-cluster"), ("db2", "gcomm://"), ("db3", "gcomm://")]);
+}
+
+#[test]
+fn a_cluster_with_another_name_is_left_alone_unless_it_is_listed_and_empty() {
+    let collection = Collection::of("bootstrapped-with-other-name");
+    let changes_nothing = || collection.steps().iter().all(|step| !step.action.is_change());
+    collection.list_databases("db2", &["staging"]);
+    assert!(changes_nothing());
+    collection.list_databases("db2", &[]);
+    for node in ["db1", "db3"] {
+        collection.add_option(node, "wsrep_cluster_address = gcomm://db1,db3");
+    }
+    assert!(position(&collection.steps(), Action::Stop, "db2").is_none());
 }

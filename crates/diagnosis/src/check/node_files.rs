@@ -153,9 +153,13 @@ impl NodeFiles {
         let (logs, snapshots) = (model.logs(), &by_node.snapshots);
         let targets = GcacheTargets { downtime, write_rate: status::write_rate(snapshots, interval) };
         let catalogs = Vec::from_iter(self.catalogs.iter().map(|(name, catalog)| (name.as_str(), &**catalog)));
+        let mut of_members = snapshots.clone();
+        for node in model.nodes().filter(|node| model.is_bootstrapped_by_mistake(node)) {
+            of_members.retain(|snapshot| snapshot.node != node.name);
+        }
         let mut findings = with_hidden_obstacles(nodes, |nodes| {
             let mut findings = Vec::from_iter(nodes.iter().flat_map(|node| configuration::findings(node, targets)));
-            findings.extend(cluster::findings(nodes, snapshots));
+            findings.extend(cluster::findings(nodes, &of_members));
             joining::add_findings(&mut findings, nodes, &catalogs, model);
             findings
         });

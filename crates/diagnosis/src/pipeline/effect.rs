@@ -11,6 +11,7 @@ use galera_rca_model::cluster::{ClusterModel, NodeHistory};
 use galera_rca_model::ids::ClusterId;
 use galera_rca_model::state::OperationalState;
 use galera_rca_model::thresholds::{INCIDENT_GAP, SAME_EVENT_WINDOW};
+use galera_rca_readiness::Stage;
 use galera_rca_rules::schema::{ResolvedBy, Role, Severity};
 
 use super::fold::Fault;
@@ -102,8 +103,17 @@ impl<'a> ClusterEffects<'a> {
             || fault.confirmations.iter().any(|check| check.severity >= Severity::Error);
         let root = &mut fault.root;
         if root.source != Source::Log {
-            let failing =
-                Vec::from_iter(root.nodes().filter(|node| self.failing.contains_key(*node)).map(String::from));
+            // A transfer in progress is no failure, unless it is known that it cannot complete.
+            let stops_transfer = root
+                .scope
+                .obstacle
+                .as_ref()
+                .is_some_and(|obstacle| obstacle.is_certain && obstacle.blocks == Stage::Transfer);
+            let is_joining = |name: &str| {
+                self.nodes.get(name).is_some_and(|node| node.present_state() == Some(OperationalState::Joining))
+            };
+            let is_out = |name: &&str| self.failing.contains_key(*name) || (stops_transfer && is_joining(name));
+            let failing = Vec::from_iter(root.nodes().filter(is_out).map(String::from));
             root.scope.nodes_out.extend(failing);
             let kept_out = root.scope.obstacle.iter().flat_map(|obstacle| &obstacle.keeps_out);
             root.scope.nodes_out.extend(kept_out.filter(|node| self.failing.contains_key(*node)).cloned());

@@ -306,6 +306,8 @@ impl<'a> NodeCollector<'a> {
             }));
             for (request, answer) in requested.into_iter().zip(self.connection.run_all(&commands)?) {
                 let text = match request {
+                    // A directory can have a name like that of a misnamed option file.
+                    OptionPath::File(_) if answer.message.contains("Is a directory") => None,
                     OptionPath::File(_) => self.text_of(answer).as_deref().and_then(redacted_option_file),
                     OptionPath::Directory(_) => self.text_of(answer),
                 };

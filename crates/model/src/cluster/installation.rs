@@ -3,10 +3,11 @@
 use galera_rca_log::parse::event::Event;
 use galera_rca_node::state_file::NIL_STATE_UUID;
 
-use super::{ClusterModel, NodeHistory};
+use super::{ClusterModel, NodeHistory, StateInterval};
+use crate::facts::LogFact;
 use crate::ids::LogId;
 use crate::log::Log;
-use crate::process::ServerProcess;
+use crate::process::{ServerProcess, SetupRun};
 use crate::state::OperationalState;
 
 impl ClusterModel<'_> {
@@ -26,7 +27,6 @@ impl ClusterModel<'_> {
 
     /// Returns whether a node has databases that no cluster is known to have given it. An SST would delete them.
     pub(super) fn has_data_of_its_own(&self, node: &NodeHistory<'_>) -> bool {
-        let mut events = self.log_of(node).into_iter().flat_map(|log| log.event_log.events.iter());
         let Some(own) = node.user_databases().filter(|own| !own.is_empty() && self.has_never_had_state(node)) else {
             return false;
         };
@@ -34,11 +34,38 @@ impl ClusterModel<'_> {
         let is_from_donor = |donor: &NodeHistory<'_>| {
             donor.is_serving() && donor.user_databases().is_none_or(|names| own.iter().all(|name| names.contains(name)))
         };
-        let has_donor = self.nodes().any(|other| other.present_state() == Some(OperationalState::Donor));
-        let is_receiving = has_donor
+        !((self.is_receiving_sst(node) || !node.ssts.is_empty()) && self.nodes().any(is_from_donor))
+    }
+
+    /// Returns whether a collected node has never been a member, and neither a listing nor its log shows what its data
+    /// directory has. It may be an existing server, whose databases an SST would delete.
+    pub(super) fn has_unknown_data(&self, node: &NodeHistory<'_>) -> bool {
+        let is_unlisted = node.live.collection.is_some() && node.user_databases().is_none();
+        let shows_origin = |log: &Log| {
+            let has_run_alone = |process: &ServerProcess| process.synced && log.is_standalone(process);
+            log.processes.iter().any(|process| process.setup == Some(SetupRun::Install) || has_run_alone(process))
+        };
+        is_unlisted
+            && !node.is_arbitrator
+            && self.has_never_had_state(node)
+            && !self.is_before_first_bootstrap()
+            && node.ssts.is_empty()
+            && !self.is_receiving_sst(node)
+            && !self.log_of(node).is_some_and(shows_origin)
+    }
+
+    fn is_receiving_sst(&self, node: &NodeHistory<'_>) -> bool {
+        let mut events = self.log_of(node).into_iter().flat_map(|log| log.event_log.events.iter());
+        self.nodes().any(|other| other.present_state() == Some(OperationalState::Donor))
             && node.present_state() == Some(OperationalState::Joining)
-            && events.any(|timed| matches!(timed.event, Event::SstRun { .. }));
-        !((is_receiving || !node.ssts.is_empty()) && self.nodes().any(is_from_donor))
+            && events.any(|timed| matches!(timed.event, Event::SstRun { .. }))
+    }
+
+    /// Returns whether the last SST of a node used rsync and was completed, and the node has not been in service since.
+    pub fn has_unused_rsync_sst(&self, node: &NodeHistory<'_>) -> bool {
+        let Some((log, received)) = self.log_of(node).zip(node.ssts.last()) else { return false };
+        let has_served = |interval: &StateInterval| interval.state.is_available() && interval.start.at >= received.at;
+        log.facts.get(LogFact::SstMethod) == Some("rsync") && !node.intervals.iter().any(has_served)
     }
 
     fn has_never_had_state(&self, node: &NodeHistory<'_>) -> bool {

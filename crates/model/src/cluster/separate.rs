@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 
 use galera_rca_node::state_file::NIL_STATE_UUID;
 
-use super::ClusterModel;
+use super::{ClusterModel, NodeHistory};
+use crate::compare::grouping::lists_only;
 use crate::facts::LogFact;
 use crate::ids::ClusterId;
 use crate::log::Log;
@@ -20,10 +21,63 @@ pub struct RelatedNodes<'a> {
 }
 
 impl<'a> ClusterModel<'a> {
-    /// Returns whether all members that logged a cluster name logged the same one.
-    pub fn has_one_cluster_name(&self) -> bool {
+    /// Returns whether `groups` may be meant to be one cluster: they have the same cluster name, or the cluster address of
+    /// one node lists all of them.
+    pub fn may_be_one_cluster(&self, groups: &[RelatedNodes<'_>]) -> bool {
+        let lists_all = |node: &NodeHistory<'_>| {
+            groups.iter().all(|group| group.members.contains(node.name) || self.lists_node_of(node, group))
+        };
+        self.has_one_cluster_name() || self.nodes().any(lists_all)
+    }
+
+    fn has_one_cluster_name(&self) -> bool {
         let logs = self.logs.iter().filter(|log| log.is_member());
         BTreeSet::from_iter(logs.filter_map(|log| log.facts.get(LogFact::ClusterName))).len() <= 1
+    }
+
+    /// Returns whether the cluster address of `node` lists a node of `group`.
+    fn lists_node_of(&self, node: &NodeHistory<'_>, group: &RelatedNodes<'_>) -> bool {
+        let is_in_group = |log: &Log| group.members.contains(log.name());
+        lists_only(node.live.cluster_address.unwrap_or_default(), self.logs, is_in_group)
+    }
+
+    /// Returns a serving node of the only group that has a database, if the nodes of the other `groups` are meant to be its
+    /// peers. Those were then bootstrapped by mistake during the installation, and there is no data to choose from.
+    pub fn only_side_with_data(&self, groups: &[RelatedNodes<'_>]) -> Option<&NodeHistory<'a>> {
+        let kept = self.nodes().find(|node| node.is_serving() && node.has_user_databases() == Some(true))?;
+        let hosts = kept.live.cluster_address?;
+        let own = groups.iter().position(|group| group.members.contains(kept.name))?;
+        for (_, group) in groups.iter().enumerate().filter(|(index, _)| *index != own) {
+            let is_listed = self.lists_node_of(kept, group);
+            for name in &group.members {
+                let node = self
+                    .nodes()
+                    .find(|node| node.name == *name || self.log_of(node).is_some_and(|log| log.belongs_to(name)))?;
+                let has_common_entry =
+                    node.live.cluster_address.unwrap_or_default().iter().any(|host| hosts.contains(host));
+                // Another name may be all that keeps a copy of the option files from joining the original cluster.
+                let is_peer = is_listed || (has_common_entry && self.has_one_cluster_name());
+                if !is_peer || node.has_user_databases() != Some(false) {
+                    return None;
+                }
+            }
+        }
+        Some(kept)
+    }
+
+    /// Returns whether a node is in service, but in an empty cluster that was bootstrapped by mistake. It has yet to join.
+    pub fn is_bootstrapped_by_mistake(&self, node: &NodeHistory<'_>) -> bool {
+        if !node.is_serving() || node.has_user_databases() != Some(false) {
+            return false;
+        }
+        let groups = self.related_nodes(|_| false);
+        let Some(kept) = self.only_side_with_data(&groups) else { return false };
+        groups.iter().any(|group| group.members.contains(node.name) && !group.members.contains(kept.name))
+    }
+
+    /// Returns whether a node is in service in the cluster that the other nodes are meant to join.
+    pub fn has_joined_cluster(&self, node: &NodeHistory<'_>) -> bool {
+        node.is_serving() && !self.is_bootstrapped_by_mistake(node)
     }
 
     /// Returns the groups that have a history, from the logs of the nodes that `is_excluded` does not select by their

@@ -37,11 +37,20 @@ pub(crate) fn group_logs(logs: &mut [&mut Log]) {
 /// labels, different cluster names, or several nodes each.
 ///
 /// A single node that split off under the same cluster name does not count, because it is part of the same incident.
-pub fn has_unrelated_clusters_in_one_input(logs: &[Log]) -> bool {
+/// Neither does one that the other cluster lists. `cluster_addresses` has the hosts that each node lists, by its name.
+pub fn has_unrelated_clusters_in_one_input(logs: &[Log], cluster_addresses: &[(String, Vec<String>)]) -> bool {
+    let is_listed_by = |log: &Log, other: &Log| {
+        let is_from_other_cluster =
+            |name: &str| logs.iter().any(|peer| peer.cluster == other.cluster && peer.name() == name);
+        cluster_addresses.iter().any(|(name, hosts)| {
+            is_from_other_cluster(name) && lists_only(hosts, logs, |listed| listed.cluster == log.cluster)
+        })
+    };
     let has_peers = |log: &Log| logs.iter().filter(|other| other.cluster == log.cluster).count() > 1;
     let is_named = |log: &Log| log.identity.was_in_primary && log.identity.cluster_names().next().is_some();
     let differ = |left: &Log, right: &Log| {
         let by_name = is_named(left) && is_named(right) && cluster_names_of(left).is_disjoint(&cluster_names_of(right));
+        let by_name = by_name && !is_listed_by(left, right) && !is_listed_by(right, left);
         left.cluster_label != right.cluster_label || by_name || (has_peers(left) && has_peers(right))
     };
     let mut first_log_by_input: HashMap<&str, &Log> = HashMap::default();
@@ -54,6 +63,19 @@ pub fn has_unrelated_clusters_in_one_input(logs: &[Log]) -> bool {
         }
     }
     false
+}
+
+/// Returns whether one of `hosts` is the name or an address of a collected node that `is_selected` accepts, and of no
+/// other. Separate clusters can use the same names and private addresses.
+pub(crate) fn lists_only(hosts: &[String], logs: &[Log], is_selected: impl Fn(&Log) -> bool) -> bool {
+    hosts.iter().filter(|host| is_specific_host(host)).any(|host| {
+        let has_name = |log: &&Log| log.is_collected && short_host(&log.stem) == short_host(host);
+        let mut owners = Vec::from_iter(logs.iter().filter(has_name));
+        if owners.is_empty() {
+            owners.extend(logs.iter().filter(|log| log.is_collected && own_hosts(log).contains(host.as_str())));
+        }
+        !owners.is_empty() && owners.into_iter().all(&is_selected)
+    })
 }
 
 /// Recomputes the labels of all logs: names unnamed nodes after their hosts, and distinguishes different nodes with the

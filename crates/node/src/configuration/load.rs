@@ -19,6 +19,9 @@ const MAX_INCLUDE_DEPTH: usize = 10;
 /// bound.
 const MAX_FILES: usize = 1000;
 
+/// Maximum number of files that are read although the server ignores them.
+const MAX_IGNORED_FILES: usize = 8;
+
 /// Provides access to option files, either on this machine or in a set of copies.
 pub trait OptionFileSource {
     /// Returns the contents of a file.
@@ -71,6 +74,38 @@ pub struct Configuration {
     pub problems: Vec<OptionFileProblem>,
     /// Referenced files and directories that were not among the copied files.
     pub not_provided: Vec<String>,
+    /// The files in included directories for which [`is_misnamed_option_file`] is true, and that could be read.
+    pub ignored_files: Vec<IgnoredFile>,
+}
+
+/// An option file that the server does not read because of its name.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct IgnoredFile {
+    pub path: String,
+    pub options: Vec<OptionLine>,
+    /// The index in [`Configuration::options`] at which the server would read it.
+    pub index: usize,
+}
+
+impl IgnoredFile {
+    /// Inserts the options of the file into `options`, as if its path were `path`.
+    pub fn insert_into(&self, options: &mut Vec<OptionLine>, path: &str) {
+        let mut own = self.options.clone();
+        for option in &mut own {
+            path.clone_into(&mut option.position.file);
+        }
+        let index = self.index.min(options.len());
+        options.splice(index..index, own);
+    }
+}
+
+/// Returns whether a file is named like Galera's options, but lacks the suffix `.cnf`. Backups of such a file are ignored
+/// on purpose.
+pub fn is_misnamed_option_file(path: &str) -> bool {
+    let name = path.rsplit('/').next().unwrap_or_default();
+    let suffix = name.rsplit_once('.').map_or("", |(_, suffix)| suffix);
+    ["", "conf", "cfg", "config", "ini", "txt", "CNF"].contains(&suffix)
+        && ["galera", "wsrep", "cluster"].iter().any(|word| name.to_lowercase().contains(word))
 }
 
 /// The path and size of a loaded option file.
@@ -117,7 +152,7 @@ pub struct OptionFileProblem {
 
 /// Loads the option files at `paths` in order, along with everything they include.
 pub fn load(files: &impl OptionFileSource, paths: &[&Path]) -> Configuration {
-    let mut loader = OptionFileLoader { files, configuration: Configuration::default() };
+    let mut loader = OptionFileLoader { files, configuration: Configuration::default(), is_in_ignored_file: false };
     paths.iter().for_each(|path| loader.load_file(path, 0, None));
     loader.configuration
 }
@@ -125,6 +160,7 @@ pub fn load(files: &impl OptionFileSource, paths: &[&Path]) -> Configuration {
 struct OptionFileLoader<'a, F> {
     files: &'a F,
     configuration: Configuration,
+    is_in_ignored_file: bool,
 }
 
 impl<F: OptionFileSource> OptionFileLoader<'_, F> {
@@ -172,13 +208,18 @@ impl<F: OptionFileSource> OptionFileLoader<'_, F> {
                         raw_line,
                     });
                 }
-                OptionFileLine::Include(path) => self.include(&[PathBuf::from(path)], depth, &position),
+                OptionFileLine::Include(path) => self.include(Path::new(&path), depth, &position),
                 OptionFileLine::IncludeDir(directory) => match self.files.list(Path::new(&directory)) {
                     Ok(mut entries) => {
                         self.configuration.directories.push(directory);
-                        entries.retain(|path| path.as_os_str().as_encoded_bytes().ends_with(b".cnf"));
                         entries.sort();
-                        self.include(&entries, depth, &position);
+                        for entry in entries {
+                            if entry.as_os_str().as_encoded_bytes().ends_with(b".cnf") {
+                                self.include(&entry, depth, &position);
+                            } else if is_misnamed_option_file(&entry.to_string_lossy()) {
+                                self.load_ignored_file(&entry);
+                            }
+                        }
                     }
                     Err(error) => self.report_access_error(error, Some(&position), Path::new(&directory), depth == 0),
                 },
@@ -193,13 +234,25 @@ impl<F: OptionFileSource> OptionFileLoader<'_, F> {
         }
     }
 
-    fn include(&mut self, paths: &[PathBuf], depth: usize, included_at: &FileLine) {
-        for path in paths {
-            if depth >= MAX_INCLUDE_DEPTH || self.configuration.files.len() >= MAX_FILES {
-                let message = "the files include each other in a loop; the server stops following includes here";
-                return self.report_problem(Some(included_at), path, message, false);
-            }
-            self.load_file(path, depth + 1, Some(included_at));
+    fn include(&mut self, path: &Path, depth: usize, included_at: &FileLine) {
+        if depth >= MAX_INCLUDE_DEPTH || self.configuration.files.len() >= MAX_FILES {
+            let message = "the files include each other in a loop; the server stops following includes here";
+            return self.report_problem(Some(included_at), path, message, false);
+        }
+        self.load_file(path, depth + 1, Some(included_at));
+    }
+
+    /// Records the options of a file that the server does not read. Its includes are not followed.
+    fn load_ignored_file(&mut self, path: &Path) {
+        let (name, known) = (path.to_string_lossy().into_owned(), &self.configuration.ignored_files);
+        if self.is_in_ignored_file || known.len() >= MAX_IGNORED_FILES || known.iter().any(|file| file.path == name) {
+            return;
+        }
+        let mut loader = Self { files: self.files, configuration: Configuration::default(), is_in_ignored_file: true };
+        loader.load_file(path, MAX_INCLUDE_DEPTH, None);
+        if !loader.configuration.files.is_empty() {
+            let (options, index) = (loader.configuration.options, self.configuration.options.len());
+            self.configuration.ignored_files.push(IgnoredFile { path: name, options, index });
         }
     }
 

@@ -78,6 +78,7 @@ fn is_in_the_way(obstacle: &Obstacle, step: &Step, is_on_member: bool) -> bool {
             is_own
                 && (obstacle.blocks == Stage::Start || ((is_mutual || !obstacle.keeps_out.is_empty()) && needs_restart))
         }
+        Action::Fix if step.change().is_some_and(|change| obstacle.repair.change.must_precede(change)) => is_own,
         _ => step.runs_recovery && is_own && obstacle.blocks == Stage::Start,
     }
 }

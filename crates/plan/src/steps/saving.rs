@@ -171,7 +171,18 @@ impl Saver<'_> {
     fn deleting(&self, step: Step) -> Step {
         let shell = &self.shell;
         let mut step = self.requiring_unused_data(step);
-        step = step.then(shell, Operation::EmptyDirectory, self.data_values("saved"));
+        let (mut exceptions, mut values) = (String::new(), self.data_values("saved"));
+        for (index, pattern) in shell.host.key_entries.iter().enumerate() {
+            values.insert(format!("kept_{index}"), (pattern.clone(), CaptureType::Text));
+            exceptions = format!("{exceptions} ! -name {{kept_{index}}}");
+        }
+        step = step.then_with(shell, Operation::EmptyDirectory, &exceptions, values);
+        if !exceptions.is_empty() {
+            step.text.push_str(
+                " The key files stay, because the server needs them. Keep a copy elsewhere: an SST with mariabackup deletes \
+                 them unless cpat in the [sst] group matches them.",
+            );
+        }
         // The SST deletes the binary logs together with their index, which may be elsewhere. A start fails if the index
         // lists a file that is gone.
         for (_, values) in self.outside_files("saved").into_iter().filter(|(set, _)| set.kind != FileKind::BinaryLog) {

@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use galera_rca_model::facts::LogFact;
+use galera_rca_node::configuration::load::is_misnamed_option_file;
 use galera_rca_node::host_facts::{Cited, FileEntry, HostFacts};
 
 use super::member::Member;
@@ -27,16 +28,11 @@ pub(super) fn findings(member: &Member<'_>) -> Vec<CheckFinding> {
     findings
 }
 
-/// Returns the file in an included directory that is named like Galera's options, but lacks the suffix `.cnf`. Backups
-/// of such a file are ignored on purpose.
+/// Returns the file in an included directory that is named like Galera's options, but lacks the suffix `.cnf`.
 pub fn ignored_option_file(host: &HostFacts) -> Option<&Cited<FileEntry>> {
     host.option_entries.as_ref()?.items.iter().find(|item| {
-        let name = item.value.path.rsplit('/').next().unwrap_or_default();
         let is_file = item.value.metadata.as_ref().is_some_and(|metadata| !metadata.is_directory);
-        let suffix = name.rsplit_once('.').map_or("", |(_, suffix)| suffix);
-        is_file
-            && ["", "conf", "cfg", "config", "ini", "txt", "CNF"].contains(&suffix)
-            && ["galera", "wsrep", "cluster"].iter().any(|word| name.to_lowercase().contains(word))
+        is_file && is_misnamed_option_file(&item.value.path)
     })
 }
 

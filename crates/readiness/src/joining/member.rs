@@ -18,6 +18,7 @@ pub(super) struct Member<'a> {
     pub history: Option<&'a NodeHistory<'a>>,
     pub log: Option<&'a Log>,
     pub catalog: Option<&'a Catalog>,
+    /// It is in service, and not in a cluster that was bootstrapped by mistake.
     pub is_serving: bool,
     /// It has no position from which an IST could continue.
     pub needs_sst: bool,
@@ -44,14 +45,15 @@ impl<'a> Member<'a> {
             let mut saved = model.saved_positions().iter().filter(|saved| saved.node == config.name).peekable();
             let lacks_state_file =
                 history.and_then(|node| node.live.collection).is_some_and(|found| found.lacks_state_file);
+            let has_no_position =
+                (lacks_state_file || saved.peek().is_some()) && saved.all(|saved| &*saved.gtid.uuid == NIL_STATE_UUID);
             let mut member = Self {
                 config,
                 history,
                 log,
                 catalog: catalogs.iter().find(|(name, _)| *name == config.name).map(|(_, catalog)| *catalog),
-                is_serving: history.is_some_and(NodeHistory::is_serving),
-                needs_sst: (lacks_state_file || saved.peek().is_some())
-                    && saved.all(|saved| &*saved.gtid.uuid == NIL_STATE_UUID),
+                is_serving: history.is_some_and(|node| model.has_joined_cluster(node)),
+                needs_sst: has_no_position || history.is_some_and(|node| model.is_bootstrapped_by_mistake(node)),
                 seen_at: log.and_then(|log| address_seen_by_peers(log, model)),
                 own_address: None,
             };

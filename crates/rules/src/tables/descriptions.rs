@@ -61,6 +61,9 @@ pub struct ConfigCheck {
     /// The checks of option files whose findings on the same node this check of the host makes more exact.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub replaces: Vec<String>,
+    /// The log rules that this obstacle causes, in addition to the `symptoms` of its prerequisite.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub symptoms: Vec<String>,
     /// A shell command that fixes the problem, if one does. Values are inserted as quoted words.
     #[serde(default)]
     pub command: String,

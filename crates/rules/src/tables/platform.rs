@@ -193,7 +193,8 @@ pub enum Operation {
     RequireFirstDeletion,
     /// Creates the empty file `{marker}`.
     RecordDeletion,
-    /// Deletes the contents of `{directory}`, except for the files that an SST does not replace.
+    /// Deletes the contents of `{directory}`, except for the files that an SST does not replace. `{command}` has further
+    /// tests of `find`.
     EmptyDirectory,
     /// Moves those contents to the new `{copy}`, which is on the same file system.
     MoveDirectory,
