@@ -185,7 +185,7 @@ pub struct SuccessCheck {
 pub fn success_check(state: &ClusterState, at_fault: &[String], is_cause_confirmed: bool) -> Option<SuccessCheck> {
     let must_rejoin =
         |node: &&Node| node.unique.is_some() || !(node.condition.is_member() || node.condition == Condition::Unknown);
-    let nodes = state.nodes.iter().filter(must_rejoin).filter(|node| !node.may_have_placeholder_name);
+    let nodes = state.nodes.iter().filter(must_rejoin).filter(|node| !node.has_placeholder_name);
     let node = nodes.min_by_key(|node| !at_fault.contains(&node.name))?;
     // A node in a second primary component is Synced too.
     let (variable, expected) = if node.condition.is_member() {

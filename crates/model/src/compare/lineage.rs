@@ -227,7 +227,12 @@ fn formation_order<'l>(since: NaiveDateTime, lineage: &DataLineage<'_>, span: &P
     (since, is_replaced, Reverse(span.members.len()), span.members.first().map(|member| &*member.uuid))
 }
 
-fn describe_split<'l>(logs: &[&Log], lineages: &[DataLineage<'_>], left: LogSpan<'l>, right: LogSpan<'l>) -> Option<SplitBrain> {
+fn describe_split<'l>(
+    logs: &[&Log],
+    lineages: &[DataLineage<'_>],
+    left: LogSpan<'l>,
+    right: LogSpan<'l>,
+) -> Option<SplitBrain> {
     let order = |(log, span): LogSpan<'l>| formation_order(span.from, &lineages[log], span);
     let (older, younger) = if order(left) <= order(right) { (left, right) } else { (right, left) };
     let (peer, proof) = (logs[older.0].name().to_owned(), formation_line(logs[younger.0], younger.1)?);
