@@ -4,7 +4,7 @@ use std::fs;
 use std::process::Command;
 
 use galera_rca_plan::{Action, Step};
-use galera_rca_readiness::repair::Change;
+use galera_rca_readiness::repair::{Change, OptionEdit};
 
 use super::{Collection, GALERA_OPTIONS, edits};
 
@@ -203,14 +203,23 @@ fn the_only_member_is_restarted_for_multicast_only_after_a_join_has_failed() {
 
 #[test]
 fn a_misnamed_option_file_is_renamed_before_its_faults_are_repaired() {
-    let collection = Collection::of("misnamed-file-hides-faults");
+    let collection = Collection::of("unread-group-and-copied-file");
+    let rename = |text: &str| text.replace("60-galera.cnf", "60-galera.conf");
+    collection.edit("db2", GALERA_OPTIONS, |text| {
+        text.replace("[wsrep]", "[galera]").replace("= ROW", "= STATEMENT").replace("gcache.size", "gcache.sise")
+    });
+    collection.edit("db2", "/host-facts.tsv", |text| rename(&text));
+    fs::rename(collection.path("db2", GALERA_OPTIONS), collection.path("db2", &rename(GALERA_OPTIONS)))
+        .expect("renamed");
     let steps = collection.steps();
     let renaming = steps.iter().position(|step| matches!(step.change(), Some(Change::RenameFile { .. })));
     let later = edits(&steps[renaming.expect("a renaming")..]);
-    assert!(
-        later.len() == 2 && later.iter().all(|(node, edit)| *node == "db2" && edit.file == GALERA_OPTIONS),
-        "{later:?}"
-    );
+    for new in ["binlog_format = ROW", "gcache.size"] {
+        let is_made = |(node, edit): &(&str, &OptionEdit)| {
+            *node == "db2" && edit.file == GALERA_OPTIONS && edit.new.contains(new)
+        };
+        assert!(later.iter().any(is_made), "{new}: {steps:#?}");
+    }
     let document = collection.document().to_string();
     assert!(!document.contains(&format!("db2.node{GALERA_OPTIONS}")), "a file that does not exist is cited");
 }
