@@ -223,7 +223,8 @@ install_host() {
     on "$host" 'systemctl start mariadb'
     # The unit checks the tables in the background, and stopping the server meanwhile would log errors.
     retry 120 on "$host" '! pgrep -x debian-start >/dev/null'
-    stop "$host"
+    # Pacemaker, whose lab replaces `stop`, does not run yet.
+    on "$host" 'systemctl stop mariadb'
     cat >"$lab/$host/root/etc/mysql/mariadb.conf.d/60-galera.cnf" <<END
 [galera]
 wsrep_on = ON
