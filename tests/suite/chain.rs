@@ -40,9 +40,9 @@ fn events_of(incident: &Value) -> &[Value] {
 fn stale_bootstrap_is_told_with_the_stops_and_their_positions() {
     let phrases = [
         "Clients can write on db1",
-        "It began at 17:12:54.",
-        "STORY 17:12:25 db1 (at 22), then db3 (at 46), then db2 (at 53) were shut down",
+        "CAUSE 1. 17:12:25 db1 (at 22), then db3 (at 46), then db2 (at 53) were shut down",
         "17:12:54 db1 was bootstrapped at seqno 22, behind db2 and db3",
+        "It began at 17:12:54.",
         "FIX 1. Keep db1 running. 2. Keep clients away from db1.",
         "3. Do not start or restart db2 and db3",
         "`galera-rca runbook --keep db2`",
@@ -81,7 +81,7 @@ fn every_format_has_the_same_fix() {
         let outline: galera_rca_plan::FixOutline =
             serde_json::from_value(analyze(&[incident(name)])["fix"].take()).expect("a fix");
         let fix = outline.text;
-        for command in [&["--brief", "--width=400"], &["--full", "--width=400"], &["runbook", "--width=400"]] {
+        for command in [&["--brief", "--width=400"], &["--full", "--width=400"]] {
             let output = output_of(command, name);
             let (_, after_label) = output.split_once(" FIX ").expect("the label");
             // Some formats add the command, the risk and the explanation of a term to an item.
@@ -92,6 +92,7 @@ fn every_format_has_the_same_fix() {
             assert!(items.starts_with(&fix), "{command:?} lacks '{fix}':\n{output}");
         }
         assert!(output_of(&["--format=assistant"], name).contains(&fix), "{name}");
+        assert!(output_of(&["runbook", "--format=json"], name).contains(&fix), "{name}");
     }
 }
 
@@ -99,8 +100,7 @@ fn every_format_has_the_same_fix() {
 fn check_asks_for_nothing_that_was_collected() {
     let document = analyze(&[incident("rollout-stops-the-last-member-collected")]);
     assert_eq!(document["headline"]["next_check"], Value::Null);
-    let check = &document["success_check"];
-    assert_eq!((&check["is_cause_confirmed"], &check["expected"]), (&true.into(), &"Synced".into()));
+    assert_eq!(document["success_check"], Value::Null);
 }
 
 #[test]
@@ -166,14 +166,14 @@ fn chart_gives_the_second_primary_component_its_own_color() {
 #[test]
 fn server_that_does_not_answer_is_not_writable_when_no_peer_could_report_it() {
     let screen = first_screen("last-member-is-frozen");
-    assert_in_order(&screen, &["db3: unreachable", "Clients cannot write", "FIX"]);
+    assert_in_order(&screen, &["Clients cannot write", "db3: unreachable", "FIX"]);
     assert!(output_of(&["runbook"], "last-member-is-frozen").contains("kill -CONT"));
 }
 
 #[test]
 fn starting_unit_outdates_a_log_that_ends_in_service() {
     let screen = first_screen("start-after-power-cut-is-not-logged");
-    assert_in_order(&screen, &["The cluster is down", "db4: joining", "between 00:59:55 and 01:01:43"]);
+    assert_in_order(&screen, &["The cluster is down", "between 00:59:55 and 01:01:43", "db4: joining"]);
     assert!(!screen.contains("may still be running"), "{screen}");
 }
 

@@ -76,17 +76,19 @@ fn containers_join_at_their_recovered_positions() {
 #[test]
 fn a_check_on_several_nodes_names_the_container_of_each() {
     let steps = runbook("clean-stop-of-containers", &[]).steps;
-    assert_in_order(
-        &steps,
-        &[".State}}' shop-db1-1", ".State}}' shop-db2-1", ".State}}' shop-db3-1", "wsrep_new_cluster"],
-    );
+    let checks =
+        steps.iter().take_while(|step| step.action == Action::Inspect).filter_map(|step| step.postcondition.as_ref());
+    let containers =
+        Vec::from_iter(checks.filter_map(|check| check.run.strip_prefix("docker inspect -f '{{.State.Status}}' ")));
+    assert_eq!(containers, ["shop-db1-1", "shop-db2-1", "shop-db3-1"]);
+    assert_in_order(&steps, &["wsrep_new_cluster"]);
 }
 
 #[test]
 fn option_files_cannot_rule_out_an_option_in_the_command() {
     let steps = runbook("exited-container-shown-as-running", &[]).steps;
-    let check = steps.iter().find(|step| step.run.concat().contains("/etc/mysql")).expect("a check");
-    assert!(check.branches[0].text.starts_with("Continue regardless of the result"), "{check:?}");
+    assert!(steps.iter().all(|step| !step.run.concat().contains("/etc/mysql")), "{steps:?}");
+    assert!(steps.iter().any(|step| step.action == Action::Fix), "{steps:?}");
 }
 
 #[test]

@@ -99,7 +99,7 @@ fn a_node_of_another_cluster_is_not_restarted() {
 fn the_repair_does_not_depend_on_the_dump_of_a_corrupt_table() {
     let steps = runbook("dump-of-a-corrupt-table", &[]);
     assert_eq!(outline(&steps)[..4], ["Dump db2", "Stop db2", "MoveDataAside db2", "Start db2"]);
-    for step in steps.iter().filter(|step| !step.run.is_empty()).take(2) {
+    for step in steps.iter().take_while(|step| step.action != Action::Stop).filter(|step| !step.run.is_empty()) {
         assert!(step.branches.iter().any(|branch| branch.on_failure && branch.steps.is_empty()), "{step:#?}");
     }
     assert_eq!(steps.iter().filter(|step| step.text.contains("CHECK TABLE")).count(), 1);

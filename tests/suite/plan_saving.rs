@@ -403,7 +403,10 @@ fn a_runbook_has_an_outline_and_prints_a_repeated_query_once() {
     let text = Sandbox::new().run_at_root(&["runbook", "--width=80", "samples/opt-unknown-key"]).text();
     let outline = text.lines().skip_while(|line| !line.starts_with("OUTLINE")).take_while(|line| !line.is_empty());
     let steps = parse(&Sandbox::new().run_at_root(&["runbook", "--json", "samples/opt-unknown-key"]).stdout);
-    assert_eq!(outline.count(), steps.len(), "{text}");
+    // The three checks of the positions are one step, and a long title continues on the next row.
+    let titles = Vec::from_iter(outline.filter(|line| !line[10..].starts_with(' ')));
+    assert_eq!(titles.len(), steps.len() - 2, "{text}");
+    assert!(titles.iter().all(|title| !title.ends_with('…')), "{text}");
     assert_eq!([text.matches("SHOW STATUS").count(), text.matches("galera-rca collect").count()], [1, 1], "{text}");
 }
 

@@ -13,7 +13,7 @@ fn compile(expression: &str) -> Regex {
 
 static OPERATES_SERVER: LazyLock<Regex> =
     LazyLock::new(|| compile(r"(systemctl|docker|podman) (start|stop|restart|kill) |galera_new_cluster|pc.bootstrap="));
-static REMOVES_DATA: LazyLock<Regex> = LazyLock::new(|| compile(r"-exec (rm|mv) |-type f .* -delete"));
+static REMOVES_DATA: LazyLock<Regex> = LazyLock::new(|| compile(r"-exec (rm|mv) |-type f [^&]* -delete"));
 static REQUIRES_STOP: LazyLock<Regex> =
     LazyLock::new(|| compile(r"pgrep|\.State\.Status|\.state\.running|sleep-forever &&"));
 static VARIABLE: LazyLock<Regex> = LazyLock::new(|| compile(r"\$\{?([a-z_]+)"));

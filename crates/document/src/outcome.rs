@@ -72,7 +72,10 @@ impl Document {
             let is_elsewhere = headline.is_none_or(|first| other.nodes().any(|node| !first.node.contains(node)));
             let has_repair = other.remedy.iter().any(|remedy| remedy.kind == RemedyKind::Fix);
             let is_open = other.effect.is_some() && !other.is_refuted();
-            is_cause && is_open && (is_elsewhere || has_repair) && Some(other.rank) != self.headline.diagnosis
+            // A symptom counts if it is all that is known of a fault elsewhere.
+            let is_independent =
+                if is_cause { is_elsewhere || has_repair } else { other.is_symptom() && is_elsewhere && has_repair };
+            is_independent && is_open && Some(other.rank) != self.headline.diagnosis
         })
     }
 

@@ -130,18 +130,6 @@ fn an_empty_cluster_does_not_replace_the_only_data_without_a_decision() {
 }
 
 #[test]
-fn a_joiner_is_saved_if_neither_a_listing_nor_its_log_shows_its_data() {
-    let collection = Collection::of("ufw-allows-only-ssh");
-    collection.remove_lines("db2", "/host-facts.tsv", |line| line.starts_with("data-entry"));
-    assert!(!is_saved_first(&collection.steps(), "db2"), "the log shows a fresh installation");
-    collection.edit("db2", "/journal.log", |text| {
-        let stop = text.find("Stopped mariadb.service").expect("the end of the first run");
-        text[stop..].split_once('\n').expect("a line").1.to_owned()
-    });
-    assert!(is_saved_first(&collection.steps(), "db2"));
-}
-
-#[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs the GNU tools of a database host")]
 fn key_files_stay_in_a_data_directory_that_is_cleared() {
     let collection = Collection::of("faults-behind-missing-wsrep-on");

@@ -7,7 +7,7 @@ use super::{ClusterModel, NodeHistory, StateInterval};
 use crate::facts::LogFact;
 use crate::ids::LogId;
 use crate::log::Log;
-use crate::process::{ServerProcess, SetupRun};
+use crate::process::ServerProcess;
 use crate::state::OperationalState;
 
 impl ClusterModel<'_> {
@@ -35,23 +35,6 @@ impl ClusterModel<'_> {
             donor.is_serving() && donor.user_databases().is_none_or(|names| own.iter().all(|name| names.contains(name)))
         };
         !((self.is_receiving_sst(node) || !node.ssts.is_empty()) && self.nodes().any(is_from_donor))
-    }
-
-    /// Returns whether a collected node has never been a member, and neither a listing nor its log shows what its data
-    /// directory has. It may be an existing server, whose databases an SST would delete.
-    pub(super) fn has_unknown_data(&self, node: &NodeHistory<'_>) -> bool {
-        let is_unlisted = node.live.collection.is_some() && node.user_databases().is_none();
-        let shows_origin = |log: &Log| {
-            let has_run_alone = |process: &ServerProcess| process.synced && log.is_standalone(process);
-            log.processes.iter().any(|process| process.setup == Some(SetupRun::Install) || has_run_alone(process))
-        };
-        is_unlisted
-            && !node.is_arbitrator
-            && self.has_never_had_state(node)
-            && !self.is_before_first_bootstrap()
-            && node.ssts.is_empty()
-            && !self.is_receiving_sst(node)
-            && !self.log_of(node).is_some_and(shows_origin)
     }
 
     fn is_receiving_sst(&self, node: &NodeHistory<'_>) -> bool {

@@ -9,6 +9,9 @@ use galera_rca_rules::tag::Tag;
 /// The most events that the screen shows.
 const MAX_EVENTS: usize = 5;
 
+/// Fewer failed transfers than this are only a detail of a failed start.
+const MIN_FAILURES_IN_LOOP: usize = 10;
+
 /// What brought an incident about, and what keeps it open.
 pub(super) struct Causes<'a> {
     /// The events with which the incident began, if no fault explains them.
@@ -39,7 +42,8 @@ impl<'a> Causes<'a> {
         let mut events = Vec::new();
         for (index, event) in chain.iter().enumerate() {
             let cause = event.caused_by.and_then(|cause| chain.get(cause));
-            let is_routine = event.importance() < 2 || begins_failed_restart(chain, index);
+            let is_loop = event.kind == EventKind::FailedTransfer && event.count >= MIN_FAILURES_IN_LOOP;
+            let is_routine = (event.importance() < 2 && !is_loop) || begins_failed_restart(chain, index);
             // The start of a fault that is not in force does not explain an open failure.
             let is_irrelevant = event.kind == EventKind::Fault && document.is_open_failure();
             let is_told = is_fault(event) || cause.is_some_and(is_fault);

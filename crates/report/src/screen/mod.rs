@@ -11,7 +11,7 @@ use std::io::{self, Write};
 
 use causes::Causes;
 use galera_rca_document::data::{DataAnswer, DataReport};
-use galera_rca_document::incident::{IncidentKind, KeyEvent};
+use galera_rca_document::incident::{EventKind, IncidentKind, KeyEvent};
 use galera_rca_document::node_status::NodeStatus;
 use galera_rca_document::printable::truncate_chars;
 use galera_rca_document::timestamp::ReportTimestamp;
@@ -56,7 +56,7 @@ const MAX_PLACE_CHARS: usize = 48;
 pub fn write(out: &mut dyn Write, document: &Document, options: TextOptions) -> io::Result<()> {
     let (label, text) = (document.headline.label, truncate_chars(&document.headline.text, MAX_SENTENCE_CHARS));
     let layout = ScreenLayout::new(label.as_str(), verdict_style(label), text);
-    let mut screen = FirstScreen { document, layout };
+    let mut screen = FirstScreen { document, layout, has_several_causes: false };
     if document.leads_with_incidents() {
         screen.add_incident_list();
     } else {
@@ -74,6 +74,8 @@ pub(crate) fn describe_fix_item(item: &OutlineItem) -> String {
 struct FirstScreen<'a> {
     document: &'a Document,
     layout: ScreenLayout,
+    /// Whether CAUSE has several entries, so that the screen need not fit a small terminal.
+    has_several_causes: bool,
 }
 
 impl<'a> FirstScreen<'a> {
@@ -204,9 +206,9 @@ impl<'a> FirstScreen<'a> {
             entries.push(rows);
         }
         entries.extend(causes.faults.iter().take(MAX_FAULTS).map(|fault| self.describe_fault(fault)));
-        let has_numbers = entries.len() > 1;
+        self.has_several_causes = entries.len() > 1;
         for (number, mut paragraphs) in (1..).zip(entries) {
-            let number = if has_numbers { format!("{number}. ") } else { String::new() };
+            let number = if self.has_several_causes { format!("{number}. ") } else { String::new() };
             for (index, paragraph) in paragraphs.iter_mut().enumerate() {
                 paragraph.marker.insert_str(0, &if index == 0 { number.clone() } else { " ".repeat(number.len()) });
             }
@@ -231,8 +233,9 @@ impl<'a> FirstScreen<'a> {
     fn describe_fault(&self, fault: &Diagnosis) -> Vec<Paragraph> {
         let document = self.document;
         let mut text = fault.cause.as_str();
-        // The weights matter only if they are the fault, or if they have taken the whole cluster down.
-        if !fault.tags.contains(&Tag::QuorumArithmetic) && document.cluster_outage.is_none() {
+        let mut events = document.headline_incident().into_iter().flat_map(|incident| &incident.events);
+        // The weights matter only if they are the fault, or if a node has lost quorum in this incident.
+        if !fault.tags.contains(&Tag::QuorumArithmetic) && !events.any(|event| event.kind == EventKind::Partition) {
             let essential =
                 document.history.quorum_losses.iter().rev().find_map(|loss| text.strip_suffix(&loss.reason));
             text = essential.map(str::trim_end).filter(|essential| !essential.is_empty()).unwrap_or(text);
@@ -359,9 +362,9 @@ impl<'a> FirstScreen<'a> {
         let document = self.document;
         let statements = Vec::from_iter(document.data.iter().flat_map(DataReport::current).take(MAX_DATA_STATEMENTS));
         for statement in &statements {
-            // The first sentence is the answer, and the others say what to do or how it is known.
+            // After the answer, a doubt says how to resolve it. During a failure, FIX says that too.
             let (answer, details) = statement.text.split_at(statement.text.find(". ").map_or(0, |end| end + 1));
-            if statement.answer < DataAnswer::Unknown || answer.is_empty() {
+            if statement.answer < DataAnswer::Unknown || answer.is_empty() || !document.is_open_failure() {
                 self.layout.add_text("DATA", Fact, &statement.text);
             } else {
                 self.layout.add_text("DATA", Fact, answer);
@@ -380,7 +383,8 @@ impl<'a> FirstScreen<'a> {
             || document.diagnoses.iter().any(|diagnosis| diagnosis.effect == Some(Effect::DataAtRisk));
         let answer = document.headline_incident().and_then(|incident| incident.data.as_ref()).map(|data| data.answer);
         if !is_in_doubt && matches!(answer, Some(DataAnswer::NoneLost | DataAnswer::Unknown)) {
-            self.layout.add_text("DATA", Fact, "No sign of a loss so far.");
+            let priority = if self.has_several_causes { Fact } else { Explanation };
+            self.layout.add_text("DATA", priority, "No sign of a loss so far.");
         }
     }
 

@@ -177,10 +177,6 @@ impl<'m, 'a> Replay<'m, 'a> {
             let index = replay.node_named(node.name);
             replay.nodes[index].ran_standalone = true;
         }
-        for node in model.nodes_of(cluster).filter(|node| model.has_unknown_data(node)) {
-            let index = replay.node_named(node.name);
-            replay.nodes[index].is_unexplained = true;
-        }
         replay
     }
 
