@@ -332,7 +332,11 @@ fn screens_of_long_incidents_tell_what_still_holds() {
         ("split-brain-after-two-weeks", &["2026-12-26"], "No problems"),
         ("power-loss-after-quiet-weeks", &["07:33:3"], "21d"),
         ("down-for-longer-than-the-window", &["db2: down"], "permission"),
-        ("start-timeout-after-15-minutes", &["port 4567", "13:04:20 db2 cannot reach"], "TimeoutStartSec"),
+        (
+            "start-timeout-after-15-minutes",
+            &["port 4567", "needs db1, which was last seen running. It began at 13:04:20."],
+            "TimeoutStartSec",
+        ),
     ] {
         let screen = output(&["analyze", "--brief", "--width", "400"], case);
         assert!(present.iter().all(|text| screen.contains(text)) && !screen.contains(absent), "{case}: {screen}");

@@ -21,7 +21,7 @@ fn fix_names_the_option_and_bootstraps_a_cluster_that_is_down() {
     let screen = words(&["--brief", "samples/opt-unknown-key"]);
     assert_contains(
         &screen,
-        "Bootstrap node1, as described by galera-rca runbook. 3. On node3: Correct or remove evs.no_such_option.",
+        "Bootstrap node1 (seqno 19), as described by galera-rca runbook. 3. On node3: Correct or remove evs.no_such_option.",
     );
 }
 
@@ -83,7 +83,7 @@ View:
 #[test]
 fn plan_says_what_confirms_a_cause() {
     let plan = words(&["runbook", "samples/opt-unknown-key"]);
-    assert_contains(&plan, "7. On node3: Confirm the cause. sudo grep");
+    assert_contains(&plan, "5. On node3: Confirm the cause. sudo grep");
     assert_contains(&plan, "confirmed if wsrep_provider_options contains the option.");
 }
 

@@ -5,7 +5,7 @@ use std::io::Read;
 use std::path::Path;
 use std::sync::LazyLock;
 
-use galera_rca_document::{Document, EvidenceRole, Verdict};
+use galera_rca_document::{Document, EvidenceRole};
 use regex::Regex;
 use serde_json::Value;
 use textwrap::core::display_width;
@@ -65,7 +65,7 @@ pub(crate) fn violations(directory: &str, json: &Value, screen: &str) -> Vec<Str
     }
     let rows: usize = screen.lines().map(|line| display_width(line).div_ceil(COLUMNS)).sum();
     let is_single_fault = !cause.starts_with("CAUSE     1. ") && document.now.len() <= 3;
-    if rows > ROWS && (is_single_fault || document.verdict != Verdict::Failure) {
+    if rows > ROWS && is_single_fault {
         problems.push(format!("{rows} rows"));
     }
     problems

@@ -19,11 +19,6 @@ impl Collection {
             lines.join("\n") + "\n"
         });
     }
-
-    /// Removes the lines of a file for which `is_removed` is true.
-    fn remove_lines(&self, node: &str, file: &str, is_removed: impl Fn(&str) -> bool) {
-        self.edit(node, file, |text| text.split_inclusive('\n').filter(|line| !is_removed(line)).collect());
-    }
 }
 
 /// Returns whether the plan verifies a copy of the node's data before it starts the node.
@@ -177,15 +172,7 @@ fn a_stalled_transfer_precedes_an_unexplained_stop() {
 }
 
 #[test]
-fn the_only_member_is_restarted_for_multicast_only_after_a_join_has_failed() {
-    let untried = Collection::of("ufw-allows-only-ssh");
-    for node in ["db1", "db2", "db3"] {
-        untried.edit(node, GALERA_OPTIONS, |text| {
-            text.replace("gcache.size", "gmcast.mcast_addr=239.192.0.11;gcache.size")
-        });
-    }
-    let steps = untried.steps();
-    assert!(position(&steps, Action::Stop, "db1").is_none() && edits(&steps).is_empty(), "{steps:#?}");
+fn the_only_member_is_restarted_without_multicast() {
     assert!(position(&Collection::of("multicast-forms-no-view").steps(), Action::Bootstrap, "db1").is_some());
 }
 

@@ -1,7 +1,6 @@
 //! Checks that a node can open a group connection to a member of the primary component.
 
 use galera_rca_model::facts::LogFact;
-use galera_rca_model::log::Log;
 use galera_rca_node::configuration::address::{HostAndPort, is_loopback};
 
 use super::member::{Member, format_address, has_address, is_same_address, possible_donors, resolve};
@@ -115,8 +114,6 @@ fn check_listen_address(member: &Member<'_>, _: &[Member<'_>]) -> Option<CheckFi
 }
 
 /// Reports multicast, unless a node has joined with it. With Galera 26.4.23 none did, even if the packets arrived.
-///
-/// Its repair on the only member takes the cluster down, so a node must first have tried to join that member with it.
 fn check_multicast(member: &Member<'_>, members: &[Member<'_>]) -> Option<CheckFinding> {
     let uses_it =
         |member: &Member<'_>| member.config.provider.get(MULTICAST_ADDRESS).is_some_and(|value| !value.is_empty());
@@ -125,18 +122,9 @@ fn check_multicast(member: &Member<'_>, members: &[Member<'_>]) -> Option<CheckF
     if !uses_it(member) || has_worked || members.len() < 2 {
         return None;
     }
-    let has_failed = |other: &Member<'_>| {
-        let has_connected = other.log.and_then(Log::last_process).is_some_and(|process| process.connected.is_some());
-        !other.is_serving && other.seen_at.is_some() && !has_connected
-    };
-    let needs_trial = members.iter().any(|other| uses_it(other) && other.is_serving) && !members.iter().any(has_failed);
-    if needs_trial && !member.is_serving {
-        return None;
-    }
-    let keeps_out = if needs_trial { Vec::new() } else { joiners_of_only_member(member, members) };
     let change = Change::set_provider_option(member.config, MULTICAST_ADDRESS, None);
     let finding = member.finding("multicast-enabled").with_settings(member.config.provider_options_setting());
-    Some(CheckFinding { change, keeps_out, ..finding })
+    Some(CheckFinding { change, keeps_out: joiners_of_only_member(member, members), ..finding })
 }
 
 /// Returns the nodes out of service if `member` is the only one that they could join, or if none is in service.

@@ -43,12 +43,13 @@ impl<'a> Causes<'a> {
         for (index, event) in chain.iter().enumerate() {
             let cause = event.caused_by.and_then(|cause| chain.get(cause));
             let is_loop = event.kind == EventKind::FailedTransfer && event.count >= MIN_FAILURES_IN_LOOP;
-            let is_routine = (event.importance() < 2 && !is_loop) || begins_failed_restart(chain, index);
+            let is_routine = event.importance() < 2 || begins_failed_restart(chain, index);
             // The start of a fault that is not in force does not explain an open failure.
             let is_irrelevant = event.kind == EventKind::Fault && document.is_open_failure();
             let is_told = is_fault(event) || cause.is_some_and(is_fault);
-            // A loss of data is a fact of its own, even if a fault explains it.
+            // A loss of data or the length of a loop is a fact of its own, even if a fault explains it.
             if event.kind == EventKind::DataLoss
+                || is_loop
                 || !(is_routine || is_irrelevant || is_told || is_repeated_fault(event, &faults))
             {
                 events.push(event.clone());

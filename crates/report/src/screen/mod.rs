@@ -271,7 +271,7 @@ impl<'a> FirstScreen<'a> {
             self.layout.add_text("CRASH", if crash.is_unexplained { Fact } else { Stock }, &crash.description);
         }
         self.layout.add_text("RELEASE", Fact, diagnosis.release_advice.as_deref().unwrap_or_default());
-        self.layout.add_text("VOTE", Explanation, summary::describe_vote(self.document, diagnosis).unwrap_or_default());
+        self.layout.add_text("VOTE", Fact, summary::describe_vote(self.document, diagnosis).unwrap_or_default());
         self.add_data();
         // A message that names no cause has no single check or fix.
         let lists_causes = diagnosis.alternatives.iter().any(|alternative| !alternative.repair.is_empty())

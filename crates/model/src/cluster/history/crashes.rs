@@ -9,7 +9,7 @@ use galera_rca_log::parse::vocabulary::{MemberState, ProcessEnding};
 use super::data::SeqnoRange;
 use super::replay::Replay;
 use super::{BootstrapPoint, DataAnswer, Formation, Writes};
-use crate::cluster::Moment;
+use crate::cluster::{Basis, Moment, StateInterval};
 use crate::process::ServerProcess;
 use crate::state::OperationalState;
 
@@ -147,11 +147,15 @@ impl<'a> Replay<'_, 'a> {
 
     /// Returns the crashes of all branches, oldest first. All events must have been applied.
     pub(super) fn total_crashes(&mut self) -> Vec<TotalCrash> {
-        use OperationalState::{Aborted, Crashed, Down, Killed};
+        use OperationalState::{Aborted, Crashed, Down, Joining, Killed};
         for index in 0..self.nodes.len() {
             let current = self.history_of(index).and_then(|history| history.current());
-            if let Some(current) = current.filter(|current| matches!(current.state, Aborted | Crashed | Down | Killed))
-            {
+            // A server that is seen starting, although its log ends in service, is not the one that wrote that log.
+            let has_died = |current: &&StateInterval| {
+                matches!(current.state, Aborted | Crashed | Down | Killed)
+                    || (current.state == Joining && current.basis == Basis::Live)
+            };
+            if let Some(current) = current.filter(has_died) {
                 self.end_membership(index, MemberEnd::Died(current.start));
             }
         }
