@@ -121,6 +121,8 @@ const OPTION_CASES: &[(&str, &str, &str, OptionEffect)] = &[
     ("*", "", "--until 2026-01-01", Adds("the logs have no lines in the time range")),
     ("*", "", "--min-severity info", Unchanged),
     ("*", "", "--min-severity critical", Removes("cannot join:")),
+    // A failure that is not listed is still repaired.
+    ("runbook", "", "--min-severity critical", Unchanged),
     ("*", "", "--fail-on error", Unchanged),
     ("*", "", "--fail-on critical", ExitStatus(0)),
     ("*", "", "--fail-on never", ExitStatus(0)),
