@@ -188,7 +188,7 @@ fn finding_for(check_id: &'static str, members: &[FailingMember<'_>], model: &Cl
         let logged = member.node.intervals.iter().rfind(|interval| interval.basis != Basis::Live);
         if let Some(end) = logged.filter(|interval| interval.state.has_ended()) {
             let place = log_position(&model.logs()[end.start.log], end.start.position);
-            check = check.with_evidence(&place.input, place.line, &end.reason.to_string());
+            check = check.with_evidence(&place.input, place.line, end.reason.as_ref());
         } else if let Some(line) = member.node.live.present.and_then(|observation| observation.citation.as_ref()) {
             check = check.with_evidence(&line.input, line.line, &line.text);
         } else if let Some(proof) = &member.status.proof {
