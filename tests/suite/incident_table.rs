@@ -74,6 +74,7 @@ fn rows_of(directory: &str, calibration: &Calibration) -> Vec<String> {
     let row = |label: &str, arguments: &[String], expected: Option<&Expected>| {
         let document = run(directory, &[command], arguments).json();
         let truth = judge(&document, expected, &incident.must_not.rules);
+        assert_recorded_rules_are_proven(label, &document);
         let names_cause = expected.is_some_and(|expected| expected.rule.is_some() || !expected.any_of.is_empty());
         if let Some(level) = document["diagnoses"][0]["confidence_level"].as_str().filter(|_| names_cause) {
             let mut levels = calibration.lock().expect("no panic");
@@ -100,6 +101,16 @@ fn rows_of(directory: &str, calibration: &Calibration) -> Vec<String> {
         rows.push(format!("{name} {option} | - | - | - | - | {plan} | -"));
     }
     rows
+}
+
+/// Fails if a rule claims that it was never seen in a real log, although it matches a recording. The servers of all
+/// recordings are Debian's packages, and the logs that were written by hand name none of those.
+fn assert_recorded_rules_are_proven(label: &str, document: &Value) {
+    let mut nodes = document["cluster"]["nodes"].as_array().into_iter().flatten();
+    let is_recording = nodes.any(|node| text(&node["server_version"]).contains("-0+deb1"));
+    for diagnosis in document["diagnoses"].as_array().into_iter().flatten().filter(|_| is_recording) {
+        assert_ne!(diagnosis["maturity"], "never-seen", "{label}: add its line to the rule {}", diagnosis["rule"]);
+    }
 }
 
 fn run(directory: &str, command: &[&str], arguments: &[String]) -> RunOutput {

@@ -217,10 +217,7 @@ fn an_added_fault_is_repaired_before_the_start_and_no_repair_is_asked_for_twice(
             Err(problem) => problems.push(format!("{directory}: {problem}")),
         }
     }
-    // In these two, the server that logged the fault is still running, and its log rule does not see the edit.
-    let known_misses = ["bootstrapped-with-other-name", "multicast-forms-no-view"]
-        .map(|name| format!("tests/incidents/installation/{name}: a repair is asked for twice"));
-    assert!(problems == known_misses && checked >= 49, "{checked} archives pass, and these do not: {problems:#?}");
+    assert!(problems.is_empty() && checked >= 51, "{checked} archives pass, and these do not: {problems:#?}");
 }
 
 #[test]

@@ -34,6 +34,8 @@ keyword_enum! {
         IstAddress,
         /// The provider option `ist.recv_bind`.
         IstBindAddress,
+        /// The provider option `gmcast.mcast_addr`.
+        MulticastAddress,
         /// The method of the last SST.
         SstMethod,
         /// The data directory, or the provider's `base_dir`, whichever was logged last.
@@ -125,6 +127,7 @@ const PROVIDER_OPTION_FACTS: &[(&str, LogFact)] = &[
     ("base_host", LogFact::NodeAddress),
     ("ist.recv_bind", LogFact::IstBindAddress),
     ("ist.recv_addr", LogFact::IstAddress),
+    ("gmcast.mcast_addr", LogFact::MulticastAddress),
     ("evs.suspect_timeout", LogFact::SuspectTimeout),
     ("evs.inactive_timeout", LogFact::InactiveTimeout),
 ];
@@ -199,8 +202,8 @@ impl LogFacts {
     }
 
     fn observe_options(&mut self, options: &OptionList) {
-        // The provider lists this option only if it is set.
-        self.values.retain(|(fact, _)| *fact != LogFact::IstBindAddress);
+        // The provider gives these options a value only if they are set.
+        self.values.retain(|(fact, _)| !matches!(fact, LogFact::IstBindAddress | LogFact::MulticastAddress));
         for (name, fact) in PROVIDER_OPTION_FACTS {
             for (_, value) in options.pairs_with_prefix(name).filter(|(option, _)| option == name) {
                 self.set(*fact, value);

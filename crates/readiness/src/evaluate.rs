@@ -284,6 +284,12 @@ impl Readiness {
         if is_proven && !is_blocked_by_peer { Status::Met } else { unknown }
     }
 
+    /// Returns whether the files of a node give the option of a requirement another value than its last start has logged.
+    pub fn has_changed_option_of(&self, node: &str, requirement: &Requirement) -> bool {
+        let mut changed = self.nodes.get(node).into_iter().flat_map(|facts| &facts.changed_options);
+        changed.any(|option| option.name() == requirement.subject)
+    }
+
     /// Returns the number of data nodes, or zero if none has option files.
     pub fn node_count(&self) -> usize {
         self.nodes.len()

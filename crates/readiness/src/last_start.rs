@@ -14,12 +14,16 @@ pub(crate) fn changed_options(node: &NodeConfig, log: &Log) -> Vec<LoggedOption>
     let has_changed = |option: &LoggedOption| match option {
         LoggedOption::NodeAddress => has_new_node_address(node, log),
         LoggedOption::ClusterAddress => has_new_cluster_address(node, log),
+        LoggedOption::ClusterName => {
+            let names = log.facts.get(LogFact::ClusterName).zip(node.server.value(option.name()));
+            names.is_some_and(|(old, new)| old != new)
+        }
         LoggedOption::SstMethod => has_new_sst_method(node, log),
+        LoggedOption::Multicast => {
+            log.facts.get(LogFact::MulticastAddress).is_some() && node.provider.get(option.name()).is_none()
+        }
     };
-    [LoggedOption::NodeAddress, LoggedOption::ClusterAddress, LoggedOption::SstMethod]
-        .into_iter()
-        .filter(has_changed)
-        .collect()
+    LoggedOption::ALL.into_iter().filter(has_changed).collect()
 }
 
 fn host(address: &str) -> Option<String> {

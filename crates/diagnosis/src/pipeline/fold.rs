@@ -170,17 +170,8 @@ pub(super) fn fold<'a>(
         }
     }
     for fault in faults.iter_mut().filter(|fault| fault.root.is_open() && fault.confirmations.is_empty()) {
-        // If the logs blame no node, the other end may be a stranger, unless all nodes have logged the mismatch.
-        let is_mutual = fault
-            .root
-            .scope
-            .fails
-            .as_ref()
-            .is_some_and(|failed| failed.prerequisite().met_when == Some(Proof::SettingsAgree));
         let nodes: NodeNames = fault.root.nodes().collect();
-        if fault.root.source != Source::Log
-            || (fault.root.observed.node.is_none() && !(is_mutual && nodes.iter().count() == readiness.node_count()))
-        {
+        if fault.root.source != Source::Log || may_blame_stranger(&fault.root, readiness) {
             continue;
         }
         let is_met =
@@ -195,6 +186,17 @@ pub(super) fn fold<'a>(
     }
     fold_other_ends(&mut faults);
     faults
+}
+
+/// Returns whether the other end of a connection, which the logs do not name, may be no member. It is one if all nodes have
+/// logged a mismatch of their settings, and it does not matter if the nodes that logged it have changed their own.
+fn may_blame_stranger(logged: &Finding<'_>, readiness: &Readiness) -> bool {
+    let is_among_members = logged.scope.fails.as_ref().is_some_and(|failed| {
+        failed.prerequisite().met_when == Some(Proof::SettingsAgree)
+            && (logged.nodes().count() == readiness.node_count()
+                || logged.nodes().all(|node| readiness.has_changed_option_of(node, failed)))
+    });
+    logged.observed.node.is_none() && !is_among_members
 }
 
 /// Folds a node's complaint about an unknown peer under the fault that the files have placed on that node itself. Both
@@ -269,11 +271,16 @@ fn has_same_cause(check: &Finding<'_>, logged: &Finding<'_>) -> bool {
             && !obstacle.fails.prerequisite().is_mutual
             && !logged.nodes().any(|node| obstacle.is_on(node))
     });
+    // A member does not log the name of a peer that it refuses.
+    let is_unnamed_peer = logged.observed.node.is_none()
+        && check.scope.obstacle.as_ref().is_some_and(|obstacle| {
+            !obstacle.is_latent && obstacle.fails.prerequisite().met_when == Some(Proof::SettingsAgree)
+        });
     matches!(check.source, Source::Check | Source::Status)
         && !is_only_observer
         && logged.source == Source::Log
         && is_same_cause
-        && check.nodes().any(|node| logged.involves(node))
+        && (is_unnamed_peer || check.nodes().any(|node| logged.involves(node)))
 }
 
 /// Returns whether an open fault in the logs blames a node whose files are correct, while `obstacle` shows which one

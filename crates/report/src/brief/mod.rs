@@ -175,14 +175,12 @@ pub fn missing_inputs(document: &Document) -> Vec<String> {
     unread.chain(requested).chain(missing_donor(document)).collect()
 }
 
-/// Requests the donor's log if the last state transfer failed and that log is neither present nor already requested.
+/// Requests the donor's log if the last state transfer failed, and the donor is not among the known members.
 ///
 /// A joiner that receives no state never logs a view with member names, so its donor is not among the members whose
 /// logs the report asks for.
 fn missing_donor(document: &Document) -> Option<String> {
     let donor = document.history.transfers.last().filter(|last| last.first_failure.is_some())?.donor.as_ref()?;
-    let what = format!("the error log of {donor}");
-    let has_donor_log = document.cluster.nodes.iter().any(|node| node.name == *donor);
-    let is_requested = document.missing_evidence.iter().any(|evidence| evidence.what.starts_with(&what));
-    (!has_donor_log && !is_requested).then(|| format!("{what}: this node was the donor of the failed state transfer"))
+    let is_known_member = document.now.iter().any(|status| status.node == *donor);
+    (!is_known_member).then(|| format!("the error log of {donor}: this node was the donor of the failed state transfer"))
 }

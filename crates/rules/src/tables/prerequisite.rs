@@ -77,6 +77,27 @@ pub enum LoggedOption {
     NodeAddress,
     /// `wsrep_cluster_address`.
     ClusterAddress,
+    /// `wsrep_cluster_name`.
+    ClusterName,
     /// `wsrep_sst_method`.
     SstMethod,
+    /// The provider option `gmcast.mcast_addr`. Only its removal counts as a change.
+    Multicast,
+}
+
+impl LoggedOption {
+    /// All of these options.
+    pub const ALL: [Self; 5] =
+        [Self::NodeAddress, Self::ClusterAddress, Self::ClusterName, Self::SstMethod, Self::Multicast];
+
+    /// Returns the name of the option in an option file.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::NodeAddress => "wsrep_node_address",
+            Self::ClusterAddress => "wsrep_cluster_address",
+            Self::ClusterName => "wsrep_cluster_name",
+            Self::SstMethod => "wsrep_sst_method",
+            Self::Multicast => "gmcast.mcast_addr",
+        }
+    }
 }
