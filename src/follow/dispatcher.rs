@@ -68,7 +68,7 @@ impl EventDispatcher {
         }
         let mut text = Vec::new();
         match self.format {
-            FollowFormat::Text => follow::write(&mut text, event, self.options)?,
+            FollowFormat::Text => follow::write(&mut text, event, self.options, io::stdout().is_terminal())?,
             FollowFormat::Ndjson => json::write_json_lines(&mut text, std::slice::from_ref(event))?,
         }
         let print = || -> io::Result<()> {

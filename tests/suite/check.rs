@@ -561,7 +561,7 @@ proptest! {
             let known = galera_rca_rules::tables::config_check(finding.check_id);
             prop_assert!(known.is_some(), "{} is a configuration check", finding.check_id);
         }
-        galera_rca_readiness::cluster::findings(&nodes, &[]);
+        galera_rca_readiness::cluster::findings(&nodes, &[], None);
     }
 }
 

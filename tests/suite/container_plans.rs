@@ -255,7 +255,8 @@ fn disabled_resource_is_enabled_only_after_every_node_is_banned() {
 #[test]
 fn host_that_is_given_up_is_not_asked_for() {
     let text = transcript(&runbook("lost-host-under-pacemaker", &["--without", "db3"]).steps);
-    assert!(text.contains("--wsrep-recover") && !text.contains("Bring db3 back"), "{text}");
+    assert!(text.contains("-N db1 -l reboot --name shop-bootstrap"), "{text}");
+    assert!(!text.contains("Bring db3 back") && !text.contains("--without db3"), "{text}");
 }
 
 #[test]

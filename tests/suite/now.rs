@@ -233,7 +233,7 @@ fn only_identical_faults_are_merged_across_nodes() {
 fn every_output_format_reports_node_states() {
     let sandbox = Sandbox::new();
     let log = read_sample("tls-untrusted-ca/node3.log");
-    let node_state = "node3: down since 07:49:14 (startup failed)";
+    let node_state = "node3: down since 07:48:39 (startup failed)";
     for (arguments, expected) in [
         (&["--brief"][..], node_state),
         (&["--full"], node_state),

@@ -104,7 +104,7 @@ impl Replay {
     pub(crate) fn text(&self) -> String {
         let mut text = Vec::new();
         for (_, event) in &self.events {
-            galera_rca_report::follow::write(&mut text, event, TextOptions { width: 80, color: false })
+            galera_rca_report::follow::write(&mut text, event, TextOptions { width: 80, color: false }, false)
                 .expect("in memory");
         }
         String::from_utf8(text).expect("UTF-8")

@@ -15,6 +15,7 @@ use galera_rca_text::prose::format_name_list;
 use galera_rca_readiness::CitedFileLine;
 use galera_rca_readiness::NodeConfig;
 use galera_rca_readiness::cluster::normalize;
+use galera_rca_readiness::intended_server_option;
 
 /// Precedes the name of a plugin library, which is compared like a setting.
 const PLUGIN_PREFIX: &str = "plugin ";
@@ -70,6 +71,8 @@ pub(crate) fn compare(nodes: &[NodeSettings<'_>]) -> Vec<Difference> {
         let spec = match settings().class_of(name) {
             SettingClass::Specific | SettingClass::Harmless => continue,
             SettingClass::Equal(spec) => Some(spec),
+            // A misspelled option stops the server, and changes no data.
+            SettingClass::Unknown if intended_server_option(name).is_some() => continue,
             SettingClass::Unknown => None,
         };
         let [mut at_runtime, mut in_files] =

@@ -1,5 +1,7 @@
 //! The incidents of a cluster and their totals, as a post-mortem needs them. All times are in cluster time.
 
+use galera_rca_rules::schema::Role;
+use galera_rca_rules::tag::Tag;
 use std::cmp::Reverse;
 
 use galera_rca_log::keyword_enum;
@@ -340,7 +342,13 @@ impl Document {
     pub fn start_of(&self, diagnosis: &Diagnosis) -> Option<ReportTimestamp> {
         let events = self.incident_of(diagnosis).into_iter().flat_map(|incident| &incident.events);
         let mut own = events.filter(|event| event.diagnosis == Some(diagnosis.rank));
-        own.find_map(|event| event.at).or(diagnosis.first_seen.filter(|_| diagnosis.source == Source::Log))
+        let Some(effect) = own.find_map(|event| event.at) else {
+            return diagnosis.first_seen.filter(|_| diagnosis.source == Source::Log);
+        };
+        // The first line of a cause can precede its effect. That of a death is the last sign of life.
+        let is_logged_cause = diagnosis.role == Some(Role::Cause) && !diagnosis.tags.contains(&Tag::ServerDeath);
+        let logged = diagnosis.latest.filter(|_| is_logged_cause).map(|(first, _)| first);
+        Some(logged.filter(|first| *first < effect.instant()).map_or(effect, ReportTimestamp::from))
     }
 
     /// Returns the diagnosis of the root cause of an incident.

@@ -431,8 +431,14 @@ pub struct Diagnosis {
     /// The prerequisite that the log shows to have failed, if the input does not show whether it is met now.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub undecided: Option<UndecidedPrerequisite>,
+    /// The setting that the files show to have put the data at risk.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cause_in_files: Option<String>,
     #[serde(skip)]
     pub tags: Vec<Tag>,
+    /// True if it is an open fault that no other one explains.
+    #[serde(skip)]
+    pub is_independent: bool,
 }
 
 /// A condition that a node must meet in order to start and join, and for which the input lacks a fact.

@@ -1,7 +1,7 @@
 //! Queries about the result of an analysis: the outcome for the exit status, and the status of each diagnosis.
 
 use galera_rca_log::parse::line_prefix::Level;
-use galera_rca_rules::schema::{RemedyKind, Role, Severity};
+use galera_rca_rules::schema::{Role, Severity};
 
 use super::node_status::Liveness;
 use super::{CheckResult, Diagnosis, Document, Evidence, InputCoverage, InputSummary, Source, Verdict};
@@ -63,20 +63,10 @@ impl Document {
         self.verdict == Verdict::Failure && !self.describes_past() && self.range_end.is_none() && !self.now.is_empty()
     }
 
-    /// Iterates by rank over the open failures that are independent of that of the headline. A further cause on the same
-    /// nodes is only another view of that failure, unless it has a repair of its own.
+    /// Iterates by rank over the open failures that are independent of that of the headline.
     pub fn further_faults(&self) -> impl Iterator<Item = &Diagnosis> {
-        let headline = self.headline_diagnosis();
-        self.diagnoses.iter().filter(move |other| {
-            let is_cause = (other.role == Some(Role::Cause) && !other.follows_error) || other.source == Source::Check;
-            let is_elsewhere = headline.is_none_or(|first| other.nodes().any(|node| !first.node.contains(node)));
-            let has_repair = other.remedy.iter().any(|remedy| remedy.kind == RemedyKind::Fix);
-            let is_open = other.effect.is_some() && !other.is_refuted();
-            // A symptom counts if it is all that is known of a fault elsewhere.
-            let is_independent =
-                if is_cause { is_elsewhere || has_repair } else { other.is_symptom() && is_elsewhere && has_repair };
-            is_independent && is_open && Some(other.rank) != self.headline.diagnosis
-        })
+        let is_further = |other: &&Diagnosis| other.effect.is_some() && Some(other.rank) != self.headline.diagnosis;
+        self.diagnoses.iter().filter(|other| other.is_independent).filter(is_further)
     }
 
     /// Returns whether the input has neither the status nor the unit of any server.

@@ -16,6 +16,9 @@ use super::open::{OpenedInput, open, open_stream, read_up_to};
 use super::problem::InputProblem;
 use super::{archive, duplicates};
 
+/// A line of a system log names its host within this many space-separated fields.
+const MAX_HOST_FIELD: usize = 5;
+
 /// Returns the first timestamp in the given bytes, in any unit that sorts chronologically.
 pub(super) type FirstTimestampFn<'a> = &'a dyn Fn(&[u8]) -> Option<i64>;
 
@@ -159,7 +162,16 @@ impl<'a> FileCollection<'a> {
             None => return false,
         };
         let head = if kind.is_log() { HeadSummary::new(&bytes, self.first_timestamp) } else { HeadSummary::default() };
-        let host = (kind == FileKind::HostName).then(|| parse_host_name(&bytes)).flatten();
+        let host = match detected_kind {
+            Some(FileKind::HostName) => parse_host_name(&bytes),
+            Some(FileKind::SystemLog) if grouping == Grouping::Loose => {
+                let directory = path.parent().map(file_name).filter(|name| !name.is_empty());
+                directory.filter(|name| {
+                    String::from_utf8_lossy(&bytes).split(' ').take(MAX_HOST_FIELD).any(|field| field == name)
+                })
+            }
+            _ => None,
+        };
         let root = top.join(root).components().collect();
         let mut info = ClassifiedFile {
             kind,

@@ -31,7 +31,7 @@ pub(super) struct ClassifiedFile {
     pub(super) node: Option<String>,
     /// The timestamp of the first server log line in the file.
     pub(super) first_timestamp: Option<i64>,
-    /// The host name, if this is a `hostname` file.
+    /// The host name, if this is a `hostname` file, or a system log in a directory that is named after its host.
     pub(super) host: Option<String>,
     /// The events parsed from the file, if it is a pod description.
     pub(super) pod_events: Vec<PodEvent>,
@@ -186,13 +186,15 @@ impl<'a> NodeDirBuilder<'a> {
     /// Removes and returns the logs of this directory's server, oldest first, followed by the system logs of its host.
     fn take_node_logs(&mut self, root: &Path, grouping: Grouping) -> Vec<ClassifiedLog<'a>> {
         let server_log_count = self.logs.iter().filter(|(entry, _)| entry.kind == FileKind::ServerLog).count();
+        // Next to the journal of the directory's host, a name such as `shop.log` is that of a service, not of another node.
+        let is_host = self.logs.len() == 2 && self.logs.iter().any(|(entry, _)| entry.host.is_some());
         let belongs_to_node = |(entry, log): &mut ClassifiedLog<'_>| {
             let has_generic_path = log.files.iter().all(|path| is_generic_path(path, root));
             entry.kind == FileKind::ServerLog
                 && match grouping {
                     Grouping::Server => true,
                     Grouping::Machine => server_log_count == 1 || has_generic_path,
-                    Grouping::Loose => server_log_count == 1 && has_generic_path,
+                    Grouping::Loose => is_host || (server_log_count == 1 && has_generic_path),
                 }
         };
         let mut node_logs: Vec<_> = self.logs.extract_if(.., belongs_to_node).collect();

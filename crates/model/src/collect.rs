@@ -200,6 +200,9 @@ impl<'a> Collector<'a> {
                 self.times.observe_envelope(hit, origin.envelope_time);
             }
             let preceding_text = &scanned.block.text[..hit.range.start];
+            for event in &mut scanned.events[hit.events.clone()] {
+                lifecycle::complete_agent_position(&self.log, event);
+            }
             let sign = scanned.events[hit.events.clone()].iter().find_map(AbsenceSign::of);
             if sign.is_some() {
                 lifecycle::record_last_output(

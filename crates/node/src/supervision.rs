@@ -138,6 +138,13 @@ impl ServerProcess {
     }
 }
 
+impl PacemakerNode {
+    /// Returns whether Pacemaker last found the server there in a primary component.
+    pub fn is_promoted(&self) -> bool {
+        self.role.as_deref() == Some("Promoted")
+    }
+}
+
 impl FailedOperation {
     /// Returns whether the operation took too long. Pacemaker 2.1 writes `Timed Out`, and 3.0 writes `Timed out`.
     pub fn has_timed_out(&self) -> bool {
@@ -149,7 +156,7 @@ impl PacemakerResource {
     /// Returns the failed promotion on this host, unless Pacemaker has promoted the server since. Until it does, a
     /// server that runs there may be stopped again at any moment.
     pub fn failed_promotion(&self) -> Option<&FailedOperation> {
-        let state = self.own_state().filter(|state| state.role.as_deref() != Some("Promoted"))?;
+        let state = self.own_state().filter(|state| !state.is_promoted())?;
         state.failures.iter().find(|failure| failure.operation == "promote")
     }
 

@@ -320,7 +320,9 @@ impl NodeReader<'_> {
             Some(seqno @ 0..) => Position::Current(seqno),
             _ => {
                 let logged = log.facts.get(LogFact::Seqno).and_then(|seqno| seqno.parse().ok());
-                logged.map_or(Position::Unknown, Position::AtLeast)
+                // A server that waits for its peers logs seqno 0, whatever position it has recovered.
+                let recovered = candidate.and_then(|candidate| Some(candidate.position.as_ref()?.seqno));
+                logged.max(recovered).map_or(Position::Unknown, Position::AtLeast)
             }
         }
     }

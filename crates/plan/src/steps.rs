@@ -352,6 +352,8 @@ impl<'a> Steps<'a> {
         let step = Step::new(stage, Action::Stop, format!("Stop the server{reason}.")).on_node(role_of(node), node);
         let step = step.performing(&shell, Operation::Stop, Risk::Restart);
         let step = Step { check: "the server is not running".to_owned(), postcondition: shell.is_stopped(), ..step };
+        let step =
+            if node.condition == Condition::Down { step.outlined("Keep {nodes} from being restarted.") } else { step };
         offer_to_give_up(step, node)
     }
 
@@ -402,7 +404,11 @@ impl<'a> Steps<'a> {
         let change = match setting.kind {
             BootstrapSettingKind::NewCluster => format!("Remove wsrep_new_cluster from {place}"),
             BootstrapSettingKind::EmptyAddress => {
-                format!("List the addresses of {} after gcomm:// in wsrep_cluster_address, in {place}", list(&names))
+                format!(
+                    "List the addresses of {} after gcomm:// in wsrep_cluster_address of {}, in {place}",
+                    list(&names),
+                    node.name
+                )
             }
         };
         let step =
@@ -473,6 +479,17 @@ impl<'a> Steps<'a> {
             .outlined("Check that {nodes} is Primary.")
             .on(NodeRole::Member, &nodes)
             .until_synced(&shell);
+        let is_only_hope = |last: &&Node| {
+            let mut others = self.state.nodes.iter().filter(|other| other.name != last.name);
+            last.host.is_none() && others.all(|other| other.host.is_some() && !other.condition.is_member())
+        };
+        let step = match node.filter(is_only_hope).filter(|last| last.condition != Condition::Unreachable) {
+            Some(Node { name, .. }) => step.summarized(format!(
+                "Check that {name} is Primary. If it is down too, start no other node: {name} left last, so it is the one \
+                 to bootstrap, as `galera-rca runbook` describes once it has the files of {name}."
+            )),
+            None => step,
+        };
         let mut step = step.or_else("If no node is Primary, do not continue with this plan:", vec![self.collect()]);
         if let Some(node) = node {
             step = offer_to_give_up(step, node);
@@ -562,6 +579,9 @@ impl<'a> Steps<'a> {
         let mut summary = "Do not start any server yet. Run `galera-rca runbook` on the logs of all nodes.".to_owned();
         if let Some(node) = self.state.nodes.iter().find(|node| node.last_service == LastService::Standalone) {
             summary = format!("{summary} Save the data on {} before it joins a cluster.", node.name);
+        }
+        if let Some(last) = self.state.nodes.iter().find(|node| node.last_service == LastService::LastMember) {
+            summary = format!("{summary} {} was the last member, so it is probably the one to bootstrap.", last.name);
         }
         self.offer_single_node(Step { text, ..collect }.summarized(summary))
     }
@@ -774,7 +794,15 @@ impl<'a> Steps<'a> {
             );
         }
         let options = Vec::from_iter(sides.iter().map(|node| format!("`--keep {}`", node_argument(&node.name))));
-        format!("{warning} Back up both sides, and run `galera-rca runbook` with {}.", options.join(" or "))
+        let choice =
+            format!("{warning} Back up both sides, and run `galera-rca runbook` with {}.", options.join(" or "));
+        match sides.iter().find(|side| members.contains(&&side.name)) {
+            Some(serving) => format!(
+                "{choice} The usual choice is {}, whose side has kept serving; that plan rebuilds {at_risk}.",
+                serving.name
+            ),
+            None => choice,
+        }
     }
 
     /// Says how to obtain the steps that rebuild Synced members from `donor`. Only `--keep` allows that.

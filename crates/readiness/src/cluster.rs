@@ -16,7 +16,8 @@ use crate::repair::Change;
 /// Returns the findings from comparing all nodes that have Galera enabled. Empty if there are fewer than two.
 ///
 /// `snapshots` show which nodes are in service, and with which values. Those outrank the majority of the files.
-pub fn findings(nodes: &[NodeConfig], snapshots: &[StatusSnapshot]) -> Vec<CheckFinding> {
+/// `last_name` is the cluster name of the latest primary component in the logs, which decides if there is no majority.
+pub fn findings(nodes: &[NodeConfig], snapshots: &[StatusSnapshot], last_name: Option<&str>) -> Vec<CheckFinding> {
     let nodes: Vec<&NodeConfig> = nodes.iter().filter(|node| node.is_galera_enabled()).collect();
     if nodes.len() < 2 {
         return Vec::new();
@@ -32,7 +33,8 @@ pub fn findings(nodes: &[NodeConfig], snapshots: &[StatusSnapshot]) -> Vec<Check
         };
         for name in &entry.names {
             let variable = (name.as_str(), entry.default.as_deref().unwrap_or_default());
-            findings.extend(check_variable(&nodes, running, (check_id, entry.effect), variable, normalize));
+            let logged = last_name.filter(|_| entry.effect == SettingEffect::Rejected);
+            findings.extend(check_variable(&nodes, (running, logged), (check_id, entry.effect), variable, normalize));
         }
     }
     findings.extend(check_sst_uniform(&nodes));
@@ -143,9 +145,10 @@ impl<'a> RunningValues<'a> {
 }
 
 /// Compares a variable, given with its default value, between the option files and with the running cluster.
+/// `logged` is its value in the last primary component.
 fn check_variable(
     nodes: &[&NodeConfig],
-    running: RunningValues<'_>,
+    (running, logged): (RunningValues<'_>, Option<&str>),
     (check_id, effect): (&'static str, SettingEffect),
     (name, default): (&str, &str),
     normalize: fn(&str) -> String,
@@ -166,10 +169,16 @@ fn check_variable(
     };
     // If no file has the variable, its running value may come from the command line.
     let is_in_files = nodes.iter().any(|node| node.server.get(name).is_some());
-    let Some(right) = running.common(name).filter(|_| is_in_files).map(normalize) else {
-        return Vec::from_iter(
-            mismatch(nodes, check_id, |node| (configured(node), node.server.get(name))).map(complete),
-        );
+    let (right, holder) = match running.common(name).filter(|_| is_in_files) {
+        Some(right) => (normalize(right), "on the running nodes"),
+        None => {
+            let difference = mismatch(nodes, check_id, |node| (configured(node), node.server.get(name)));
+            let is_undecided = difference.as_ref().is_some_and(|finding| finding.needs_decision);
+            match logged.filter(|logged| is_undecided && nodes.iter().any(|node| configured(node) == *logged)) {
+                Some(logged) => (logged.to_owned(), "in the last primary component"),
+                None => return Vec::from_iter(difference.map(complete)),
+            }
+        }
     };
     let mut findings = Vec::new();
     for node in nodes.iter().filter(|node| configured(node) != right) {
@@ -179,7 +188,7 @@ fn check_variable(
             CheckFinding::new(if is_in_service { "setting-differs-from-running" } else { check_id }, &node.name)
                 .with_settings(node.server.get(name).or(node.server.get("wsrep_on")))
                 .with_text("value", configured(node))
-                .with_text("values", format!("{} on {}; {right} on the running nodes", configured(node), node.name))
+                .with_text("values", format!("{} on {}; {right} {holder}", configured(node), node.name))
                 .with_text("right", &right);
         findings.push(complete(finding));
     }

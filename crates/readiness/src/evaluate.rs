@@ -4,11 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_node::configuration::option_file::normalize_option_name;
+use galera_rca_node::configuration::table::option_tables;
 use galera_rca_rules::tables::{
     ConfigCheck, LoggedOption, Prerequisite, Proof, StartupOutcome, TakesEffect, config_check, prerequisites,
 };
 use galera_rca_text::printable::sanitize;
 
+use crate::configuration::spelling::intended_name;
 use crate::finding::fix_text;
 use crate::hidden::add_exact_changes;
 use crate::last_start::changed_options;
@@ -38,6 +40,11 @@ impl Requirement {
         &prerequisites()[self.id]
     }
 
+    /// Returns the server option of which its subject is a misspelling, if it is about the options of the server.
+    pub fn intended_option(&self) -> Option<&'static str> {
+        intended_server_option(&self.subject).filter(|_| self.id == "server-options")
+    }
+
     /// Returns whether both are the same prerequisite, whatever their subjects.
     pub fn has_prerequisite_of(&self, other: &Self) -> bool {
         self.id == other.id
@@ -47,6 +54,12 @@ impl Requirement {
     pub fn overlaps(&self, other: &Self) -> bool {
         self.id == other.id && (self.subject == other.subject || self.subject.is_empty() || other.subject.is_empty())
     }
+}
+
+/// Returns the server option of which `name` is a misspelling, or `None` if it is correct or resembles no single option.
+pub fn intended_server_option(name: &str) -> Option<&'static str> {
+    let names = Vec::from_iter(option_tables().last()?.options().map(|spec| spec.name));
+    intended_name(name, &names).filter(|intended| *intended != name)
 }
 
 /// The first thing that an obstacle prevents.
@@ -237,7 +250,7 @@ impl Readiness {
 
     /// Evaluates option files without any other evidence. No prerequisite is then [`Status::Met`].
     pub fn of_option_files(configurations: &[NodeConfig]) -> Self {
-        let mut findings = cluster::findings(configurations, &[]);
+        let mut findings = cluster::findings(configurations, &[], None);
         findings.extend(configurations.iter().flat_map(|node| configuration::findings(node, Default::default())));
         add_exact_changes(&mut findings, configurations);
         Self::evaluate(&mut findings, configurations, TrustTable::default(), &ClusterModel::without_logs())

@@ -25,7 +25,7 @@ pub mod repair;
 pub mod tls;
 pub mod volumes;
 
-pub use evaluate::{MissingFact, Obstacle, Readiness, Requirement, Stage, Status};
+pub use evaluate::{MissingFact, Obstacle, Readiness, Requirement, Stage, Status, intended_server_option};
 pub use finding::CheckFinding;
 pub use hidden::with_hidden_obstacles;
 pub use node_config::{CitedFileLine, NodeConfig};

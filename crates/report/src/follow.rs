@@ -18,18 +18,18 @@ use textwrap::core::display_width;
 use super::html::labels::count_with_noun;
 use super::incidents::wording;
 use super::labels::{describe_location, describe_unnamed_peer, severity_name};
-use super::text::{LABEL_WIDTH, TextOptions, TextWriter, severity_style};
+use super::text::{LABEL_WIDTH, TextOptions, TextWriter, severity_style, wrap};
 
 /// The note for a failure whose end the server does not log.
 const UNLOGGED_END: &str = "The end of this cannot be seen in the log. The incident is closed when its lines stop.";
 
 /// Writes one event as terminal text. An incident gets a block when it opens, gets worse or has another next step.
-/// Everything else is one line, which is never wrapped, so that it can be searched for.
+/// Everything else is one line. It is wrapped only if `is_terminal` is set, so that it can be searched for in a file.
 ///
 /// # Errors
 /// Returns an error if writing to `out` fails.
-pub fn write(out: &mut dyn Write, event: &FollowEvent, options: TextOptions) -> io::Result<()> {
-    let mut page = TextWriter { out, options };
+pub fn write(out: &mut dyn Write, event: &FollowEvent, options: TextOptions, is_terminal: bool) -> io::Result<()> {
+    let mut page = EventWriter { text: TextWriter { out, options }, is_terminal };
     let (plain, green) = (Style::new(), AnsiColor::Green.on_default().bold());
     match event {
         FollowEvent::Opened(event) => page.write_incident(event, label_of(&event.status), &event.details.impact),
@@ -72,10 +72,18 @@ pub fn write(out: &mut dyn Write, event: &FollowEvent, options: TextOptions) -> 
     }
 }
 
-impl TextWriter<'_> {
+struct EventWriter<'a> {
+    text: TextWriter<'a>,
+    is_terminal: bool,
+}
+
+impl EventWriter<'_> {
     fn write_event_line(&mut self, at: ReportTimestamp, style: Style, label: &str, text: &str) -> io::Result<()> {
-        let heading = self.paint(style, &format!("{}  {label}", at.format_time()));
-        writeln!(self.out, "{heading}  {}", printable(text.as_bytes()))
+        let (heading, text) = (format!("{}  {label}", at.format_time()), printable(text.as_bytes()));
+        let width = self.text.options.width.saturating_sub(display_width(&heading) + 2);
+        let rows = if self.is_terminal { wrap(&text, width) } else { vec![text] };
+        let separator = format!("\n{}", " ".repeat(LABEL_WIDTH));
+        writeln!(self.text.out, "{}  {}", self.text.paint(style, &heading), rows.join(&separator))
     }
 
     fn write_follow_summary(&mut self, summary: &FollowSummary) -> io::Result<()> {
@@ -85,10 +93,10 @@ impl TextWriter<'_> {
         self.write_event_line(summary.at, Style::new().bold(), "END", &format!("{lines} read, {gaps}, {open} open"))?;
         let mut nodes = summary.now.clone();
         nodes.retain(|node| node.own_log || node.state != OperationalState::Unknown);
-        self.write_field("STATUS", &super::summary::summarize_nodes(&nodes, Some(summary.at)))?;
+        self.text.write_field("STATUS", &super::summary::summarize_nodes(&nodes, Some(summary.at)))?;
         for status in &summary.open {
             let text = format!("#{} {}", status.number, status.title);
-            self.write_headline(severity_style(status.severity), label_of(status), &text)?;
+            self.text.write_headline(severity_style(status.severity), label_of(status), &text)?;
         }
         Ok(())
     }
@@ -102,12 +110,12 @@ impl TextWriter<'_> {
         let label = format!("{label}  #{}", status.number);
         self.write_event_line(event.at, severity_style(status.severity), &label, headline)?;
         let place = details.evidence.first().map(|line| format!(" ({}:{})", line.input, line.line));
-        self.write_field("CAUSE", &format!("{cause}{}", place.unwrap_or_default()))?;
+        self.text.write_field("CAUSE", &format!("{cause}{}", place.unwrap_or_default()))?;
         if !status.node_known {
-            self.write_field("NODE", &describe_unnamed_peer(&status.node.to_string()))?;
+            self.text.write_field("NODE", &describe_unnamed_peer(&status.node.to_string()))?;
         }
         self.write_next_step(event)?;
-        self.write_field("NOTE", if details.is_end_unlogged { UNLOGGED_END } else { "" })
+        self.text.write_field("NOTE", if details.is_end_unlogged { UNLOGGED_END } else { "" })
     }
 
     /// Writes CHECK, unless it is already on the screen, and FIX.
@@ -115,16 +123,16 @@ impl TextWriter<'_> {
         let (details, is_new) = (&event.details, !event.is_check_known);
         if let Some(check) = details.check.as_ref().filter(|_| is_new) {
             self.write_command("CHECK", &format!("On {}:", describe_location(&check.on)), &check.run)?;
-            self.write_field("", &check.missing_values_note())?;
-            self.write_verbatim("", &check.lookup_command)?;
+            self.text.write_field("", &check.missing_values_note())?;
+            self.text.write_verbatim("", &check.lookup_command)?;
         } else if let Some(check) = details.success_check.as_ref().filter(|_| is_new) {
             self.write_command("CHECK", &super::summary::introduce_success_check(check), &check.run)?;
         }
         if let Some(fix) = &details.fix {
             for (index, (number, item)) in fix.numbered().enumerate() {
                 let text = format!("{number}{}", super::screen::describe_fix_item(item));
-                self.write_field(if index == 0 { "FIX" } else { "" }, &text)?;
-                self.write_verbatim("", &item.lines.join("\n"))?;
+                self.text.write_field(if index == 0 { "FIX" } else { "" }, &text)?;
+                self.text.write_verbatim("", &item.lines.join("\n"))?;
             }
         }
         Ok(())
@@ -132,12 +140,12 @@ impl TextWriter<'_> {
 
     /// Writes a command after its lead-in, on the same line if both fit.
     fn write_command(&mut self, label: &str, lead_in: &str, command: &str) -> io::Result<()> {
-        if LABEL_WIDTH + display_width(lead_in) + display_width(command) < self.options.width {
-            let command = self.paint(AnsiColor::Cyan.on_default(), command);
-            return self.write_labeled_line(label, &format!("{} {command}", printable(lead_in.as_bytes())));
+        if LABEL_WIDTH + display_width(lead_in) + display_width(command) < self.text.options.width {
+            let command = self.text.paint(AnsiColor::Cyan.on_default(), command);
+            return self.text.write_labeled_line(label, &format!("{} {command}", printable(lead_in.as_bytes())));
         }
-        self.write_field(label, lead_in)?;
-        self.write_verbatim("", command)
+        self.text.write_field(label, lead_in)?;
+        self.text.write_verbatim("", command)
     }
 }
 

@@ -13,8 +13,8 @@ use galera_rca_text::prose::format_name_list;
 
 use crate::html::picture::time::format_duration;
 
-/// Nodes that went down further apart than this are not reported with a common time.
-const SAME_TIME_WINDOW: TimeDelta = TimeDelta::seconds(60);
+/// Nodes that reached their state further apart than this are not reported with a common time.
+const SAME_TIME_WINDOW: TimeDelta = TimeDelta::seconds(5);
 
 /// The duration of an ongoing outage is omitted below this value, because it only shows where the logs end.
 const MIN_ONGOING_OUTAGE_SECONDS: i64 = 60;
@@ -67,11 +67,11 @@ pub(crate) fn describe_node_groups(nodes: &[NodeStatus], logs_end: Option<Report
 fn describe_state(group: &[&NodeStatus], is_worst: bool, logs_end: Option<ReportTimestamp>) -> Option<String> {
     // The weakest statement is the one that is true for the whole group.
     let latest = group.iter().max_by_key(|node| (node.available_state_at_log_end().is_some(), node.since))?;
-    // "Down since" the latest time is true for the whole group, but "shut down at" that time is not.
     let first = group.iter().filter_map(|node| node.since).min();
     let apart = first.zip(latest.since).map(|(first, last)| last.instant() - first.instant());
-    let agree = group.iter().all(|node| node.qualifier() == latest.qualifier())
-        && !(latest.state == OperationalState::Stopped && apart > Some(SAME_TIME_WINDOW));
+    // "Since" the latest time is true of the whole group, but "shut down at" that time is not.
+    let window = if latest.state == OperationalState::Stopped { TimeDelta::zero() } else { SAME_TIME_WINDOW };
+    let agree = group.iter().all(|node| node.qualifier() == latest.qualifier()) && apart <= Some(window);
     let in_full = agree && (is_worst || latest.state.has_failed());
     Some(if in_full { latest.describe(logs_end) } else { latest.describe_briefly() })
 }

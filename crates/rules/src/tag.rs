@@ -57,6 +57,12 @@ pub enum Tag {
     SilentDeath,
     /// It reports a side effect of the restart of another node.
     RestartEffect,
+    /// It reports how a supervisor reacts to a node that does not start, so the reason for that is the real fault.
+    SupervisorReaction,
+    /// It reports a start to which the peers do not respond, which also explains why they had lost that node.
+    UnansweredStart,
+    /// It reports a start whose connections all peers refuse, as the host of a stopped server does.
+    FoundNoPeer,
 }
 
 impl Tag {

@@ -159,7 +159,7 @@ impl NodeFiles {
         }
         let mut findings = with_hidden_obstacles(nodes, |nodes| {
             let mut findings = Vec::from_iter(nodes.iter().flat_map(|node| configuration::findings(node, targets)));
-            findings.extend(cluster::findings(nodes, &of_members));
+            findings.extend(cluster::findings(nodes, &of_members, model.last_cluster_name()));
             joining::add_findings(&mut findings, nodes, &catalogs, model);
             findings
         });

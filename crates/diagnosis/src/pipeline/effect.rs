@@ -11,7 +11,7 @@ use galera_rca_model::cluster::{ClusterModel, NodeHistory};
 use galera_rca_model::ids::ClusterId;
 use galera_rca_model::state::OperationalState;
 use galera_rca_model::thresholds::{INCIDENT_GAP, SAME_EVENT_WINDOW};
-use galera_rca_readiness::Stage;
+use galera_rca_readiness::{Obstacle, Stage};
 use galera_rca_rules::schema::{ResolvedBy, Role, Severity};
 
 use super::fold::Fault;
@@ -159,7 +159,9 @@ impl<'a> ClusterEffects<'a> {
         }
         let is_harmless = match finding.source {
             Source::Log => !is_confirmed && (self.has_stopped_recurring(finding) || self.is_contradicted(finding)),
-            Source::Check => !self.is_configuration_check && self.are_in_service(finding),
+            Source::Check => {
+                !self.is_configuration_check && self.are_in_service(finding) && !self.keeps_sides_apart(finding)
+            }
             Source::Status | Source::Stall | Source::Compare | Source::Model => false,
         };
         (!is_harmless).then_some(Effect::ClientsFailing)
@@ -200,6 +202,14 @@ impl<'a> ClusterEffects<'a> {
         finding
             .nodes()
             .all(|name| self.nodes.get(name).is_some_and(|node| self.model.is_seen_serving_after(node, began)))
+    }
+
+    /// Returns whether a finding blocks the network of a node while the cluster has several primary components.
+    fn keeps_sides_apart(&self, finding: &Finding<'_>) -> bool {
+        let blocks_group =
+            |obstacle: &Obstacle| obstacle.blocks == Stage::Join && obstacle.fails.prerequisite().needs_network;
+        finding.scope.obstacle.as_ref().is_some_and(blocks_group)
+            && self.model.data_histories().iter().any(|(_, history)| !history.sides.is_empty())
     }
 
     /// Returns whether all nodes of a finding are known to be in service.

@@ -14,6 +14,7 @@ use galera_rca_model::thresholds::{MAX_CAUSE_TO_STALL_GAP, SAME_EVENT_WINDOW};
 use galera_rca_readiness::{MissingFact, Obstacle, Readiness, Stage, Status};
 use galera_rca_rules::schema::{ResolvedBy, Role, Severity};
 use galera_rca_rules::tables::{Handshake, Proof};
+use galera_rca_rules::tag::Tag;
 
 use crate::diagnose::matching::finding::Finding;
 use crate::verify::verdict::{combined_outcome, confirms_claim};
@@ -185,7 +186,29 @@ pub(super) fn fold<'a>(
         });
     }
     fold_other_ends(&mut faults);
+    fold_reactions(&mut faults);
     faults
+}
+
+/// Folds the open reactions of a supervisor under a fault that keeps a server from starting.
+fn fold_reactions(faults: &mut Vec<Fault<'_>>) {
+    let is_reaction = |finding: &Finding<'_>| finding.scope.tags.contains(&Tag::SupervisorReaction);
+    let prevents_start = |cause: &Finding<'_>| {
+        // A supervisor starts a server again after its death or its loss of contact.
+        let is_passing =
+            cause.scope.tags.contains(&Tag::ServerDeath) || cause.scope.resolved_by == Some(ResolvedBy::Reconnect);
+        let is_logged = cause.role == Some(Role::Cause) && !cause.observed.follows_error && !is_passing;
+        cause.is_open_error() && !is_reaction(cause) && (is_logged || cause.scope.prevents_start)
+    };
+    if !faults.iter().any(|fault| prevents_start(&fault.root)) {
+        return;
+    }
+    for reaction in Vec::from_iter(faults.extract_if(.., |fault| is_reaction(&fault.root) && fault.root.is_open())) {
+        if let Some(cause) = most_current(faults, prevents_start) {
+            cause.root.scope.prevents_bootstrap |= reaction.root.scope.prevents_bootstrap;
+            cause.add_symptom(reaction);
+        }
+    }
 }
 
 /// Returns whether the other end of a connection, which the logs do not name, may be no member. It is one if all nodes have

@@ -3,11 +3,12 @@
 use galera_rca_document::{CheckResult, Diagnosis, Source};
 use galera_rca_plan::fault::{self, Basis};
 use galera_rca_readiness::Obstacle;
-use galera_rca_rules::schema::{RemedyKind, Risk, Role, Severity};
+use galera_rca_rules::schema::{RemedyKind, ResolvedBy, Risk, Role, Severity};
 use galera_rca_rules::tables::{TakesEffect, procedures_against};
 use galera_rca_rules::tag::Tag;
 
 use super::fold::Fault;
+use crate::diagnose::matching::finding::Finding;
 use crate::recovery::OpenFaults;
 
 /// The part that a fault has in the plan.
@@ -63,9 +64,17 @@ fn independent_faults<'f, 'a>(faults: &'f [Fault<'a>], min_severity: Severity) -
     });
     let causes = Vec::from_iter(open.iter().filter(|(_, fault)| is_cause(fault)).map(|(_, fault)| fault.nodes()));
     let has_cause = |node: &str| causes.iter().any(|nodes| nodes.contains(node));
+    let unanswered = open.iter().filter(|(_, fault)| fault.root.scope.tags.contains(&Tag::UnansweredStart));
+    let unanswered = Vec::from_iter(unanswered.map(|(_, fault)| fault.nodes()));
     open.retain(|(_, fault)| {
-        let is_consequence = fault.root.role == Some(Role::Symptom) || fault.root.observed.follows_error;
-        !(is_consequence && fault.nodes().iter().all(has_cause))
+        let Finding { role, observed, scope, .. } = &fault.root;
+        let is_consequence = *role == Some(Role::Symptom) || observed.follows_error;
+        // The peers cannot tell a partition from a frozen server, but the log of that server can.
+        let is_guess_of_peers = scope.resolved_by == Some(ResolvedBy::Reconnect)
+            && !scope.tags.contains(&Tag::UnansweredStart)
+            && unanswered.contains(&fault.nodes())
+            && observed.observed_by.iter().all(|observer| !fault.nodes().contains(observer));
+        !is_guess_of_peers && !(is_consequence && fault.nodes().iter().all(has_cause))
     });
     open
 }
@@ -92,7 +101,9 @@ pub(super) fn describe(fault: &Fault<'_>, rank: usize) -> Option<fault::Fault> {
 }
 
 /// Adds a fault to `open`, with the title and the remedies that were `written` for it. Faults must be added in rank order.
-pub(super) fn add(open: &mut OpenFaults, mut fault: fault::Fault, part: Part, written: &Diagnosis) {
+///
+/// Returns whether it is independent of the others: a cause, or a symptom that is all that is known of a fault.
+pub(super) fn add(open: &mut OpenFaults, mut fault: fault::Fault, part: Part, written: &Diagnosis) -> bool {
     fault.title.clone_from(&written.title);
     // An outage without a known cause has no remedy besides the steps that the planner derives from the states.
     if fault.basis != Basis::Effect {
@@ -103,7 +114,7 @@ pub(super) fn add(open: &mut OpenFaults, mut fault: fault::Fault, part: Part, wr
     fault.changes_tls_files = changes_tls_files(&fault.remedies, written.tags.contains(&Tag::Tls));
     open.all.push(fault.clone());
     match part {
-        Part::None => return,
+        Part::None => return false,
         Part::Repaired => {}
         Part::Guess { has_cause, is_explained_by_files } => {
             // A guess would only distract from a known cause. Without one, one guess for each node is enough.
@@ -118,7 +129,11 @@ pub(super) fn add(open: &mut OpenFaults, mut fault: fault::Fault, part: Part, wr
             }
         }
     }
+    let is_cause = matches!(part, Part::Repaired) && !written.follows_error && !written.is_symptom();
+    let is_elsewhere = fault.nodes.iter().any(|node| open.planned.iter().all(|earlier| !earlier.nodes.contains(node)));
+    let has_fix = written.remedy.iter().any(|remedy| remedy.kind == RemedyKind::Fix);
     open.planned.push(fault);
+    is_cause || (written.is_symptom() && is_elsewhere && has_fix)
 }
 
 /// Returns whether `remedies` may replace a file that a running server must then load.

@@ -1,9 +1,15 @@
 //! Says whether clients can write during a failure, and what the next failure would cost.
 
+use chrono::NaiveDateTime;
+use galera_rca_document::node_status::NodeStatus;
+use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{Diagnosis, Document, Effect, Source};
 use galera_rca_model::cluster::{ClusterModel, NodeHistory};
 use galera_rca_model::ids::ClusterId;
+use galera_rca_model::log::Log;
 use galera_rca_model::state::OperationalState;
+use galera_rca_model::thresholds::CLOCK_SKEW;
+use galera_rca_rules::tag::Tag;
 use galera_rca_text::printable::sanitize;
 use galera_rca_text::prose::format_name_list;
 
@@ -31,7 +37,9 @@ pub(super) fn service(model: &ClusterModel<'_>, document: &Document) -> Option<S
     }
     let fails_clients =
         |diagnosis: &Diagnosis| diagnosis.effect == Some(Effect::ClientsFailing) && diagnosis.source != Source::Check;
-    if document.diagnoses.iter().any(fails_clients) {
+    let is_split = |diagnosis: &Diagnosis| diagnosis.effect.is_some() && diagnosis.tags.contains(&Tag::SplitBrain);
+    let is_split = document.diagnoses.iter().any(is_split);
+    if !is_split && document.diagnoses.iter().any(fails_clients) {
         return Some("Clients may be blocked or get errors.".to_owned());
     }
     let status_of = |node: &NodeHistory<'_>| document.now.iter().find(|status| status.node == sanitize(node.name));
@@ -47,10 +55,7 @@ pub(super) fn service(model: &ClusterModel<'_>, document: &Document) -> Option<S
                 format_name_list(&donors)
             ));
         }
-        let is_out =
-            |state: OperationalState| state.has_failed() || state.has_ended() || state == OperationalState::Joining;
-        let are_all_out = nodes.len() > 1 && nodes.iter().all(|(_, status)| status.own_log && is_out(status.state));
-        return are_all_out.then(|| "Clients cannot write on any of these nodes.".to_owned());
+        return describe_without_synced_node(model, &nodes);
     }
     let is_proven = serving.iter().all(|(_, status)| status.state == OperationalState::Synced);
     let can = if is_proven { "can" } else { "could still" };
@@ -61,8 +66,27 @@ pub(super) fn service(model: &ClusterModel<'_>, document: &Document) -> Option<S
         let sides = sanitize(&Vec::from_iter(sides).join("; "));
         return Some(format!("Clients {can} write on separate sides ({sides}), which do not replicate to each other."));
     }
+    if is_split && serving.len() > 1 {
+        return Some(format!("Clients {can} write on {names}, which are not all in the same cluster."));
+    }
     if document.diagnoses.iter().any(|diagnosis| diagnosis.effect == Some(Effect::DataAtRisk)) {
         return Some(format!("Clients {can} write on {names}, although data is at risk."));
+    }
+    // A running server logs the connection of a starting peer.
+    let last_line =
+        serving.iter().map(|(node, _)| model.log_of(node).and_then(Log::end_time)).collect::<Option<Vec<_>>>();
+    let has_started_since = |node: &NodeHistory<'_>, since: NaiveDateTime| {
+        let log = model.log_of(node).filter(|log| log.has_last_run_used_galera());
+        log.and_then(|log| log.cluster_time(log.last_start()?.time)).is_some_and(|start| start > since + CLOCK_SKEW)
+    };
+    if let Some(since) = last_line.into_iter().flatten().max().filter(|_| !is_proven)
+        && let Some((starter, _)) = nodes.iter().find(|(node, _)| has_started_since(node, since))
+        && document.diagnoses.iter().any(|found| found.effect.is_some() && found.tags.contains(&Tag::FoundNoPeer))
+    {
+        let (since, starter) = (ReportTimestamp::from(since).format_time(), sanitize(starter.name));
+        return Some(format!(
+            "The cluster may be down: no line from {names} since {since}, although {starter} was started. Check them."
+        ));
     }
     let sizes = serving.iter().filter_map(|(node, _)| model.log_of(node)?.primary_component_size());
     let is_reduced = serving.len() < nodes.len() || document.now.iter().any(|status| status.state.has_ended());
@@ -72,6 +96,55 @@ pub(super) fn service(model: &ClusterModel<'_>, document: &Document) -> Option<S
         _ => "",
     };
     Some(format!("Clients {can} write on {names}{risk}."))
+}
+
+/// Says whether clients can write if no node is known to be Synced. A node without evidence of its own may still be.
+fn describe_without_synced_node(model: &ClusterModel<'_>, nodes: &[(&NodeHistory<'_>, &NodeStatus)]) -> Option<String> {
+    let (seen, unseen): (Vec<_>, Vec<_>) = nodes.iter().map(|(_, status)| *status).partition(|status| status.own_log);
+    let is_out =
+        |state: OperationalState| state.has_failed() || state.has_ended() || state == OperationalState::Joining;
+    if nodes.len() < 2 || seen.is_empty() || !seen.iter().all(|status| is_out(status.state)) {
+        return None;
+    }
+    let names =
+        |nodes: &[&NodeStatus]| format_name_list(&Vec::from_iter(nodes.iter().map(|status| status.node.as_str())));
+    if unseen.is_empty() {
+        return Some("Clients cannot write on any of these nodes.".to_owned());
+    }
+    let mut resources = model.nodes().filter_map(|node| node.live.supervision?.pacemaker.as_ref());
+    if let Some(resource) = resources.find(|resource| resource.has_quorum == Some(true) && resource.holds.is_empty()) {
+        let is_promoted = |status: &&NodeStatus| {
+            resource.nodes.iter().any(|own| own.is_promoted() && sanitize(&own.name) == status.node)
+        };
+        return Some(match Vec::from_iter(unseen.iter().copied().filter(is_promoted)) {
+            promoted if promoted.is_empty() => "Clients cannot write: Pacemaker shows no node as Promoted.".to_owned(),
+            promoted => format!(
+                "Clients can write only on {}, which Pacemaker shows as Promoted. The newest writes are only there.",
+                names(&promoted)
+            ),
+        });
+    }
+    let (last_members, departed): (Vec<_>, Vec<_>) =
+        unseen.iter().partition(|status| status.last_state.is_some_and(OperationalState::is_available));
+    let have_left_in_order = nodes.iter().filter(|(_, status)| status.own_log).all(|(node, _)| {
+        node.open_outage()
+            .and_then(|outage| node.intervals_of(outage).first())
+            .is_some_and(|first| matches!(first.state, OperationalState::Stopping | OperationalState::Stopped))
+    });
+    Some(if last_members.is_empty() {
+        format!("Clients cannot write, unless {} (no log) was bootstrapped after leaving.", names(&departed))
+    } else if have_left_in_order {
+        format!(
+            "Clients can write at most on {} (no log), which stayed Primary when the others left, and may alone have the newest writes.",
+            names(&last_members)
+        )
+    } else {
+        format!(
+            "Clients cannot write on {}, and probably not on {} (no log), which lost its peers.",
+            names(&seen),
+            names(&last_members)
+        )
+    })
 }
 
 /// Returns the node of a two-node cluster that is known only from the log of the other one, if that one has died.

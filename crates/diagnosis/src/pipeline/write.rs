@@ -9,14 +9,14 @@ use galera_rca_document::node_names::NodeNames;
 use galera_rca_document::node_status::NodeStatus;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{
-    CheckResult, Diagnosis, Document, Evidence, EvidenceRole, FoldedSymptom, InputSummary, RemedyStep,
+    CheckResult, Diagnosis, Document, Effect, Evidence, EvidenceRole, FoldedSymptom, InputSummary, RemedyStep,
     UndecidedPrerequisite, Verdict,
 };
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::cluster::incidents::IncidentId;
 use galera_rca_model::thresholds::INCIDENT_GAP;
 use galera_rca_readiness::repair::Change;
-use galera_rca_readiness::{MissingFact, Readiness};
+use galera_rca_readiness::{MissingFact, Readiness, Requirement};
 use galera_rca_rules::schema::{RemedyKind, Risk, Severity};
 use galera_rca_rules::table::RuleTable;
 use galera_rca_rules::tables::StartupOutcome;
@@ -101,9 +101,9 @@ pub(super) fn write(
     for ((fault, part), rank) in ranked.into_iter().zip(parts).zip(1..) {
         let incident = fault.root.scope.incident.filter(|_| fault.root.severity >= Severity::Warning);
         let to_repair = open_faults::describe(&fault, rank);
-        let diagnosis = write_fault(fault);
+        let mut diagnosis = write_fault(fault);
         if let Some(to_repair) = to_repair {
-            open_faults::add(&mut open, to_repair, part, &diagnosis);
+            diagnosis.is_independent = open_faults::add(&mut open, to_repair, part, &diagnosis);
         }
         if rank > listed_count {
             continue;
@@ -310,7 +310,11 @@ fn write_fault(fault: Fault<'_>) -> Diagnosis {
         requirement: failed.prerequisite().requirement.clone(),
         run: run.to_owned(),
     });
+    let intended = fault.root.scope.fails.as_ref().and_then(Requirement::intended_option);
     let mut diagnosis = Diagnosis { id, rule, effect, verified, is_corrected, undecided, ..write_finding(fault.root) };
+    if let Some(name) = intended.filter(|_| diagnosis.source == Source::Log) {
+        diagnosis.cause += &format!(" It is probably a misspelling of {name}.");
+    }
     if awaits_restart && diagnosis.severity == Severity::Warning {
         diagnosis.title = format!("{} will not rejoin after a restart: {}", diagnosis.node, diagnosis.title);
     }
@@ -323,9 +327,17 @@ fn write_fault(fault: Fault<'_>) -> Diagnosis {
             format!("The current files of {nodes} no longer have the fault that the log reports: {cause}");
         diagnosis.verify.clear();
     }
+    let is_proof = |check: &Finding<'_>| check.source == Source::Check && effect.is_some();
+    let obstacle = fault.confirmations.iter().position(|check| is_proof(check) && check.scope.obstacle.is_some());
+    let setting = fault.confirmations.iter().position(|check| is_proof(check) && effect == Some(Effect::DataAtRisk));
     let mut checks = Vec::from_iter(fault.confirmations.into_iter().map(write_finding));
     if let Some(nodes) = adopted_nodes {
         adopt_cause(&mut diagnosis, &mut checks, nodes);
+    } else if let Some(index) = setting {
+        diagnosis.cause_in_files = Some(checks[index].cause.clone());
+    } else if let Some(index) = obstacle.filter(|_| checks.len() == 1 && diagnosis.nodes().count() == 1) {
+        // The rule lists what may be wrong, whereas the check has seen what is.
+        diagnosis.cause.clone_from(&checks[index].cause);
     }
     for check in checks {
         add_supporting_lines(&mut diagnosis, check.evidence);

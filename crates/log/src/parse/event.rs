@@ -525,6 +525,8 @@ events! {
     /// `Recovered position: <uuid>:1234` (`sql/wsrep_mysqld.cc`), `Recovered position <uuid>:1234`
     /// (`scripts/mysqld_safe.sh`, `scripts/galera_recovery.sh`).
     "recovered-position" => RecoveredPosition { uuid: GaleraId, seqno: i64 },
+    /// `Last commit version found:  1234` (`heartbeat/galera.in`): the seqno that Pacemaker's agent has read or recovered.
+    "agent-position" => AgentPosition { seqno: i64 },
     /// `Last wsrep seqno to be recovered 357` (`sql/handler.cc`): the last transaction that a crash recovery found prepared.
     "prepared-seqno" => PreparedSeqno { seqno: i64 },
     /// `Recovering GCache ring buffer: found gapless sequence 1-14` (`gcache/src/gcache_rb_store.cpp`).

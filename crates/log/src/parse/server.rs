@@ -211,6 +211,12 @@ pub(crate) fn prepared_seqno(message: &[u8]) -> Option<Event> {
     Some(Event::PreparedSeqno { seqno })
 }
 
+/// Reads `Last commit version found:  1234`, which the galera agent of Pacemaker logs with two spaces.
+pub(crate) fn agent_position(message: &[u8]) -> Option<Event> {
+    let seqno = run_parser(preceded((skip_past("Last commit version found: "), opt(tag(" "))), seqno), message)?;
+    Some(Event::AgentPosition { seqno })
+}
+
 /// Reads the assertions of InnoDB (`Assertion failure in file F line N`, MySQL `in thread T in file F line N`,
 /// MySQL 8 `Assertion failure: F:N:…`) and of the C library (``mariadbd: F:N: …: Assertion `…' failed.``).
 pub fn assertion(message: &[u8]) -> Option<Event> {

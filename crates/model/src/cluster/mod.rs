@@ -311,7 +311,10 @@ impl<'a> ClusterModel<'a> {
         let mut candidates = Vec::new();
         for node in self.nodes_of(self.logs[line.log].cluster) {
             let left = node.outages_from(line).next().and_then(|outage| outage.start.at).filter(|left| *left <= at);
-            if left.is_some() || node.log.is_none() {
+            // A server that its own log shows to be stopped connects to nobody.
+            let is_stopped =
+                node.log.is_some() && node.interval_at(at).is_some_and(|own| own.state == OperationalState::Stopped);
+            if (left.is_some() && !is_stopped) || node.log.is_none() {
                 candidates.push((node, left));
             }
         }
@@ -438,14 +441,14 @@ impl<'a> ClusterModel<'a> {
         let Some(node) = self.nodes.get_mut(&node) else { return };
         // The peers only noticed what this line explains.
         let noticed = node.intervals.pop_if(|current| current.basis == Basis::PeerLog && !current.state.is_available());
-        let not_before = noticed.and_then(|interval| interval.not_before).or(line.at).min(line.at);
-        node.intervals.push(StateInterval {
-            state,
-            start: line,
-            reason: reason.into(),
-            basis: Basis::Host,
-            process: None,
-            not_before,
+        let not_before = noticed.as_ref().and_then(|interval| interval.not_before).or(line.at).min(line.at);
+        let exit =
+            StateInterval { state, start: line, reason: reason.into(), basis: Basis::Host, process: None, not_before };
+        // A supervisor may report a death long after the peers have lost the server.
+        let is_earlier = |noticed: &StateInterval| noticed.start.at.map(|at| at + thresholds::CLOCK_SKEW) < line.at;
+        node.intervals.push(match noticed.filter(|noticed| state == OperationalState::Killed && is_earlier(noticed)) {
+            Some(noticed) => StateInterval { state, ..noticed },
+            None => exit,
         });
         node.update_outages();
     }

@@ -102,6 +102,11 @@ pub(super) fn merge(
     for tail in &node.lost_tails {
         add_death_in_tail(logs, tail, &mut own);
     }
+    if let Some(first) = own.first_mut().filter(|first| first.state == OperationalState::Aborted) {
+        // The log begins with a failed start, so the node has left at some time since its peers last reported it.
+        let last_report = observations.iter().rfind(|observation| Some(observation.at) < first.start.at);
+        first.not_before = last_report.map(|observation| observation.at).or(first.not_before);
+    }
     let mut own = own.into_iter().peekable();
     for observation in observations {
         if node.log.is_some_and(|log| logs[log].omits_states_at(observation.at)) {

@@ -82,10 +82,12 @@ impl<'a> ClusterModel<'a> {
         failures + usize::from(failures > 0 && is_starting)
     }
 
-    /// Returns the first abort in the open outage of a node whose server keeps failing to start.
-    pub fn first_failure_of_loop<'n>(&self, node: &'n NodeHistory<'_>) -> Option<&'n StateInterval> {
-        let outage = node.open_outage().filter(|_| node.log.is_some_and(|log| self.failed_starts(log) > 1))?;
-        node.intervals_of(outage).iter().find(|interval| interval.state == OperationalState::Aborted)
+    /// Returns the end of the last server of a node that got beyond its start, or else of the first one that failed to start.
+    pub fn down_since<'n>(&self, node: &'n NodeHistory<'_>) -> Option<&'n StateInterval> {
+        let is_down =
+            |interval: &&StateInterval| interval.state.has_ended() || interval.state == OperationalState::Joining;
+        let since_running = node.intervals_of(node.open_outage()?).iter().rev().take_while(is_down);
+        since_running.filter(|interval| interval.state.has_ended()).last()
     }
 
     /// Describes the latest server processes in a log.

@@ -30,6 +30,22 @@ impl<'a> ClusterModel<'a> {
         self.has_one_cluster_name() || self.nodes().any(lists_all)
     }
 
+    /// Returns the cluster name of the server that became Synced last, unless the logs show several clusters.
+    pub fn last_cluster_name(&self) -> Option<&'a str> {
+        let mut latest = None;
+        for log in self.logs.iter().filter(|log| log.identity.was_in_primary) {
+            if log.cluster != ClusterId::MAIN {
+                return None;
+            }
+            let served = log.processes.iter().rfind(|process| process.synced && process.provider_loaded.is_some());
+            let Some(synced) = served.and_then(|process| log.cluster_time(process.synced_at?.time)) else { continue };
+            let name =
+                log.identity.cluster_names().filter(|name| name.first_seen_at(&log.clock) <= Some(synced)).last();
+            latest = latest.max(name.map(|name| (synced, name.value.as_str())));
+        }
+        latest.map(|(_, name)| name)
+    }
+
     fn has_one_cluster_name(&self) -> bool {
         let logs = self.logs.iter().filter(|log| log.is_member());
         BTreeSet::from_iter(logs.filter_map(|log| log.facts.get(LogFact::ClusterName))).len() <= 1

@@ -205,3 +205,14 @@ pub(crate) fn record_error(log: &mut Log, position: LinePosition, text: &[u8]) {
     log.errors.push(evidence);
     log.errors.keep_last(MAX_ERRORS);
 }
+
+/// Turns the seqno that Pacemaker's agent has recovered into a position. The agent omits the state UUID, which is known only
+/// if the server was in service until it died.
+pub(super) fn complete_agent_position(log: &Log, event: &mut Event) {
+    if let Event::AgentPosition { seqno: seqno @ 1.. } = *event
+        && log.processes.last().is_some_and(|last| last.synced && last.ending != ProcessEnding::Shutdown)
+        && let Some(uuid) = log.facts.get(LogFact::StateUuid)
+    {
+        *event = Event::RecoveredPosition { uuid: uuid.into(), seqno };
+    }
+}

@@ -15,7 +15,7 @@ use super::union_find::UnionFind;
 use crate::clock::ClockAnchor;
 use crate::facts::LogFact;
 use crate::hash::{HashMap, HashSet};
-use crate::identity::id::{first_group, is_specific_host, short_host, short_id};
+use crate::identity::id::{first_group, host_of, is_specific_host, short_host, short_id};
 use crate::ids::ClusterId;
 use crate::log::UNNAMED_NODE;
 use crate::log::{Log, LogFileStats};
@@ -182,6 +182,7 @@ fn assign_clusters(logs: &[&mut Log]) -> Vec<usize> {
     }
     join_by_ids(logs, &mut sets);
     join_by_addresses(logs, &cluster_names, &mut sets);
+    join_listed_peers(logs, &mut sets);
     cluster_indexes(&join_by_cluster_name(logs, &cluster_names, sets.members()), logs)
 }
 
@@ -289,6 +290,24 @@ fn join_by_addresses(logs: &[&mut Log], cluster_names: &[BTreeSet<&str>], sets: 
     }
     for (log, owner) in links {
         sets.join(log, owner);
+    }
+}
+
+/// Joins each collected log that has never been in a primary component to the only collected node with the name of one of
+/// its peers. The log of a recreated container has nothing else in common with its cluster, if its cluster name is wrong.
+fn join_listed_peers(logs: &[&mut Log], sets: &mut UnionFind) {
+    let collected = || logs.iter().enumerate().filter(|(_, log)| log.is_collected);
+    let has_served = |log: &Log| {
+        log.identity.was_in_primary
+            || log.processes.iter().any(|process| process.synced && process.provider_loaded.is_some())
+    };
+    for (index, log) in collected().filter(|(_, log)| !has_served(log)) {
+        for peer in log.configured_peers() {
+            let is_named = |other: &Log| other.cluster_label == log.cluster_label && other.name() == host_of(peer);
+            if let [(owner, _)] = Vec::from_iter(collected().filter(|(_, other)| is_named(other)))[..] {
+                sets.join(index, owner);
+            }
+        }
     }
 }
 

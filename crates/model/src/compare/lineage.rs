@@ -310,8 +310,9 @@ impl<'a> DataLineage<'a> {
                 lineage.record_sst(at);
             }
         }
-        let processes = log.process_count();
-        if let Some(span) = lineage.spans.last_mut().filter(|span| span.is_open && span.process + 1 == processes) {
+        // The lines of the host continue after its server has died.
+        let running = log.processes.last().filter(|last| !last.is_followed_by_boot()).map(|last| last.number);
+        if let Some(span) = lineage.spans.last_mut().filter(|span| span.is_open && Some(span.process) == running) {
             span.to = log.end_time().unwrap_or(span.to).max(span.to);
         }
         lineage
@@ -350,8 +351,9 @@ impl<'a> DataLineage<'a> {
     fn update_times(&mut self, timed: &'a TimedEvent, at: NaiveDateTime) {
         let mut continues_previous = false;
         if let Some(span) = self.spans.last_mut().filter(|span| span.is_open) {
-            // The startup script prints the recovered position before the next start, and possibly long after a crash.
-            if span.process == timed.process && !matches!(timed.event, Event::RecoveredPosition { .. }) {
+            // These lines precede the next start, and may have been written long after a crash.
+            let is_after_death = matches!(timed.event, Event::RecoveredPosition { .. } | Event::HostBoot);
+            if span.process == timed.process && !is_after_death {
                 (span.to, continues_previous) = (at, true);
             } else {
                 span.is_open = false;

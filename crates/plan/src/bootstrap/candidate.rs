@@ -35,6 +35,7 @@ pub(super) fn candidate_from_logs(
         state_dir: logs.rev().find_map(|log| log.facts.get(LogFact::StateDir)).map(str::to_owned),
         platform: latest.map(detect_platform).unwrap_or_default(),
         has_log: true,
+        has_lost_state_file: false,
     }
 }
 

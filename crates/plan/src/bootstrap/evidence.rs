@@ -272,6 +272,7 @@ fn state_from_logs(model: &ClusterModel<'_>, own_logs: &[LogId]) -> NodeEvidence
         // Only a recovery shows the position of the data that is there now.
         node.position.take_if(|_| !ends_with_recovery);
         (shutdown_position, node.marked_safe, node.at_most) = (None, None, None);
+        node.has_lost_state_file = true;
     }
     let end_times = own_logs.iter().filter_map(|&id| model.logs()[id].last_time);
     let last_process = own_logs.last().and_then(|&id| model.logs()[id].last_process());

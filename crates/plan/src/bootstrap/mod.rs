@@ -123,6 +123,8 @@ pub struct BootstrapCandidate {
     pub platform: Platform,
     /// Whether the node's own error log is among the inputs.
     pub has_log: bool,
+    /// Whether its log shows a position, but `collect` has found no `grastate.dat`.
+    pub has_lost_state_file: bool,
 }
 
 /// A position in the cluster's history (UUID and seqno), with its source.

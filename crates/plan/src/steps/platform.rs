@@ -367,9 +367,12 @@ impl Steps<'_> {
             (Hold::Disabled, Operation::EnableResource),
         ];
         let nodes = &self.state.nodes;
+        let is_down = nodes.iter().all(|node| node.condition == Condition::Down);
         let (mut releases, mut held) = (Vec::new(), None);
         for (hold, operation) in RELEASES {
-            for node in nodes.iter().filter(|node| node.holds.contains(&hold)) {
+            // The logs do not show why Pacemaker has stopped all servers, and enabling the resource again does no harm.
+            let is_assumed = hold == Hold::Disabled && is_down && self.platform().restarts_servers();
+            for node in nodes.iter().filter(|node| node.holds.contains(&hold) || (is_assumed && !node.is_collected)) {
                 held.get_or_insert(node);
                 releases.extend(self.shell(&node.name).commands(operation));
             }
@@ -380,7 +383,7 @@ impl Steps<'_> {
         let text = "Let Pacemaker manage the resource again, unless somebody is still working on the cluster. The servers \
                     that are out of service stay stopped until their own steps.";
         let step = Step::new(Isolate, Action::Fix, text)
-            .outlined("Let Pacemaker manage the resource again.")
+            .outlined("Let Pacemaker manage and start the resource again.")
             .on_node(NodeRole::Member, held?);
         Some(step.running(bans.chain(releases), Risk::Low).chained())
     }

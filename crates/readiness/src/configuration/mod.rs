@@ -10,7 +10,7 @@ mod port;
 mod provider_options;
 mod quotes;
 mod server;
-mod spelling;
+pub(crate) mod spelling;
 pub mod sst;
 mod timeout;
 

@@ -100,7 +100,7 @@ fn check_address(member: &Member<'_>, advertised: &Advertised, members: &[Member
         return Some(finding("node-address-loopback"));
     }
     // Servers on one host share its addresses.
-    let mut elsewhere =
+    let elsewhere =
         member.peers(members).filter(|peer| is_own == Some(false) && peer.own_address != member.own_address);
     if let Some(owner) = elsewhere.clone().find(|peer| peer.own_address == Some(address)) {
         return Some(finding("node-address-of-another-node").with_text("owner", owner.name()));
@@ -110,7 +110,8 @@ fn check_address(member: &Member<'_>, advertised: &Advertised, members: &[Member
             || self::advertised(peer).iter().any(|own| own.source.is_none() && own.endpoint.host == host);
         has_address(peer.config, address).unwrap_or_else(has_guessed_it)
     };
-    if let Some(other) = elsewhere.find(also_has_it) {
+    // A node in service is the donor that matters.
+    if let Some(other) = elsewhere.filter(also_has_it).min_by_key(|peer| !peer.is_serving) {
         return Some(finding("node-address-not-unique").with_text("other", other.name()));
     }
     if advertised.source.is_none() && address.contains(':') {

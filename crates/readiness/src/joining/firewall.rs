@@ -27,6 +27,9 @@ struct Blocked<'a> {
 }
 
 pub(super) fn findings<'a>(member: &Member<'a>, members: &[Member<'a>]) -> Vec<CheckFinding> {
+    if let Some(partition) = check_partition(member, members) {
+        return vec![partition];
+    }
     let mut all: BTreeMap<(Direction, PacketFilter), Blocked<'_>> = BTreeMap::new();
     for peer in member.peers(members).filter(|peer| peer.own_address != member.own_address) {
         let Some(address) = ip_address(peer) else { continue };
@@ -35,7 +38,9 @@ pub(super) fn findings<'a>(member: &Member<'a>, members: &[Member<'a>]) -> Vec<C
             for port in listener.ports() {
                 let is_group_port = port == listener.ports()[0];
                 let (joiner, donor) = if is_group_port { (caller, listener) } else { (listener, caller) };
-                for (filter, line) in blocking_rules(&member.config.host, Attempt { direction, peer: address, port }) {
+                for (filter, line) in
+                    blocking_rules(&member.config.host, Attempt { direction, peer: address, port, is_reply: false })
+                {
                     let blocked = all.entry((direction, filter)).or_default();
                     blocked.lines.insert(line);
                     blocked.ports.insert(port);
@@ -53,6 +58,24 @@ pub(super) fn findings<'a>(member: &Member<'a>, members: &[Member<'a>]) -> Vec<C
     all.into_iter().map(|((direction, filter), blocked)| describe(member, direction, filter, &blocked)).collect()
 }
 
+/// Reports the rules that drop both the connections of a peer to the group port and its replies from that port. Opening the
+/// port would not repair that.
+fn check_partition(member: &Member<'_>, members: &[Member<'_>]) -> Option<CheckFinding> {
+    let (mut lines, mut names, port) = (BTreeSet::new(), Vec::new(), member.ports()[0]);
+    for other in member.peers(members) {
+        let Some(peer) = ip_address(other) else { continue };
+        let [requests, replies] = [(port, false), (other.ports()[0], true)].map(|(port, is_reply)| {
+            blocking_rules(&member.config.host, Attempt { direction: Direction::Incoming, peer, port, is_reply })
+        });
+        if !requests.is_empty() && !replies.is_empty() {
+            lines.extend(requests.into_iter().chain(replies).map(|(_, line)| line));
+            names.push(other.name());
+        }
+    }
+    let finding = lines.into_iter().fold(member.finding("firewall-cuts-off-node"), CheckFinding::with_line);
+    (!names.is_empty()).then(|| finding.with_text("port", port).with_text("peers", format_name_list(&names)))
+}
+
 fn ip_address(member: &Member<'_>) -> Option<IpAddr> {
     member.address_for_peers()?.parse().ok()
 }
@@ -61,8 +84,9 @@ fn ip_address(member: &Member<'_>) -> Option<IpAddr> {
 fn may_connect(joiner: &Member<'_>, member: &Member<'_>) -> bool {
     let port = member.ports()[0];
     let may_pass = |host: &Member<'_>, direction, peer| {
-        ip_address(peer)
-            .is_none_or(|peer| blocking_rules(&host.config.host, Attempt { direction, peer, port }).is_empty())
+        ip_address(peer).is_none_or(|peer| {
+            blocking_rules(&host.config.host, Attempt { direction, peer, port, is_reply: false }).is_empty()
+        })
     };
     may_pass(joiner, Direction::Outgoing, member) && may_pass(member, Direction::Incoming, joiner)
 }

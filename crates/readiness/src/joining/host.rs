@@ -13,8 +13,9 @@ use crate::repair::Change;
 /// The directories that `ProtectHome` hides from a unit (`systemd.exec(5)`).
 const HOME_DIRECTORIES: [&str; 3] = ["/home", "/root", "/run/user"];
 const DEFAULT_DATADIR: &str = "/var/lib/mysql";
-/// Write permission for the group or for others. An access control list shows in the bits of the group.
-const WRITABLE_BY_OTHERS: u32 = 0o022;
+/// Write permission for the group. An access control list shows in this bit too.
+const WRITABLE_BY_GROUP: u32 = 0o020;
+const WRITABLE_BY_OTHERS: u32 = 0o002;
 
 pub(super) fn findings(member: &Member<'_>) -> Vec<CheckFinding> {
     let mut findings = Vec::from_iter(check_file_name(member));
@@ -97,7 +98,10 @@ fn check_owner(member: &Member<'_>) -> Option<CheckFinding> {
     let directory = host.path(Path::new(datadir)).filter(|_| !entries.is_empty());
     directory.into_iter().chain(entries).find_map(|entry| {
         let metadata = entry.value.metadata.as_ref()?;
-        if metadata.owner == user || metadata.mode & WRITABLE_BY_OTHERS != 0 || user.parse::<u32>().is_ok() {
+        // The server creates its files with mode 660, which they keep if root takes them over.
+        let is_taken_over = !metadata.is_directory && metadata.group == "root";
+        let writable = if is_taken_over { WRITABLE_BY_OTHERS } else { WRITABLE_BY_GROUP | WRITABLE_BY_OTHERS };
+        if metadata.owner == user || metadata.mode & writable != 0 || user.parse::<u32>().is_ok() {
             return None;
         }
         let finding = member.finding("datadir-wrong-owner").with_line(&entry.line).with_text("user", user);

@@ -1,6 +1,6 @@
 //! Finds a plain firewall rule or policy that blocks a new TCP connection.
 //!
-//! This is no interpreter. A plain rule tests only the protocol, the destination port, the peer's address, the state of
+//! This is no interpreter. A plain rule tests only the protocol, a port, the peer's address, the state of
 //! the connection and the loopback interface. Any other rule, a jump or a named set makes its chain unknown.
 
 use core::net::IpAddr;
@@ -12,13 +12,15 @@ use ipnet::IpNet;
 
 use crate::repair::{Direction, PacketFilter};
 
-/// The first packet of a connection, as the firewall of one host sees it.
+/// The first packet of a connection or the reply to it, as the firewall of one host sees it.
 #[derive(Clone, Copy)]
 pub(super) struct Attempt {
     pub direction: Direction,
     pub peer: IpAddr,
-    /// The destination port.
+    /// The port of the listener.
     pub port: u16,
+    /// Whether it is the reply, which comes from that port.
+    pub is_reply: bool,
 }
 
 /// What one plain rule does with an [`Attempt`].
@@ -52,6 +54,10 @@ pub(super) fn blocking_rules(host: &HostFacts, attempt: Attempt) -> Vec<(PacketF
         IpAddr::V6(_) => (FirewallTool::Ip6tables, FirewallTool::Ip6tablesLegacy),
     };
     found.extend([current, legacy].into_iter().find_map(|tool| blocking_iptables_rule(host, tool, attempt)));
+    // These tools always accept replies.
+    if attempt.is_reply {
+        return found;
+    }
     found.extend(blocking_ufw_rule(host, attempt).map(|line| (PacketFilter::Ufw, line)));
     found.extend(blocking_firewalld_zone(host, attempt).map(|line| (PacketFilter::Firewalld, line)));
     found
@@ -93,7 +99,7 @@ fn blocking_nftables_chains(host: &HostFacts, attempt: Attempt) -> Vec<(PacketFi
                 && lines_of(host, FirewallTool::Iptables).is_some() => {}
             ["type", "filter", "hook", hook, ..] if hook == own_hook && [own_family, "inet"].contains(&family) => {
                 let rules = lines[index + 1..].iter().take_while(|rule| rule.value != "}");
-                let policy = Some(line).filter(|line| line.value.contains("policy drop"));
+                let policy = Some(line).filter(|line| line.value.contains("policy drop") && !attempt.is_reply);
                 let filter = PacketFilter::Nftables { family: family.into(), table: table.into(), chain: chain.into() };
                 found
                     .extend(first_blocking(rules, |rule| judge_rule(rule, attempt), policy).map(|line| (filter, line)));
@@ -110,7 +116,7 @@ fn blocking_iptables_rule(host: &HostFacts, tool: FirewallTool, attempt: Attempt
         .iter()
         .skip_while(|line| line.value != "*filter")
         .take_while(|line| line.value != "COMMIT");
-    let policy = table.clone().find(|line| line.value.starts_with(&format!(":{chain} DROP")));
+    let policy = table.clone().find(|line| line.value.starts_with(&format!(":{chain} DROP")) && !attempt.is_reply);
     let rules = table.filter(|line| line.value.starts_with(&format!("-A {chain} ")));
     let program = <&str>::from(tool).trim_end_matches("-save").to_owned();
     Some((PacketFilter::Iptables { program }, first_blocking(rules, |rule| judge_rule(rule, attempt), policy)?))
@@ -119,9 +125,9 @@ fn blocking_iptables_rule(host: &HostFacts, tool: FirewallTool, attempt: Attempt
 /// Judges a rule of nftables or iptables. Returns `None` unless it is plain.
 fn judge_rule(rule: &str, attempt: Attempt) -> Option<Verdict> {
     let rule = without_set_syntax(rule);
-    let mut words = rule.split(' ').filter(|_| !rule.contains('!')).peekable();
-    words.peek()?;
+    let mut words = rule.split(' ').peekable();
     let is_incoming = attempt.direction == Direction::Incoming;
+    let state = if attempt.is_reply { "established" } else { "new" };
     let (mut has_port, mut has_peer) = (false, false);
     while let Some(word) = words.next() {
         let is_match = match word {
@@ -136,15 +142,16 @@ fn judge_rule(rule: &str, attempt: Attempt) -> Option<Verdict> {
             "udp" | "icmp" | "icmpv6" | "ipv6-icmp" | "LOG" => false,
             "iif" | "iifname" | "oif" | "oifname" | "-i" | "-o" if words.next()?.trim_matches('"') == "lo" => false,
             "state" | "--state" | "--ctstate" => {
-                words.next().filter(|states| *states != "vmap")?.to_lowercase().contains("new")
+                words.next().filter(|states| *states != "vmap")?.to_lowercase().contains(state)
             }
-            "dport" | "--dport" | "--dports" => {
+            "dport" | "--dport" | "--dports" | "sport" | "--sport" | "--sports" => {
                 has_port = true;
-                includes_port(words.next()?, attempt.port)?
+                includes_port(words.next()?, attempt.port)? && word.contains("sport") == attempt.is_reply
             }
             "saddr" | "-s" | "daddr" | "-d" if matches!(word, "saddr" | "-s") == is_incoming => {
                 has_peer = true;
-                includes_address(words.next()?, attempt.peer)?
+                let is_negated = words.next_if_eq(&"!=").is_some();
+                includes_address(words.next()?, attempt.peer)? != is_negated
             }
             _ => return None,
         };

@@ -182,5 +182,6 @@ pub fn missing_inputs(document: &Document) -> Vec<String> {
 fn missing_donor(document: &Document) -> Option<String> {
     let donor = document.history.transfers.last().filter(|last| last.first_failure.is_some())?.donor.as_ref()?;
     let is_known_member = document.now.iter().any(|status| status.node == *donor);
-    (!is_known_member).then(|| format!("the error log of {donor}: this node was the donor of the failed state transfer"))
+    (!is_known_member)
+        .then(|| format!("the error log of {donor}: this node was the donor of the failed state transfer"))
 }

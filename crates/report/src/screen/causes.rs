@@ -43,9 +43,16 @@ impl<'a> Causes<'a> {
         for (index, event) in chain.iter().enumerate() {
             let cause = event.caused_by.and_then(|cause| chain.get(cause));
             let is_loop = event.kind == EventKind::FailedTransfer && event.count >= MIN_FAILURES_IN_LOOP;
-            let is_routine = event.importance() < 2 || begins_failed_restart(chain, index);
+            let is_routine = event.importance() < 2
+                || begins_failed_restart(chain, index)
+                || index < installation_length(chain)
+                || (document.is_open_failure() && has_passed_without_effect(chain, index));
             // The start of a fault that is not in force does not explain an open failure.
             let is_irrelevant = event.kind == EventKind::Fault && document.is_open_failure();
+            // Ending a server that has already failed is a reaction.
+            let explanation = event.diagnosis.and_then(|rank| document.diagnosis_with_rank(rank));
+            let is_irrelevant = is_irrelevant
+                || (event.kind == EventKind::Kill && explanation.is_some_and(|death| death.follows_error));
             let is_told = is_fault(event) || cause.is_some_and(is_fault);
             // A loss of data or the length of a loop is a fact of its own, even if a fault explains it.
             if event.kind == EventKind::DataLoss
@@ -67,10 +74,34 @@ impl<'a> Causes<'a> {
     }
 }
 
-/// Returns whether an event is only another failed start of nodes whose fault is listed.
+/// Returns the number of events up to the bootstrap that created the cluster. They are the usual steps of an installation.
+fn installation_length(chain: &[KeyEvent]) -> usize {
+    let is_first =
+        |event: &KeyEvent| event.kind == EventKind::Bootstrap && event.seqno == Some(0) && !event.endangers_data;
+    chain.iter().position(is_first).map_or(0, |index| index + 1)
+}
+
+/// Returns whether an event is the loss of contact with nodes that have returned since, and brought nothing else about.
+fn has_passed_without_effect(chain: &[KeyEvent], index: usize) -> bool {
+    let later = &chain[index + 1..];
+    let has_returned = |node| later.iter().any(|event| event.kind == EventKind::Return && event.nodes.contains(node));
+    chain[index].kind == EventKind::Unreachable
+        && chain[index].nodes.iter().all(has_returned)
+        && later.iter().all(|event| event.caused_by != Some(index))
+}
+
+/// Returns whether an event is only another failed start of nodes whose fault is listed. To its peers, a server that aborts
+/// during its start becomes unreachable.
 fn is_repeated_fault(event: &KeyEvent, faults: &[&Diagnosis]) -> bool {
-    let has_fault = |node: &String| faults.iter().any(|fault| fault.node.contains(node));
-    event.kind == EventKind::FailedStart && event.reason.is_none() && event.nodes.iter().all(has_fault)
+    let is_after =
+        |fault: &Diagnosis| fault.began.is_some_and(|began| Some(began) <= event.at.map(ReportTimestamp::instant));
+    let is_explained_by = |fault: &Diagnosis| match event.kind {
+        EventKind::FailedStart => true,
+        EventKind::Abort | EventKind::Unreachable => is_after(fault),
+        _ => false,
+    };
+    let has_fault = |node: &String| faults.iter().any(|fault| fault.node.contains(node) && is_explained_by(fault));
+    event.reason.is_none() && event.nodes.iter().all(has_fault)
 }
 
 /// Tells shutdowns that follow each other closely in one event, which keeps their order and their positions.

@@ -10,12 +10,14 @@ mod layout;
 use std::io::{self, Write};
 
 use causes::Causes;
-use galera_rca_document::data::{DataAnswer, DataReport};
+use galera_rca_document::data::{DataAnswer, DataPosition, DataReport};
 use galera_rca_document::incident::{EventKind, IncidentKind, KeyEvent};
 use galera_rca_document::node_status::NodeStatus;
 use galera_rca_document::printable::truncate_chars;
 use galera_rca_document::timestamp::ReportTimestamp;
-use galera_rca_document::{Diagnosis, DiagnosisCheck, Document, Effect, EvidenceRole, UnexplainedSummary, Verdict};
+use galera_rca_document::{
+    Diagnosis, DiagnosisCheck, Document, Effect, EvidenceRole, Source, UnexplainedSummary, Verdict,
+};
 use galera_rca_log::parse::line_prefix::Level;
 use galera_rca_model::state::OperationalState;
 use galera_rca_plan::{Action, OutlineItem};
@@ -225,8 +227,12 @@ impl<'a> FirstScreen<'a> {
     }
 
     fn describe_event(&self, event: &KeyEvent) -> Paragraph {
-        let time = event.at.map(|at| format!("{} ", self.format_time(at))).unwrap_or_default();
-        Paragraph::new(TextKind::Prose, time, event.with_reason())
+        // A death has the time at which it was noticed.
+        let by = if event.kind == EventKind::Kill { "by " } else { "" };
+        let time = event.at.map(|at| format!("{by}{} ", self.format_time(at))).unwrap_or_default();
+        // The logs of one side of a partition do not show whether the other side was cut off or died.
+        let is_one_side = event.kind == EventKind::Partition && event.nodes.len() > 1;
+        Paragraph::new(TextKind::Prose, time, if is_one_side { event.description.clone() } else { event.with_reason() })
     }
 
     /// Returns the cause of a fault with its node and its time, and the line that proves it.
@@ -234,8 +240,12 @@ impl<'a> FirstScreen<'a> {
         let document = self.document;
         let mut text = fault.cause.as_str();
         let mut events = document.headline_incident().into_iter().flat_map(|incident| &incident.events);
-        // The weights matter only if they are the fault, or if a node has lost quorum in this incident.
-        if !fault.tags.contains(&Tag::QuorumArithmetic) && !events.any(|event| event.kind == EventKind::Partition) {
+        // The weights matter only if they are the fault, or if the fault has cost a node its quorum in this incident.
+        let removes_votes = fault.source == Source::Model
+            || fault.tags.iter().any(|tag| matches!(tag, Tag::Departure | Tag::ServerDeath));
+        if !fault.tags.contains(&Tag::QuorumArithmetic)
+            && !(removes_votes && events.any(|event| event.kind == EventKind::Partition))
+        {
             let essential =
                 document.history.quorum_losses.iter().rev().find_map(|loss| text.strip_suffix(&loss.reason));
             text = essential.map(str::trim_end).filter(|essential| !essential.is_empty()).unwrap_or(text);
@@ -243,7 +253,8 @@ impl<'a> FirstScreen<'a> {
         let is_named = !fault.node_known || fault.nodes().any(|node| text.contains(node));
         let node = if is_named { String::new() } else { format!("On {}: ", fault.node) };
         let time = summary::describe_start(document, fault).map(|time| format!(" {time}")).unwrap_or_default();
-        let mut paragraphs = vec![Paragraph::prose(format!("{node}{text}{time}"))];
+        let setting = fault.cause_in_files.as_ref().map(|setting| format!(" {setting}")).unwrap_or_default();
+        let mut paragraphs = vec![Paragraph::prose(format!("{node}{text}{time}{setting}"))];
         let Some(line) = fault.evidence.iter().find(|line| line.role == EvidenceRole::Decisive) else {
             return paragraphs;
         };
@@ -360,32 +371,62 @@ impl<'a> FirstScreen<'a> {
     /// Adds whether data was lost or is at risk. It precedes every fix, because a start can destroy data.
     fn add_data(&mut self) {
         let document = self.document;
-        let statements = Vec::from_iter(document.data.iter().flat_map(DataReport::current).take(MAX_DATA_STATEMENTS));
+        let mut statements =
+            Vec::from_iter(document.data.iter().flat_map(DataReport::current).take(MAX_DATA_STATEMENTS));
+        let of_incident = document.headline_incident().and_then(|incident| incident.data.as_ref());
+        // A loss stays part of an open incident, although further nodes have failed since.
+        if let Some(loss) = of_incident.filter(|loss| loss.answer < DataAnswer::Unknown && document.is_open_failure())
+            && statements.iter().all(|statement| statement.answer >= DataAnswer::Unknown)
+        {
+            statements = vec![loss];
+        }
         for statement in &statements {
-            // After the answer, a doubt says how to resolve it. During a failure, FIX says that too.
-            let (answer, details) = statement.text.split_at(statement.text.find(". ").map_or(0, |end| end + 1));
-            if statement.answer < DataAnswer::Unknown || answer.is_empty() || !document.is_open_failure() {
-                self.layout.add_text("DATA", Fact, &statement.text);
+            if statement.answer == DataAnswer::Unknown && document.is_open_failure() {
+                if statements.iter().any(|other| other.answer < DataAnswer::Unknown) {
+                    continue;
+                }
+                // FIX says how to remove the doubt.
+                self.layout.add_text("DATA", Fact, "No sign of a loss so far, but the evidence cannot rule one out.");
+                self.layout.add_text("DATA", Fact, self.describe_last_positions().unwrap_or_default());
             } else {
-                self.layout.add_text("DATA", Fact, answer);
-                self.layout.add_text("DATA", Explanation, details.trim_start());
+                self.layout.add_text("DATA", Fact, &statement.text);
             }
         }
-        if !statements.is_empty() || !document.is_open_failure() {
+        let has_obstacle =
+            document.headline_diagnosis().is_some_and(Diagnosis::is_obstacle) && !document.now.is_empty();
+        if !statements.is_empty() || !(document.is_open_failure() || has_obstacle) {
             return;
         }
         let items = || document.fix.iter().flat_map(|fix| &fix.items);
         if let Some(merge) = items().find(|item| item.action == Action::Merge) {
             let names = format_name_list(&Vec::from_iter(merge.nodes.iter().map(String::as_str)));
-            return self.layout.add_text("DATA", Fact, format!("{names} may have rows that the other nodes lack."));
+            let text = format!("No sign of a loss so far, but an SST would delete rows that are only on {names}.");
+            return self.layout.add_text("DATA", Fact, text);
         }
-        let is_in_doubt = items().any(|item| matches!(item.action, Action::Decide | Action::StopWrites))
-            || document.diagnoses.iter().any(|diagnosis| diagnosis.effect == Some(Effect::DataAtRisk));
-        let answer = document.headline_incident().and_then(|incident| incident.data.as_ref()).map(|data| data.answer);
-        if !is_in_doubt && matches!(answer, Some(DataAnswer::NoneLost | DataAnswer::Unknown)) {
-            let priority = if self.has_several_causes { Fact } else { Explanation };
-            self.layout.add_text("DATA", priority, "No sign of a loss so far.");
+        if items().any(|item| matches!(item.action, Action::Decide | Action::StopWrites)) {
+            return self.layout.add_text(
+                "DATA",
+                Fact,
+                "The data of the nodes may differ, and an SST would discard one side.",
+            );
         }
+        let is_at_risk = document.diagnoses.iter().any(|diagnosis| diagnosis.effect == Some(Effect::DataAtRisk));
+        let answer = of_incident.map(|data| data.answer).or(document.data.as_ref().map(|data| data.answer));
+        if !is_at_risk && matches!(answer, Some(DataAnswer::NoneLost | DataAnswer::Unknown)) {
+            self.layout.add_text("DATA", Fact, "No sign of a loss so far.");
+        }
+    }
+
+    /// Lists the seqno of each node, if the whole cluster is down and its nodes share one history.
+    fn describe_last_positions(&self) -> Option<String> {
+        let positions = &self.document.data.as_ref()?.positions;
+        let is_down = self.document.cluster_outage.is_some_and(|outage| outage.to.is_none());
+        let has_one_history = positions.iter().all(|position| position.uuid == positions[0].uuid);
+        let mut seqnos = Vec::new();
+        for DataPosition { node, seqno, is_exact, .. } in positions.iter().take(MAX_FAULTS) {
+            seqnos.extend(seqno.map(|seqno| format!("{node} {seqno}{}", if *is_exact { "" } else { " or later" })));
+        }
+        (is_down && has_one_history && !seqnos.is_empty()).then(|| format!("Last seqnos: {}.", seqnos.join(", ")))
     }
 
     /// Adds a read-only command, how to fill in its missing values, and how to interpret its output.

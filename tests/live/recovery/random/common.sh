@@ -280,3 +280,6 @@ is_left_stopped() { compgen -G "$lab/left-stopped-$1" >/dev/null; }
 can restart_server || restart_server() { halt "$1"; start_server "$1"; }
 need_state_transfer() { halt "$1"; rm -f "$(datadir "$1")/grastate.dat"; }
 mark_safe() { sed -i 's/^safe_to_bootstrap: 0/safe_to_bootstrap: 1/' "$(datadir "$1")/grastate.dat" 2>/dev/null || true; }
+
+# has_start_failed HOST SECONDS: succeeds if a person who has waited that long for a server to join would give up.
+has_start_failed() { (($2 > 100)) && ! is_running "$1"; }

@@ -241,6 +241,7 @@ impl<'a> FindingBuilder<'a> {
             resolved_by: Some(rule.resolved_by.unwrap_or_default()),
             is_retried: matches!(progress, Progress::Retrying),
             prevents_bootstrap: rule.prevents_bootstrap,
+            tags: rule.known_tags().collect(),
             fails: rule.fails.as_ref().and_then(|id| Requirement::new(id, &values.render_text(&rule.subject))),
             ..Scope::default()
         };

@@ -11,6 +11,7 @@ use galera_rca_model::cluster::incidents::IncidentId;
 use galera_rca_plan::fault::DataDifference;
 use galera_rca_readiness::{Obstacle, Requirement};
 use galera_rca_rules::schema::{ResolvedBy, Role, Severity};
+use galera_rca_rules::tag::Tag;
 
 /// One problem that one source has found.
 pub(crate) struct Finding<'a> {
@@ -103,6 +104,8 @@ pub(crate) struct Scope<'a> {
     pub is_silent_end: bool,
     /// The fault keeps a stopped cluster from forming a primary component.
     pub prevents_bootstrap: bool,
+    /// The tags of the log rule.
+    pub tags: Vec<Tag>,
     /// The prerequisite that the lines of a log rule show to have been unmet.
     pub fails: Option<Requirement>,
     /// The obstacle that a check has found in the files.

@@ -14,7 +14,7 @@ use galera_rca_model::ids::{ClusterId, logs_with_ids};
 use galera_rca_model::process::ServerProcess;
 use galera_rca_model::state::OperationalState;
 use galera_rca_model::thresholds::QUIET_PERIOD;
-use galera_rca_rules::schema::{ResolvedBy, Role, Rule, Severity};
+use galera_rca_rules::schema::{Blame, ResolvedBy, Role, Rule, Severity};
 
 use super::finding::Resolved;
 
@@ -197,13 +197,23 @@ impl<'a> FaultScope<'a> {
             Some(ResolvedBy::Reconnect) => {
                 let is_later =
                     |entry: &&Moment| self.last.may_precede(**entry) && tied.outage.start.may_precede(**entry);
-                tied.node.primary_entries.iter().find(is_later).map(|entry| (*entry, Resolution::Reconnect))
+                let entry = tied.node.primary_entries.iter().find(is_later).copied();
+                Some((entry.or_else(|| self.next_contact(model, tied.node))?, Resolution::Reconnect))
             }
             Some(ResolvedBy::Setting) => {
                 Some((self.superseding_start(model, tied.node, faults)?, Resolution::LaterStart))
             }
             _ => None,
         }
+    }
+
+    /// Returns the first view in which the observer of a lost peer, after its own restart, is connected to that peer again.
+    fn next_contact(&self, model: &ClusterModel<'_>, peer: &NodeHistory<'_>) -> Option<Moment> {
+        let log = Some(&model.logs()[self.last.log]).filter(|_| self.rule.blame == Blame::Peer)?;
+        let mut later = log.membership.views().filter(|(record, _)| record.process > self.process);
+        let (record, _) =
+            later.find(|(_, view)| view.members.iter().any(|id| model.name_of_id(log, id) == Some(peer.name)))?;
+        Some(Moment::new(model.logs(), self.last.log, record.position))
     }
 
     /// Resolves an event on a running node.

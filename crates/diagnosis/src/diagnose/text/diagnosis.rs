@@ -108,6 +108,8 @@ pub(crate) fn build_diagnosis(
         explains: observed.explains,
         verified: None,
         is_corrected: false,
+        cause_in_files: None,
+        is_independent: false,
         undecided: None,
         tags: template.tags.to_vec(),
     }

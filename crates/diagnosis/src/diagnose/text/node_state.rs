@@ -187,8 +187,12 @@ fn status_with_log(model: &ClusterModel<'_>, node: &NodeHistory<'_>, log: &Log, 
             with_shutdown_initiator(status, process, current.start, exits)
         }
         (OperationalState::Aborted, _) => {
-            let startup_failed = log.last_process().is_some_and(|process| process.start_seen && !process.synced);
-            let first = model.first_failure_of_loop(node).map(|first| status_from_interval(model, node, first));
+            // A start that fails before the server runs has no process of its own, and follows a shutdown.
+            let is_start = |process: &ServerProcess| {
+                (process.start_seen && !process.synced) || process.ending == ProcessEnding::Shutdown
+            };
+            let startup_failed = log.last_process().is_some_and(is_start);
+            let first = model.down_since(node).map(|first| status_from_interval(model, node, first));
             NodeStatus { startup_failed, since: first.map_or(status.since, |first| first.since), ..status }
         }
         // This line shows how far the node got, whereas the first line of the state shows only that it began to join.

@@ -336,7 +336,8 @@ impl<'a> MatchPlaceholders<'a> {
         let (kind, fact) = (FACTS.iter().find(|(known, _)| *known == name)?.1, name.parse().ok()?);
         let value = self.node_fact(fact, log)?;
         // These files usually only include others, so they are not where the options are set.
-        let is_include_only = fact == LogFact::ConfigFile && matches!(value, "/etc/my.cnf" | "/etc/mysql/my.cnf");
+        let is_include_only = fact == LogFact::ConfigFile
+            && matches!(value, "/etc/my.cnf" | "/etc/mysql/my.cnf" | "/etc/mysql/mariadb.cnf");
         (!is_include_only).then(|| (value.to_owned(), kind))
     }
 }

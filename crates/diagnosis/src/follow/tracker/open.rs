@@ -4,6 +4,7 @@ use chrono::{NaiveDateTime, TimeDelta};
 use galera_rca_document::id::short_hash;
 use galera_rca_document::incident::{EventKind, KeyEvent};
 use galera_rca_model::thresholds::{MAX_RETRY_TIME, NEXT_STEP_DELAY};
+use galera_rca_plan::Action;
 use galera_rca_rules::schema::Severity;
 use serde::{Deserialize, Serialize};
 
@@ -250,9 +251,14 @@ impl OpenIncident {
     }
 }
 
-/// Returns the first repair in FIX. The precautions around it change with every state of a node.
+/// Identifies the first repair in FIX. The precautions around it change with every state of a node, and so do the nodes
+/// that are left to start.
 fn first_step(observed: &ObservedIncident) -> Option<&str> {
-    Some(&observed.details.fix.as_ref()?.first_repair()?.text)
+    let item = observed.details.fix.as_ref()?.first_repair()?;
+    Some(match item.action {
+        Action::Start | Action::Wait => "join",
+        _ => &item.text,
+    })
 }
 
 /// Describes an effect that is no worse than an earlier one.

@@ -246,7 +246,9 @@ fn may_explain(diagnosis: &Diagnosis, event: &ChainEvent<'_>) -> bool {
                 && !is_about_departure(diagnosis)
         }
         Change::Discarded(_) => is_about_node && has_tag(Tag::Bootstrap),
-        Change::Outvoted { .. } => is_error && (has_tag(Tag::Inconsistency) || is_about_node),
+        Change::Outvoted { .. } => {
+            is_error && (has_tag(Tag::Inconsistency) || (is_about_node && !diagnosis.is_obstacle()))
+        }
         Change::QuorumLost | Change::Unreachable => is_about_node && is_error && !has_tag(Tag::KeepsContact),
         _ => is_about_node && is_error,
     }

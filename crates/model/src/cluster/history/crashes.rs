@@ -149,7 +149,13 @@ impl<'a> Replay<'_, 'a> {
     pub(super) fn total_crashes(&mut self) -> Vec<TotalCrash> {
         use OperationalState::{Aborted, Crashed, Down, Joining, Killed};
         for index in 0..self.nodes.len() {
-            let current = self.history_of(index).and_then(|history| history.current());
+            let Some(history) = self.history_of(index) else { continue };
+            // A log that has only a failed start does not show how the member before that start has ended.
+            let shows_member = history
+                .intervals
+                .iter()
+                .any(|own| own.basis == Basis::OwnLog && own.state != Aborted && own.state != Joining);
+            let current = history.current().filter(|current| current.state != Aborted || shows_member);
             // A server that is seen starting, although its log ends in service, is not the one that wrote that log.
             let has_died = |current: &&StateInterval| {
                 matches!(current.state, Aborted | Crashed | Down | Killed)

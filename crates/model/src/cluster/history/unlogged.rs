@@ -73,7 +73,9 @@ impl ClusterModel<'_> {
         for data in &mut history.nodes {
             let node = self.node(cluster, &data.name);
             let log = node.and_then(|node| self.log_of(node));
-            let is_replaced = node.is_some_and(|node| self.has_lost_state_file(node) && !self.ends_with_recovery(node));
+            let is_replaced = node.is_some_and(|node| {
+                self.has_lost_state_file(node) && !self.ends_with_recovery(node) && !self.is_new(node)
+            });
             data.is_serving = node.is_some_and(NodeHistory::is_serving);
             data.apply_own_vote(&ballots);
             if is_replaced {

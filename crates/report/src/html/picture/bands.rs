@@ -3,12 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
+use galera_rca_document::Document;
 use galera_rca_document::history::{ComponentEntry, NodeHistory};
 use galera_rca_model::state::OperationalState;
 use maud::{Markup, html};
 
 use super::axis::TimeAxis;
-use super::layout::{BAND_HEIGHT, LABEL_FONT_SIZE, LabelLayout, px, text_width};
+use super::layout::{BAND_HEIGHT, LABEL_FONT_SIZE, LEFT, LabelLayout, RIGHT, px, text_width};
 use super::time::{format_millis, to_millis};
 
 /// A band that is narrower than this many columns has no label or tooltip, and is drawn column by column.
@@ -16,6 +17,9 @@ const MIN_BAND_COLUMNS: f64 = 5.0;
 
 /// The lowest part of a column, in pixels. A short outage in a long period would otherwise be invisible.
 const MIN_PART_HEIGHT: f64 = 2.0;
+
+/// The least width of an outage of the cluster, in pixels.
+const MIN_OUTAGE_WIDTH: f64 = 2.0;
 
 /// A period in which a node had one state and one color.
 pub(super) struct Band {
@@ -128,6 +132,29 @@ pub(super) fn draw(
         }
         @if !background.is_empty() { path.synced d=(background) {} }
         @for (class, path) in paths { path class=(class) d=(path) {} }
+    }
+}
+
+/// Draws the lane of the cluster, which has a band for each period in which no node served clients.
+pub(super) fn draw_cluster_outages(document: &Document, axis: TimeAxis, top: f64) -> Markup {
+    let mut periods = Vec::new();
+    for outage in document.incidents.iter().flat_map(|incident| &incident.cluster_outages) {
+        let from = to_millis(Some(outage.from)).unwrap_or(axis.from).max(axis.from);
+        let to = to_millis(outage.to).unwrap_or(axis.to).min(axis.to);
+        if from <= to {
+            periods.push((from, to));
+        }
+    }
+    let middle = px(top + BAND_HEIGHT / 2.0);
+    html! {
+        line.rail x1=(LEFT) x2=(RIGHT) y1=(middle) y2=(middle) {}
+        @for (from, to) in periods {
+            @let width = (axis.x(to) - axis.x(from)).max(MIN_OUTAGE_WIDTH);
+            g.outage {
+                title { "No node served clients from " (format_millis(from)) }
+                rect x=(px(axis.x(from).min(RIGHT - width))) y=(px(top)) width=(px(width)) height=(px(BAND_HEIGHT)) {}
+            }
+        }
     }
 }
 

@@ -1,4 +1,4 @@
-//! Draws the chart of the HTML report as SVG: one lane for each node, on a linear time axis from left to right.
+//! Draws the chart of the HTML report as SVG: one lane for each node and one for the cluster, on a linear time axis from left to right.
 
 mod axis;
 mod bands;
@@ -30,7 +30,8 @@ pub(super) fn render(writer: &HtmlWriter<'_>) -> Option<Markup> {
     nodes.dedup_by(|later, earlier| later.node == earlier.node && later.intervals.len() == earlier.intervals.len());
     let node_count = nodes.len();
     nodes.truncate(MAX_LANES);
-    let height = FIRST_LANE_TOP + LANE_HEIGHT * nodes.len() as f64 + 4.0;
+    let cluster_top = FIRST_LANE_TOP + LANE_HEIGHT * nodes.len() as f64 + BAND_HEIGHT;
+    let height = cluster_top + BAND_HEIGHT + 4.0;
     let band_top = |lane: usize| FIRST_LANE_TOP + LANE_HEIGHT * lane as f64 + BAND_OFFSET;
     let max_columns = (NAMES_WIDTH / text_width("n", NAME_FONT_SIZE)) as usize;
     // The size of the page grows with the number of columns in all lanes.
@@ -43,6 +44,7 @@ pub(super) fn render(writer: &HtmlWriter<'_>) -> Option<Markup> {
                 @for (lane, node) in nodes.iter().enumerate() {
                     text x="0" y=(px(band_top(lane) + 13.0)) { title { (node.node) } (truncate_start(&node.node, max_columns)) }
                 }
+                text x="0" y=(px(cluster_top + 13.0)) { "cluster" }
             }
             svg.picture data-axis=(axis.to_json()) width=(WIDTH - NAMES_WIDTH) height=(height)
                 viewBox=(format!("{NAMES_WIDTH} 0 {} {height}", WIDTH - NAMES_WIDTH))
@@ -61,6 +63,7 @@ pub(super) fn render(writer: &HtmlWriter<'_>) -> Option<Markup> {
                         (markers::draw_lane(document, &node.node, axis, top, &mut labels))
                     }
                 }
+                (bands::draw_cluster_outages(document, axis, cluster_top))
             }
         }
         ul.legend {
@@ -70,6 +73,7 @@ pub(super) fn render(writer: &HtmlWriter<'_>) -> Option<Markup> {
             li { i.joiner {} "joining" }
             li { i.lost {} "non-Primary or unreachable" }
             li { i.out {} "down" }
+            li { i.outage {} "no node serves" }
             li { "line: unknown" }
         }
         @if node_count > MAX_LANES { p.hint { "The chart shows " (MAX_LANES) " of " (node_count) " nodes." } }
