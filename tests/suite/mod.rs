@@ -94,4 +94,5 @@ mod verbose;
 mod verify;
 mod versions;
 mod votes;
+mod whole_incident;
 mod wordings;

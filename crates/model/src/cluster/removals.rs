@@ -19,7 +19,9 @@ impl ClusterModel<'_> {
     /// Returns whether an absent member was taken out of `wsrep_cluster_address`, or a new member has replaced it.
     pub fn was_removed(&self, node: &NodeHistory<'_>) -> bool {
         let Some(last_seen) = gone_since(node) else { return false };
-        self.was_unlisted(node, last_seen) || self.was_replaced(node, last_seen)
+        // The nodes of a new cluster join one after another, and none replaces a node whose first start has failed.
+        let was_member = self.log_of(node).is_none_or(|log| log.identity.was_in_primary);
+        self.was_unlisted(node, last_seen) || (was_member && self.was_replaced(node, last_seen))
     }
 
     /// Returns whether a member once listed the node, and none of the lists that are newer than `last_seen` does.

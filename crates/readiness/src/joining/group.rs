@@ -98,18 +98,24 @@ fn check_address_family(member: &Member<'_>, members: &[Member<'_>]) -> Option<C
     Some(CheckFinding { change, keeps_out: joiners_of_only_member(member, members), ..finding })
 }
 
-/// Reports a listen address that the host does not have.
+/// Reports a listen address that the host does not have, or a name that stands for a loopback address.
 fn check_listen_address(member: &Member<'_>, _: &[Member<'_>]) -> Option<CheckFinding> {
     let config = member.config;
     let value = config.provider.get(LISTEN_ADDRESS).filter(|_| !member.is_serving)?;
     let host = HostAndPort::parse(value)?.host;
     let address = *resolve(config, &host)?.first()?;
-    if matches!(address, "0.0.0.0" | "::") || is_loopback(address) || has_address(config, address)? {
+    // The check of the option files reports a literal loopback address.
+    if matches!(address, "0.0.0.0" | "::") || is_loopback(&host) {
         return None;
     }
+    let check_id = match is_loopback(address) {
+        true if member.own_address.is_some() => "listen-name-is-loopback",
+        false if !has_address(config, address)? => "listen-address-not-local",
+        _ => return None,
+    };
     let right = member.own_address.map(|own| value.replace(&host, own));
     let change = right.and_then(|right| Change::set_provider_option(config, LISTEN_ADDRESS, Some(&right)));
-    let finding = member.finding("listen-address-not-local").with_settings(config.provider_options_setting());
+    let finding = member.finding(check_id).with_settings(config.provider_options_setting());
     Some(CheckFinding { change, ..finding.with_text("address", address) })
 }
 

@@ -93,9 +93,11 @@ fn check_owner(member: &Member<'_>) -> Option<CheckFinding> {
     let is_needed = |entry: &&Cited<FileEntry>| {
         entry.value.path == "mysql" || entry.value.metadata.as_ref().is_some_and(|metadata| !metadata.is_directory)
     };
-    // Without the server's files in it, the option may name a directory whose owner must not change.
-    let entries = Vec::from_iter(host.data_entries.as_ref()?.items.iter().filter(is_needed));
-    let directory = host.path(Path::new(datadir)).filter(|_| !entries.is_empty());
+    let listing = &host.data_entries.as_ref()?.items;
+    let entries = Vec::from_iter(listing.iter().filter(is_needed));
+    // With other contents than the server's files, the option may name a directory whose owner must not change.
+    let is_recreated = listing.is_empty() && Path::new(datadir) == Path::new(DEFAULT_DATADIR);
+    let directory = host.path(Path::new(datadir)).filter(|_| is_recreated || !entries.is_empty());
     directory.into_iter().chain(entries).find_map(|entry| {
         let metadata = entry.value.metadata.as_ref()?;
         // The server creates its files with mode 660, which they keep if root takes them over.

@@ -41,7 +41,7 @@ pub fn add_findings(
     for member in &members {
         findings.extend(firewall::findings(member, &members));
         findings.extend(transfer::findings(member, &members));
-        findings.extend(donor::check_own_donor(member, &members, model));
+        findings.extend(donor::check_donor_list(member, &members, model));
     }
 }
 

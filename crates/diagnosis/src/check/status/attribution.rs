@@ -165,7 +165,10 @@ impl StatusFileGroup<'_> {
     }
 
     fn node_name(&self, known: &[KnownNode]) -> String {
-        let explicit = self.values_of("wsrep_node_name").first().copied().or(self.given_name);
+        // A server may have copied the name of another node, which the name of its directory then corrects.
+        let is_known = |name: &&str| known.iter().any(|node| node.name == *name);
+        let own = self.values_of("wsrep_node_name").first().copied();
+        let explicit = own.filter(is_known).and(self.given_name.filter(is_known)).or(own).or(self.given_name);
         let identified = explicit.or_else(|| self.snapshots().find_map(|snapshot| known_node_name(snapshot, known)));
         let name = identified.map_or_else(|| self.name_from_path(), str::to_owned);
         // A node that did not respond is known only by the address at which it was queried.

@@ -17,6 +17,7 @@ use galera_rca_rules::tables::variable_notes;
 
 use crate::finding::CheckFinding;
 use crate::node_config::NodeConfig;
+use crate::repair::Change;
 
 /// Maximum number of lines that are reported. A file with more is probably not an option file.
 const MAX_REPORTED_LINES: usize = 100;
@@ -159,7 +160,11 @@ fn to_finding(node: &NodeConfig, problems: &[(Series, LineProblem)], release_cou
         .with_text("hint", &problem.hint)
         .with_text("choices", &problem.choices)
         .with_text("caveat", caveat);
-    Some(CheckFinding { fix: Vec::from_iter(correction), ..finding })
+    // With a known series, the server is MariaDB, and an option that it lacks can only be removed.
+    let is_absent = product.is_some() || variable_notes().removed.contains_key(&problem.variable);
+    let can_remove = is_absent && finding.is_about_unknown_name() && node.series().is_some() && correction.is_none();
+    let change = Change::replace_line(node, position, "").filter(|_| can_remove);
+    Some(CheckFinding { fix: Vec::from_iter(correction), change, ..finding })
 }
 
 /// Formats distinct series in ascending order, as in `10.5, 10.11 or 11.8`.

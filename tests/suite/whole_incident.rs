@@ -1,0 +1,80 @@
+//! Tests first screens of incidents with several faults or missing evidence, in which a reader of the same files had
+//! found more than the program.
+
+use crate::support::Sandbox;
+use crate::support::incidents::incident;
+
+/// Asserts that the first screen of an incident has each text of `expected` and none of `wrong`, whatever its line breaks.
+#[track_caller]
+fn assert_screen(name: &str, expected: &[&str], wrong: &[&str]) {
+    let text = Sandbox::new().run_at_root(&["--brief", &incident(name)]).text();
+    let screen = Vec::from_iter(text.split_whitespace()).join(" ");
+    for part in expected {
+        assert!(screen.contains(part), "no `{part}` in\n{text}");
+    }
+    for part in wrong {
+        assert!(!screen.contains(part), "`{part}` in\n{text}");
+    }
+}
+
+#[test]
+fn fault_outranks_the_reaction_of_pacemaker() {
+    let expected = ["FAILURE The disk is full on db3", "Bootstrap db1 (seqno 22)"];
+    assert_screen("full-disk-under-pacemaker", &expected, &["is waiting for", "is unknown"]);
+}
+
+#[test]
+fn firewall_that_keeps_two_sides_apart_is_a_fault() {
+    let expected = ["Firewall rules on db4 drop", "The usual choice is db1"];
+    assert_screen("bootstrap-behind-a-firewall", &expected, &["db3 became unreachable"]);
+}
+
+#[test]
+fn cluster_name_of_the_last_primary_component_is_the_intended_one() {
+    let expected = ["gcache.sise", "to `wsrep_cluster_name = shop`"];
+    assert_screen("two-option-faults-in-containers", &expected, &["Decide which"]);
+}
+
+#[test]
+fn journal_and_service_log_in_the_directory_of_a_host_are_one_node() {
+    assert_screen("service-log-beside-the-journal", &["db1, db3: shut down cleanly"], &["aborted"]);
+}
+
+#[test]
+fn server_that_lost_power_is_no_side_of_a_split_brain() {
+    assert_screen("power-cut-is-no-split-brain", &["The host of db2 went down"], &["Split brain"]);
+}
+
+#[test]
+fn recovered_position_of_a_waiting_server_counts() {
+    let expected = ["Data may have been lost", "db1 has the highest known seqno, 92"];
+    assert_screen("loss-behind-a-waiting-server", &expected, &[]);
+}
+
+#[test]
+fn peers_and_supervisor_show_what_a_node_without_a_log_does() {
+    assert_screen("promoted-node-without-a-log", &["Clients can write only on db3"], &["does not show"]);
+    assert_screen(
+        "last-member-without-a-log",
+        &["db1 left last", "misspelling of max_connections"],
+        &["does not show"],
+    );
+}
+
+#[test]
+fn copied_address_names_the_donor() {
+    assert_screen(
+        "donor-has-the-same-address",
+        &["db1 has the same address"],
+        &["db2 has the same", "db3 has the same"],
+    );
+}
+
+#[test]
+fn refusal_by_a_server_without_galera_is_no_firewall() {
+    assert_screen(
+        "wrong-name-beside-a-standalone-server",
+        &["staging on db2", "wsrep_on = ON"],
+        &["irewall", "port 4567"],
+    );
+}
