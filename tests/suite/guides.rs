@@ -11,7 +11,7 @@ use regex::Regex;
 
 use crate::support::{Sandbox, repo_root, run_command};
 
-/// The directory in which the README's first example and the tutorial run their commands.
+/// The directory in which the tutorial runs its commands.
 const SAMPLE: &str = "samples/tls-untrusted-ca";
 
 fn documents() -> Vec<PathBuf> {

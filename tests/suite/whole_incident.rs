@@ -56,7 +56,7 @@ fn peers_and_supervisor_show_what_a_node_without_a_log_does() {
     assert_screen("promoted-node-without-a-log", &["Clients can write only on db3"], &["does not show"]);
     assert_screen(
         "last-member-without-a-log",
-        &["db1 left last", "misspelling of max_connections"],
+        &["db1 was in service last", "misspelling of max_connections"],
         &["does not show"],
     );
 }
@@ -77,4 +77,57 @@ fn refusal_by_a_server_without_galera_is_no_firewall() {
         &["staging on db2", "wsrep_on = ON"],
         &["irewall", "port 4567"],
     );
+}
+
+#[test]
+fn later_joiner_does_not_replace_a_node_that_has_never_joined() {
+    assert_screen("recreated-data-directory", &["FAILURE", "Make mysql the owner of /var/lib/mysql"], &[]);
+}
+
+#[test]
+fn option_of_another_product_is_removed() {
+    assert_screen("three-mistakes", &["On db3: Remove `pxc_strict_mode = PERMISSIVE`"], &["If the server is MariaDB"]);
+}
+
+#[test]
+fn split_ends_when_all_other_nodes_have_joined_one_side() {
+    assert_screen("three-bootstraps-repaired", &["RECOVERED"], &["--keep"]);
+}
+
+#[test]
+fn server_without_galera_is_one_node_whatever_name_it_has_copied() {
+    assert_screen("copied-name-without-galera", &["db3: running without Galera"], &["db1 (db3)"]);
+}
+
+#[test]
+fn options_without_a_header_are_checked_as_if_they_had_one() {
+    let expected = ["Insert `[galera]` as the first line", "Add `wsrep_cluster_address", "wsrep_cluster_name = shop`"];
+    assert_screen("group-header-missing", &expected, &["Correct the reported line", "wsrep_on = ON` to"]);
+}
+
+#[test]
+fn unread_group_is_found_without_a_cluster_address() {
+    assert_screen("unread-group-without-address", &["`[wsrep]` to `[galera]`", "Add `wsrep_cluster_address"], &[]);
+}
+
+#[test]
+fn port_is_opened_for_a_peer_that_was_not_collected() {
+    assert_screen("firewall-and-a-donor-without-a-log", &["Allow TCP port 4444 from 192.0.2.11, 192.0.2.13"], &[]);
+}
+
+#[test]
+fn start_just_before_the_end_of_the_logs_does_not_end_a_loop_of_pacemaker() {
+    assert_screen("health-check-loop-in-logs", &["FAILURE"], &["RECOVERED"]);
+}
+
+#[test]
+fn refused_handshake_shows_that_the_port_is_open() {
+    assert_screen("timeouts-to-a-former-address", &["shop-prod on db3"], &["Open ports"]);
+}
+
+#[test]
+fn diagnoses_are_on_the_common_clock_of_the_timeline() {
+    let text = Sandbox::new().run_at_root(&["timeline", &incident("loss-behind-a-waiting-server")]).text();
+    let times = Vec::from_iter(text.lines().filter_map(|line| line.get(..3)).filter(|start| start.ends_with(':')));
+    assert!(!times.is_empty() && times.iter().all(|hour| *hour == "23:"), "{text}");
 }

@@ -135,6 +135,9 @@ pub struct KeyEvent {
     /// True if the event split the cluster, passed over newer data or discarded data.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub endangers_data: bool,
+    /// True if `at` is when a death was noticed, rather than the last sign of life.
+    #[serde(skip)]
+    pub is_noticed_death: bool,
     pub input: String,
     pub line: u64,
     /// The message of that line, or a part of it, if the line is decisive.

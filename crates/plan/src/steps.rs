@@ -12,7 +12,7 @@ use galera_rca_readiness::repair::Change;
 use galera_rca_rules::command::platform::chain;
 use galera_rca_rules::schema::{RemedyKind, Risk};
 use galera_rca_rules::tables::RunbookStage::{self, Confirm, Isolate, Rejoin, Verify};
-use galera_rca_rules::tables::platform::Operation;
+use galera_rca_rules::tables::platform::{Manager, Operation};
 
 use super::fault::{Check, DataDifference, RemedyStep};
 use super::state::{ClusterState, Condition, EvidenceGap, LastService, Node, Origin, Position};
@@ -468,8 +468,10 @@ impl<'a> Steps<'a> {
         let unproven = Vec::from_iter(self.state.nodes.iter().filter(is_unproven).map(|node| &node.name));
         if !unproven.is_empty() {
             let names = list(&unproven);
+            // Pacemaker's agent compares the positions of all nodes before it bootstraps.
+            let how = if self.platform().manager == Some(Manager::Pacemaker) { " by hand" } else { "" };
             text = format!(
-                "{text} If the cluster was bootstrapped after {names} left, do not continue, because it may be \
+                "{text} If the cluster was bootstrapped{how} after {names} left, do not continue, because it may be \
                  missing some writes. If you do not know, get a new plan from the logs of all nodes."
             );
         }
@@ -485,7 +487,7 @@ impl<'a> Steps<'a> {
         };
         let step = match node.filter(is_only_hope).filter(|last| last.condition != Condition::Unreachable) {
             Some(Node { name, .. }) => step.summarized(format!(
-                "Check that {name} is Primary. If it is down too, start no other node: {name} left last, so it is the one \
+                "Check that {name} is Primary. If it is down too, start no other node: {name} was in service last, so it is the one \
                  to bootstrap, as `galera-rca runbook` describes once it has the files of {name}."
             )),
             None => step,

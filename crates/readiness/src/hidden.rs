@@ -140,6 +140,18 @@ fn apply(node: &NodeConfig, change: &Change) -> Option<NodeConfig> {
                 file.insert_into(options, &format!("{}{to}", file.path.strip_suffix(from)?));
             }
         }
+        Change::AddGroupHeader { file } => {
+            for mut ignored in configuration.ignored_files.extract_if(.., |ignored| ignored.path.ends_with(file)) {
+                for option in &mut ignored.options {
+                    option.position.line += 1;
+                    if option.group.is_empty() {
+                        "galera".clone_into(&mut option.group);
+                    }
+                }
+                ignored.insert_into(options, &ignored.path);
+            }
+            configuration.problems.retain(|problem| !problem.position.file.ends_with(file));
+        }
         Change::RenameGroup { file, group } => {
             for option in options.iter_mut().filter(|option| is_in(option, file) && option.group == *group) {
                 "galera".clone_into(&mut option.group);
@@ -179,13 +191,20 @@ fn combine_edits(earlier: &mut [CheckFinding], later: &mut CheckFinding) {
     }
 }
 
-/// Restores the names of the cited files that the repairs of `earlier` findings have renamed in memory.
+/// Restores the names and line numbers of the cited files, which the repairs of `earlier` findings have changed in memory.
 fn cite_original_files(finding: &mut CheckFinding, earlier: &[CheckFinding]) {
-    for renaming in earlier {
-        let Some(Change::RenameFile { from, to }) = &renaming.change else { continue };
-        for cited in finding.evidence.iter_mut().filter(|_| renaming.node == finding.node) {
-            if let Some(root) = cited.input.strip_suffix(to) {
-                cited.input = format!("{root}{from}");
+    for repaired in earlier.iter().filter(|repaired| repaired.node == finding.node) {
+        for cited in &mut finding.evidence {
+            match &repaired.change {
+                Some(Change::RenameFile { from, to }) => {
+                    if let Some(root) = cited.input.strip_suffix(to) {
+                        cited.input = format!("{root}{from}");
+                    }
+                }
+                Some(Change::AddGroupHeader { file }) if cited.input.ends_with(file) => {
+                    cited.line = cited.line.saturating_sub(1);
+                }
+                _ => {}
             }
         }
     }

@@ -39,6 +39,8 @@ pub enum Change {
     LoadOptions,
     /// The header `[group]` in the option file `file` becomes `[galera]`.
     RenameGroup { file: String, group: String },
+    /// The option file `file`, which begins without a group header, gets `[galera]` as its first line.
+    AddGroupHeader { file: String },
     /// A file gets a name that no other file has.
     RenameFile { from: String, to: String },
     /// `user` becomes the owner of the directory `path` and of everything in it.
@@ -168,10 +170,13 @@ impl Change {
 
     /// Returns whether the option files after the change are known.
     pub(crate) fn edits_options(&self) -> bool {
-        matches!(self, Self::SetOption(_) | Self::RenameGroup { .. } | Self::RenameFile { .. })
+        matches!(
+            self,
+            Self::SetOption(_) | Self::RenameGroup { .. } | Self::AddGroupHeader { .. } | Self::RenameFile { .. }
+        )
     }
 
-    /// Returns whether `later` edits a file that has its name only after this change.
+    /// Returns whether `later` edits a file that has its name or its line numbers only after this change.
     pub fn must_precede(&self, later: &Self) -> bool {
         let (Self::SetOption(OptionEdit { file, .. })
         | Self::ChooseValue { file, .. }
@@ -179,7 +184,7 @@ impl Change {
         else {
             return false;
         };
-        matches!(self, Self::RenameFile { to, .. } if to == file)
+        matches!(self, Self::RenameFile { to, .. } | Self::AddGroupHeader { file: to } if to == file)
     }
 
     /// Returns the edit that replaces a line of a collected file, or `None` if its path on the node is unknown or either
@@ -215,6 +220,7 @@ impl Change {
             }
             Self::ChooseValue { file, line, text, .. } => format!("{text} The line in effect is {file}:{line}."),
             Self::RenameGroup { file, group } => format!("In {file}, change `[{group}]` to `[galera]`."),
+            Self::AddGroupHeader { file } => format!("Insert `[galera]` as the first line of {file}."),
             Self::ResetOption { option, value } => format!(
                 "No option file sets {option}. Make sure that no script or command line does, so that a restart resets it to '{value}'."
             ),

@@ -196,7 +196,9 @@ pub fn read_option_files(directory: &NodeDir) -> Option<NodeConfig> {
 fn is_galera_config(files: &NodeOptionFiles, log: Option<&Log>) -> bool {
     let node = NodeConfig::new(None, files.configuration.clone(), None);
     let was_member = log.is_some_and(Log::has_last_run_used_galera);
-    let mentions_galera = node.configuration.options.iter().any(|option| option.name.starts_with("wsrep"));
+    let ignored = node.configuration.ignored_files.iter().flat_map(|file| &file.options);
+    let mentions_galera =
+        node.configuration.options.iter().chain(ignored).any(|option| option.name.starts_with("wsrep"));
     node.is_galera_enabled() || (!was_member && (mentions_galera || ignored_option_file(&files.host).is_some()))
 }
 

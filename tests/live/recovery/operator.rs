@@ -281,6 +281,7 @@ impl<'a> Operator<'a> {
                 Change::SetOption(_)
                 | Change::AcceptPlaintext { .. }
                 | Change::RenameGroup { .. }
+                | Change::AddGroupHeader { .. }
                 | Change::RenameFile { .. }
                 | Change::SetOwner { .. }
                 | Change::AllowHomeDirectories { .. }

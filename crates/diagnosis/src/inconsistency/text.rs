@@ -133,6 +133,7 @@ fn events(trace: &Trace<'_>, model: &ClusterModel<'_>) -> Vec<KeyEvent> {
         diagnosis: None,
         reason: None,
         endangers_data: false,
+        is_noticed_death: false,
         input,
         line,
         quote: None,

@@ -7,7 +7,9 @@ use std::path::{Component, Path, PathBuf};
 
 use galera_rca_log::parse::sensitive::{SecretKind, first_password, secret_kind};
 
-use super::option_file::{MAX_LINE_BYTES, OptionFileLine, normalize_option_name, parse_lines, strip_comment};
+use super::option_file::{
+    MAX_LINE_BYTES, OPTION_WITHOUT_GROUP, OptionFileLine, normalize_option_name, parse_lines_from, strip_comment,
+};
 
 /// The default option files of a server, in the order in which it reads them.
 pub const OPTION_FILES: [&str; 2] = ["/etc/my.cnf", "/etc/mysql/my.cnf"];
@@ -74,11 +76,13 @@ pub struct Configuration {
     pub problems: Vec<OptionFileProblem>,
     /// Referenced files and directories that were not among the copied files.
     pub not_provided: Vec<String>,
-    /// The files in included directories for which [`is_misnamed_option_file`] is true, and that could be read.
+    /// The included files that lack their first header, and the readable files in included directories for which
+    /// [`is_misnamed_option_file`] is true.
     pub ignored_files: Vec<IgnoredFile>,
 }
 
-/// An option file that the server does not read because of its name.
+/// An option file that the server does not read because of its name, or because it lacks its first group header. The
+/// options before the first header have an empty group.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct IgnoredFile {
     pub path: String,
@@ -179,7 +183,7 @@ impl<F: OptionFileSource> OptionFileLoader<'_, F> {
         });
         let mut group = String::new();
         let raw_lines: Vec<&[u8]> = text.split_inclusive(|byte| *byte == b'\n').collect();
-        for parsed in parse_lines(&text) {
+        for parsed in parse_lines_from(&text, self.is_in_ignored_file) {
             let mut position = FileLine { file: name.clone(), line: parsed.number, text: parsed.text };
             match parsed.line {
                 OptionFileLine::Group(name) => group = name.to_ascii_lowercase(),
@@ -227,6 +231,9 @@ impl<F: OptionFileSource> OptionFileLoader<'_, F> {
                     // The server and its scripts stop reading here. The line is not quoted, because a file that is not
                     // an option file may be one that only root is allowed to read.
                     position.text.clear();
+                    if message == OPTION_WITHOUT_GROUP && included_at.is_some() {
+                        self.load_ignored_file(path);
+                    }
                     // In an included file, the error only ends that file (`mysys/my_default.c`).
                     return self.report_problem(Some(&position), path, message, included_at.is_none());
                 }

@@ -5,6 +5,9 @@ use std::borrow::Cow;
 /// Number of bytes of a line that the server reads at once. It treats the rest of a longer line as a separate line.
 pub const MAX_LINE_BYTES: usize = 4094;
 
+/// The description of the error in a file that lacks its first group header.
+pub const OPTION_WITHOUT_GROUP: &str = "an option before the first [group]";
+
 /// The parsed content of one line.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum OptionFileLine {
@@ -31,8 +34,12 @@ pub struct NumberedOptionLine {
 
 /// Parses a whole file. Like the server, it skips empty lines, comments and unknown directives.
 pub fn parse_lines(text: &[u8]) -> Vec<NumberedOptionLine> {
+    parse_lines_from(text, false)
+}
+
+/// Parses a file like [`parse_lines`]. If `in_group` is true, it is read as if a group header preceded it.
+pub(super) fn parse_lines_from(text: &[u8], mut in_group: bool) -> Vec<NumberedOptionLine> {
     let mut lines = Vec::new();
-    let mut in_group = false;
     for (number, raw_line) in (1..).zip(text.split(|byte| *byte == b'\n')) {
         for chunk in raw_line.chunks(MAX_LINE_BYTES) {
             let Some(line) = parse_line(chunk, in_group) else { continue };
@@ -50,7 +57,7 @@ fn parse_line(chunk: &[u8], in_group: bool) -> Option<OptionFileLine> {
         b'#' | b';' => None,
         b'!' => parse_directive(&chunk[1..]),
         b'[' => Some(parse_group(&chunk[1..])),
-        _ if !in_group => Some(OptionFileLine::Invalid("an option before the first [group]")),
+        _ if !in_group => Some(OptionFileLine::Invalid(OPTION_WITHOUT_GROUP)),
         _ => Some(parse_setting(strip_comment(chunk))),
     }
 }

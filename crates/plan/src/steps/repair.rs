@@ -41,6 +41,10 @@ impl Steps<'_> {
                 let values = paths([("file", file), ("edit", &edit), ("new", "[galera]")]);
                 activating(step, Operation::RenameOptionGroup, Operation::VerifyOptionLine, values)
             }
+            Change::AddGroupHeader { file } => {
+                let values = paths([("file", file), ("edit", "1i [galera]"), ("new", "[galera]")]);
+                activating(step, Operation::RenameOptionGroup, Operation::VerifyOptionLine, values)
+            }
             Change::RenameFile { from, to } => {
                 activating(step, Operation::RenameFile, Operation::VerifyFile, paths([("file", from), ("to", to)]))
             }

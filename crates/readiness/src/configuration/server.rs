@@ -1,6 +1,7 @@
 //! Checks the server variables that Galera depends on.
 
 use galera_rca_node::configuration::getopt::parse_number;
+use galera_rca_node::configuration::load::OptionLine;
 use galera_rca_node::configuration::server::parse_bool;
 use galera_rca_node::layout::is_safe_host_name;
 use galera_rca_rules::schema::CaptureType;
@@ -67,13 +68,28 @@ fn check_standalone(node: &NodeConfig) -> Option<CheckFinding> {
             let change = Change::set_option(node, "wsrep_on", "wsrep_on = ON");
             Some(CheckFinding { change, ..finding("wsrep-off") })
         }
-        (false, _, None) => check_unread_group(node),
+        (false, _, None) => check_unread_group(node).or_else(|| check_missing_header(node)),
     }
 }
 
-/// Reports a cluster address in an option group that the server does not read.
+/// Returns the last line with the cluster address, or else the last one that names a provider.
+fn galera_line(options: &[OptionLine]) -> Option<&OptionLine> {
+    let is_provider = |option: &&OptionLine| option.name == "wsrep_provider" && option.value.as_deref() != Some("none");
+    options.iter().rfind(|option| option.name == "wsrep_cluster_address").or_else(|| options.iter().rfind(is_provider))
+}
+
+/// Reports an included file that has Galera's options before its first group header.
+fn check_missing_header(node: &NodeConfig) -> Option<CheckFinding> {
+    let mut included = node.configuration.ignored_files.iter().filter(|file| file.path.ends_with(".cnf"));
+    let line = included.find_map(|file| galera_line(&file.options).filter(|line| line.group.is_empty()))?;
+    let file = collected_path(&line.position.file).or(node.is_local.then_some(&line.position.file))?;
+    let finding = CheckFinding::new("galera-header-missing", &node.name).with_line(&line.position);
+    Some(finding.with_text("file", file).with_repair(Change::AddGroupHeader { file: file.to_owned() }))
+}
+
+/// Reports a cluster address or a provider in an option group that the server does not read.
 fn check_unread_group(node: &NodeConfig) -> Option<CheckFinding> {
-    let line = node.configuration.options.iter().rfind(|option| option.name == "wsrep_cluster_address")?;
+    let line = galera_line(&node.configuration.options)?;
     let finding = CheckFinding::new("galera-group-not-read", &node.name).with_line(&line.position);
     // The group may belong to another program or to another server on the host.
     let is_shared = ["client", "mysql", "mariadb", "sst", "backup"].iter().any(|word| line.group.contains(word));
@@ -82,7 +98,7 @@ fn check_unread_group(node: &NodeConfig) -> Option<CheckFinding> {
         Some(file) => finding.with_repair(Change::RenameGroup { file: file.to_owned(), group: line.group.clone() }),
         None => finding,
     };
-    node.server.get("wsrep_cluster_address").is_none().then(|| finding.with_text("group", &line.group))
+    node.server.get(&line.name).is_none().then(|| finding.with_text("group", &line.group))
 }
 
 fn check_new_cluster(node: &NodeConfig) -> Option<CheckFinding> {

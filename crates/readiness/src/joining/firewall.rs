@@ -10,7 +10,7 @@ use galera_rca_node::configuration::load::FileLine;
 use galera_rca_rules::tables::StartupOutcome;
 use galera_rca_text::prose::format_name_list;
 
-use super::member::{Member, possible_donors};
+use super::member::{Member, has_address, possible_donors, resolve};
 use super::plain_rules::{Attempt, blocking_rules};
 use crate::CheckFinding;
 use crate::repair::{Change, Direction, PacketFilter};
@@ -55,23 +55,53 @@ pub(super) fn findings<'a>(member: &Member<'a>, members: &[Member<'a>]) -> Vec<C
             }
         }
     }
+    for (_, peer) in uncollected_peers(member, members) {
+        for port in member.ports() {
+            let attempt = Attempt { direction: Direction::Incoming, peer, port, is_reply: false };
+            for (filter, _) in blocking_rules(&member.config.host, attempt) {
+                // It may be the donor, so a repair must let it in too.
+                all.entry((Direction::Incoming, filter)).and_modify(|blocked| _ = blocked.peers.insert(peer));
+            }
+        }
+    }
     all.into_iter().map(|((direction, filter), blocked)| describe(member, direction, filter, &blocked)).collect()
+}
+
+/// Returns the entries of the member's `wsrep_cluster_address` whose hosts were not collected, with their addresses.
+fn uncollected_peers<'a>(member: &Member<'a>, members: &[Member<'a>]) -> Vec<(&'a str, IpAddr)> {
+    let mut peers = Vec::new();
+    let listed = &member.config.cluster.members;
+    for entry in listed.iter().filter(|_| listed.len() > members.len()) {
+        let resolved = resolve(member.config, &entry.host).unwrap_or_default();
+        let Some(text) = resolved.first() else { continue };
+        let is_collected = |other: &Member<'_>| {
+            other.address_for_peers() == Some(text) || has_address(other.config, text) == Some(true)
+        };
+        let address = text.parse::<IpAddr>().ok().filter(|address| !address.is_loopback());
+        peers.extend(
+            address.filter(|_| !members.iter().any(is_collected)).map(|address| (entry.host.as_str(), address)),
+        );
+    }
+    peers
 }
 
 /// Reports the rules that drop both the connections of a peer to the group port and its replies from that port. Opening the
 /// port would not repair that.
 fn check_partition(member: &Member<'_>, members: &[Member<'_>]) -> Option<CheckFinding> {
     let (mut lines, mut names, port) = (BTreeSet::new(), Vec::new(), member.ports()[0]);
-    for other in member.peers(members) {
-        let Some(peer) = ip_address(other) else { continue };
-        let [requests, replies] = [(port, false), (other.ports()[0], true)].map(|(port, is_reply)| {
+    let collected =
+        member.peers(members).filter_map(|other| Some((other.name(), ip_address(other)?, other.ports()[0])));
+    let others = uncollected_peers(member, members).into_iter().map(|(name, address)| (name, address, port));
+    for (name, peer, peer_port) in collected.chain(others) {
+        let [requests, replies] = [(port, false), (peer_port, true)].map(|(port, is_reply)| {
             blocking_rules(&member.config.host, Attempt { direction: Direction::Incoming, peer, port, is_reply })
         });
         if !requests.is_empty() && !replies.is_empty() {
             lines.extend(requests.into_iter().chain(replies).map(|(_, line)| line));
-            names.push(other.name());
+            names.push(name);
         }
     }
+    names.sort_unstable();
     let finding = lines.into_iter().fold(member.finding("firewall-cuts-off-node"), CheckFinding::with_line);
     (!names.is_empty()).then(|| finding.with_text("port", port).with_text("peers", format_name_list(&names)))
 }

@@ -227,8 +227,7 @@ impl<'a> FirstScreen<'a> {
     }
 
     fn describe_event(&self, event: &KeyEvent) -> Paragraph {
-        // A death has the time at which it was noticed.
-        let by = if event.kind == EventKind::Kill { "by " } else { "" };
+        let by = if event.is_noticed_death { "by " } else { "" };
         let time = event.at.map(|at| format!("{by}{} ", self.format_time(at))).unwrap_or_default();
         // The logs of one side of a partition do not show whether the other side was cut off or died.
         let is_one_side = event.kind == EventKind::Partition && event.nodes.len() > 1;

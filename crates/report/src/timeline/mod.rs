@@ -244,7 +244,9 @@ fn insert_diagnoses(logs: &[&Log], document: &Document, entries: &mut [Vec<Timel
             continue;
         };
         let printed = evidence.time;
-        let cluster_time = printed.map(ReportTimestamp::instant).map(|logged| log.clock.correct(logged));
+        // A document with several time zones has converted its times already.
+        let correct = |logged| if document.cluster.time_zone.is_some() { logged } else { log.clock.correct(logged) };
+        let cluster_time = printed.map(ReportTimestamp::instant).map(correct);
         let row = TimelineRow {
             at: cluster_time.map(ReportTimestamp::from),
             printed,

@@ -13,8 +13,9 @@ use galera_rca_model::cluster::{ClusterModel, Moment, NodeHistory, NodeKey, Outa
 use galera_rca_model::ids::{ClusterId, logs_with_ids};
 use galera_rca_model::process::ServerProcess;
 use galera_rca_model::state::OperationalState;
-use galera_rca_model::thresholds::QUIET_PERIOD;
+use galera_rca_model::thresholds::{MAX_RETRY_TIME, QUIET_PERIOD};
 use galera_rca_rules::schema::{Blame, ResolvedBy, Role, Rule, Severity};
+use galera_rca_rules::tag::Tag;
 
 use super::finding::Resolved;
 
@@ -251,7 +252,16 @@ impl<'a> FaultScope<'a> {
         let node = self.subject(model)?;
         // In a restart loop, each server is Synced for a moment before its supervisor stops it.
         let is_in_loop = node.live.is_refused_by_supervisor() && !is_long_ago(model, self.last);
-        node.outages_from(self.last).find(is_later_process)?.end.filter(|_| !is_in_loop)
+        // Without the supervisor's own state, only a server that outlasts the next check shows that the loop has ended.
+        let needs_check =
+            node.live.supervision.is_none() && self.rule.known_tags().any(|tag| tag == Tag::PacemakerAgent);
+        let is_checked = |end: &Moment| {
+            model.observed_until(*end).zip(end.at).is_none_or(|(until, at)| until - at >= MAX_RETRY_TIME)
+        };
+        node.outages_from(self.last)
+            .find(is_later_process)?
+            .end
+            .filter(|end| !is_in_loop && (!needs_check || is_checked(end)))
     }
 
     /// Returns the line at which the node at fault, or the other side of a split, was in service after a full SST.
