@@ -102,7 +102,8 @@ fn the_repair_does_not_depend_on_the_dump_of_a_corrupt_table() {
     for step in steps.iter().take_while(|step| step.action != Action::Stop).filter(|step| !step.run.is_empty()) {
         assert!(step.branches.iter().any(|branch| branch.on_failure && branch.steps.is_empty()), "{step:#?}");
     }
-    assert_eq!(steps.iter().filter(|step| step.text.contains("CHECK TABLE")).count(), 1);
+    // The node is rebuilt whatever CHECK TABLE would find.
+    assert_eq!(steps.iter().filter(|step| step.text.contains("CHECK TABLE")).count(), 0);
 }
 
 #[test]

@@ -114,6 +114,9 @@ fn check_added_fault(collection: &Collection) -> Result<bool, String> {
     if !plan.fix.as_ref().is_some_and(|fix| fix.contains(TYPO)) {
         return Err("FIX does not name the typo".to_owned());
     }
+    for step in plan.steps.iter().filter(|step| matches!(step.change(), Some(Change::AddGroupHeader { .. }))) {
+        collection.edit(&step.nodes[0], GALERA_OPTIONS, |text| format!("[galera]\n{text}"));
+    }
     let made = edits(&plan.steps);
     made.iter().for_each(|(node, edit)| collection.apply(node, edit));
     let (steps, count_repairs) = (collection.steps(), |steps: &[Step]| {

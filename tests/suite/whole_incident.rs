@@ -56,7 +56,7 @@ fn peers_and_supervisor_show_what_a_node_without_a_log_does() {
     assert_screen("promoted-node-without-a-log", &["Clients can write only on db3"], &["does not show"]);
     assert_screen(
         "last-member-without-a-log",
-        &["db1 was in service last", "misspelling of max_connections"],
+        &["db1 may have the newest data", "misspelling of max_connections"],
         &["does not show"],
     );
 }
@@ -127,7 +127,17 @@ fn refused_handshake_shows_that_the_port_is_open() {
 
 #[test]
 fn diagnoses_are_on_the_common_clock_of_the_timeline() {
-    let text = Sandbox::new().run_at_root(&["timeline", &incident("loss-behind-a-waiting-server")]).text();
+    let text = Sandbox::new().run_at_root(&["timeline", &incident("kill-in-another-time-zone")]).text();
     let times = Vec::from_iter(text.lines().filter_map(|line| line.get(..3)).filter(|start| start.ends_with(':')));
     assert!(!times.is_empty() && times.iter().all(|hour| *hour == "23:"), "{text}");
+}
+
+#[test]
+fn joiner_that_has_ended_for_another_reason_shows_no_blocked_port() {
+    assert_screen("two-joiners-refuse-their-donor", &["127.0.1.1", "no local account"], &["Open TCP port"]);
+}
+
+#[test]
+fn each_node_with_the_same_symptom_has_its_own_cause() {
+    assert_screen("two-servers-without-galera", &["does not end in .cnf"], &["wsrep_on or wsrep_provider is not set"]);
 }

@@ -487,8 +487,8 @@ impl<'a> Steps<'a> {
         };
         let step = match node.filter(is_only_hope).filter(|last| last.condition != Condition::Unreachable) {
             Some(Node { name, .. }) => step.summarized(format!(
-                "Check that {name} is Primary. If it is down too, start no other node: {name} was in service last, so it is the one \
-                 to bootstrap, as `galera-rca runbook` describes once it has the files of {name}."
+                "Check that {name} is Primary. If it is down too, start no other node, because {name} may have the newest \
+                 data. Run `galera-rca runbook` with its files."
             )),
             None => step,
         };
@@ -582,7 +582,10 @@ impl<'a> Steps<'a> {
         if let Some(node) = self.state.nodes.iter().find(|node| node.last_service == LastService::Standalone) {
             summary = format!("{summary} Save the data on {} before it joins a cluster.", node.name);
         }
-        if let Some(last) = self.state.nodes.iter().find(|node| node.last_service == LastService::LastMember) {
+        let last_members = self.state.nodes.iter().filter(|node| node.last_service == LastService::LastMember);
+        if let [last] = Vec::from_iter(last_members)[..]
+            && self.state.nodes.len() > 1
+        {
             summary = format!("{summary} {} was the last member, so it is probably the one to bootstrap.", last.name);
         }
         self.offer_single_node(Step { text, ..collect }.summarized(summary))
@@ -1168,7 +1171,15 @@ impl<'a> Steps<'a> {
         if let Some(warning) = describe_unknown_data(node).filter(|_| !node.condition.is_member()) {
             step.text = format!("{action} {warning}");
         }
-        let step = step.performing(&shell, Operation::Restart, Risk::Restart);
+        let is_outside_unit = node.condition == Condition::Detached
+            && shell.host.platform.manager.is_none()
+            && node.unit.as_ref().is_some_and(|unit| !unit.is_active);
+        let step = if is_outside_unit {
+            let stopped = step.performing(&shell, Operation::ShutDownByClient, Risk::Restart);
+            stopped.then(&shell, Operation::Start, CommandValues::new())
+        } else {
+            step.performing(&shell, Operation::Restart, Risk::Restart)
+        };
         step.requiring(Precondition::PrimaryComponent).until_synced(&shell)
     }
 

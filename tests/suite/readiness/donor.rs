@@ -1,4 +1,6 @@
-//! Tests the prerequisite that a joiner accepts a donor other than itself.
+//! Tests the prerequisite that a joiner accepts another member as its donor.
+
+use galera_rca_readiness::repair::OptionEdit;
 
 use super::{Collection, edits, runs_server};
 
@@ -39,4 +41,13 @@ fn a_joiner_that_is_its_own_donor_is_reported_and_repaired_before_its_start() {
     collection.add_option("db3", "wsrep_sst_donor = db3");
     collection.add_option("db2", "wsrep_node_name = db30");
     assert_own_donors(&collection, &[]);
+}
+
+#[test]
+fn a_donor_list_without_any_member_gets_a_trailing_comma() {
+    let collection = Collection::of("later-file-overrides");
+    collection.add_option("db3", "wsrep_sst_donor = node1");
+    let steps = collection.steps();
+    let is_repair = |(node, edit): &(&str, &OptionEdit)| *node == "db3" && edit.new == "wsrep_sst_donor = \"node1,\"";
+    assert!(edits(&steps).iter().any(is_repair));
 }

@@ -109,6 +109,16 @@ impl<'a> Fault<'a> {
         if !symptom.root.scope.is_state {
             self.root.severity = self.root.severity.max(symptom.root.severity);
         }
+        // Each end of a connection logs its obstacle in another way, and the first of them shows when it began.
+        let blocks_connection = self.is_overruled && self.obstacle().is_some_and(|found| found.blocks != Stage::Start);
+        if let Some(((began, _), (earlier, _))) = self.root.observed.latest.as_mut().zip(symptom.root.observed.latest)
+            && blocks_connection
+            && symptom.root.source == Source::Log
+            && symptom.root.role == Some(Role::Cause)
+            && symptom.root.is_open()
+        {
+            *began = earlier.min(*began);
+        }
         self.root.scope.nodes_out.extend_from_slice(&symptom.root.scope.nodes_out);
         self.root.scope.effect = self.root.scope.effect.max(symptom.root.scope.effect);
         self.symptoms.push(symptom);
@@ -252,7 +262,10 @@ fn is_symptom_of_obstacle(fault: &Fault<'_>, obstacle: &Obstacle, readiness: &Re
         obstacle.repair.nodes.iter().chain(&obstacle.keeps_out).any(is_involved) || logged.observed.node.is_none();
     // Several nodes can log the same symptom for different reasons, and one of those may not be in the files.
     let is_explained = |node: &str| {
-        let mut causes = readiness.obstacles.iter().filter(|other| other.has_symptom(logged.rule));
+        // A joiner whose transfer fails for another reason ends, and then refuses its donor too.
+        let ends_transfer = |other: &Obstacle| other.blocks == Stage::Transfer && obstacle.blocks == Stage::Transfer;
+        let mut causes =
+            readiness.obstacles.iter().filter(|other| other.has_symptom(logged.rule) || ends_transfer(other));
         causes.any(|other| other.is_on(node) || other.keeps_out.iter().any(|name| name == node))
     };
     let blamed = Vec::from_iter(logged.observed.node.iter().flat_map(NodeNames::iter));

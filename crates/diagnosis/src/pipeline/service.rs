@@ -138,9 +138,12 @@ fn describe_without_synced_node(model: &ClusterModel<'_>, nodes: &[(&NodeHistory
             "Clients can write at most on {} (no log), which stayed Primary when the others left, and may alone have the newest writes.",
             names(&last_members)
         )
+    } else if last_members.len() >= seen.len() {
+        // They may have kept their quorum.
+        return None;
     } else {
         format!(
-            "Clients cannot write on {}, and probably not on {} (no log), which lost its peers.",
+            "Clients cannot write on {}, and probably not on {} (no log), which lost most of its peers.",
             names(&seen),
             names(&last_members)
         )

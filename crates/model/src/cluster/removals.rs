@@ -20,7 +20,7 @@ impl ClusterModel<'_> {
     pub fn was_removed(&self, node: &NodeHistory<'_>) -> bool {
         let Some(last_seen) = gone_since(node) else { return false };
         // The nodes of a new cluster join one after another, and none replaces a node whose first start has failed.
-        let was_member = self.log_of(node).is_none_or(|log| log.identity.was_in_primary);
+        let was_member = node.log.is_none() || node.intervals.iter().any(|interval| interval.state.is_available());
         self.was_unlisted(node, last_seen) || (was_member && self.was_replaced(node, last_seen))
     }
 

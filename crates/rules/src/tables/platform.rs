@@ -89,6 +89,8 @@ pub enum Operation {
     /// Tells the manager that the servers should run.
     EnableResource,
     EndStandby,
+    /// Stops a server that accepts connections, and that its systemd unit has not started.
+    ShutDownByClient,
     /// Stops a server that its systemd unit has started, although a manager is in charge.
     StopUnit,
     /// Prints the role that the manager has given to each server.

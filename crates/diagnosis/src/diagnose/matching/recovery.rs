@@ -307,7 +307,10 @@ impl<'a> FaultScope<'a> {
                 let is_cause = other.rule.role == Role::Cause && other.rule.severity >= Severity::Error;
                 let is_later =
                     other.last.at >= start.at && start.may_precede(other.last) && other.rule.id != self.rule.id;
-                is_cause && is_later && other.at_fault.iter().any(|blamed| blamed.name == node.name)
+                // A joiner that fails before its transfer shows nothing about a fault of its donor.
+                let is_on_donor = self.rule.transfer && self.at_fault.iter().all(|own| own.name != node.name);
+                let is_same_stage = other.rule.transfer || !is_on_donor || self.at_fault.is_empty();
+                is_cause && is_later && is_same_stage && other.at_fault.iter().any(|blamed| blamed.name == node.name)
             })
         };
         let mut failed_stage = None;
