@@ -141,3 +141,12 @@ fn joiner_that_has_ended_for_another_reason_shows_no_blocked_port() {
 fn each_node_with_the_same_symptom_has_its_own_cause() {
     assert_screen("two-servers-without-galera", &["does not end in .cnf"], &["wsrep_on or wsrep_provider is not set"]);
 }
+
+#[test]
+fn lock_of_an_rsync_donor_is_not_that_of_a_client() {
+    assert_screen(
+        "rsync-donor-behind-a-dropped-port",
+        &["Allow TCP port 4444"],
+        &["kill the connection", "BACKUP STAGE"],
+    );
+}

@@ -210,6 +210,14 @@ impl Log {
         self.event_log.events.iter().rev().take_while(move |timed| timed.process + 1 == processes)
     }
 
+    /// Returns whether the last server process has started an SST script, and has not changed its state since.
+    pub fn ends_during_sst(&self) -> bool {
+        let mut steps = self
+            .last_process_events()
+            .filter(|timed| matches!(timed.event, Event::SstRun { .. } | Event::Shift { .. }));
+        steps.next().is_some_and(|timed| matches!(timed.event, Event::SstRun { .. }))
+    }
+
     /// Returns whether the last server process has read its saved state, connected to a group or changed its state in one.
     pub fn has_last_run_used_galera(&self) -> bool {
         let mut events = self.last_process_events().map(|timed| &timed.event);

@@ -28,7 +28,10 @@ impl<'a> NodeEvidence<'a> {
         let configurations = files.configured_nodes(model.logs());
         let logged_nodes = if files.statuses.is_empty() { Vec::new() } else { summarize_cluster(model).nodes };
         let mut statuses = files.status_by_node(&logged_nodes, &configurations);
-        let samples = NodeSample::take_all(&mut statuses, files.options.interval);
+        let mut samples = NodeSample::take_all(&mut statuses, files.options.interval);
+        for sample in &mut samples {
+            sample.has_logged_sst = model.logs().iter().any(|log| log.name() == sample.name && log.ends_during_sst());
+        }
         let mut observations = files.observations.clone();
         observations.extend(files.gaps.iter().filter_map(CollectionGap::observation));
         for node in configurations.iter().filter(|node| !node.cluster.members.is_empty()) {

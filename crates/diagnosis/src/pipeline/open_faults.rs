@@ -74,7 +74,8 @@ fn independent_faults<'f, 'a>(faults: &'f [Fault<'a>], min_severity: Severity) -
             && !scope.tags.contains(&Tag::UnansweredStart)
             && unanswered.contains(&fault.nodes())
             && observed.observed_by.iter().all(|observer| !fault.nodes().contains(observer));
-        !is_guess_of_peers && !(is_consequence && fault.nodes().iter().all(has_cause))
+        let is_explained = is_consequence && fault.nodes().iter().all(has_cause);
+        !(is_guess_of_peers || is_explained)
     });
     open
 }

@@ -215,6 +215,7 @@ pub(crate) fn node_metric(kind: NodeMeasure, node: &NodeSample, all_nodes: &[Nod
         NodeMeasure::Running => share("threads_running", "threads_connected", "% of the connections"),
         NodeMeasure::FcLimit => fc_limit(node),
         NodeMeasure::Unseen => Some(MetricValue::new(unsampled_member_count(node, all_nodes)?, None)),
+        NodeMeasure::LoggedSst => Some(MetricValue::new(u8::from(node.has_logged_sst), None)),
         NodeMeasure::Silence => {
             let (place, why) = node.activity.connection_failure.as_ref()?;
             Some(MetricValue::new(why, Some(StallCitation::new(node, place, why.clone()))))

@@ -50,6 +50,8 @@ pub struct NodeSample {
     pub longest_apply_secs: Option<f64>,
     /// Number of waiting connections per user.
     pub waiting_by_user: BTreeMap<String, usize>,
+    /// Whether the node's log ends while its SST script runs. A joiner accepts no connections, so it has no sample.
+    pub has_logged_sst: bool,
     /// The lowercase words of all statements that wait for a table lock, used to guess the tables that they need.
     blocked_statement_words: BTreeSet<String>,
 }

@@ -34,6 +34,8 @@ keyword_enum! {
         FcLimit,
         /// The number of cluster members for which no data was provided.
         Unseen,
+        /// 1 if the node's log ends while its SST script runs, and otherwise 0.
+        LoggedSst,
         /// The reason why the node did not answer.
         Silence,
         CpuPressure,
