@@ -272,7 +272,8 @@ mod tests {
             ("accept", "tcp dport 4567 accept;tcp dport 4567 drop", false),
             ("accept", "tcp dport 4567 drop;tcp sport 4567 drop", false),
         ];
-        let attempt = Attempt { direction: Direction::Incoming, peer: [192, 0, 2, 1].into(), port: 4567 };
+        let attempt =
+            Attempt { direction: Direction::Incoming, peer: [192, 0, 2, 1].into(), port: 4567, is_reply: false };
         for (policy, rules, is_blocked) in cases {
             let hook = format!("type filter hook input priority filter; policy {policy};");
             let lines =

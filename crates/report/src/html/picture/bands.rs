@@ -9,7 +9,7 @@ use galera_rca_model::state::OperationalState;
 use maud::{Markup, html};
 
 use super::axis::TimeAxis;
-use super::layout::{BAND_HEIGHT, LABEL_FONT_SIZE, LEFT, LabelLayout, RIGHT, px, text_width};
+use super::layout::{BAND_HEIGHT, LABEL_FONT_SIZE, LabelLayout, RIGHT, px, text_width};
 use super::time::{format_millis, to_millis};
 
 /// A band that is narrower than this many columns has no label or tooltip, and is drawn column by column.
@@ -145,9 +145,7 @@ pub(super) fn draw_cluster_outages(document: &Document, axis: TimeAxis, top: f64
             periods.push((from, to));
         }
     }
-    let middle = px(top + BAND_HEIGHT / 2.0);
     html! {
-        line.rail x1=(LEFT) x2=(RIGHT) y1=(middle) y2=(middle) {}
         @for (from, to) in periods {
             @let width = (axis.x(to) - axis.x(from)).max(MIN_OUTAGE_WIDTH);
             g.outage {

@@ -1,4 +1,4 @@
-//! Draws the chart of the HTML report as SVG: one lane for each node and one for the cluster, on a linear time axis from left to right.
+//! Draws the chart of the HTML report as SVG: a lane for each node and one for the cluster, on a linear time axis.
 
 mod axis;
 mod bands;
