@@ -5,6 +5,7 @@ use std::num::NonZero;
 use std::sync::Mutex;
 use std::thread;
 
+use galera_rca_rules::tables::stalls;
 use regex::Regex;
 use serde_json::Value;
 
@@ -51,7 +52,9 @@ fn incidents_have_unique_names_and_name_only_existing_rules() {
     let mut names = BTreeSet::new();
     for directory in incident_directories() {
         for rule in &Incident::load(&directory).must_not.rules {
-            assert!(scanner().table.rule_by_id(rule).is_some(), "{directory}: there is no rule {rule}");
+            let is_log_rule = scanner().table.rule_by_id(rule).is_some();
+            let is_stall_rule = stalls().stall.iter().any(|stall| stall.id == *rule);
+            assert!(is_log_rule || is_stall_rule, "{directory}: there is no rule {rule}");
         }
         if directory.starts_with("tests/") {
             let name = directory.rsplit('/').next().unwrap_or_default().to_owned();

@@ -97,6 +97,11 @@ impl Obstacle {
         self.repair.nodes.iter().any(|own| own == node)
     }
 
+    /// Returns whether the obstacle is on the node with this escaped name, or keeps it out.
+    pub fn affects(&self, node: &str) -> bool {
+        self.is_on(node) || self.keeps_out.iter().any(|name| name == node)
+    }
+
     /// Returns whether the obstacle causes the lines of the log rule with this id, which suggests another cause.
     pub fn has_symptom(&self, rule: &str) -> bool {
         let of_check = config_check(self.check_id).into_iter().flat_map(|check| &check.symptoms);
@@ -215,6 +220,8 @@ struct NodeFacts {
     changed_options: Vec<LoggedOption>,
     /// The names of all options in its files, and of its provider options.
     option_names: BTreeSet<String>,
+    /// The paths of its option files on the node, normalized like the subject of a [`Requirement`].
+    file_paths: BTreeSet<String>,
 }
 
 impl Readiness {
@@ -235,7 +242,9 @@ impl Readiness {
             let Some(own) = configurations.iter().find(|own| own.name == node.name) else { continue };
             let names = own.configuration.options.iter().map(|option| &option.name);
             let names = names.chain(own.provider.options.iter().map(|option| &option.key));
+            let paths = own.configuration.files.iter().map(|file| collected_path(&file.path).unwrap_or(&file.path));
             *facts = NodeFacts {
+                file_paths: paths.map(|path| normalize_option_name(path).into_owned()).collect(),
                 changed_options: model.log_of(node).map(|log| changed_options(own, log)).unwrap_or_default(),
                 has_options: own.configuration.not_provided.is_empty() && own.is_galera_enabled(),
                 is_current: (own.is_collected() || own.is_local) && node.live.container.is_none(),
@@ -274,16 +283,17 @@ impl Readiness {
             false if !has_own_files => MissingFact::OwnFiles,
             _ => MissingFact::NextStart,
         });
-        let (Some(facts), Some(proof)) = (self.nodes.get(node), met_when) else { return unknown };
+        let Some(facts) = self.nodes.get(node) else { return unknown };
         let uses_known_files = |name: &str| self.trust.using_files.contains(name);
         let subject = &requirement.subject;
-        let is_proven = match proof {
+        let is_proven = met_when.is_some_and(|proof| match proof {
+            Proof::FileRead => is_known(facts) && facts.file_paths.contains(subject),
             // The server accepts prefixes and abbreviations, and may log the name without them.
             Proof::OptionRemoved => {
                 let is_set = facts.option_names.iter().any(|name| name.ends_with(subject) || subject.starts_with(name));
                 is_known(facts) && facts.is_stopped && !is_set
             }
-            Proof::Changed(option) => facts.is_current && facts.changed_options.contains(option),
+            Proof::Changed(option) => facts.is_current && facts.changed_options.contains(&option),
             Proof::GaleraEnabled => is_known(facts),
             Proof::SettingsAgree => self.nodes.len() > 1 && self.nodes.values().all(is_known),
             Proof::OwnTlsFiles => is_known(facts) && facts.is_stopped && uses_known_files(node),
@@ -292,9 +302,10 @@ impl Readiness {
                 let are_files_in_use = members.chain(self.nodes.keys()).all(|name| uses_known_files(name));
                 self.nodes.len() > 1 && self.nodes.values().all(is_known) && are_files_in_use
             }
-        };
+        });
+        let is_replaced = is_known(facts) && self.has_changed_option_of(node, requirement);
         let is_blocked_by_peer = *is_mutual && related().next().is_some();
-        if is_proven && !is_blocked_by_peer { Status::Met } else { unknown }
+        if (is_proven || is_replaced) && !is_blocked_by_peer { Status::Met } else { unknown }
     }
 
     /// Returns whether the files of a node give the option of a requirement another value than its last start has logged.
@@ -316,6 +327,11 @@ impl Readiness {
             && prerequisites()
                 .iter()
                 .any(|(id, known)| known.symptoms.iter().any(|symptom| symptom == rule) && is_met(id))
+    }
+
+    /// Returns whether an obstacle makes the state transfer to a node fail. The node then ends, and refuses its donor.
+    pub fn has_obstacle_to_transfer(&self, node: &str) -> bool {
+        self.obstacles.iter().any(|obstacle| obstacle.blocks == Stage::Transfer && obstacle.affects(node))
     }
 
     /// Returns whether the files of a node were checked for a requirement, and have no obstacle to it. Unlike

@@ -185,10 +185,7 @@ pub(super) fn fold<'a>(
         if fault.root.source != Source::Log || may_blame_stranger(&fault.root, readiness) {
             continue;
         }
-        let is_met =
-            |node| fault.root.scope.fails.as_ref().is_some_and(|failed| readiness.status(node, failed) == Status::Met);
-        fault.is_corrected = until.is_none()
-            && nodes.iter().all(|node| is_met(node) || readiness.has_removed_cause_of(node, fault.root.rule));
+        fault.is_corrected = until.is_none() && is_corrected(&fault.root, readiness);
         let Some(requirement) = fault.root.scope.fails.as_ref().filter(|_| !fault.is_corrected) else { continue };
         fault.missing_fact = nodes.iter().find_map(|node| match readiness.status(node, requirement) {
             Status::Unknown(fact) => Some(fact),
@@ -198,6 +195,20 @@ pub(super) fn fold<'a>(
     fold_other_ends(&mut faults);
     fold_reactions(&mut faults);
     faults
+}
+
+/// Returns whether the current files prove that a logged fault has been removed. If several joiners have the same symptom,
+/// some of them may have it only because of an obstacle that is a fault of its own.
+fn is_corrected(logged: &Finding<'_>, readiness: &Readiness) -> bool {
+    let failed = logged.scope.fails.as_ref();
+    let is_removed = |node: &str| {
+        failed.is_some_and(|failed| readiness.status(node, failed) == Status::Met)
+            || readiness.has_removed_cause_of(node, logged.rule)
+    };
+    let is_explained = |node: &str| {
+        failed.is_some_and(|failed| failed.prerequisite().is_for_transfer) && readiness.has_obstacle_to_transfer(node)
+    };
+    logged.nodes().any(is_removed) && logged.nodes().all(|node| is_removed(node) || is_explained(node))
 }
 
 /// Folds the open reactions of a supervisor under a fault that keeps a server from starting.
@@ -262,11 +273,8 @@ fn is_symptom_of_obstacle(fault: &Fault<'_>, obstacle: &Obstacle, readiness: &Re
         obstacle.repair.nodes.iter().chain(&obstacle.keeps_out).any(is_involved) || logged.observed.node.is_none();
     // Several nodes can log the same symptom for different reasons, and one of those may not be in the files.
     let is_explained = |node: &str| {
-        // A joiner whose transfer fails for another reason ends, and then refuses its donor too.
-        let ends_transfer = |other: &Obstacle| other.blocks == Stage::Transfer && obstacle.blocks == Stage::Transfer;
-        let mut causes =
-            readiness.obstacles.iter().filter(|other| other.has_symptom(logged.rule) || ends_transfer(other));
-        causes.any(|other| other.is_on(node) || other.keeps_out.iter().any(|name| name == node))
+        readiness.obstacles.iter().any(|other| other.has_symptom(logged.rule) && other.affects(node))
+            || (obstacle.blocks == Stage::Transfer && readiness.has_obstacle_to_transfer(node))
     };
     let blamed = Vec::from_iter(logged.observed.node.iter().flat_map(NodeNames::iter));
     logged.source == Source::Log

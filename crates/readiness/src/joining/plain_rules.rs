@@ -270,7 +270,9 @@ mod tests {
             ("accept", "tcp dport 4567 counter packets 9 bytes 540 reject with tcp reset", true),
             ("accept", "ip saddr != 192.0.2.0/24 tcp dport 4567 drop", false),
             ("accept", "tcp dport 4567 accept;tcp dport 4567 drop", false),
-            ("accept", "tcp dport 4567 drop;tcp sport 4567 drop", false),
+            ("accept", "tcp dport 4567 drop;tcp sport 4567 drop", true),
+            ("accept", "tcp sport 4567 drop", false),
+            ("accept", "tcp dport 4567 drop;meta mark 1 drop", false),
         ];
         let attempt =
             Attempt { direction: Direction::Incoming, peer: [192, 0, 2, 1].into(), port: 4567, is_reply: false };

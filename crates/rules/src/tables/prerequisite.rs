@@ -55,6 +55,8 @@ pub enum TakesEffect {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Proof {
+    /// The file in question is among the option files that were read.
+    FileRead,
     /// The server is stopped, and no option file has the option in question.
     OptionRemoved,
     /// The option files enable Galera.
