@@ -137,7 +137,8 @@ fn judge_rule(rule: &str, attempt: Attempt) -> Option<Verdict> {
             "tcp" | "ip" | "ip6" | "ct" | "meta" | "l4proto" | "protocol" | "nexthdr" | "counter" | "log" | "-p"
             | "-j" => true,
             "-A" | "-m" | "packets" | "bytes" => words.next().is_some(),
-            // Without /etc/protocols, nft prints the numbers of ICMP, UDP and ICMPv6.
+            // Without /etc/protocols, nft prints the numbers of TCP, ICMP, UDP and ICMPv6.
+            "6" => true,
             "1" | "17" | "58" => false,
             "udp" | "icmp" | "icmpv6" | "ipv6-icmp" | "LOG" => false,
             "iif" | "iifname" | "oif" | "oifname" | "-i" | "-o" if words.next()?.trim_matches('"') == "lo" => false,
@@ -272,6 +273,7 @@ mod tests {
             ("accept", "tcp dport 4567 accept;tcp dport 4567 drop", false),
             ("accept", "tcp dport 4567 drop;tcp sport 4567 drop", true),
             ("accept", "tcp sport 4567 drop", false),
+            ("accept", "tcp dport 22 accept;meta l4proto 6 reject with tcp reset", true),
             ("accept", "tcp dport 4567 drop;meta mark 1 drop", false),
         ];
         let attempt =
