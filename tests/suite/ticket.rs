@@ -17,9 +17,13 @@ const EXCEPTIONS: &[(&str, &str)] = &[
     ("seed-1202", NO_CERTIFICATES),
     ("arbitrator-left-without-tls", NO_CERTIFICATES),
     ("faults-behind-missing-wsrep-on", NO_ADDRESSES),
+    ("firewall-and-a-donor-without-a-log", NO_ADDRESSES),
     ("firewalld-default-zone", NO_ADDRESSES),
     ("ipv6-default-listener", NO_ADDRESSES),
+    ("kill-in-another-time-zone", NO_ADDRESSES),
+    ("last-rule-rejects-all-tcp", NO_ADDRESSES),
     ("own-name-is-loopback", NO_ADDRESSES),
+    ("rsync-donor-behind-a-dropped-port", NO_ADDRESSES),
     ("ufw-allows-only-ssh", NO_ADDRESSES),
     ("arbitrator-exited-in-a-rotation", NO_CERTIFICATES),
     ("archive-paths-in-commands", NO_CERTIFICATES),
@@ -35,6 +39,7 @@ const EXCEPTIONS: &[(&str, &str)] = &[
     ("donor-passed-on-its-gap", NO_STATEMENTS),
     ("statement-fails-again-on-another-node", NO_STATEMENTS),
     ("definitions-differ-without-an-error", "Only the catalogs show the difference, and they are never shared."),
+    ("two-joiners-refuse-their-donor", "Only the catalog shows that the account is missing, and it is never shared."),
     ("pacemaker-waits-for-a-lost-host", HOST_JOURNAL),
 ];
 

@@ -175,13 +175,12 @@ pub fn missing_inputs(document: &Document) -> Vec<String> {
     unread.chain(requested).chain(missing_donor(document)).collect()
 }
 
-/// Requests the donor's log if the last state transfer failed, and the donor is not among the known members.
+/// Requests the donor's log if the last state transfer failed, and the input lacks that log.
 ///
 /// A joiner that receives no state never logs a view with member names, so its donor is not among the members whose
 /// logs the report asks for.
 fn missing_donor(document: &Document) -> Option<String> {
     let donor = document.history.transfers.last().filter(|last| last.first_failure.is_some())?.donor.as_ref()?;
-    let is_known_member = document.now.iter().any(|status| status.node == *donor);
-    (!is_known_member)
-        .then(|| format!("the error log of {donor}: this node was the donor of the failed state transfer"))
+    let has_log = document.now.iter().any(|status| status.node == *donor && status.own_log);
+    (!has_log).then(|| format!("the error log of {donor}: this node was the donor of the failed state transfer"))
 }

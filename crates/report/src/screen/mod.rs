@@ -242,9 +242,8 @@ impl<'a> FirstScreen<'a> {
         // The weights matter only if they are the fault, or if the fault has cost a node its quorum in this incident.
         let removes_votes = fault.source == Source::Model
             || fault.tags.iter().any(|tag| matches!(tag, Tag::Departure | Tag::ServerDeath));
-        if !fault.tags.contains(&Tag::QuorumArithmetic)
-            && !(removes_votes && events.any(|event| event.kind == EventKind::Partition))
-        {
+        let has_cost_quorum = removes_votes && events.any(|event| event.kind == EventKind::Partition);
+        if !fault.tags.contains(&Tag::QuorumArithmetic) && !has_cost_quorum {
             let essential =
                 document.history.quorum_losses.iter().rev().find_map(|loss| text.strip_suffix(&loss.reason));
             text = essential.map(str::trim_end).filter(|essential| !essential.is_empty()).unwrap_or(text);
