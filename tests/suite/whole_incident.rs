@@ -150,3 +150,9 @@ fn lock_of_an_rsync_donor_is_not_that_of_a_client() {
         &["kill the connection", "BACKUP STAGE"],
     );
 }
+
+#[test]
+fn warning_of_an_earlier_incident_does_not_hide_a_split_brain() {
+    let expected = ["The latest failure: Split brain: node1 was made primary with pc.bootstrap"];
+    assert_screen("split-brain-after-a-fallback-to-sst", &expected, &["gcache.size"]);
+}

@@ -10,7 +10,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use strum::IntoStaticStr;
 
-use crate::incident::IncidentKind;
+use crate::incident::{Incident, IncidentKind};
 use crate::node_status::{NodeStatus, join_as_prose};
 use crate::outcome::EmptyReason;
 use crate::startup::StartupForecast;
@@ -98,19 +98,20 @@ impl Headline {
             return Self::about_node(document, label, node);
         }
         // No diagnosis says what a person did to cause the worst effect.
-        if let Some(incident) = document.selected_incident().filter(|incident| !incident.is_open)
-            && incident.root.is_none()
-            && incident.cause.is_some()
-        {
+        let is_caused_by_action =
+            |incident: &&Incident| !incident.is_open && incident.root.is_none() && incident.cause.is_some();
+        if let Some(incident) = document.selected_incident().filter(is_caused_by_action) {
             return plain(VerdictLabel::Recovered, incident.title.clone());
         }
         if let Some(first) =
             document.diagnoses.first().filter(|first| first.severity > Severity::Info || first.is_refuted())
         {
             let next_check = first.next_check_index().map(|index| CheckRef::Diagnosis { index });
+            let latest = document.incidents.last().filter(|_| document.leads_with_incidents());
+            let title = latest.filter(is_caused_by_action).map_or(&first.title, |incident| &incident.title);
             let text = match document.data.as_ref().and_then(|data| data.loss_note(first)) {
-                Some(note) => format!("{}; {note}", first.title),
-                None => first.title.clone(),
+                Some(note) => format!("{title}; {note}"),
+                None => title.clone(),
             };
             let text = if label == VerdictLabel::Stopped {
                 format!("All nodes were shut down. Also found: {text}")

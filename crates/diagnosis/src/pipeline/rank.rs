@@ -170,8 +170,20 @@ fn rank_key(
     all: &[(&Finding<'_>, Option<Effect>)],
     incidents: &Incidents<'_>,
 ) -> RankKey {
-    let (root, urgency) = (&fault.root, Urgency::of(&fault.root));
+    let root = &fault.root;
     let incident_start = |finding: &Finding<'_>| incidents.get(finding.scope.incident?).from;
+    let is_later_failure = |other: &Finding<'_>| {
+        let is_later = root.observed.latest.zip(incident_start(other)).is_some_and(|((_, end), start)| start > end);
+        is_later && other.severity >= Severity::Error
+    };
+    let is_event = root.scope.resolved_by == Some(ResolvedBy::Time);
+    let urgency = match Urgency::of(root) {
+        // A warning about a single event stays open for a day, but must not hide an incident that has followed it.
+        Urgency::OpenWarning if is_event && all.iter().any(|(other, _)| is_later_failure(other)) => {
+            Urgency::ResolvedWarning
+        }
+        urgency => urgency,
+    };
     let (mut newer_incidents, mut is_superseded) = (BTreeSet::new(), false);
     let (mut first_sign, mut first_other_cause) = (first_sign_of(root), None::<NaiveDateTime>);
     // A finding without an incident applies now, so no incident is newer.
