@@ -14,6 +14,7 @@ use galera_rca_model::cluster::history::{
 use galera_rca_model::cluster::{ClusterModel, Moment};
 use galera_rca_model::facts::LogFact;
 use galera_rca_model::ids::ClusterId;
+use galera_rca_model::state::OperationalState;
 use galera_rca_model::thresholds::CLOCK_SKEW;
 
 use crate::diagnose::text::history::log_position;
@@ -361,11 +362,17 @@ impl ReportWriter<'_> {
 
     fn position(&self, node: &NodeData) -> Option<DataPosition> {
         let position = node.position.as_ref()?;
+        // A peer's line says nothing about a later run that a power failure has removed from the logs.
+        let history = self.model.nodes().find(|known| known.name == node.name);
+        let has_died = history.is_some_and(|known| {
+            matches!(known.present_state(), Some(OperationalState::Killed | OperationalState::Down))
+                && node.line.map(|line| line.log) != known.log
+        });
         Some(DataPosition {
             node: sanitize(&node.name),
             uuid: sanitize(&position.uuid),
             seqno: (position.seqno >= 0).then_some(position.seqno),
-            is_exact: node.is_exact,
+            is_exact: node.is_exact && !has_died,
             proof: node.line.map(|line| self.locate(line)),
         })
     }

@@ -195,9 +195,10 @@ keyword_enum! {
 impl KeyEvent {
     /// Returns the description, followed by the reason if there is one.
     pub fn with_reason(&self) -> String {
-        self.reason
-            .as_ref()
-            .map_or_else(|| self.description.clone(), |reason| format!("{}: {reason}", self.description))
+        let Some(reason) = &self.reason else { return self.description.clone() };
+        // A title that does not mention its node begins with it, and the description has already named it.
+        let reason = reason.strip_prefix(&format!("{}: ", self.nodes.join(", "))).unwrap_or(reason);
+        format!("{}: {reason}", self.description)
     }
 
     /// Returns the event as a sentence such as `At 03:03:48, node3 was bootstrapped.` The date is included unless it is
@@ -341,17 +342,21 @@ impl Document {
         own.or(self.selected_incident()).or_else(open)
     }
 
-    /// Returns when the latest occurrence of a logged fault began, in cluster time. Returns `None` if no log shows that.
+    /// Iterates over the events that a diagnosis explains, oldest first.
+    pub fn events_of(&self, diagnosis: &Diagnosis) -> impl Iterator<Item = &KeyEvent> {
+        let (events, rank) = (self.incident_of(diagnosis).into_iter().flat_map(|found| &found.events), diagnosis.rank);
+        events.filter(move |event| event.diagnosis == Some(rank))
+    }
+
+    /// Returns the first sign of a fault in its incident, in cluster time. Returns `None` if no log shows one.
     pub fn start_of(&self, diagnosis: &Diagnosis) -> Option<ReportTimestamp> {
-        let events = self.incident_of(diagnosis).into_iter().flat_map(|incident| &incident.events);
-        let mut own = events.filter(|event| event.diagnosis == Some(diagnosis.rank));
-        let Some(effect) = own.find_map(|event| event.at) else {
+        let Some(effect) = self.events_of(diagnosis).find_map(|event| event.at) else {
             return diagnosis.first_seen.filter(|_| diagnosis.source == Source::Log);
         };
         // The first line of a cause can precede its effect. That of a death is the last sign of life.
         let is_logged_cause = diagnosis.role == Some(Role::Cause) && !diagnosis.tags.contains(&Tag::ServerDeath);
-        let logged = diagnosis.latest.filter(|_| is_logged_cause).map(|(first, _)| first);
-        Some(logged.filter(|first| *first < effect.instant()).map_or(effect, ReportTimestamp::from))
+        let logged = diagnosis.began.filter(|first| is_logged_cause && *first < effect.instant());
+        Some(logged.map_or(effect, ReportTimestamp::from))
     }
 
     /// Returns the diagnosis of the root cause of an incident.

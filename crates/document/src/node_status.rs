@@ -33,6 +33,9 @@ pub struct NodeStatus {
     pub state: OperationalState,
     /// When the state began, as printed in the log. For `unknown`, the time at which the log ends.
     pub since: Option<ReportTimestamp>,
+    /// True if the server was already down at `since`, which is when a peer noticed that or when a start failed.
+    #[serde(skip)]
+    pub may_have_begun_earlier: bool,
     /// The line that proves `state` or `last_state`, with a short summary as its text.
     pub proof: Option<QuotedLine>,
     /// False if the node is known only from the logs of other nodes.
@@ -74,6 +77,7 @@ impl NodeStatus {
             node,
             state,
             since,
+            may_have_begun_earlier: false,
             proof,
             own_log: true,
             last_state,
@@ -140,7 +144,8 @@ impl NodeStatus {
             .since
             .filter(|_| !is_unknown)
             .map(|since| end.map_or_else(|| since.format_date_time(), |end| since.format_relative_to(end)));
-        let since = time.map_or_else(String::new, |time| format!(" {preposition} {time}"));
+        let bound = if self.may_have_begun_earlier { " or earlier" } else { "" };
+        let since = time.map_or_else(String::new, |time| format!(" {preposition} {time}{bound}"));
         format!("{}{since}{}", self.state.display_parts().0, parenthesized(&self.qualifier()))
     }
 

@@ -371,8 +371,14 @@ impl<'a> Collector<'a> {
         self.log.event_log.record_anchor(event, time, step);
         self.log.facts.observe(event);
         self.log.refusals.observe(event, position, text);
-        if let Event::GcommView { status: ViewStatus::Primary, .. } = event {
-            self.log.last_primary_view = Some(EvidenceLine::new(position, text));
+        match event {
+            Event::GcommView { status: ViewStatus::Primary, .. } => {
+                self.log.last_primary_view = Some(EvidenceLine::new(position, text));
+            }
+            Event::Connecting { .. } => {
+                self.log.last_connection_attempt = Some((phase, EvidenceLine::new(position, text)));
+            }
+            _ => {}
         }
         let before = self.times.previous_time;
         let event_line = identity::EventLine {
@@ -446,25 +452,16 @@ impl<'a> Collector<'a> {
         let is_in_order = self.times.seconds_back <= 0;
         let position = LinePosition { file, line: line.number, time };
         let ended = lifecycle::end_previous_process(&mut self.log, position, is_in_order);
-        let is_host_down = self.log.processes.last().is_some_and(ServerProcess::is_followed_by_boot);
-        if in_window && ended == Some(ProcessEnding::Killed) {
-            let killed_at = self.log.processes.last().and_then(|process| process.ended?.time).or(previous_time);
-            self.match_event(
-                file,
-                line,
-                &Event::ProcessEnded { how: ProcessEnding::Killed, is_host_down },
-                killed_at,
-                text,
-            );
+        if let Some(last) = self.log.processes.last().filter(|_| in_window && ended == Some(ProcessEnding::Killed)) {
+            let killed_at = last.ended.and_then(|end| end.time).or(previous_time);
+            self.match_event(file, line, &last.end_event(ProcessEnding::Killed), killed_at, text);
         }
-        if in_window && is_in_order && lifecycle::is_restart_loop(&self.log, time) {
-            self.match_event(
-                file,
-                line,
-                &Event::ProcessEnded { how: ProcessEnding::Unknown, is_host_down },
-                time,
-                text,
-            );
+        if in_window
+            && is_in_order
+            && lifecycle::is_restart_loop(&self.log, time)
+            && let Some(last) = self.log.processes.last()
+        {
+            self.match_event(file, line, &last.end_event(ProcessEnding::Unknown), time, text);
         }
         lifecycle::begin_process(&mut self.log, event, position, rest);
         if let Some(process) = self.log.processes.last_mut().filter(|_| self.script_server == ScriptServer::Temporary) {

@@ -231,6 +231,17 @@ impl ServerProcess {
         self.absence.as_ref().is_some_and(|absence| absence.sign == AbsenceSign::Boot)
     }
 
+    /// Returns whether the supervisor has logged the exit of the process.
+    pub fn has_reported_exit(&self) -> bool {
+        self.absence.as_ref().is_some_and(|absence| absence.sign == AbsenceSign::Exit)
+    }
+
+    /// Returns the event for an end that the process has not logged itself.
+    pub(crate) fn end_event(&self, how: ProcessEnding) -> Event {
+        let suspects = self.has_reported_exit().then(|| "kill -9 or the OOM killer".into());
+        Event::ProcessEnded { how, is_host_down: self.is_followed_by_boot(), suspects }
+    }
+
     /// Returns whether the process has not ended and no shutdown was requested.
     pub fn is_running(&self) -> bool {
         self.ending == ProcessEnding::Running && !self.stopping

@@ -95,10 +95,12 @@ impl Log {
     }
 
     /// Returns the file index and line number of the last line that shows the server at work. The report of a crash
-    /// does not count.
+    /// and the lines of Pacemaker's agent do not count.
     pub fn last_activity(&self) -> Option<(usize, u64)> {
-        let is_crash_detail = |event: &Event| matches!(event, Event::Assertion { .. } | Event::CrashQuery { .. });
-        let last_event = self.event_log.events.iter().rfind(|timed| !is_crash_detail(&timed.event));
+        let is_after_end = |event: &Event| {
+            matches!(event, Event::Assertion { .. } | Event::CrashQuery { .. } | Event::AgentPosition { .. })
+        };
+        let last_event = self.event_log.events.iter().rfind(|timed| !is_after_end(&timed.event));
         let last_change = self.last_process().and_then(|process| process.availability.last());
         let last_change = last_change.map(|change| (change.position.file, change.position.line));
         last_event.map(|timed| (timed.file, timed.line)).max(last_change)

@@ -140,8 +140,8 @@ impl Shell {
         commands
     }
 
-    /// Returns the lines of a rule's example, with placeholders for unknown values. It is written for a host, so it is
-    /// empty for a container.
+    /// Returns the lines of a rule's example, with placeholders for unknown values. A container gets only the
+    /// lines that are written for `kubectl`, because all others are written for a host.
     pub(crate) fn example(&self, templates: &[String], values: &CommandValues) -> String {
         let mut values = values.clone();
         values.extend(
@@ -149,7 +149,8 @@ impl Shell {
         );
         values
             .extend(self.host.platform.resource.clone().map(|name| ("resource".to_owned(), (name, CaptureType::Host))));
-        let lines = templates.iter().filter(|_| self.is_host()).map(|line| self.fill(line, values.clone()).text);
+        let applies = |line: &&String| self.is_host() || line.starts_with("kubectl ");
+        let lines = templates.iter().filter(applies).map(|line| self.fill(line, values.clone()).text);
         Vec::from_iter(lines).join("\n")
     }
 

@@ -15,7 +15,7 @@ use galera_rca_rules::tables::RunbookStage::{self, Confirm, Isolate, Rejoin, Ver
 use galera_rca_rules::tables::platform::{Manager, Operation};
 
 use super::fault::{Check, DataDifference, RemedyStep};
-use super::state::{ClusterState, Condition, EvidenceGap, LastService, Node, Origin, Position};
+use super::state::{ClusterState, Condition, EvidenceGap, LastService, Node, Origin, Position, Suspicion};
 use super::{Action, Branch, NodeRole, Outline, Postcondition, Precondition, Step};
 use crate::bootstrap::decision::RECOVERY_FILE_SUFFIX;
 use crate::host::{BootstrapSetting, BootstrapSettingKind};
@@ -536,6 +536,10 @@ impl<'a> Steps<'a> {
     pub(crate) fn check_position(self, node: &Node) -> Option<Step> {
         let shell = self.shell(&node.name);
         let (operation, arguments, word, check) = match &node.position {
+            // The recovery of a position fails for the same reason as the start.
+            Position::Recovered(_) if node.needs.is_failing_to_start && node.needs.data != Suspicion::None => {
+                return None;
+            }
             Position::Recovered(gtid) => {
                 (Operation::PrintRecoveredPosition, String::new(), gtid.to_string(), format!("it prints {gtid}"))
             }
@@ -1027,6 +1031,7 @@ impl<'a> Steps<'a> {
         };
         let highest = match self.state.nodes.iter().find(is_unrecovered_last_member) {
             Some(last) => Some(format!(" {} was the last member, so it probably has the newest data.", last.name)),
+            None if self.state.nodes.iter().any(|node| node.seqno().is_none()) => None,
             None => known.max().map(|(seqno, name)| format!(" So far, {name} has the highest known seqno, {seqno}.")),
         };
         let summary = "Let galera-rca runbook find the node to bootstrap.";

@@ -30,6 +30,8 @@ pub struct CheckFinding {
     pub values: BTreeMap<&'static str, (String, CaptureType)>,
     /// Option file lines that fix the problem. If empty, the check's own fix is used.
     pub fix: Vec<String>,
+    /// A command that fixes the problem once a person has chosen a value. It may have the placeholders of the platform.
+    pub example: Option<&'static str>,
     /// Changes to `wsrep_provider_options` that fix the problem. They are later combined into one line in `fix`.
     pub changes: Vec<ProviderOptionChange>,
     /// The misspelled part of the cited line and its correction, if the intended text is certain.

@@ -3,12 +3,14 @@
 
 use chrono::TimeDelta;
 use galera_rca_document::history::{Vote, VoteWinner};
+use galera_rca_document::incident::EventKind;
 use galera_rca_document::node_status::{NodeStatus, join_as_label, join_as_prose};
 use galera_rca_document::timestamp::ReportTimestamp;
-use galera_rca_document::{ClusterOutage, ConfidenceLevel, Diagnosis, Document, Evidence, RangeEnd, Verdict};
+use galera_rca_document::{ClusterOutage, ConfidenceLevel, Diagnosis, Document, Evidence, RangeEnd, Source, Verdict};
 use galera_rca_model::state::OperationalState;
 use galera_rca_plan::SuccessCheck;
 use galera_rca_rules::schema::Maturity;
+use galera_rca_rules::tag::Tag;
 use galera_rca_text::prose::format_name_list;
 
 use crate::html::picture::time::format_duration;
@@ -73,7 +75,10 @@ fn describe_state(group: &[&NodeStatus], is_worst: bool, logs_end: Option<Report
     let window = if latest.state == OperationalState::Stopped { TimeDelta::zero() } else { SAME_TIME_WINDOW };
     let agree = group.iter().all(|node| node.qualifier() == latest.qualifier()) && apart <= Some(window);
     let in_full = agree && (is_worst || latest.state.has_failed());
-    Some(if in_full { latest.describe(logs_end) } else { latest.describe_briefly() })
+    let may_have_begun_earlier =
+        apart.is_some_and(|apart| apart.num_seconds() > 0) || group.iter().any(|node| node.may_have_begun_earlier);
+    let common = NodeStatus { may_have_begun_earlier, ..(*latest).clone() };
+    Some(if in_full { common.describe(logs_end) } else { common.describe_briefly() })
 }
 
 /// Returns one description per node, with its state and the file and line of the evidence.
@@ -109,6 +114,11 @@ pub(crate) fn describe_outage(document: &Document) -> Option<String> {
     }
     let start = document.end_time().map_or_else(|| from.format_date_time(), |end| from.format_relative_to(end));
     let duration = format_duration_range(seconds, uncertain_seconds);
+    let count = with_outage.map_or(0, |incident| incident.cluster_outages.len());
+    if let Some(to) = to.filter(|_| count > 1) {
+        let end = to.format_relative_to(from);
+        return Some(format!("The whole cluster was unavailable {count} times, most recently until {end}."));
+    }
     if let Some(uncertain) = uncertain_seconds {
         let latest =
             ReportTimestamp::from(from.truncated_to_second() + TimeDelta::seconds(uncertain)).format_relative_to(from);
@@ -202,16 +212,19 @@ pub(crate) fn short_file_name<'a>(document: &Document, input: &'a str) -> &'a st
     input.rmatch_indices('/').map(|(at, _)| &input[at + 1..]).find(is_unique).unwrap_or(input)
 }
 
-/// Says when the latest occurrence of a logged fault began, in cluster time. Returns `None` if that is unknown, or if
-/// the cause already tells it.
+/// Says when a fault was first logged, or when a server died. Returns `None` if that is unknown, or if the cause already
+/// tells it.
+///
+/// A log does not show when a fault began: an option file can have been wrong long before the start that failed.
 pub(crate) fn describe_start(document: &Document, diagnosis: &Diagnosis) -> Option<String> {
-    let at = document.start_of(diagnosis)?;
+    let death = document.events_of(diagnosis).find(|event| event.kind == EventKind::Kill);
+    let (at, statement) = match death.filter(|_| diagnosis.tags.contains(&Tag::ServerDeath)) {
+        Some(death) if death.is_noticed_death => (death.at?, "It was noticed at"),
+        Some(death) => (death.at?, "The last sign of life was at"),
+        None => (diagnosis.first_seen.filter(|_| diagnosis.source == Source::Log)?, "First logged at"),
+    };
     let time = at.format_relative_to(document.end_time().unwrap_or(at));
-    let is_last_sign_of_life = document.incident_of(diagnosis).is_some_and(|incident| {
-        incident.uncertain_seconds.is_some() && incident.outages.iter().any(|outage| outage.from == Some(at))
-    });
-    let preposition = if is_last_sign_of_life { "after" } else { "at" };
-    (!diagnosis.cause.contains(&format!("At {time}, "))).then(|| format!("It began {preposition} {time}."))
+    (!diagnosis.cause.contains(&format!("At {time}, "))).then(|| format!("{statement} {time}."))
 }
 
 /// Returns the words that precede the command which shows that the fix has worked.

@@ -68,6 +68,10 @@ pub(super) fn failures(model: &ClusterModel<'_>) -> Vec<CheckFinding> {
     findings
 }
 
+/// The command that changes the memory limit in the template of a StatefulSet.
+const RAISE_MEMORY_LIMIT: &str =
+    "kubectl set resources statefulset {stateful_set}{in_namespace} -c {server_container} --limits=memory=SIZE";
+
 fn container_failure(member: Member<'_>, is_failing: bool) -> Option<CheckFinding> {
     let container = member.container;
     let finding = |check_id| {
@@ -92,12 +96,13 @@ fn container_failure(member: Member<'_>, is_failing: bool) -> Option<CheckFindin
                 Runtime::Kubernetes(_) => "resources.limits.memory in the pod template",
                 Runtime::Engine(_) => "--memory of the container, which Compose calls mem_limit",
             };
-            Some(
-                finding("container-out-of-memory")?
-                    .with_text("setting", setting)
-                    .with_text("limit", limit)
-                    .with_text("restarts", container.restart_count),
-            )
+            let finding = finding("container-out-of-memory")?
+                .with_text("setting", setting)
+                .with_text("limit", limit)
+                .with_text("restarts", container.restart_count);
+            // An operator would undo a change to its StatefulSet.
+            let has_own_set = container.pod().is_some_and(|pod| pod.stateful_set.is_some() && pod.operator.is_none());
+            Some(CheckFinding { example: has_own_set.then_some(RAISE_MEMORY_LIMIT), ..finding })
         }
         _ => None,
     }

@@ -69,6 +69,7 @@ impl FindingText for CheckText {
         let mut diagnosis = build_diagnosis(&template, observed, &self.values);
         if let Some(fix) = diagnosis.remedy.first_mut() {
             fix.paste = fix_text(self.check, &self.values);
+            fix.example.extend(self.values.example.map(str::to_owned));
             if let Some(obstacle) = &self.values.obstacle {
                 fix.set_repair(obstacle.repair.clone());
             }

@@ -9,7 +9,7 @@ use chrono::NaiveDateTime;
 use galera_rca_document::id::{cluster_key, short_hash};
 use galera_rca_document::node_names::NodeNames;
 use galera_rca_document::timestamp::ReportTimestamp;
-use galera_rca_document::{CheckOutcome, CheckResult, ClusterInfo, DiagnosisCheck, Effect, Source};
+use galera_rca_document::{CheckOutcome, CheckResult, ClusterInfo, DiagnosisCheck, Effect, Resolution, Source};
 use galera_rca_model::thresholds::{MAX_CAUSE_TO_STALL_GAP, SAME_EVENT_WINDOW};
 use galera_rca_readiness::{MissingFact, Obstacle, Readiness, Stage, Status};
 use galera_rca_rules::schema::{ResolvedBy, Role, Severity};
@@ -111,13 +111,15 @@ impl<'a> Fault<'a> {
         }
         // Each end of a connection logs its obstacle in another way, and the first of them shows when it began.
         let blocks_connection = self.is_overruled && self.obstacle().is_some_and(|found| found.blocks != Stage::Start);
-        if let Some(((began, _), (earlier, _))) = self.root.observed.latest.as_mut().zip(symptom.root.observed.latest)
-            && blocks_connection
-            && symptom.root.source == Source::Log
-            && symptom.root.role == Some(Role::Cause)
-            && symptom.root.is_open()
-        {
-            *began = earlier.min(*began);
+        let (own, other) = (&mut self.root.observed, &symptom.root.observed);
+        let is_other_end = symptom.root.source == Source::Log && symptom.root.role == Some(Role::Cause);
+        if blocks_connection && is_other_end && symptom.root.is_open() {
+            if let Some(((began, _), (earlier, _))) = own.latest.as_mut().zip(other.latest) {
+                *began = earlier.min(*began);
+            }
+            if other.began.is_some() && other.began < own.began {
+                (own.began, own.first_seen) = (other.began, other.first_seen);
+            }
         }
         self.root.scope.nodes_out.extend_from_slice(&symptom.root.scope.nodes_out);
         self.root.scope.effect = self.root.scope.effect.max(symptom.root.scope.effect);
@@ -161,9 +163,11 @@ pub(super) fn fold<'a>(
             continue;
         }
         overruled.sort_by_key(|Fault { root, .. }| {
-            (root.severity, finding.nodes().any(|node| root.involves(node)), root.observed.last_seen)
+            let is_involved = finding.nodes().any(|node| root.involves(node));
+            (root.is_open(), root.severity, is_involved, (root.precedence * 100.0) as i64, root.observed.last_seen)
         });
         if let Some(mut fault) = overruled.pop() {
+            fault.root.observed.resolved = None;
             fault.replace_cause(finding);
             overruled.into_iter().for_each(|symptom| fault.add_symptom(symptom));
             faults.push(fault);
@@ -277,8 +281,11 @@ fn is_symptom_of_obstacle(fault: &Fault<'_>, obstacle: &Obstacle, readiness: &Re
             || (obstacle.blocks == Stage::Transfer && readiness.has_obstacle_to_transfer(node))
     };
     let blamed = Vec::from_iter(logged.observed.node.iter().flat_map(NodeNames::iter));
+    // A later start that has failed for another reason does not show that an obstacle is gone.
+    let is_hidden = logged.observed.resolved.is_some_and(|resolved| resolved.how == Resolution::LaterStart)
+        && logged.nodes().any(|node| obstacle.is_on(node) && logged.scope.nodes_out.iter().any(|out| out == node));
     logged.source == Source::Log
-        && logged.is_open()
+        && (logged.is_open() || is_hidden)
         && fault.obstacle().is_none()
         && obstacle.has_symptom(logged.rule)
         && is_related

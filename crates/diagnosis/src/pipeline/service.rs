@@ -35,8 +35,17 @@ pub(super) fn service(model: &ClusterModel<'_>, document: &Document) -> Option<S
     if document.incidents.iter().flat_map(|incident| &incident.blocked_commits).any(|period| period.to.is_none()) {
         return Some("Clients cannot write, because commits are blocked.".to_owned());
     }
-    let fails_clients =
-        |diagnosis: &Diagnosis| diagnosis.effect == Some(Effect::ClientsFailing) && diagnosis.source != Source::Check;
+    // A server whose health check fails serves only until Pacemaker stops it again.
+    let stops_serving_node = |diagnosis: &Diagnosis| {
+        let is_serving =
+            |status: &NodeStatus| status.displayed_state().is_available() && diagnosis.node.contains(&status.node);
+        diagnosis.tags.contains(&Tag::PacemakerAgent) && !diagnosis.is_symptom() && document.now.iter().any(is_serving)
+    };
+    let fails_clients = |diagnosis: &Diagnosis| match diagnosis.effect {
+        Some(Effect::ClientsFailing) => diagnosis.source != Source::Check,
+        Some(Effect::MemberOut) => stops_serving_node(diagnosis),
+        _ => false,
+    };
     let is_split = |diagnosis: &Diagnosis| diagnosis.effect.is_some() && diagnosis.tags.contains(&Tag::SplitBrain);
     let is_split = document.diagnoses.iter().any(is_split);
     if !is_split && document.diagnoses.iter().any(fails_clients) {
@@ -119,7 +128,7 @@ fn describe_without_synced_node(model: &ClusterModel<'_>, nodes: &[(&NodeHistory
         return Some(match Vec::from_iter(unseen.iter().copied().filter(is_promoted)) {
             promoted if promoted.is_empty() => "Clients cannot write: Pacemaker shows no node as Promoted.".to_owned(),
             promoted => format!(
-                "Clients can write only on {}, which Pacemaker shows as Promoted. The newest writes are only there.",
+                "Clients can write only on {}, which Pacemaker shows as Promoted. Any newer writes are only there.",
                 names(&promoted)
             ),
         });

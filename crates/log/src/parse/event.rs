@@ -365,6 +365,8 @@ events! {
         how: ProcessEnding,
         /// The journal continues with a new boot of the host.
         is_host_down as "host_down": bool,
+        /// What can have killed the server, if its supervisor has logged the exit and so rules out a failure of the host.
+        suspects: Option<CompactString>,
     },
 
     // Derived from several lines
@@ -392,6 +394,14 @@ events! {
         reached: Option<i64>,
         /// The option that started the component, such as `pc.bootstrap`.
         how: CompactString,
+    },
+    /// Derived: the cluster address of a server that has not joined has no address of any node. Both lists are separated
+    /// by commas.
+    "no-member-listed" => NoMemberListed {
+        /// The hosts in the cluster address.
+        listed: CompactString,
+        /// The addresses that the nodes advertise.
+        addresses: CompactString,
     },
     /// Derived: a node outside the running cluster has data with a state UUID that the cluster never had.
     "other-history" => OtherHistory { member: CompactString, own: Gtid, group: Gtid },

@@ -14,7 +14,7 @@ use super::transfers::{StateTransfer, TransferFacts};
 use super::{Basis, ClusterModel, Moment, NodeHistory, Outage, StateInterval};
 use crate::hash::HashMap;
 use crate::ids::{ClusterId, LogId, logs_with_ids};
-use crate::process::ServerProcess;
+use crate::process::{LinePosition, ServerProcess};
 use crate::state::OperationalState;
 use crate::thresholds::{CLOCK_SKEW, MAX_LEAVE_AFTER_VOTE};
 
@@ -259,7 +259,9 @@ impl<'a> ClusterEvents<'a> {
         let is_live = interval.basis == Basis::Live;
         Some(match interval.state {
             OperationalState::Killed | OperationalState::Down => {
-                let is_time_unknown = is_live || interval.basis == Basis::OwnLog;
+                let process = interval.process.and_then(|number| self.model.logs[interval.start.log].process(number));
+                let is_reported = process.is_some_and(ServerProcess::has_reported_exit);
+                let is_time_unknown = is_live || (interval.basis == Basis::OwnLog && !is_reported);
                 Change::Killed { is_time_unknown, is_with_host: self.has_died_with_host(node, interval) }
             }
             _ if is_live => return None,
@@ -434,8 +436,18 @@ impl<'a> ClusterModel<'a> {
     /// Returns the data nodes that went on serving in another primary component when the one of `point` began.
     pub fn nodes_serving_beside(&self, history: &DataHistory, point: &BootstrapPoint) -> Vec<&'a str> {
         let Some(at) = point.line.at.filter(|_| point.formation != Formation::Merge) else { return Vec::new() };
+        let log = &self.logs[point.line.log];
+        let is_first = |position: LinePosition| {
+            log.cluster_time(position.time).is_some_and(|time| (time - at).abs() <= CLOCK_SKEW)
+        };
+        let first_view = log.membership.views().find(|(record, view)| view.is_primary && is_first(record.position));
+        // The founders lack a member whose log does not cover that time.
+        let members = Vec::from_iter(
+            first_view.into_iter().flat_map(|(_, view)| &view.members).filter_map(|id| self.name_of_id(log, id)),
+        );
+        let is_restored = |name: &str| point.formation == Formation::Recovery && members.contains(&name);
         let mut names = Vec::new();
-        for node in self.data_nodes_of(history.cluster) {
+        for node in self.data_nodes_of(history.cluster).filter(|node| !is_restored(node.name)) {
             let is_serving = |time| node.interval_at(time).is_some_and(|interval| interval.state.is_available());
             // A server that has died unnoticed looks like an idle one, so something must show that it lived on.
             let has_lived_on = self.log_of(node).is_some_and(|log| log.end_time() >= Some(at))

@@ -182,7 +182,11 @@ impl<'a> ClusterModel<'a> {
         let was_running = |process: &ServerProcess| process.synced || process.ending != ProcessEnding::Running;
         // A position recovery precedes a start, and is no sign of a running server.
         let first = log.processes.first().filter(|process| !process.is_auxiliary());
-        let starts_mid_run = is_first_silent || first.is_some_and(was_running);
+        // The start of garbd begins no new process, and shows only in its first state.
+        let first_state = first.and_then(|process| process.availability.changes.first());
+        let has_arbitrator_start = log.is_arbitrator()
+            && first_state.is_some_and(|first| first.state == OperationalState::Joining && !first.in_primary);
+        let starts_mid_run = (is_first_silent || first.is_some_and(was_running)) && !has_arbitrator_start;
         let rotations: Vec<u32> = log.files.iter().map(|file| file.rotation).collect();
         let span = rotations.iter().copied().min().unwrap_or(0)..rotations.iter().copied().max().unwrap_or(0);
         let (suppressed_lines, last_suppression) = log.event_log.suppressed;

@@ -3,6 +3,7 @@
 //! A derived event, such as a lost quorum or a forked history, is not in any log. It cites a logged line, and the
 //! model keeps its bursts next to those of that log. The logs themselves are never changed.
 
+mod addresses;
 mod data;
 mod quorum;
 
@@ -18,7 +19,7 @@ use crate::burst::{BorrowedHit, Burst, Bursts, CaptureSource, Phase};
 use crate::collect::{empty_bursts, event_captures};
 use crate::hash::HashMap;
 use crate::ids::{BurstId, BurstRef, LogId, logs_with_ids};
-use crate::process::{EvidenceLine, ServerProcess};
+use crate::process::EvidenceLine;
 use crate::thresholds::MAX_BURST_GAP_SECONDS;
 
 /// An event that the model has derived, with the line to cite for it.
@@ -72,6 +73,7 @@ impl ClusterModel<'_> {
     /// Derives all events, and records each under the match IDs whose signatures it matches.
     pub(super) fn match_derived_events(&self, table: &RuleTable) -> DerivedBursts {
         let mut events = quorum::derive_events(self);
+        events.extend(addresses::derive_events(self));
         events.extend(self.unlogged_death_events());
         events.extend(self.silent_death_events());
         events.retain(|event| self.logs[event.log].window.admits(event.line.position.time));
@@ -159,7 +161,7 @@ impl ClusterModel<'_> {
                 log: tail.log,
                 phase: Phase { process: tail.process, sync_count: 0, loss_count: 0 },
                 line: EvidenceLine { position: death.position, text: absence.line.text.clone() },
-                event: Event::ProcessEnded { how: ProcessEnding::Killed, is_host_down: process.is_followed_by_boot() },
+                event: process.end_event(ProcessEnding::Killed),
                 occurrence: Occurrence::AtLine,
             });
         }
@@ -172,12 +174,12 @@ impl ClusterModel<'_> {
         for (id, log) in logs_with_ids(self.logs) {
             let Some(end) = self.silent_end(id).filter(|end| end.is_lost_by_peers) else { continue };
             let Some((_, _, text)) = &log.last_line else { continue };
-            let is_host_down = log.processes.last().is_some_and(ServerProcess::is_followed_by_boot);
+            let Some(process) = log.processes.last() else { continue };
             events.push(DerivedEvent {
                 log: id,
                 phase: log.current_phase(),
                 line: EvidenceLine { position: end.last_line, text: text.clone() },
-                event: Event::ProcessEnded { how: ProcessEnding::Silent, is_host_down },
+                event: process.end_event(ProcessEnding::Silent),
                 occurrence: Occurrence::AtLine,
             });
         }

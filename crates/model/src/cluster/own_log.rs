@@ -7,6 +7,7 @@ use galera_rca_log::parse::vocabulary::ProcessEnding;
 
 use super::moment::Moment;
 use super::node::{Basis, NodeHistory, StateInterval};
+use crate::availability::StateChange;
 use crate::ids::LogId;
 use crate::log::Log;
 use crate::process::{LinePosition, ServerProcess};
@@ -47,7 +48,7 @@ pub(super) fn own_intervals(logs: &[Log], own_logs: &[LogId], node: &mut NodeHis
 
 /// Returns the states of one process in log order, each with its line and a description of that line.
 fn process_states(log: &Log, process: &ServerProcess) -> Vec<(OperationalState, LinePosition, Cow<'static, str>)> {
-    let mut states = Vec::new();
+    let mut states: Vec<(OperationalState, LinePosition, Cow<'static, str>)> = Vec::new();
     for change in &process.availability.changes {
         let is_standalone = change.state == OperationalState::Synced && log.is_standalone(process);
         // A server cannot join before it has loaded its provider. `sort` has then reordered the lines of one second, and
@@ -61,6 +62,14 @@ fn process_states(log: &Log, process: &ServerProcess) -> Vec<(OperationalState, 
             state if is_misplaced && state.is_available() => OperationalState::Unknown,
             state => state,
         };
+        if is_stop_of_arbitrator(log, process, change) {
+            // Leaving the group passes through a non-primary view.
+            states.pop_if(|(state, position, _)| {
+                *state == OperationalState::NonPrimary && is_same_second(*position, change.position)
+            });
+            states.push((OperationalState::Stopped, change.position, change.reason.into()));
+            continue;
+        }
         states.push((state, change.position, change.reason.into()));
     }
     if let Some((notice, lines)) = log.hidden_state(process).filter(|_| !process.has_ended() && !process.stopping) {
@@ -90,6 +99,18 @@ fn process_states(log: &Log, process: &ServerProcess) -> Vec<(OperationalState, 
         _ => {}
     }
     states
+}
+
+/// Returns whether garbd has left the group without an error. It logs no shutdown, and leaves only if it gets a signal.
+fn is_stop_of_arbitrator(log: &Log, process: &ServerProcess, change: &StateChange) -> bool {
+    let has_error = || log.errors.iter().any(|error| is_same_second(error.position, change.position));
+    process.availability.is_arbitrator && change.state == OperationalState::Disconnected && !has_error()
+}
+
+/// Returns whether two lines of one log are at most a second apart, or have no times.
+fn is_same_second(left: LinePosition, right: LinePosition) -> bool {
+    let times = left.time.zip(right.time);
+    times.is_none_or(|(left, right)| (left.utc_or_local() - right.utc_or_local()).num_seconds().abs() <= 1)
 }
 
 /// Returns whether the process was in a primary component above `line`.

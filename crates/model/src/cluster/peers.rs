@@ -4,9 +4,10 @@
 //! A node's own log takes precedence wherever it covers the time. Peers add what it cannot show: a server that is
 //! killed or frozen logs nothing, and a rotated or copied log covers only part of the history.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use chrono::NaiveDateTime;
+use galera_rca_log::parse::event::GaleraId;
 
 use super::lost_tails::LostTail;
 use super::moment::Moment;
@@ -28,6 +29,8 @@ enum Report<'a> {
     Joining,
     /// The node is in a primary view in which some members, possibly others, may need a state transfer.
     Member,
+    /// The node is in the view with which the peer lost its quorum.
+    LostQuorum,
     /// The node is missing from this view of the peer.
     Departed(&'a Departure, &'a View),
 }
@@ -45,8 +48,11 @@ pub(super) struct Observation<'a> {
 /// Collects what each log shows about other nodes, in chronological order. Lines without a timestamp are skipped.
 pub(super) fn collect_observations<'a>(model: &ClusterModel<'a>) -> BTreeMap<NodeKey<'a>, Vec<Observation<'a>>> {
     let mut observations: BTreeMap<NodeKey<'a>, Vec<Observation<'a>>> = BTreeMap::new();
+    let other_names = other_names(model.logs);
     for (id, log) in logs_with_ids(model.logs).filter(|(_, log)| !log.is_reversed()) {
         let mut order = NaiveDateTime::MIN;
+        let mut members: &[GaleraId] = &[];
+        let mut process_with_quorum = None;
         // The state changes in a complete log say more than its messages about itself.
         let has_own_states = !log.event_log.of_kinds(&["shift"]).is_empty();
         for record in log.membership.records.iter() {
@@ -59,25 +65,35 @@ pub(super) fn collect_observations<'a>(model: &ClusterModel<'a>) -> BTreeMap<Nod
                     observations.entry(key).or_default().push(Observation { report, moment, at, order });
                 }
             };
+            let is_member = |name: &str| members.iter().any(|member| model.name_of_id(log, member) == Some(name));
+            // A message names a member by its `wsrep_node_name`, which it may have got from another node's option file.
+            let bearer = |logged: &'a str| {
+                let other = other_names.iter().find(|(name, node)| *name == logged && is_member(node));
+                other.filter(|_| !is_member(logged)).map_or(logged, |(_, node)| node)
+            };
             match &record.change {
                 // A shortened log of the joiner itself may have no other line about the end of its transfer.
                 MembershipChange::Synced(name) if log.belongs_to(name) && !has_own_states => {
                     let own = Observation { report: Report::Synced, moment, at, order };
                     observations.entry((log.cluster, log.name())).or_default().push(own);
                 }
-                MembershipChange::Synced(name) => observe(Some(name), Report::Synced),
-                MembershipChange::Joining(name) => observe(Some(name), Report::Joining),
+                MembershipChange::Synced(name) => observe(Some(bearer(name)), Report::Synced),
+                MembershipChange::Joining(name) => observe(Some(bearer(name)), Report::Joining),
                 MembershipChange::View(view) => {
+                    members = &view.members;
                     for departure in &view.departures {
                         observe(model.name_of_id(log, &departure.id), Report::Departed(departure, view));
                     }
                     // After a short partition a member returns without a message, so only the quorum result shows it.
-                    for member in view.members.iter().filter(|_| view.is_primary) {
-                        observe(
-                            model.name_of_id(log, member),
-                            if view.joiners == Some(0) { Report::Synced } else { Report::Member },
-                        );
-                    }
+                    let had_quorum = process_with_quorum == Some(record.process);
+                    process_with_quorum = view.is_primary.then_some(record.process);
+                    let report = match view.joiners {
+                        _ if !view.is_primary && had_quorum => Report::LostQuorum,
+                        _ if !view.is_primary => continue,
+                        Some(0) => Report::Synced,
+                        _ => Report::Member,
+                    };
+                    view.members.iter().for_each(|member| observe(model.name_of_id(log, member), report));
                 }
             }
         }
@@ -86,6 +102,16 @@ pub(super) fn collect_observations<'a>(model: &ClusterModel<'a>) -> BTreeMap<Nod
         history.sort_by_key(|observation| observation.order);
     }
     observations
+}
+
+/// Returns the names that servers have logged for themselves although their nodes have another one, each with that node.
+fn other_names(logs: &[Log]) -> BTreeSet<(&str, &str)> {
+    let mut names = BTreeSet::new();
+    for log in logs {
+        let logged = log.identity.own_names().map(|fact| fact.value.as_str());
+        names.extend(logged.filter(|name| *name != log.name()).map(|name| (name, log.name())));
+    }
+    names
 }
 
 /// Fills the intervals of `node` from its own states and the observations of its peers. Both are in chronological order.
@@ -104,7 +130,7 @@ pub(super) fn merge(
     }
     if let Some(first) = own.first_mut().filter(|first| first.state == OperationalState::Aborted) {
         // The log begins with a failed start, so the node has left at some time since its peers last reported it.
-        let last_report = observations.iter().rfind(|observation| Some(observation.at) < first.start.at);
+        let last_report = of_members(observations).rfind(|observation| Some(observation.at) < first.start.at);
         first.not_before = last_report.map(|observation| observation.at).or(first.not_before);
     }
     let mut own = own.into_iter().peekable();
@@ -112,7 +138,7 @@ pub(super) fn merge(
         if node.log.is_some_and(|log| logs[log].omits_states_at(observation.at)) {
             continue;
         }
-        let is_in_tail = !matches!(observation.report, Report::Departed(..))
+        let is_in_tail = !matches!(observation.report, Report::Departed(..) | Report::LostQuorum)
             && node.lost_tails.iter().any(|tail| {
                 tail.resumed.is_some() && tail.contains(observation.at) && observation.at <= tail.last_seen
             });
@@ -134,6 +160,14 @@ pub(super) fn merge(
             Report::Departed(departure, view) => {
                 apply_departure(logs, node, observation, departure.kind, view, next_own)
             }
+            // Without any log of the node, its present state must stay unknown.
+            Report::LostQuorum => {
+                let was_in_service = node.current().is_some_and(|current| current.state.is_available());
+                if node.log.is_some() && was_in_service && is_outside_own_log(logs, node, observation, next_own) {
+                    let reason = "member of a non-primary view";
+                    node.push(observed_interval(observation, OperationalState::NonPrimary, reason));
+                }
+            }
             _ if is_in_tail || is_outside_own_log(logs, node, observation, next_own) => {
                 apply_presence(node, observation)
             }
@@ -143,12 +177,17 @@ pub(super) fn merge(
     own.for_each(|interval| node.push(interval));
 }
 
+/// Iterates over the observations that say whether the node is a member of a primary component.
+fn of_members<'o, 'a>(observations: &'o [Observation<'a>]) -> impl DoubleEndedIterator<Item = &'o Observation<'a>> {
+    observations.iter().filter(|observation| !matches!(observation.report, Report::LostQuorum))
+}
+
 /// Returns `tail` with its last sighting, if a peer saw the node as a member well within it, and did not then see it
 /// leave gracefully.
 fn confirm_lost_tail(logs: &[Log], tail: LostTail, observations: &[Observation<'_>]) -> Option<LostTail> {
     let first = observations.partition_point(|observation| observation.order <= tail.from + CLOCK_SKEW);
     let (mut last_seen, mut witnesses) = (None, BTreeMap::new());
-    for observation in observations[first..].iter().take_while(|observation| tail.contains(observation.at)) {
+    for observation in of_members(&observations[first..]).take_while(|observation| tail.contains(observation.at)) {
         if let Report::Departed(departure, _) = observation.report {
             last_seen.take_if(|_| departure.kind == DepartureKind::Graceful);
             witnesses.clear();

@@ -84,10 +84,19 @@ impl<'a> ClusterModel<'a> {
 
     /// Returns the end of the last server of a node that got beyond its start, or else of the first one that failed to start.
     pub fn down_since<'n>(&self, node: &'n NodeHistory<'_>) -> Option<&'n StateInterval> {
-        let is_down =
-            |interval: &&StateInterval| interval.state.has_ended() || interval.state == OperationalState::Joining;
+        let is_down = |interval: &&StateInterval| {
+            interval.state.has_ended()
+                || interval.state == OperationalState::Joining
+                || self.is_of_failed_start(interval)
+        };
         let since_running = node.intervals_of(node.open_outage()?).iter().rev().take_while(is_down);
         since_running.filter(|interval| interval.state.has_ended()).last()
+    }
+
+    /// Returns whether an interval belongs to a server that never served clients.
+    pub fn is_of_failed_start(&self, interval: &StateInterval) -> bool {
+        let process = interval.process.and_then(|number| self.logs[interval.start.log].process(number));
+        process.is_some_and(|process| process.start_seen && !process.synced)
     }
 
     /// Describes the latest server processes in a log.

@@ -82,8 +82,7 @@ pub(crate) fn lists_only(hosts: &[String], logs: &[Log], is_selected: impl Fn(&L
 /// same name.
 pub fn disambiguate_names(logs: &mut [&mut Log]) {
     logs.iter_mut().for_each(|log| log.label = None);
-    let host_names: Vec<Option<String>> =
-        logs.iter().map(|log| name_from_host(log, logs).or_else(|| name_of_piped_node(log))).collect();
+    let host_names: Vec<Option<String>> = logs.iter().map(|log| name_of_unnamed_node(log, logs)).collect();
     for (log, name) in logs.iter_mut().zip(host_names) {
         log.label = name;
     }
@@ -123,20 +122,38 @@ fn correct_copied_names(logs: &mut [&mut Log]) {
     }
 }
 
-/// Returns [`UNNAMED_NODE`] for a log from a pipe whose lines do not name its node.
-fn name_of_piped_node(log: &Log) -> Option<String> {
-    let is_unnamed = log.assigned_name.is_none() && log.identity.own_name().is_none();
-    (is_unnamed && ["stdin", "pipe"].contains(&log.stem.as_str())).then(|| UNNAMED_NODE.to_owned())
+/// Returns a better name than that of its file for a node that neither the user nor its server has named.
+fn name_of_unnamed_node(log: &Log, logs: &[&mut Log]) -> Option<String> {
+    if log.assigned_name.is_some() || log.identity.own_name().is_some() {
+        return None;
+    }
+    let is_piped = ["stdin", "pipe"].contains(&log.stem.as_str());
+    name_from_host(log, logs)
+        .or_else(|| name_from_container(log, logs))
+        .or_else(|| is_piped.then(|| UNNAMED_NODE.to_owned()))
 }
 
-/// Returns the name that the host in the envelope gives to a node that neither the user nor its server has named.
+/// Returns the only member without a log after which the file is named in the way of Compose: `PROJECT-MEMBER-NUMBER`.
+fn name_from_container(log: &Log, logs: &[&mut Log]) -> Option<String> {
+    let (service, number) = log.stem.rsplit_once(['-', '_'])?;
+    number.parse::<u32>().ok()?;
+    let cluster_logs = || logs.iter().filter(|other| other.cluster == log.cluster);
+    let mut members: BTreeSet<&str> = cluster_logs().flat_map(|other| other.identity.member_names()).collect();
+    if members.contains(log.stem.as_str()) {
+        return None;
+    }
+    members.retain(|member| {
+        service.strip_suffix(member).is_some_and(|project| project.ends_with(['-', '_']))
+            && cluster_logs().all(|other| other.identity.own_name() != Some(member))
+    });
+    members.first().filter(|_| members.len() == 1).map(|member| (*member).to_owned())
+}
+
+/// Returns the name that the host in the envelope gives to a node.
 ///
 /// Returns `None` if there is no such host, or if the file is named after a member, because `wsrep_node_name` takes
 /// precedence over the host name.
 fn name_from_host(log: &Log, logs: &[&mut Log]) -> Option<String> {
-    if log.assigned_name.is_some() || log.identity.own_name().is_some() {
-        return None;
-    }
     let host = envelope_host(log)?;
     let cluster_logs = || logs.iter().filter(|other| other.cluster == log.cluster);
     let is_member = |name: &str| cluster_logs().any(|other| other.identity.member_names().contains(name));

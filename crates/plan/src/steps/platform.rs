@@ -219,17 +219,17 @@ impl Steps<'_> {
 
     pub(crate) fn remove_bootstrap_flag(self, node: &Node, stage: RunbookStage) -> Step {
         let shell = self.shell(&node.name);
-        let text = match shell.host.platform.has_bootstrap_flag {
-            Some(_) => {
-                "Remove --wsrep-new-cluster from the container's command, because it makes every start a bootstrap."
-            }
-            None => {
-                "If the container's command includes --wsrep-new-cluster, remove it. The last start was a bootstrap."
-            }
+        let (text, outline) = match shell.host.platform.has_bootstrap_flag {
+            Some(_) => (
+                "Remove --wsrep-new-cluster from the container's command, because it makes every start a bootstrap.",
+                "Remove --wsrep-new-cluster from the command of {nodes}.",
+            ),
+            None => (
+                "If the container's command includes --wsrep-new-cluster, remove it. The last start was a bootstrap.",
+                "Make sure that the command of {nodes} has no --wsrep-new-cluster.",
+            ),
         };
-        let step = Step::new(stage, Action::Fix, text)
-            .outlined("Remove --wsrep-new-cluster from the command of {nodes}.")
-            .on_node(NodeRole::Faulty, node);
+        let step = Step::new(stage, Action::Fix, text).outlined(outline).on_node(NodeRole::Faulty, node);
         Step { removes_bootstrap_setting: true, ..step.performing(&shell, Operation::RemoveBootstrapFlag, Risk::Low) }
     }
 

@@ -121,6 +121,8 @@ fn combine_shutdowns(events: Vec<KeyEvent>) -> Vec<KeyEvent> {
             };
             let names = Vec::from_iter(run.iter().map(with_position));
             event.description = format!("{} were shut down", names.join(", then "));
+            let last_of = |stop: &KeyEvent| stop.until.filter(|_| stop.count == 1).or(stop.at);
+            (event.until, event.count) = (run.iter().filter_map(last_of).max(), 1);
             event.nodes = run.iter().flat_map(|stop| stop.nodes.clone()).collect();
         }
         combined.push(event);

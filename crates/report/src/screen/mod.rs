@@ -21,7 +21,7 @@ use galera_rca_document::{
 use galera_rca_log::parse::line_prefix::Level;
 use galera_rca_model::state::OperationalState;
 use galera_rca_plan::{Action, OutlineItem};
-use galera_rca_rules::schema::{Risk, Severity};
+use galera_rca_rules::schema::{RemedyKind, Risk, Severity};
 use galera_rca_rules::tag::Tag;
 use galera_rca_text::prose::format_name_list;
 use layout::Priority::{Explanation, Fact, Stock};
@@ -112,7 +112,8 @@ impl<'a> FirstScreen<'a> {
         for (label, sentences) in wording::totals(document).into_iter().filter(|(label, _)| *label != "NODES") {
             self.layout.add_text(label, Fact, sentences.join(" "));
         }
-        self.layout.add_text("DATA", Fact, wording::describe_losses(document));
+        let losses = wording::describe_losses(document);
+        self.layout.add_text("DATA", Fact, if losses.is_empty() { "No sign of a loss." } else { &losses });
         let number_width = document.incidents.len().to_string().len();
         let unplanned = document.incidents.iter().rev().filter(|incident| incident.kind != IncidentKind::Planned);
         for (index, incident) in unplanned.take(MAX_INCIDENTS).enumerate() {
@@ -124,6 +125,13 @@ impl<'a> FirstScreen<'a> {
                 Paragraph::new(TextKind::Prose, " ".repeat(number_width + 2), title),
             ];
             self.layout.add("LATEST", if index == 0 { Fact } else { Explanation }, paragraphs);
+        }
+        if let Some(latest) = document.diagnoses.first()
+            && let Some(remedy) = latest.remedy.iter().find(|remedy| remedy.kind == RemedyKind::Investigate)
+        {
+            let text =
+                format!("The cluster needs no repair. About the latest failure ({}): {}", latest.node, remedy.step);
+            self.layout.add_text("FIX", Fact, text);
         }
         self.add_input_problem();
         let more = "Run galera-rca incidents for the complete list, or add --incident NUMBER for the details of one.";
@@ -189,9 +197,11 @@ impl<'a> FirstScreen<'a> {
         let document = self.document;
         let mut open = document.diagnoses.iter().filter(|other| !other.is_resolved() && !other.is_refuted());
         let Some(restarts) = open.find(|other| other.tags.contains(&Tag::RestartLoop)) else { return };
-        let last = restarts.last_seen.map(|at| format!(" (last restart at {})", self.format_time(at)));
-        let text = format!("systemd restarts {} automatically{}.", restarts.node, last.unwrap_or_default());
-        self.layout.add_text("STATUS", Fact, text);
+        let nodes = document.now.iter().filter(|status| restarts.node.contains(&status.node));
+        // After some kinds of failure, systemd does not try again.
+        if nodes.filter_map(|status| status.unit.as_ref()).all(|unit| unit.is_active) {
+            self.layout.add_text("STATUS", Fact, format!("systemd restarts {} automatically.", restarts.node));
+        }
     }
 
     fn format_time(&self, at: ReportTimestamp) -> String {
@@ -227,11 +237,23 @@ impl<'a> FirstScreen<'a> {
     }
 
     fn describe_event(&self, event: &KeyEvent) -> Paragraph {
-        let by = if event.is_noticed_death { "by " } else { "" };
-        let time = event.at.map(|at| format!("{by}{} ", self.format_time(at))).unwrap_or_default();
+        let bound = match event.kind {
+            EventKind::Kill if event.is_noticed_death => "by ",
+            EventKind::Kill if event.nodes.len() > 1 => "after ",
+            _ => "",
+        };
+        let at = if event.is_noticed_death { event.until.or(event.at) } else { event.at };
+        let time = at.map(|at| format!("{bound}{} ", self.format_time(at))).unwrap_or_default();
         // The logs of one side of a partition do not show whether the other side was cut off or died.
         let is_one_side = event.kind == EventKind::Partition && event.nodes.len() > 1;
-        Paragraph::new(TextKind::Prose, time, if is_one_side { event.description.clone() } else { event.with_reason() })
+        let mut text = if is_one_side { event.description.clone() } else { event.with_reason() };
+        if let Some(last) =
+            event.until.filter(|_| event.kind == EventKind::Stop && event.nodes.len() > 1 && event.count == 1)
+            && event.at.map(ReportTimestamp::truncated_to_second) < Some(last.truncated_to_second())
+        {
+            text += &format!(", the last at {}", self.format_time(last));
+        }
+        Paragraph::new(TextKind::Prose, time, text)
     }
 
     /// Returns the cause of a fault with its node and its time, and the line that proves it.
@@ -253,7 +275,9 @@ impl<'a> FirstScreen<'a> {
         let time = summary::describe_start(document, fault).map(|time| format!(" {time}")).unwrap_or_default();
         let setting = fault.cause_in_files.as_ref().map(|setting| format!(" {setting}")).unwrap_or_default();
         let mut paragraphs = vec![Paragraph::prose(format!("{node}{text}{time}{setting}"))];
-        let Some(line) = fault.evidence.iter().find(|line| line.role == EvidenceRole::Decisive) else {
+        // Several nodes can log the same fault, and the cause names only one of them.
+        let decisive = fault.evidence.iter().filter(|line| line.role == EvidenceRole::Decisive);
+        let Some(line) = decisive.min_by_key(|line| fault.source == Source::Log && !text.contains(&line.node)) else {
             return paragraphs;
         };
         let place = summary::cite(document, line);
@@ -611,7 +635,9 @@ fn quote(marker: &str, place: &str, label: &str, message: &HighlightedMessage, r
     Paragraph::new(TextKind::Quotation, marker, truncate_chars(&text, MAX_ROWS * REFERENCE_WIDTH))
 }
 
-/// Formats the number of occurrences as a suffix for a log message. Returns an empty string for a single occurrence.
+/// Formats the number of occurrences as a suffix for a log message, or returns an empty string for one or two.
+///
+/// The input may have more, because those of other incidents are not counted.
 fn describe_repeats(count: u64) -> String {
-    if count > 1 { format!(" ({count} times)") } else { String::new() }
+    if count > 2 { format!(" ({count}+ times)") } else { String::new() }
 }

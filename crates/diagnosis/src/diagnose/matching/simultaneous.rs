@@ -208,7 +208,13 @@ impl LogText<'_> {
         }
         if let Some(together) = texts.together.as_deref().filter(|_| !self.others.is_empty()) {
             let names = format_name_list(&Vec::from_iter(diagnosis.node.iter()));
-            let lookup = |name: &str| (name == "node").then(|| (names.clone(), CaptureType::Text));
+            let is_common = |name: &str, value: &_| {
+                self.others.iter().all(|(_, other)| other.get(name, None).as_ref() == Some(value))
+            };
+            let lookup = |name: &str| match name {
+                "node" => Some((names.clone(), CaptureType::Text)),
+                _ => self.values.get(name, None).filter(|value| is_common(name, value)),
+            };
             diagnosis.title = fill::fill_text(&together.title, &lookup);
             diagnosis.cause = fill::fill_text(&together.cause, &lookup);
             diagnosis.impact = fill::fill_text(&together.impact, &lookup);

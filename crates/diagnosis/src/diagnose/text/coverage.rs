@@ -71,7 +71,7 @@ fn late_start_gap(log: &Log, covered: &Coverage, fault_start: NaiveDateTime) -> 
     (begins > fault_start + LATE_LOG_START).then(|| MissingEvidence {
         what: format!("the log of {} before {}", node_name(log), ReportTimestamp::from(begins).format_date_time()),
         why: format!(
-            "the problem began at {}, before this log starts",
+            "this log starts after the first event of the incident, at {}",
             ReportTimestamp::from(fault_start).format_date_time()
         ),
     })

@@ -161,7 +161,8 @@ fn status_from_interval(model: &ClusterModel<'_>, node: &NodeHistory<'_>, interv
     let log = &model.logs()[interval.start.log];
     let place = log_position(log, interval.start.position);
     let proof = QuotedLine { node: node_name(log), place, text: interval.reason.to_string() };
-    NodeStatus::new(sanitize(node.name), interval.state, Some(proof))
+    let may_have_begun_earlier = interval.state == OperationalState::Killed && interval.basis == Basis::PeerLog;
+    NodeStatus { may_have_begun_earlier, ..NodeStatus::new(sanitize(node.name), interval.state, Some(proof)) }
 }
 
 /// Returns a status that cites the observation from which the model has the node's present state.
@@ -192,8 +193,10 @@ fn status_with_log(model: &ClusterModel<'_>, node: &NodeHistory<'_>, log: &Log, 
                 (process.start_seen && !process.synced) || process.ending == ProcessEnding::Shutdown
             };
             let startup_failed = log.last_process().is_some_and(is_start);
-            let first = model.down_since(node).map(|first| status_from_interval(model, node, first));
-            NodeStatus { startup_failed, since: first.map_or(status.since, |first| first.since), ..status }
+            let first = model.down_since(node).unwrap_or(current);
+            let NodeStatus { since, may_have_begun_earlier, .. } = status_from_interval(model, node, first);
+            let may_have_begun_earlier = may_have_begun_earlier || model.is_of_failed_start(first);
+            NodeStatus { startup_failed, since, may_have_begun_earlier, ..status }
         }
         // This line shows how far the node got, whereas the first line of the state shows only that it began to join.
         (OperationalState::Joining, Some(process)) if let Some(position) = process.availability.post_processing => {

@@ -43,9 +43,8 @@ pub(crate) fn describe_logs(table: &RuleTable, model: &ClusterModel<'_>) -> Docu
 /// Returns the latest period in which the cluster with the most logs had no node in service.
 fn cluster_outage(model: &ClusterModel<'_>) -> Option<ClusterOutage> {
     let outage = model.last_cluster_outage(ClusterId::MAIN)?;
-    let start = outage.start.at?;
+    let start = model.earliest_start(ClusterId::MAIN, &outage)?;
     let end = outage.end.map_or_else(|| model.end_of_open_period(start), |end| end.at)?;
-    // No line shows a death that only `collect` has found, but the end of the logs is its earliest time.
     let logged = outage.start.report_time(model.logs()).map(ReportTimestamp::from);
     Some(ClusterOutage {
         from: logged.or(outage.latest_start.map(|_| start.into()))?,

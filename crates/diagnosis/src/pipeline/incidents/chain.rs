@@ -11,7 +11,7 @@ use galera_rca_document::incident::{EventKind, Incident, IncidentKind, KeyEvent,
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{Diagnosis, Evidence, EvidenceRole, Source};
 use galera_rca_log::parse::line_prefix::parse_line_prefix;
-use galera_rca_model::cluster::chain::{ChainEvent, Change, ClusterEvents, Mechanism};
+use galera_rca_model::cluster::chain::{ChainEvent, Change, ClusterEvents, Mechanism, Transfer};
 use galera_rca_model::cluster::history::{Formation, Reason, Writes};
 use galera_rca_model::cluster::{ClusterModel, Moment};
 use galera_rca_model::ids::ClusterId;
@@ -362,7 +362,14 @@ fn endangers_data(event: &ChainEvent<'_>) -> bool {
 fn write(model: &ClusterModel<'_>, link: &Link<'_>) -> KeyEvent {
     let Link { event, diagnosis, count } = link;
     let place = log_position(&model.logs()[event.line.log], event.line.position);
-    let times = if *count > 1 { format!(" ({count} times)") } else { String::new() };
+    // A repetition can have another position or donor.
+    let has_details =
+        event.seqno.is_some() || matches!(event.change, Change::TransferFailed(Transfer { donor: Some(_), .. }));
+    let times = match count {
+        0 | 1 => String::new(),
+        _ if has_details => format!(" (the first of {count} times)"),
+        _ => format!(" ({count} times)"),
+    };
     let lost_seqnos = match &event.change {
         Change::Discarded(loss) if let Writes::Proven { first, last, .. } = loss.divergence.writes => {
             Some((first, last))
@@ -372,7 +379,8 @@ fn write(model: &ClusterModel<'_>, link: &Link<'_>) -> KeyEvent {
     // These diagnoses only restate their event.
     let is_restated = |diagnosis: &&Diagnosis| {
         diagnosis.tags.contains(&Tag::Membership)
-            || diagnosis.is_symptom()
+            || (diagnosis.is_symptom()
+                && !(matches!(event.change, Change::StartFailed) && diagnosis.tags.contains(&Tag::FoundNoPrimary)))
             || diagnosis.source == Source::Model
             || endangers_data(event)
     };
