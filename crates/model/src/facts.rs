@@ -105,6 +105,8 @@ const EVENT_FIELD_FACTS: &[(&str, &str, LogFact)] = &[
     ("sst-run", "datadir", LogFact::Datadir),
     ("sst-run", "datadir", LogFact::TableDir),
     ("buffer-pool-file", "directory", LogFact::TableDir),
+    ("test-file-refused", "directory", LogFact::Datadir),
+    ("test-file-refused", "directory", LogFact::TableDir),
     ("sst-run", "method", LogFact::SstMethod),
     ("sst-run", "role", LogFact::SstRole),
     ("own-uuid", "uuid", LogFact::NodeUuid),

@@ -223,8 +223,15 @@ pub(crate) fn describe_start(document: &Document, diagnosis: &Diagnosis) -> Opti
         Some(death) => (death.at?, "The last sign of life was at"),
         None => (diagnosis.first_seen.filter(|_| diagnosis.source == Source::Log)?, "First logged at"),
     };
-    let time = at.format_relative_to(document.end_time().unwrap_or(at));
-    (!diagnosis.cause.contains(&format!("At {time}, "))).then(|| format!("{statement} {time}."))
+    let format = |at: ReportTimestamp| at.format_relative_to(document.end_time().unwrap_or(at));
+    let (time, latest_start) = (format(at), diagnosis.latest.map(|(start, _)| start).filter(|_| death.is_none()));
+    let again = match diagnosis.began.zip(latest_start) {
+        Some((first, latest)) if latest - first > SAME_TIME_WINDOW => {
+            format!(", and again from {}", format(latest.into()))
+        }
+        _ => String::new(),
+    };
+    (!diagnosis.cause.contains(&format!("At {time}, "))).then(|| format!("{statement} {time}{again}."))
 }
 
 /// Returns the words that precede the command which shows that the fix has worked.

@@ -13,6 +13,7 @@ use galera_rca_model::state::OperationalState;
 use galera_rca_model::thresholds::{INCIDENT_GAP, SAME_EVENT_WINDOW};
 use galera_rca_readiness::{Obstacle, Stage};
 use galera_rca_rules::schema::{ResolvedBy, Role, Severity};
+use galera_rca_rules::tag::Tag;
 
 use super::fold::Fault;
 use super::{Detail, ReadSummary};
@@ -158,6 +159,8 @@ impl<'a> ClusterEffects<'a> {
             return Some(Effect::ClusterDown);
         }
         let is_harmless = match finding.source {
+            // The other members relay the messages of two that refuse each other.
+            Source::Log if self.has_rejoined_despite_refusal(finding) => true,
             Source::Log => !is_confirmed && (self.has_stopped_recurring(finding) || self.is_contradicted(finding)),
             Source::Check => {
                 !self.is_configuration_check && self.are_in_service(finding) && !self.keeps_sides_apart(finding)
@@ -194,6 +197,15 @@ impl<'a> ClusterEffects<'a> {
         let end = self.read.until.or(observed_until).min(observed_until);
         let Some((end, (_, last_line))) = end.zip(finding.observed.latest) else { return false };
         end - last_line > INCIDENT_GAP && self.are_in_service(finding)
+    }
+
+    /// Returns whether a node whose TLS handshakes fail has returned to service all the same.
+    fn has_rejoined_despite_refusal(&self, finding: &Finding<'_>) -> bool {
+        let has_rejoined = |name: &str| {
+            let last_return = self.nodes.get(name).and_then(|node| node.outages.last()?.end?.at);
+            last_return.is_some() && last_return >= finding.observed.began
+        };
+        finding.scope.tags.contains(&Tag::Tls) && finding.observed.node.is_some() && finding.nodes().all(has_rejoined)
     }
 
     /// Returns whether an unproven rule reports a failure of nodes that are seen serving after its first line.

@@ -198,6 +198,7 @@ pub(super) fn fold<'a>(
     }
     fold_other_ends(&mut faults);
     fold_reactions(&mut faults);
+    fold_recovery_waits(&mut faults);
     faults
 }
 
@@ -232,6 +233,28 @@ fn fold_reactions(faults: &mut Vec<Fault<'_>>) {
         if let Some(cause) = most_current(faults, prevents_start) {
             cause.root.scope.prevents_bootstrap |= reaction.root.scope.prevents_bootstrap;
             cause.add_symptom(reaction);
+        }
+    }
+}
+
+/// Folds the wait of a node for the members of its saved view under a fault that keeps it from connecting to them.
+fn fold_recovery_waits(faults: &mut Vec<Fault<'_>>) {
+    let cuts_off = |cause: &Finding<'_>, wait: &Finding<'_>| {
+        let failed = cause.scope.fails.as_ref().map(|failed| failed.prerequisite());
+        let is_about_group = failed.is_some_and(|failed| failed.is_mutual && !failed.is_for_transfer);
+        let is_blamed = |node: &str| cause.observed.node.as_ref().is_some_and(|nodes| nodes.contains(node));
+        cause.is_open_error() && is_about_group && wait.nodes().all(is_blamed)
+    };
+    let is_explained = |faults: &[Fault<'_>], wait: &Finding<'_>| {
+        wait.is_open()
+            && wait.scope.tags.contains(&Tag::WaitsForSavedView)
+            && faults.iter().any(|cause| !std::ptr::eq(&cause.root, wait) && cuts_off(&cause.root, wait))
+    };
+    while let Some(index) = faults.iter().position(|fault| is_explained(faults, &fault.root)) {
+        let wait = faults.remove(index);
+        if let Some(cause) = most_current(faults, |cause| cuts_off(cause, &wait.root)) {
+            cause.root.scope.prevents_bootstrap |= wait.root.scope.prevents_bootstrap;
+            cause.add_symptom(wait);
         }
     }
 }

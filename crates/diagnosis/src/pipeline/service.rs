@@ -41,8 +41,13 @@ pub(super) fn service(model: &ClusterModel<'_>, document: &Document) -> Option<S
             |status: &NodeStatus| status.displayed_state().is_available() && diagnosis.node.contains(&status.node);
         diagnosis.tags.contains(&Tag::PacemakerAgent) && !diagnosis.is_symptom() && document.now.iter().any(is_serving)
     };
+    let has_left = |diagnosis: &Diagnosis| {
+        let has_left = |status: &NodeStatus| status.state == OperationalState::Disconnected || status.state.has_ended();
+        diagnosis.node_known
+            && diagnosis.nodes().all(|name| document.now.iter().any(|status| status.node == name && has_left(status)))
+    };
     let fails_clients = |diagnosis: &Diagnosis| match diagnosis.effect {
-        Some(Effect::ClientsFailing) => diagnosis.source != Source::Check,
+        Some(Effect::ClientsFailing) => diagnosis.source != Source::Check && !has_left(diagnosis),
         Some(Effect::MemberOut) => stops_serving_node(diagnosis),
         _ => false,
     };
@@ -110,8 +115,11 @@ pub(super) fn service(model: &ClusterModel<'_>, document: &Document) -> Option<S
 /// Says whether clients can write if no node is known to be Synced. A node without evidence of its own may still be.
 fn describe_without_synced_node(model: &ClusterModel<'_>, nodes: &[(&NodeHistory<'_>, &NodeStatus)]) -> Option<String> {
     let (seen, unseen): (Vec<_>, Vec<_>) = nodes.iter().map(|(_, status)| *status).partition(|status| status.own_log);
-    let is_out =
-        |state: OperationalState| state.has_failed() || state.has_ended() || state == OperationalState::Joining;
+    let is_out = |state: OperationalState| {
+        state.has_failed()
+            || state.has_ended()
+            || matches!(state, OperationalState::Joining | OperationalState::Stalled)
+    };
     if nodes.len() < 2 || seen.is_empty() || !seen.iter().all(|status| is_out(status.state)) {
         return None;
     }

@@ -339,6 +339,9 @@ events! {
     /// `InnoDB: Loading buffer pool(s) from /var/lib/mysql/ib_buffer_pool` (`storage/innobase/buf/buf0dump.cc`). The
     /// file is in the data directory, unless `innodb_data_home_dir` is set.
     "buffer-pool-file" => BufferPoolFile { directory: CompactString },
+    /// `Can't create test file '/var/lib/mysql/db1.lower-test'` (`sql/mysqld.cc`). A server that cannot write to its data
+    /// directory logs no other line with that path.
+    "test-file-refused" => TestFileRefused { directory: CompactString },
     /// `[Entrypoint]: Starting temporary server` (`docker-entrypoint.sh`), `Starting mariadb in background` (Bitnami).
     "temporary-server" => TemporaryServer,
     /// `---- Starting the MySQL server used for post-processing ----` and `---- Stopped …` (the SST script of Percona

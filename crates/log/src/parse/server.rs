@@ -128,6 +128,14 @@ pub(crate) fn buffer_pool_file(message: &[u8]) -> Option<Event> {
     Some(Event::BufferPoolFile { directory: lossy_text(directory) })
 }
 
+/// Reads `Can't create test file '/var/lib/mysql/db1.lower-test'` (`sql/mysqld.cc`). Older releases print no quotes.
+pub(crate) fn test_file_refused(message: &[u8]) -> Option<Event> {
+    let (_, path) = split_first(run_parser(rest_of_line, message)?, b"Can't create test file ")?;
+    let (path, _) = split_first(path.strip_prefix(b"'").unwrap_or(path), b".lower-test")?;
+    let (directory, _) = split_last(path, b"/")?;
+    directory.starts_with(b"/").then(|| Event::TestFileRefused { directory: lossy_text(directory) })
+}
+
 /// Reads the line with which the entrypoint of a container image announces a server that it starts without Galera, to
 /// create accounts or upgrade the system tables.
 pub(crate) fn temporary_server(message: &[u8]) -> Option<Event> {

@@ -61,6 +61,7 @@ pub const TRIGGERS: &[Trigger] = &[
     first_line("did not exist: a new database to be created", server::new_tablespace),
     first_line("Loading buffer pool(s) from ", server::buffer_pool_file),
     first_line("Dumping buffer pool(s) to ", server::buffer_pool_file),
+    first_line("Can't create test file ", server::test_file_refused),
     any_line("Starting temporary server", server::temporary_server),
     any_line("Starting mariadb in background", server::temporary_server),
     any_line(" the MySQL server used for post-processing ----", server::post_processing),

@@ -82,7 +82,8 @@ impl<'a> ClusterModel<'a> {
         failures + usize::from(failures > 0 && is_starting)
     }
 
-    /// Returns the end of the last server of a node that got beyond its start, or else of the first one that failed to start.
+    /// Returns the first state that shows that the last server of a node that got beyond its start has ended, or else the end
+    /// of the first one that failed to start.
     pub fn down_since<'n>(&self, node: &'n NodeHistory<'_>) -> Option<&'n StateInterval> {
         let is_down = |interval: &&StateInterval| {
             interval.state.has_ended()
@@ -90,7 +91,17 @@ impl<'a> ClusterModel<'a> {
                 || self.is_of_failed_start(interval)
         };
         let since_running = node.intervals_of(node.open_outage()?).iter().rev().take_while(is_down);
-        since_running.filter(|interval| interval.state.has_ended()).last()
+        let mut ends = Vec::from_iter(since_running);
+        while ends.pop_if(|first| !first.state.has_ended()).is_some() {}
+        // A death that nothing has reported is dated by the last line before it, so only the next start bounds it.
+        let is_undated = |first: &StateInterval| {
+            let process = first.process.and_then(|number| self.logs[first.start.log].process(number));
+            first.state == OperationalState::Killed && process.is_some_and(|process| !process.has_reported_exit())
+        };
+        match ends[..] {
+            [.., next, first] if is_undated(first) => Some(next),
+            _ => ends.pop(),
+        }
     }
 
     /// Returns whether an interval belongs to a server that never served clients.

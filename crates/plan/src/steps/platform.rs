@@ -354,7 +354,18 @@ impl Steps<'_> {
                 run.extend(shell.commands(operation));
             }
         }
-        Step { run: [run, step.run.clone()].concat(), ..step }
+        let step = Step { run: [run, step.run.clone()].concat(), ..step };
+        // The logs do not show these holds.
+        match [Operation::StartManager, Operation::EndStandby].map(|operation| shell.commands(operation).concat()) {
+            [start, end_standby] if step.action == Action::Start && !node.is_collected && !start.is_empty() => {
+                let text = format!(
+                    "If pcs cannot connect, Pacemaker is stopped there: run `{start}` first. If the node is in standby, \
+                     run `{end_standby}`."
+                );
+                step.unless(text, Vec::new())
+            }
+            _ => step,
+        }
     }
 
     /// Lets Pacemaker act on the resource again, after a ban of each server that only a later step may start. Returns

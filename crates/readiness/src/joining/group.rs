@@ -21,7 +21,12 @@ pub(super) fn findings(member: &Member<'_>, members: &[Member<'_>]) -> Vec<Check
 fn check_cluster_address(member: &Member<'_>, members: &[Member<'_>]) -> Option<CheckFinding> {
     let (config, donors) = (member.config, possible_donors(member, members));
     let entries = &config.cluster.members;
-    if member.is_serving || donors.is_empty() || entries.is_empty() || !config.cluster.invalid.is_empty() {
+    let (has_connected, has_dialed_in_vain) = (has_connected_with(member, entries), has_dialed_in_vain(member));
+    if (member.is_serving && !has_dialed_in_vain)
+        || donors.is_empty()
+        || entries.is_empty()
+        || !config.cluster.invalid.is_empty()
+    {
         return None;
     }
     // A member that was not collected may have any address.
@@ -51,7 +56,7 @@ fn check_cluster_address(member: &Member<'_>, members: &[Member<'_>]) -> Option<
             finding = finding.with_line(&resolution.line);
         }
     }
-    if has_connected_with(member, entries) {
+    if has_connected && !has_dialed_in_vain {
         return None;
     }
     let as_entry = |member: &Member<'_>| {
@@ -74,6 +79,17 @@ fn has_connected_with(member: &Member<'_>, entries: &[HostAndPort]) -> bool {
     let dialed = log.facts.get(LogFact::ClusterAddress).unwrap_or_default().split(',');
     let dialed = Vec::from_iter(dialed.filter_map(|entry| HostAndPort::parse(entry.trim_end_matches(':'))));
     dialed == entries && log.last_process().is_some_and(|process| process.connected.is_some())
+}
+
+/// Returns whether the server has dialed every entry of its cluster address, and has never found a peer at one of them. It
+/// can still have joined, because another starting node has dialed it.
+fn has_dialed_in_vain(member: &Member<'_>) -> bool {
+    let Some(identity) = member.log.map(|log| &log.identity) else { return false };
+    let is_unanswered = |address: &&str| {
+        identity.target_hosts.facts_for(address).next().is_some() && identity.peers.facts_for(address).next().is_none()
+    };
+    let mut entries = member.config.cluster.members.iter();
+    entries.all(|entry| resolve(member.config, &entry.host).is_some_and(|found| found.iter().any(is_unanswered)))
 }
 
 /// Reports a node that its peers dial on IPv6, while it has the default listener, which is one of IPv4.

@@ -185,7 +185,7 @@ impl<'a> FirstScreen<'a> {
         let stalls = document.diagnoses.iter().filter(|diagnosis| diagnosis.stall.is_some());
         let as_of = match (stalls.filter_map(|diagnosis| diagnosis.last_seen).next(), logs_end) {
             (Some(sampled_at), _) => format!("The nodes were sampled at {}.", sampled_at.format_date_time()),
-            (None, Some(end)) => format!("The last log entry is from {}.", end.format_date_time()),
+            (None, Some(end)) => format!("The last server log entry is from {}.", end.format_date_time()),
             (None, None) => String::new(),
         };
         self.layout.add_text("STATUS", Stock, as_of);

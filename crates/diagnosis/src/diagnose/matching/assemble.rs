@@ -194,8 +194,8 @@ impl<'a> FindingBuilder<'a> {
         }
 
         let bursts = Vec::from_iter(members.iter().filter_map(|&id| rule_matches[id].burst(self.model)));
-        let mut observed_by =
-            Vec::from_iter(members.iter().map(|&id| sanitize(self.logs[rule_matches[id].log].name())));
+        // A node that logged only an earlier occurrence may have been repaired since.
+        let mut observed_by = Vec::from_iter(recent.iter().map(|own| sanitize(self.logs[own.log].name())));
         observed_by.sort();
         observed_by.dedup();
         let spans = || members.iter().filter_map(|&id| rule_matches[id].span(self.model));

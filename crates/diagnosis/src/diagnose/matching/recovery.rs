@@ -13,7 +13,7 @@ use galera_rca_model::cluster::{ClusterModel, Moment, NodeHistory, NodeKey, Outa
 use galera_rca_model::ids::{ClusterId, logs_with_ids};
 use galera_rca_model::process::ServerProcess;
 use galera_rca_model::state::OperationalState;
-use galera_rca_model::thresholds::{MAX_RETRY_TIME, QUIET_PERIOD};
+use galera_rca_model::thresholds::{EvsTimeouts, MAX_RETRY_TIME, QUIET_PERIOD};
 use galera_rca_rules::schema::{Blame, ResolvedBy, Role, Rule, Severity};
 use galera_rca_rules::tag::Tag;
 
@@ -192,7 +192,7 @@ impl<'a> FaultScope<'a> {
         faults: &[FaultScope<'_>],
     ) -> Option<(Moment, Resolution)> {
         if let Some(end) = tied.outage.end {
-            return Some((end, Resolution::Rejoin));
+            return (!self.is_refused_after(model, end)).then_some((end, Resolution::Rejoin));
         }
         match self.rule.resolved_by {
             Some(ResolvedBy::Reconnect) => {
@@ -206,6 +206,18 @@ impl<'a> FaultScope<'a> {
             }
             _ => None,
         }
+    }
+
+    /// Returns whether TLS handshakes have gone on failing after a node's return, until the evidence ends. The node then
+    /// reaches that peer only through the other members.
+    fn is_refused_after(&self, model: &ClusterModel<'_>, rejoin: Moment) -> bool {
+        let (Some(last), Some(rejoin), Some(until)) = (self.last.at, rejoin.at, model.observed_until(self.last)) else {
+            return false;
+        };
+        let is_refusal = self.rule.known_tags().any(|tag| tag == Tag::Tls)
+            && self.rule.resolved_by == Some(ResolvedBy::Setting)
+            && !self.rule.transfer;
+        is_refusal && last - rejoin > EvsTimeouts::DEFAULT.suspect && until - last < MAX_RETRY_TIME
     }
 
     /// Returns the first view in which the observer of a lost peer, after its own restart, is connected to that peer again.

@@ -21,6 +21,7 @@ use galera_rca_model::thresholds::STOP_SIGNAL_WINDOW;
 use galera_rca_rules::command::platform::Supervisor;
 use galera_rca_rules::schema::{Blame, ExitCause, ResolvedBy, Role, Rule, Severity};
 use galera_rca_rules::table::RuleTable;
+use galera_rca_rules::tables::platform::Manager;
 
 use super::history::{log_position, node_name};
 use crate::diagnose::matching::progress::is_fatal;
@@ -260,7 +261,9 @@ fn liveness_command(log: &Log) -> String {
 
 /// Returns a command that helps to find out who stopped the server.
 fn shutdown_initiator_command(log: &Log) -> String {
-    let template = match detect_platform(log).supervisor {
+    let platform = detect_platform(log);
+    let template = match platform.supervisor {
+        _ if platform.manager == Some(Manager::Pacemaker) => "crm_mon -1".to_owned(),
         Supervisor::Kubernetes => format!("systemctl show {}", service(log)),
         _ => format!("systemctl status {} --no-pager", service(log)),
     };

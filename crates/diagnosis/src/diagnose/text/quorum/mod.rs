@@ -86,9 +86,7 @@ impl<'a> QuorumAnswers<'a> {
             let start = Moment::new(self.model.logs(), wait.log, wait.start.line.position);
             !wait.missing.is_empty() && waiting.iter().any(|span| start.is_above(span.last))
         };
-        // A node whose TLS handshake fails would wait in vain even if all members were back.
-        let is_refused = rule.known_tags().any(|tag| tag == Tag::Tls);
-        let recovery = self.recovery_waits.iter().find(is_waiting).filter(|_| !is_refused).map(sentences::recovery_wait);
+        let recovery = self.recovery_waits.iter().find(is_waiting).map(sentences::recovery_wait);
         let refused = tagged(&[Tag::NoDonor]);
         let is_refused = |wait: &&DonorWait<'_>| refused.iter().any(|span| overlaps(*span, wait.span));
         let donor = self.donor_waits.iter().rfind(is_refused).and_then(sentences::donor_wait);
