@@ -358,7 +358,7 @@ fn brief_output_describes_each_node_correctly() {
     for (logs, expected) in [
         (
             vec![port_in_use_log("11-24 03:00:00"), port_in_use_log("11-24 08:00:00")],
-            "db1: down since 03:00:00 (startup failed)\n          db2: down since 08",
+            "db1: down since 03:00:00 or earlier (startup failed)\n          db2: down since 08",
         ),
         (vec![killed_log("11-24 07:00:00"), killed_log("11-24 07:00:01")], "On db1, db2: sudo journalctl --list-boots"),
         (vec![lines_at("11-24 08:00:00", &[START])], "db1 was still joining"),

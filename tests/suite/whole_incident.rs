@@ -156,3 +156,71 @@ fn warning_of_an_earlier_incident_does_not_hide_a_split_brain() {
     let expected = ["The latest failure: Split brain: node1 was made primary with pc.bootstrap"];
     assert_screen("split-brain-after-a-fallback-to-sst", &expected, &["gcache.size"]);
 }
+
+#[test]
+fn cluster_address_of_other_hosts_is_no_blocked_port() {
+    let expected = ["lists 192.0.2.101,", "to gcomm://192.0.2.11,192.0.2.12,192.0.2.13"];
+    assert_screen("cluster-address-of-other-hosts", &expected, &["firewall", "4567"]);
+}
+
+#[test]
+fn wrong_cluster_address_of_a_member_outranks_a_wait_that_is_over() {
+    let expected = ["WARNING db2 will not rejoin after a restart", "90-tutorial.cnf"];
+    assert_screen("joined-despite-a-wrong-address", &expected, &["Nothing is left to repair"]);
+}
+
+#[test]
+fn data_directory_is_that_of_the_failed_start() {
+    assert_screen("unwritable-directory-in-logs", &["chown -R mysql:mysql /srv/data/mysql"], &["/var/lib/mysql"]);
+}
+
+#[test]
+fn joiners_that_reach_only_each_other_need_no_bootstrap() {
+    assert_screen("joiners-meet-behind-a-firewall", &["FAILURE The firewall of db1"], &["was not bootstrapped"]);
+}
+
+#[test]
+fn refusal_that_continues_after_a_rejoin_is_not_resolved() {
+    assert_screen("refused-link-behind-a-relay", &["WARNING", "Restart garbd on garb"], &["RECOVERED"]);
+}
+
+#[test]
+fn wait_for_the_saved_view_is_a_symptom_of_a_refused_connection() {
+    let expected = ["shop-prod on db2", "gcache.sise", "db2: down since 06:58:30 or earlier"];
+    assert_screen("saved-view-behind-a-wrong-name", &expected, &["pc.recovery"]);
+}
+
+#[test]
+fn view_of_a_peer_shows_the_lost_quorum_of_a_node_with_a_rotated_log() {
+    let expected = ["cluster down 8s", "Find out what killed the server"];
+    assert_screen("quorum-loss-before-a-rotated-log", &expected, &["100% available"]);
+}
+
+#[test]
+fn exit_that_a_supervisor_has_logged_is_no_power_loss() {
+    assert_screen("all-killed-under-pacemaker", &["kill -9 or the OOM killer", "06:19:20"], &["power loss"]);
+}
+
+#[test]
+fn rotated_log_belongs_to_the_member_after_which_its_container_is_named() {
+    assert_screen("rotated-log-of-a-container", &["configuration on db3"], &["on shop-db3-1"]);
+}
+
+#[test]
+fn repeated_outages_and_shutdowns_have_their_own_times() {
+    let expected = ["unavailable 19 times", "bootstrapped at seqno 29 (the first of 18 times)"];
+    assert_screen("health-check-loop-in-logs", &expected, &["It began at"]);
+    assert_screen("power-cut-is-no-split-brain", &["were shut down, the last at 22:56:07"], &[]);
+}
+
+#[test]
+fn member_is_not_confused_with_a_server_that_has_its_name() {
+    let expected = ["FAILURE The wsrep_node_address of db4", "db3: shut down cleanly", "db4: down since 05:24:42"];
+    assert_screen("seed-102", &expected, &["db3 died"]);
+}
+
+#[test]
+fn memory_limit_of_a_stateful_set_has_a_command() {
+    let runbook = Sandbox::new().run_at_root(&["runbook", &incident("memory-limit-in-the-template")]).text();
+    assert!(runbook.contains("kubectl set resources statefulset mariadb -n shop -c mariadb"), "{runbook}");
+}

@@ -123,6 +123,10 @@ impl Availability {
             {
                 (OperationalState::Joining, "server started")
             }
+            // The runs of garbd are one process.
+            Event::Connecting { .. } if self.is_arbitrator && before == Some(OperationalState::Disconnected) => {
+                (OperationalState::Joining, "server started")
+            }
             Event::TransferRequired { .. } => (OperationalState::Joining, "State transfer required"),
             // An arbitrator needs no data, and counts for quorum at once. After pc.recovery it never becomes SYNCED.
             Event::Shift { to: MemberState::Primary | MemberState::Joiner | MemberState::Joined, .. }

@@ -71,6 +71,7 @@ impl AbsenceSign {
     pub(crate) fn of(event: &Event) -> Option<Self> {
         match event {
             Event::Exited { program: ProgramKind::Service | ProgramKind::Container, .. } => Some(Self::Exit),
+            Event::ServerGone => Some(Self::Exit),
             Event::HostBoot => Some(Self::Boot),
             Event::ServerStart { .. } | Event::RecoveredPosition { .. } => Some(Self::Start),
             _ => None,

@@ -149,9 +149,15 @@ impl Shell {
         );
         values
             .extend(self.host.platform.resource.clone().map(|name| ("resource".to_owned(), (name, CaptureType::Host))));
-        let applies = |line: &&String| self.is_host() || line.starts_with("kubectl ");
-        let lines = templates.iter().filter(applies).map(|line| self.fill(line, values.clone()).text);
-        Vec::from_iter(lines).join("\n")
+        let mut lines = Vec::new();
+        for template in templates {
+            if template.starts_with("kubectl ") {
+                lines.push(self.fill(&self.host.platform.insert_names(template), values.clone()).text);
+            } else if self.is_host() {
+                lines.push(self.fill(template, values.clone()).text);
+            }
+        }
+        lines.join("\n")
     }
 
     /// Returns the relative file name `NODE-SUFFIX`, in which all special characters of the node's name are replaced.

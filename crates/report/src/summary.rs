@@ -21,6 +21,9 @@ const SAME_TIME_WINDOW: TimeDelta = TimeDelta::seconds(5);
 /// The duration of an ongoing outage is omitted below this value, because it only shows where the logs end.
 const MIN_ONGOING_OUTAGE_SECONDS: i64 = 60;
 
+/// From this many outages of the whole cluster in one incident, the duration of the last one says little.
+const MIN_OUTAGES_IN_LOOP: usize = 3;
+
 /// Returns the note that a log cannot prove that its server is still running, or `None` if no node needs it.
 pub(crate) fn liveness_note(document: &Document) -> Option<String> {
     let nodes = document.nodes_with_unproven_liveness();
@@ -115,9 +118,14 @@ pub(crate) fn describe_outage(document: &Document) -> Option<String> {
     let start = document.end_time().map_or_else(|| from.format_date_time(), |end| from.format_relative_to(end));
     let duration = format_duration_range(seconds, uncertain_seconds);
     let count = with_outage.map_or(0, |incident| incident.cluster_outages.len());
-    if let Some(to) = to.filter(|_| count > 1) {
-        let end = to.format_relative_to(from);
-        return Some(format!("The whole cluster was unavailable {count} times, most recently until {end}."));
+    if count >= MIN_OUTAGES_IN_LOOP {
+        return Some(match to {
+            Some(to) => {
+                let end = to.format_relative_to(from);
+                format!("The whole cluster was unavailable {count} times, most recently until {end}.")
+            }
+            None => format!("The whole cluster is unavailable. It went down {count} times, most recently at {start}."),
+        });
     }
     if let Some(uncertain) = uncertain_seconds {
         let latest =
@@ -218,6 +226,10 @@ pub(crate) fn short_file_name<'a>(document: &Document, input: &'a str) -> &'a st
 /// A log does not show when a fault began: an option file can have been wrong long before the start that failed.
 pub(crate) fn describe_start(document: &Document, diagnosis: &Diagnosis) -> Option<String> {
     let death = document.events_of(diagnosis).find(|event| event.kind == EventKind::Kill);
+    // Such a line is an ordinary one, and proves the fault only because nothing follows it.
+    if death.is_none() && diagnosis.evidence.first().is_some_and(|line| !line.note.is_empty()) {
+        return None;
+    }
     let (at, statement) = match death.filter(|_| diagnosis.tags.contains(&Tag::ServerDeath)) {
         Some(death) if death.is_noticed_death => (death.at?, "It was noticed at"),
         Some(death) => (death.at?, "The last sign of life was at"),

@@ -199,13 +199,15 @@ impl<'a> ClusterEffects<'a> {
         end - last_line > INCIDENT_GAP && self.are_in_service(finding)
     }
 
-    /// Returns whether a node whose TLS handshakes fail has returned to service all the same.
+    /// Returns whether one end of a refused TLS connection has returned to service all the same, and no node is failing.
     fn has_rejoined_despite_refusal(&self, finding: &Finding<'_>) -> bool {
         let has_rejoined = |name: &str| {
             let last_return = self.nodes.get(name).and_then(|node| node.outages.last()?.end?.at);
             last_return.is_some() && last_return >= finding.observed.began
         };
-        finding.scope.tags.contains(&Tag::Tls) && finding.observed.node.is_some() && finding.nodes().all(has_rejoined)
+        let mut ends = finding.nodes().chain(finding.observed.observed_by.iter().map(String::as_str));
+        let is_known = finding.observed.node.is_some() && self.are_in_service(finding);
+        finding.scope.tags.contains(&Tag::Tls) && is_known && self.failing.is_empty() && ends.any(has_rejoined)
     }
 
     /// Returns whether an unproven rule reports a failure of nodes that are seen serving after its first line.

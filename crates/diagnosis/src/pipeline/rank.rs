@@ -47,6 +47,8 @@ enum Urgency {
     OpenFailure,
     OpenWarning,
     ResolvedFailure,
+    /// A node that is serving would not return from a restart.
+    LatentObstacle,
     ResolvedWarning,
     /// A warning that holds for the whole life of a server process and endangers neither data nor service.
     StandingWarning,
@@ -74,7 +76,10 @@ impl Urgency {
         match (finding.severity, finding.is_open()) {
             (Severity::Info, true) => Self::Note,
             (Severity::Info, false) => Self::ResolvedNote,
-            (Severity::Warning, true) if finding.source == Source::Check && finding.role.is_none() => Self::Advice,
+            (Severity::Warning, true) if finding.source == Source::Check && finding.role.is_none() => {
+                let is_certain = finding.scope.obstacle.as_ref().is_some_and(|obstacle| obstacle.is_certain);
+                if is_certain { Self::LatentObstacle } else { Self::Advice }
+            }
             (Severity::Warning, true) if finding.scope.is_standing => Self::StandingWarning,
             (Severity::Warning, true) => Self::OpenWarning,
             (Severity::Warning, false) => Self::ResolvedWarning,
@@ -88,6 +93,7 @@ impl Urgency {
             Self::OpenFailure => "an open failure",
             Self::OpenWarning => "an open warning about service",
             Self::ResolvedFailure => "a resolved failure",
+            Self::LatentObstacle => "an obstacle to the next start",
             Self::ResolvedWarning => "a resolved warning",
             Self::StandingWarning => "a standing condition",
             Self::Advice => "advice on the configuration",

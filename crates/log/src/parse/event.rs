@@ -342,6 +342,8 @@ events! {
     /// `Can't create test file '/var/lib/mysql/db1.lower-test'` (`sql/mysqld.cc`). A server that cannot write to its data
     /// directory logs no other line with that path.
     "test-file-refused" => TestFileRefused { directory: CompactString },
+    /// `mysqld_safe Number of processes running now: 0` (`scripts/mysqld_safe.sh`), as soon as the server has died.
+    "server-gone" => ServerGone,
     /// `[Entrypoint]: Starting temporary server` (`docker-entrypoint.sh`), `Starting mariadb in background` (Bitnami).
     "temporary-server" => TemporaryServer,
     /// `---- Starting the MySQL server used for post-processing ----` and `---- Stopped …` (the SST script of Percona

@@ -136,6 +136,11 @@ pub(crate) fn test_file_refused(message: &[u8]) -> Option<Event> {
     directory.starts_with(b"/").then(|| Event::TestFileRefused { directory: lossy_text(directory) })
 }
 
+/// Reads `mysqld_safe Number of processes running now: 0` (`scripts/mysqld_safe.sh`).
+pub(crate) fn server_gone(message: &[u8]) -> Option<Event> {
+    run_parser(rest_of_line, message)?.trim_ascii_end().ends_with(b"running now: 0").then_some(Event::ServerGone)
+}
+
 /// Reads the line with which the entrypoint of a container image announces a server that it starts without Galera, to
 /// create accounts or upgrade the system tables.
 pub(crate) fn temporary_server(message: &[u8]) -> Option<Event> {

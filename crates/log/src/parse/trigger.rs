@@ -62,6 +62,7 @@ pub const TRIGGERS: &[Trigger] = &[
     first_line("Loading buffer pool(s) from ", server::buffer_pool_file),
     first_line("Dumping buffer pool(s) to ", server::buffer_pool_file),
     first_line("Can't create test file ", server::test_file_refused),
+    first_line("Number of processes running now: 0", server::server_gone),
     any_line("Starting temporary server", server::temporary_server),
     any_line("Starting mariadb in background", server::temporary_server),
     any_line(" the MySQL server used for post-processing ----", server::post_processing),

@@ -32,7 +32,8 @@ fn check_cluster_address(member: &Member<'_>, members: &[Member<'_>]) -> Option<
     // A member that was not collected may have any address.
     let size =
         donors.iter().filter(|donor| donor.is_serving).filter_map(|donor| donor.history?.live.status()?.cluster_size);
-    let are_all_known = size.max().map_or(entries.len() <= members.len(), |size| size <= donors.len());
+    let are_all_known =
+        size.max().map_or(entries.len() <= members.len(), |size| size <= donors.len() + usize::from(member.is_serving));
     let mut finding =
         member.finding("cluster-address-reaches-nobody").with_settings(config.server.get(CLUSTER_ADDRESS));
     for entry in entries {

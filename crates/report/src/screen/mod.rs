@@ -275,9 +275,7 @@ impl<'a> FirstScreen<'a> {
         let time = summary::describe_start(document, fault).map(|time| format!(" {time}")).unwrap_or_default();
         let setting = fault.cause_in_files.as_ref().map(|setting| format!(" {setting}")).unwrap_or_default();
         let mut paragraphs = vec![Paragraph::prose(format!("{node}{text}{time}{setting}"))];
-        // Several nodes can log the same fault, and the cause names only one of them.
-        let decisive = fault.evidence.iter().filter(|line| line.role == EvidenceRole::Decisive);
-        let Some(line) = decisive.min_by_key(|line| fault.source == Source::Log && !text.contains(&line.node)) else {
+        let Some(line) = fault.evidence.iter().find(|line| line.role == EvidenceRole::Decisive) else {
             return paragraphs;
         };
         let place = summary::cite(document, line);

@@ -395,7 +395,7 @@ impl Platform {
     }
 
     /// Inserts the fragments, and the names of the programs and of the container or pod, into a text from a table.
-    fn insert_names(&self, text: &str) -> String {
+    pub fn insert_names(&self, text: &str) -> String {
         let mut text = text.to_owned();
         if !text.contains('{') {
             return text;

@@ -89,7 +89,11 @@ impl<'a> QuorumAnswers<'a> {
         let recovery = self.recovery_waits.iter().find(is_waiting).map(sentences::recovery_wait);
         let refused = tagged(&[Tag::NoDonor]);
         let is_refused = |wait: &&DonorWait<'_>| refused.iter().any(|span| overlaps(*span, wait.span));
-        let donor = self.donor_waits.iter().rfind(is_refused).and_then(sentences::donor_wait);
+        let donor = self
+            .donor_waits
+            .iter()
+            .rfind(is_refused)
+            .and_then(|wait| sentences::donor_wait(wait, diagnosis.is_resolved()));
         let reached = tagged(&[Tag::WaitsForPrimary]).last().map(|span| self.model.only_arbitrators_reached(span.last));
         let arbitrators = reached.filter(|names| !names.is_empty()).map(|names| sentences::only_arbitrators(&names));
         for sentence in recovery.iter().chain(&donor).chain(&arbitrators) {

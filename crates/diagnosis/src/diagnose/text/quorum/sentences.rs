@@ -174,7 +174,8 @@ pub(super) fn only_arbitrators(names: &[&str]) -> String {
 }
 
 /// Says why no donor is chosen. Returns `None` if the logs show nothing about the candidates.
-pub(super) fn donor_wait(wait: &DonorWait<'_>) -> Option<String> {
+pub(super) fn donor_wait(wait: &DonorWait<'_>, is_over: bool) -> Option<String> {
+    let (is, are) = if is_over { ("was", "were") } else { ("is", "are") };
     let mut clauses = Vec::new();
     for (activity, state) in [
         (Some(MemberActivity::Desynced), "desynced"),
@@ -184,7 +185,7 @@ pub(super) fn donor_wait(wait: &DonorWait<'_>) -> Option<String> {
     ] {
         let names = wait.candidates_with(activity);
         if !names.is_empty() {
-            clauses.push(format!("{} {} {state}", format_name_list(&names), by_number(names.len(), "is", "are")));
+            clauses.push(format!("{} {} {state}", format_name_list(&names), by_number(names.len(), is, are)));
         }
     }
     let (states, others) = (clauses.join(", and "), format_name_list(&wait.passed_over));
