@@ -93,12 +93,9 @@ pub(super) fn service(model: &ClusterModel<'_>, document: &Document) -> Option<S
         let log = model.log_of(node).filter(|log| log.has_last_run_used_galera());
         log.and_then(|log| log.cluster_time(log.last_start()?.time)).is_some_and(|start| start > since + CLOCK_SKEW)
     };
-    let is_alone = |found: &Diagnosis| {
-        found.effect.is_some() && found.tags.iter().any(|tag| matches!(tag, Tag::FoundNoPeer | Tag::WaitsForSavedView))
-    };
     if let Some(since) = last_line.into_iter().flatten().max().filter(|_| !is_proven)
         && let Some((starter, _)) = nodes.iter().find(|(node, _)| has_started_since(node, since))
-        && document.diagnoses.iter().any(is_alone)
+        && document.diagnoses.iter().any(|found| found.effect.is_some() && found.tags.contains(&Tag::FoundNoPeer))
     {
         let (since, starter) = (ReportTimestamp::from(since).format_time(), sanitize(starter.name));
         return Some(format!(
