@@ -20,7 +20,6 @@ const EXCEPTIONS: &[(&str, &str)] = &[
     ("firewall-and-a-donor-without-a-log", NO_ADDRESSES),
     ("firewalld-default-zone", NO_ADDRESSES),
     ("ipv6-default-listener", NO_ADDRESSES),
-    ("joined-despite-a-wrong-address", NO_ADDRESSES),
     ("joiners-meet-behind-a-firewall", NO_ADDRESSES),
     ("kill-in-another-time-zone", NO_ADDRESSES),
     ("last-rule-rejects-all-tcp", NO_ADDRESSES),
