@@ -224,3 +224,84 @@ fn memory_limit_of_a_stateful_set_has_a_command() {
     let runbook = Sandbox::new().run_at_root(&["runbook", &incident("memory-limit-in-the-template")]).text();
     assert!(runbook.contains("kubectl set resources statefulset mariadb -n shop -c mariadb"), "{runbook}");
 }
+
+#[test]
+fn old_certificate_is_at_fault_once_one_right_ca_file_has_dropped_its_ca() {
+    let expected =
+        ["FAILURE The TLS files were renewed, but not reloaded on db3", "Reload the TLS files on db1 and db3"];
+    assert_screen("old-certificate-at-the-end-of-a-rotation", &expected, &["Copy the CA file"]);
+}
+
+#[test]
+fn refusal_of_an_earlier_run_is_not_blamed_and_the_wait_is_no_cause() {
+    let wrong = ["trusted by db2", "connected only to members"];
+    assert_screen("refusals-of-two-rotations", &["The CA used by db1 is not trusted by db3"], &wrong);
+}
+
+#[test]
+fn start_beside_a_running_member_needs_no_bootstrap() {
+    let wrong = ["was not bootstrapped", "garb lost quorum", "send_queue_length"];
+    assert_screen("tls-on-half-of-a-running-cluster", &["They are in the nftables chain ip split input"], &wrong);
+}
+
+#[test]
+fn node_that_missed_the_death_of_its_peers_is_not_said_to_serve() {
+    let expected = ["Clients may be unable to write: no line from db2", "db3: waiting for quorum"];
+    assert_screen("log-ends-before-the-deaths-of-its-peers", &expected, &["could still write"]);
+}
+
+#[test]
+fn joiner_that_became_ready_was_not_down() {
+    assert_screen("joiner-outlives-the-killed-members", &["db1: down since 07:11:42"], &[]);
+}
+
+#[test]
+fn address_of_the_donor_in_a_refused_ist_is_no_firewall() {
+    let expected = ["another node has the same address", "On db2: Set wsrep_node_address"];
+    assert_screen("shared-address-in-logs", &expected, &["Open TCP port"]);
+}
+
+#[test]
+fn only_the_node_that_announced_a_wrong_cluster_name_is_blamed() {
+    let wrong = ["db2 and db3 cannot join", "DNS still gave"];
+    assert_screen("wrong-name-during-a-full-restart", &["FAILURE db2 cannot join"], &wrong);
+}
+
+#[test]
+fn component_that_has_closed_its_provider_takes_no_writes() {
+    assert_screen("second-component-has-closed", &["Clients could still write on db1"], &["separate sides"]);
+}
+
+#[test]
+fn node_that_left_gracefully_after_its_log_ends_has_not_died() {
+    assert_screen("graceful-leave-after-the-end-of-a-log", &["db3 left the cluster"], &["db3 died"]);
+}
+
+#[test]
+fn kill_of_all_servers_keeps_the_commits_that_their_hosts_have() {
+    let expected = ["None lost", "their hosts kept the last commits"];
+    assert_screen("all-killed-under-pacemaker", &expected, &["may be missing", "Pacemaker is waiting"]);
+}
+
+#[test]
+fn position_of_a_node_in_a_bootstrap_loop_is_not_expected_to_stay() {
+    let runbook = Sandbox::new().run_at_root(&["runbook", &incident("bootstrap-loop-under-pacemaker")]).text();
+    assert!(runbook.contains("seqno: +125") && !runbook.contains("seqno: +177"), "{runbook}");
+}
+
+#[test]
+fn plan_from_logs_says_how_to_start_pacemaker() {
+    let runbook = Sandbox::new().run_at_root(&["runbook", &incident("stopped-pacemaker-in-logs")]).text();
+    assert!(runbook.contains("If pcs cannot connect"), "{runbook}");
+}
+
+#[test]
+fn provider_options_between_commas_are_kept_by_the_repair() {
+    let sandbox = Sandbox::new();
+    let options = "[galera]\nwsrep_on = ON\nwsrep_provider = /usr/lib/galera/libgalera_smm.so\n\
+                   wsrep_cluster_address = gcomm://db1,db2,db3\n\
+                   wsrep_provider_options = \"gcache.size=16M, gcache.recover=yes\"\n";
+    sandbox.write("galera.cnf", options);
+    let text = sandbox.run(&["check", "galera.cnf"]).text();
+    assert!(text.contains("gcache.size=16M; gcache.recover=yes"), "{text}");
+}

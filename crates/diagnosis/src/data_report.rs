@@ -95,7 +95,7 @@ impl ReportWriter<'_> {
                 None if !doubts.is_empty() => self.unknown(&doubts, unsettled),
                 None if let Some(crash) = unsettled => self.unknown_durability(crash),
                 None => {
-                    let text = format!("{NONE_LOST_IN_INCIDENT}{}", crash.map_or("", |_| crashes::DURABLE));
+                    let text = format!("{NONE_LOST_IN_INCIDENT}{}", crash.map_or("", crashes::describe_survival));
                     self.statement(DataAnswer::NoneLost, &[], &text, std::iter::empty(), false)
                 }
             };
@@ -249,7 +249,7 @@ impl ReportWriter<'_> {
                 "the primary component ran without interruption from the start of the logs to seqno {last_seqno}."
             ),
         };
-        let text = if history.crashes.is_empty() { text } else { text + crashes::DURABLE };
+        let text = text + history.crashes.last().map_or("", crashes::describe_survival);
         let is_current = !history.is_running || self.is_after_outage();
         self.statement(DataAnswer::NoneLost, &[], &text, point.map(|point| point.line).into_iter(), is_current)
     }

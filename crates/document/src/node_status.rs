@@ -36,6 +36,9 @@ pub struct NodeStatus {
     /// True if the server was already down at `since`, which is when a peer noticed that or when a start failed.
     #[serde(skip)]
     pub may_have_begun_earlier: bool,
+    /// For `joining`: true if the server has found only nodes without quorum, or none at all.
+    #[serde(skip)]
+    pub awaits_primary: bool,
     /// The line that proves `state` or `last_state`, with a short summary as its text.
     pub proof: Option<QuotedLine>,
     /// False if the node is known only from the logs of other nodes.
@@ -78,6 +81,7 @@ impl NodeStatus {
             state,
             since,
             may_have_begun_earlier: false,
+            awaits_primary: false,
             proof,
             own_log: true,
             last_state,
@@ -146,7 +150,7 @@ impl NodeStatus {
             .map(|since| end.map_or_else(|| since.format_date_time(), |end| since.format_relative_to(end)));
         let bound = if self.may_have_begun_earlier { " or earlier" } else { "" };
         let since = time.map_or_else(String::new, |time| format!(" {preposition} {time}{bound}"));
-        format!("{}{since}{}", self.state.display_parts().0, parenthesized(&self.qualifier()))
+        format!("{}{since}{}", self.state_name(), parenthesized(&self.qualifier()))
     }
 
     /// Describes a node without a log for a reader who must not rely on its last state, because no peer is left that would
@@ -165,9 +169,16 @@ impl NodeStatus {
         if let Some(last) = self.state_seen_by_peer() {
             return format!("{} (seen by a peer)", last.display_parts().0);
         }
-        let (state, detail) = self.state.display_parts();
+        let (state, detail) = (self.state_name(), self.state.display_parts().1);
         let detail = if !self.own_log && self.state == OperationalState::Unknown { "no log" } else { detail };
         format!("{state}{}", parenthesized(detail))
+    }
+
+    fn state_name(&self) -> &'static str {
+        match self.state {
+            OperationalState::Joining if self.awaits_primary => "waiting for quorum",
+            state => state.display_parts().0,
+        }
     }
 
     /// Returns the text that [`Self::describe`] puts in parentheses: who stopped the server, how it failed, or how

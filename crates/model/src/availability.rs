@@ -88,7 +88,11 @@ impl Availability {
         let in_primary = state.is_available() || (state == OperationalState::Joining && enters_primary(event));
         self.in_group |=
             matches!(event, Event::Shift { .. } | Event::Restored { .. } | Event::Synchronized | Event::Quorum { .. });
-        self.awaits_first_primary |= matches!(event, Event::ServerStart { .. });
+        self.awaits_first_primary |= match event {
+            Event::ServerStart { .. } => true,
+            Event::Connecting { .. } => self.is_arbitrator,
+            _ => false,
+        };
         self.awaits_first_primary &= !in_primary;
         if self.last().is_some_and(|last| last.state == state && last.in_primary == in_primary) {
             return;

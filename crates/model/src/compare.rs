@@ -20,6 +20,7 @@ use galera_rca_log::parse::vocabulary::ClockDirection;
 
 use crate::collect::{Collector, extract_captures};
 use crate::hash::HashMap;
+use crate::identity::address_source;
 use crate::ids::ClusterId;
 use crate::log::Log;
 use crate::process::EvidenceLine;
@@ -198,7 +199,18 @@ fn find_duplicate_addresses(collectors: &[Collector<'_>]) -> Vec<(usize, String,
             let claimant = (since(evidence), log.name());
             let mut others = owners.get(&(log.cluster, address.as_str())).into_iter().flatten();
             let owner = others.find(|other| other.1 != claimant.1 && **other < claimant);
-            duplicates.extend(owner.map(|(_, peer)| (index, (*peer).to_owned(), address.clone(), evidence.clone())));
+            // A node that has never needed an IST shows its address only among its options. Servers on one host share it,
+            // but then the node has also met a peer at that address.
+            let is_on_other_host = |(_, other): &(usize, &Log)| {
+                let own = other.identity.addresses.facts_for(address_source::BASE_HOST).next_back();
+                own.is_some_and(|own| own.value == *address && since(&own.first_line) <= claimant.0)
+                    && other.last_time.map(|time| time.utc_or_local()) >= claimant.0
+                    && other.advertised_hosts.is_empty()
+                    && (other.cluster == log.cluster && other.name() != log.name())
+                    && log.identity.peers.facts_for(address).next().is_none()
+            };
+            let owner = owner.map(|(_, peer)| *peer).or_else(|| Some(logs().find(is_on_other_host)?.1.name()));
+            duplicates.extend(owner.map(|peer| (index, peer.to_owned(), address.clone(), evidence.clone())));
         }
     }
     duplicates

@@ -53,6 +53,8 @@ pub struct Absence {
     pub line: EvidenceLine,
     /// The latest time at which the process is known to have existed.
     pub last_alive: Option<Timestamp>,
+    /// The journal shows a new boot of the host between this line and the next server.
+    pub has_later_boot: bool,
 }
 
 /// What shows an [`Absence`].
@@ -235,6 +237,11 @@ impl ServerProcess {
     /// Returns whether the supervisor has logged the exit of the process.
     pub fn has_reported_exit(&self) -> bool {
         self.absence.as_ref().is_some_and(|absence| absence.sign == AbsenceSign::Exit)
+    }
+
+    /// Returns whether the host has outlived the process, and so has kept what the process had written but not synced.
+    pub fn has_host_survived(&self) -> bool {
+        self.absence.as_ref().is_some_and(|absence| absence.sign == AbsenceSign::Exit && !absence.has_later_boot)
     }
 
     /// Returns the event for an end that the process has not logged itself.

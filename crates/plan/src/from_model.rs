@@ -259,6 +259,8 @@ impl NodeReader<'_> {
             node.unit = history.live.unit.map(|(unit, _)| unit.clone()).filter(|unit| unit.is_active || !is_managed);
             let resource = history.live.supervision.and_then(|supervision| supervision.pacemaker.as_ref());
             node.holds = resource.filter(|_| is_managed).map(|resource| resource.holds.clone()).unwrap_or_default();
+            node.are_holds_known = resource.is_some();
+            node.is_refused_by_supervisor = history.live.is_refused_by_supervisor();
             node.position = self.position(history, log, candidate);
             node.is_marked_safe = match candidate {
                 Some(candidate) => candidate.marked_safe == Some(true),

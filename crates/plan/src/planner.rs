@@ -901,7 +901,10 @@ impl Planner<'_> {
         for arbitrator in self.arbitrators.clone().iter().filter(|node| node.condition != Condition::Down) {
             self.push(steps.stop_arbitrator(arbitrator));
         }
-        for node in &state.nodes {
+        // Each attempt of a manager to bootstrap the chosen node moves it further ahead, which does not change the choice.
+        let is_in_bootstrap_loop =
+            |node: &Node| node.name == chosen.name && node.runs.has_tried_bootstrap && node.is_refused_by_supervisor;
+        for node in state.nodes.iter().filter(|node| !is_in_bootstrap_loop(node)) {
             steps.check_position(node).into_iter().for_each(|step| self.push(step));
         }
         let is_proven = state.bootstrap.as_ref() == Some(&chosen.name);

@@ -125,6 +125,10 @@ pub struct Node {
     pub unit: Option<UnitState>,
     /// What keeps Pacemaker from starting its server.
     pub holds: Vec<Hold>,
+    /// Whether `collect` has recorded the state of Pacemaker on its host, so that `holds` is complete.
+    pub are_holds_known: bool,
+    /// Whether Pacemaker has rejected its last start. It then keeps starting and stopping the server.
+    pub is_refused_by_supervisor: bool,
     /// Whether `collect` could not reach its host.
     pub is_host_unreachable: bool,
     /// What the faults demand. It has its default value in the state that the safety check reads.

@@ -125,6 +125,18 @@ pub enum PacketFilter {
     Firewalld,
 }
 
+/// Writes the place of a rule as a noun phrase, such as `the nftables chain inet filter input`.
+impl std::fmt::Display for PacketFilter {
+    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Self::Nftables { family, table, chain } => write!(formatter, "the nftables chain {family} {table} {chain}"),
+            Self::Iptables { program } => formatter.write_str(program),
+            Self::Ufw => formatter.write_str("ufw"),
+            Self::Firewalld => formatter.write_str("firewalld"),
+        }
+    }
+}
+
 /// The replacement or addition of one line in an option file.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct OptionEdit {
@@ -230,16 +242,8 @@ impl Change {
             Self::AllowHomeDirectories { unit } => format!("Set ProtectHome=false in a drop-in for {unit}."),
             Self::RemoveUnitArgument { file, argument } => format!("Remove {argument} from {file}."),
             Self::OpenPorts { ports, peers, direction, filter } => {
-                let place = match filter {
-                    PacketFilter::Nftables { family, table, chain } => {
-                        &format!("the nftables chain {family} {table} {chain}")
-                    }
-                    PacketFilter::Iptables { program } => program,
-                    PacketFilter::Ufw => "ufw",
-                    PacketFilter::Firewalld => "firewalld",
-                };
                 format!(
-                    "Allow TCP {} {} {} in {place}.",
+                    "Allow TCP {} {} {} in {filter}.",
                     describe_ports(ports),
                     direction.preposition(),
                     peers.join(", ")

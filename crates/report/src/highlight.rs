@@ -83,10 +83,12 @@ impl HighlightedMessage {
     }
 }
 
-/// Returns the byte range of `decisive_text` in `line`, or that of the whole line if the text is empty or not found.
+/// Returns the byte range of `decisive_text` in `line`. If the text is empty or not found, that is the whole line without
+/// the socket statistics that follow a timeout.
 pub(crate) fn decisive_range(line: &str, decisive_text: &str) -> Range<usize> {
     let line = strip_script_timestamp(line);
-    find_words(line, strip_script_timestamp(decisive_text.trim())).unwrap_or(0..line.len())
+    find_words(line, strip_script_timestamp(decisive_text.trim()))
+        .unwrap_or(0..line.find(", socket stats:").unwrap_or(line.len()))
 }
 
 /// Removes the marks, and makes the text between them bold if `color` is set. The marked text may span several of the

@@ -48,7 +48,7 @@ pub(crate) fn describe_node_groups(nodes: &[NodeStatus], logs_end: Option<Report
     let mut nodes: Vec<&NodeStatus> = nodes.iter().collect();
     let group_key = |node: &NodeStatus| {
         let is_unseen = !node.own_log && node.state == OperationalState::Unknown;
-        (is_unseen, node.displayed_state(), node.last_state.filter(|_| is_unseen))
+        (is_unseen, node.displayed_state(), node.awaits_primary, node.last_state.filter(|_| is_unseen))
     };
     nodes.sort_by_key(|node| group_key(node));
     let is_same_group = |left: &&NodeStatus, right: &&NodeStatus| {

@@ -56,9 +56,10 @@ pub struct Rule {
     /// outside one.
     #[serde(default)]
     pub members_only: bool,
-    /// True if the line counts only while another node may be serving clients, and so not after a full outage.
+    /// If true, the line counts only while another node may be serving clients, and so not after a full outage. If false,
+    /// it does not count while another node is proven to be a running member, with or without quorum.
     #[serde(default)]
-    pub cluster_running: bool,
+    pub cluster_running: Option<bool>,
     /// If true, the line counts only if the logs of all other nodes show that their servers have been down since this
     /// server was started. If false, it counts only if they do not.
     #[serde(default)]

@@ -172,7 +172,7 @@ pub(crate) fn describe<'a>(nodes: impl Iterator<Item = (&'a str, Durability)>) -
         let setting = match durability {
             Durability::RedoLogNotSynced(value) => format!("{FLUSH_LOG}={value}"),
             Durability::BinlogNotSynced => format!("{LOG_BIN} but not {SYNC_BINLOG}=1"),
-            Durability::Unknown | Durability::Durable => continue,
+            Durability::Unknown | Durability::KeptByHost | Durability::Durable => continue,
         };
         phrases.push(if groups.len() == 1 { setting } else { format!("{setting} on {}", format_name_list(names)) });
     }

@@ -3,12 +3,18 @@
 use galera_rca_document::data::DataStatement;
 use galera_rca_model::cluster::history::DataAnswer;
 use galera_rca_model::cluster::history::crashes::{Durability, LostCommits, TotalCrash, Trace};
+use galera_rca_text::prose::format_name_list;
 
 use super::{ReportWriter, name_with_seqno};
 use crate::check::durability;
 
-/// The sentence that follows "None lost" after a crash with durable settings.
-pub(super) const DURABLE: &str = " The settings make commits durable, if the storage honors syncs.";
+/// Returns the sentence that follows "None lost" after a crash, and says why the last commits have survived it.
+pub(super) fn describe_survival(crash: &TotalCrash) -> &'static str {
+    match crash.durability() {
+        Durability::KeptByHost => " Only the servers died, so their hosts kept the last commits.",
+        _ => " The settings make commits durable, if the storage honors syncs.",
+    }
+}
 
 /// The sentence that follows what is known about a crash with unknown settings.
 pub(super) const LAST_SECOND: &str = " Commits of about the last second may be missing, depending on \
@@ -23,6 +29,9 @@ impl ReportWriter<'_> {
         let settings = durability::describe(crash.members.iter().map(|(name, own)| (name.as_str(), *own)));
         let who = match &crash.members[..] {
             [(name, _)] => format!("the last member, {name},"),
+            members if crash.has_other_members => {
+                format_name_list(&Vec::from_iter(members.iter().map(|(name, _)| name.as_str())))
+            }
             _ => "all members".to_owned(),
         };
         let text = match crash.lost {
@@ -30,7 +39,7 @@ impl ReportWriter<'_> {
                 let it = if lost.count == 1 { "It" } else { "They" };
                 let (cause, certainty) = match crash.durability() {
                     Durability::Durable => (" with durable settings".to_owned(), "may never have been"),
-                    Durability::Unknown => (String::new(), "may have been"),
+                    Durability::Unknown | Durability::KeptByHost => (String::new(), "may have been"),
                     _ => (format!(" with {settings}"), "may have been"),
                 };
                 format!("{} when {who} crashed{cause}. {it} {certainty} acknowledged.", describe_lost(lost))

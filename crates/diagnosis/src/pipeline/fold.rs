@@ -198,7 +198,7 @@ pub(super) fn fold<'a>(
     }
     fold_other_ends(&mut faults);
     fold_reactions(&mut faults);
-    fold_recovery_waits(&mut faults);
+    fold_waits(&mut faults);
     faults
 }
 
@@ -226,36 +226,40 @@ fn fold_reactions(faults: &mut Vec<Fault<'_>>) {
         let is_logged = cause.role == Some(Role::Cause) && !cause.observed.follows_error && !is_passing;
         cause.is_open_error() && !is_reaction(cause) && (is_logged || cause.scope.prevents_start)
     };
-    if !faults.iter().any(|fault| prevents_start(&fault.root)) {
-        return;
-    }
-    for reaction in Vec::from_iter(faults.extract_if(.., |fault| is_reaction(&fault.root) && fault.root.is_open())) {
-        if let Some(cause) = most_current(faults, prevents_start) {
-            cause.root.scope.prevents_bootstrap |= reaction.root.scope.prevents_bootstrap;
-            cause.add_symptom(reaction);
-        }
-    }
+    fold_consequences(faults, is_reaction, |cause, _| prevents_start(cause));
 }
 
-/// Folds the wait of a node for the members of its saved view under a fault that keeps it from connecting to them.
-fn fold_recovery_waits(faults: &mut Vec<Fault<'_>>) {
-    let cuts_off = |cause: &Finding<'_>, wait: &Finding<'_>| {
+/// Folds the wait of a node for a primary component under a fault that keeps it from connecting to the members.
+fn fold_waits(faults: &mut Vec<Fault<'_>>) {
+    let is_wait = |finding: &Finding<'_>| {
+        finding.scope.tags.iter().any(|tag| matches!(tag, Tag::WaitsForSavedView | Tag::WaitsForPrimary))
+    };
+    fold_consequences(faults, is_wait, |cause, wait| {
         let failed = cause.scope.fails.as_ref().map(|failed| failed.prerequisite());
         let is_about_group = failed.is_some_and(|failed| failed.is_mutual && !failed.is_for_transfer);
         let is_blamed = |node: &str| cause.observed.node.as_ref().is_some_and(|nodes| nodes.contains(node));
         cause.is_open_error() && is_about_group && wait.nodes().all(is_blamed)
-    };
-    let is_explained = |faults: &[Fault<'_>], wait: &Finding<'_>| {
-        wait.is_open()
-            && wait.scope.tags.contains(&Tag::WaitsForSavedView)
-            && faults.iter().any(|cause| !std::ptr::eq(&cause.root, wait) && cuts_off(&cause.root, wait))
-    };
-    while let Some(index) = faults.iter().position(|fault| is_explained(faults, &fault.root)) {
-        let wait = faults.remove(index);
-        if let Some(cause) = most_current(faults, |cause| cuts_off(cause, &wait.root)) {
-            cause.root.scope.prevents_bootstrap |= wait.root.scope.prevents_bootstrap;
-            cause.add_symptom(wait);
+    });
+}
+
+/// Folds each open fault that `is_consequence` selects under the most current other fault that `explains` it.
+fn fold_consequences(
+    faults: &mut Vec<Fault<'_>>,
+    is_consequence: impl Fn(&Finding<'_>) -> bool,
+    explains: impl Fn(&Finding<'_>, &Finding<'_>) -> bool,
+) {
+    let mut index = 0;
+    while let Some(fault) = faults.get(index) {
+        if fault.root.is_open() && is_consequence(&fault.root) {
+            let consequence = faults.remove(index);
+            if let Some(cause) = most_current(faults, |cause| explains(cause, &consequence.root)) {
+                cause.root.scope.prevents_bootstrap |= consequence.root.scope.prevents_bootstrap;
+                cause.add_symptom(consequence);
+                continue;
+            }
+            faults.insert(index, consequence);
         }
+        index += 1;
     }
 }
 

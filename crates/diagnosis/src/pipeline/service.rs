@@ -75,8 +75,14 @@ pub(super) fn service(model: &ClusterModel<'_>, document: &Document) -> Option<S
     let can = if is_proven { "can" } else { "could still" };
     let names = Vec::from_iter(serving.iter().map(|(_, status)| status.node.as_str()));
     let names = if names.len() > MAX_NAMED_NODES { format!("{} nodes", names.len()) } else { format_name_list(&names) };
-    if let Some((_, history)) = model.data_histories().iter().find(|(_, history)| !history.sides.is_empty()) {
-        let sides = history.sides.iter().map(|side| format_name_list(&Vec::from_iter(side.iter().map(String::as_str))));
+    let mut sides = Vec::from_iter(model.data_histories().iter().flat_map(|(_, history)| &history.sides));
+    // A component that meets an older one closes its provider, and takes no more writes.
+    let has_closed = |name: &String| {
+        nodes.iter().any(|(node, status)| node.name == name && status.state == OperationalState::Disconnected)
+    };
+    sides.retain(|side| !side.iter().all(has_closed));
+    if sides.len() > 1 {
+        let sides = sides.iter().map(|side| format_name_list(&Vec::from_iter(side.iter().map(String::as_str))));
         let sides = sanitize(&Vec::from_iter(sides).join("; "));
         return Some(format!("Clients {can} write on separate sides ({sides}), which do not replicate to each other."));
     }
@@ -93,13 +99,17 @@ pub(super) fn service(model: &ClusterModel<'_>, document: &Document) -> Option<S
         let log = model.log_of(node).filter(|log| log.has_last_run_used_galera());
         log.and_then(|log| log.cluster_time(log.last_start()?.time)).is_some_and(|start| start > since + CLOCK_SKEW)
     };
+    let has_found_no_peer =
+        document.diagnoses.iter().any(|found| found.effect.is_some() && found.tags.contains(&Tag::FoundNoPeer));
+    let have_missed_death =
+        serving.iter().all(|(node, _)| model.log_of(node).is_some_and(|log| model.has_missed_death(log)));
     if let Some(since) = last_line.into_iter().flatten().max().filter(|_| !is_proven)
         && let Some((starter, _)) = nodes.iter().find(|(node, _)| has_started_since(node, since))
-        && document.diagnoses.iter().any(|found| found.effect.is_some() && found.tags.contains(&Tag::FoundNoPeer))
+        && (has_found_no_peer || have_missed_death)
     {
         let (since, starter) = (ReportTimestamp::from(since).format_time(), sanitize(starter.name));
         return Some(format!(
-            "The cluster may be down: no line from {names} since {since}, although {starter} was started. Check them."
+            "Clients may be unable to write: no line from {names} since {since}, although {starter} was started."
         ));
     }
     let sizes = serving.iter().filter_map(|(node, _)| model.log_of(node)?.primary_component_size());

@@ -240,14 +240,14 @@ impl<'a> ClusterEvents<'a> {
             if interval.state.has_ended() || interval.state == OperationalState::Stopping {
                 start = None;
                 // A shutdown may be logged twice, and the host confirms what a peer has noticed.
-                if index > 0 && is_exit(&intervals[index - 1]) && interval.basis != Basis::OwnLog {
+                let is_known = |before: &StateInterval| is_exit(before) || has_announced_exit(before, interval);
+                if intervals[..index].last().is_some_and(is_known) && interval.basis != Basis::OwnLog {
                     continue;
                 }
             }
             event.seqno = self.own_seqno(interval);
             if matches!(event.change, Change::Started | Change::Killed { .. }) {
-                let process = interval.process.and_then(|number| self.model.logs[interval.start.log].process(number));
-                event.count += process.map_or(0, |process| process.omitted_failed_starts);
+                event.count += self.model.process_of(interval).map_or(0, |process| process.omitted_failed_starts);
             }
             events.push(event);
         }
@@ -259,8 +259,7 @@ impl<'a> ClusterEvents<'a> {
         let is_live = interval.basis == Basis::Live;
         Some(match interval.state {
             OperationalState::Killed | OperationalState::Down => {
-                let process = interval.process.and_then(|number| self.model.logs[interval.start.log].process(number));
-                let is_reported = process.is_some_and(ServerProcess::has_reported_exit);
+                let is_reported = self.model.process_of(interval).is_some_and(ServerProcess::has_reported_exit);
                 let is_time_unknown = is_live || (interval.basis == Basis::OwnLog && !is_reported);
                 Change::Killed { is_time_unknown, is_with_host: self.has_died_with_host(node, interval) }
             }
@@ -288,13 +287,12 @@ impl<'a> ClusterEvents<'a> {
     fn has_died_with_host(&self, node: &NodeHistory<'_>, death: &StateInterval) -> bool {
         let earlier = node.intervals.iter().take_while(|interval| !std::ptr::eq(*interval, death));
         let last_own = earlier.filter(|interval| interval.basis == Basis::OwnLog).last();
-        let process = last_own.and_then(|interval| self.model.logs[interval.start.log].process(interval.process?));
-        process.is_some_and(ServerProcess::is_followed_by_boot)
+        last_own.and_then(|interval| self.model.process_of(interval)).is_some_and(ServerProcess::is_followed_by_boot)
     }
 
     /// Returns whether an interval is the first of a server process whose start is in the log.
     fn is_start(&self, interval: &StateInterval) -> bool {
-        let process = interval.process.and_then(|index| self.model.logs[interval.start.log].process(index));
+        let process = self.model.process_of(interval);
         let first =
             process.filter(|process| process.start_seen).and_then(|process| process.availability.changes.first());
         first.is_some_and(|first| first.position == interval.start.position)
@@ -316,6 +314,10 @@ impl<'a> ClusterEvents<'a> {
         let own = &departures[departures.partition_point(|departure| departure.process < process)..];
         let mut own = own[..own.partition_point(|departure| departure.process == process)].iter();
         let departure = match interval.state {
+            // The runs of garbd are one process, so its last departure may be that of a later run.
+            OperationalState::Stopped if self.model.logs[interval.start.log].is_arbitrator() => {
+                own.rfind(|departure| !interval.start.is_above(departure.line))
+            }
             OperationalState::Stopped | OperationalState::Stopping | OperationalState::Aborted => own.next_back(),
             OperationalState::NonPrimary | OperationalState::Disconnected => {
                 own.find(|departure| !departure.line.is_above(interval.start))
@@ -485,6 +487,11 @@ fn departures(model: &ClusterModel<'_>) -> Vec<Vec<Departure>> {
 
 fn is_exit(interval: &StateInterval) -> bool {
     interval.state.has_ended() || interval.state == OperationalState::Stopping
+}
+
+/// Returns whether the peers saw a node leave gracefully before its server was found not to run. It has then not died.
+fn has_announced_exit(before: &StateInterval, absence: &StateInterval) -> bool {
+    (before.state, before.basis) == (OperationalState::Disconnected, Basis::PeerLog) && absence.basis == Basis::Live
 }
 
 /// Returns whether a server passed through a state only because it was leaving the group or exiting. `later` holds the

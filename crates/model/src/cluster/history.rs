@@ -490,7 +490,7 @@ impl ClusterModel<'_> {
             current.is_none_or(|current| current.basis == Basis::PeerLog || !current.state.has_ended())
         };
         let splits = self.ongoing_splits.iter().filter(|split| may_run(split.older) && may_run(split.younger));
-        let mut components: Vec<(_, _, BTreeSet<&str>)> = Vec::new();
+        let mut components: Vec<(_, BTreeSet<&str>, BTreeSet<&str>)> = Vec::new();
         for index in splits.flat_map(|split| [split.older, split.younger]) {
             let log = &self.logs[index];
             let Some(view) = self.lineages[index].settled_span() else { continue };
@@ -498,7 +498,8 @@ impl ClusterModel<'_> {
             let ids = BTreeSet::from_iter(view.members.iter().map(|member| first_group(&member.uuid)));
             let names: BTreeSet<&str> = members.map(|name| self.display_name(cluster, name)).collect();
             let rank = (Reverse(view.members.len()), view.from);
-            match components.iter_mut().find(|(_, known_ids, _)| *known_ids == ids) {
+            // Logs that were copied at different times can end in different views of one component.
+            match components.iter_mut().find(|(_, known_ids, _)| !known_ids.is_disjoint(&ids)) {
                 Some((_, _, known)) => known.extend([log.name()]),
                 None => components.push((rank, ids, &names | &BTreeSet::from([log.name()]))),
             }

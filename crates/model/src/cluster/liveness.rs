@@ -9,7 +9,7 @@ use chrono::TimeDelta;
 use galera_rca_log::parse::event::GaleraId;
 
 use super::node::NodeHistory;
-use super::{ClusterModel, Moment};
+use super::{Basis, ClusterModel, Moment};
 use crate::ids::ClusterId;
 use crate::log::Log;
 use crate::membership::{MembershipRecord, View};
@@ -19,17 +19,13 @@ use crate::thresholds::{CLOCK_SKEW, EvsTimeouts};
 impl<'a> ClusterModel<'a> {
     /// Returns the nodes of which a running peer would have logged the loss.
     pub fn confirmed_by_peers(&self) -> BTreeSet<(ClusterId, &'a str)> {
-        let views_at_kill = &self.view_index.last_before_kill;
         let incomplete_clusters: BTreeSet<ClusterId> =
             self.nodes().filter(|node| node.open_outage().is_some()).map(|node| node.cluster).collect();
         let mut witnesses = Vec::new();
         let mut missed_ids: Vec<&GaleraId> = Vec::new();
         for node in self.nodes() {
             let Some(log) = self.log_of(node) else { continue };
-            let view_id = last_view(log).and_then(|(_, view)| view.id);
-            // A peer that never noticed the death of a member of its view may have died with it.
-            let may_have_died =
-                view_id.is_some_and(|id| views_at_kill.contains(&id)) || log.membership.misses_unnamed_peer();
+            let may_have_died = self.has_missed_death(log) || log.membership.misses_unnamed_peer();
             // Once a member has gone, silence may be the next step of an outage. Two silent logs then prove nothing.
             let has_lost_member = last_view(log).is_some_and(|(_, view)| !view.departures.is_empty());
             let is_complete = !has_lost_member && !incomplete_clusters.contains(&node.cluster);
@@ -50,14 +46,41 @@ impl<'a> ClusterModel<'a> {
         confirmed
     }
 
+    /// Returns whether a member was killed in the last view of a log, and the log has no view without it. Its own server
+    /// may then have died at the same time.
+    pub fn has_missed_death(&self, log: &Log) -> bool {
+        let view_id = last_view(log).and_then(|(_, view)| view.id);
+        view_id.is_some_and(|id| self.view_index.last_before_kill.contains(&id))
+    }
+
+    /// Returns whether the evidence of another data node proves that it was a running member, with or without quorum, when
+    /// a node logged `line`.
+    pub fn has_running_member(&self, line: Moment) -> bool {
+        let (own_log, Some(at)) = (&self.logs[line.log], line.at) else { return false };
+        let is_member = |state: OperationalState| state.is_available() || state == OperationalState::NonPrimary;
+        self.data_nodes_of(own_log.cluster).filter(|node| node.name != own_log.name()).any(|node| {
+            let Some(current) = node.interval_at(at).filter(|current| current.basis == Basis::OwnLog) else {
+                return false;
+            };
+            // A dead server looks like an idle one, so the same server must show a later sign of life.
+            let later = Some(at + CLOCK_SKEW);
+            let has_lived_on = match node.intervals.iter().find(|interval| interval.start.at > later) {
+                Some(next) => next.process == current.process && next.state != OperationalState::Killed,
+                None => {
+                    node.current().is_some_and(|last| last.process == current.process && is_member(last.state))
+                        && (node.live.status().is_some() || self.log_of(node).and_then(Log::end_time) > later)
+                }
+            };
+            is_member(current.state) && has_lived_on
+        })
+    }
+
     /// Returns whether another node with a log may have been serving clients when a node logged `line`.
     pub fn may_have_running_peer(&self, line: Moment) -> bool {
         let own_log = &self.logs[line.log];
-        let views_at_kill = &self.view_index.last_before_kill;
         self.data_nodes_of(own_log.cluster).any(|node| {
             let Some(log) = self.log_of(node).filter(|log| log.name() != own_log.name()) else { return false };
-            let view_id = last_view(log).and_then(|(_, view)| view.id);
-            let died_unnoticed = log.end_time() < line.at && view_id.is_some_and(|id| views_at_kill.contains(&id));
+            let died_unnoticed = log.end_time() < line.at && self.has_missed_death(log);
             let is_out = node
                 .outage_of(line, TimeDelta::zero())
                 .is_some_and(|outage| outage.start.at <= line.at || outage.has_failure);

@@ -121,8 +121,7 @@ impl ClusterModel<'_> {
         let absent_at = |process: &ServerProcess| log.cluster_time(process.absence.as_ref()?.line.position.time);
         let latest = match (first.state, first.basis) {
             (OperationalState::Killed, Basis::OwnLog) => {
-                let process = first.process.and_then(|number| log.process(number));
-                process.and_then(absent_at).or_else(|| intervals.get(1)?.start.at)
+                self.process_of(first).and_then(absent_at).or_else(|| intervals.get(1)?.start.at)
             }
             (OperationalState::Down, Basis::Live) => {
                 let collected_at = log.cluster_time(self.coverage()[outage.start.log.index()].until);

@@ -65,7 +65,7 @@ fn process_states(log: &Log, process: &ServerProcess) -> Vec<(OperationalState, 
         if is_stop_of_arbitrator(log, process, change) {
             // Leaving the group passes through a non-primary view.
             states.pop_if(|(state, position, _)| {
-                *state == OperationalState::NonPrimary && is_same_second(*position, change.position)
+                *state == OperationalState::NonPrimary && are_within_a_second(*position, change.position)
             });
             states.push((OperationalState::Stopped, change.position, change.reason.into()));
             continue;
@@ -103,12 +103,12 @@ fn process_states(log: &Log, process: &ServerProcess) -> Vec<(OperationalState, 
 
 /// Returns whether garbd has left the group without an error. It logs no shutdown, and leaves only if it gets a signal.
 fn is_stop_of_arbitrator(log: &Log, process: &ServerProcess, change: &StateChange) -> bool {
-    let has_error = || log.errors.iter().any(|error| is_same_second(error.position, change.position));
+    let has_error = || log.errors.iter().any(|error| are_within_a_second(error.position, change.position));
     process.availability.is_arbitrator && change.state == OperationalState::Disconnected && !has_error()
 }
 
 /// Returns whether two lines of one log are at most a second apart, or have no times.
-fn is_same_second(left: LinePosition, right: LinePosition) -> bool {
+fn are_within_a_second(left: LinePosition, right: LinePosition) -> bool {
     let times = left.time.zip(right.time);
     times.is_none_or(|(left, right)| (left.utc_or_local() - right.utc_or_local()).num_seconds().abs() <= 1)
 }

@@ -67,7 +67,7 @@ pub(super) fn collect_observations<'a>(model: &ClusterModel<'a>) -> BTreeMap<Nod
             };
             let is_member = |name: &str| members.iter().any(|member| model.name_of_id(log, member) == Some(name));
             // A message names a member by its `wsrep_node_name`, which it may have got from another node's option file.
-            let bearer = |logged: &'a str| {
+            let sender = |logged: &'a str| {
                 let other = other_names.iter().find(|(name, node)| *name == logged && is_member(node));
                 other.filter(|_| !is_member(logged)).map_or(logged, |(_, node)| node)
             };
@@ -77,8 +77,8 @@ pub(super) fn collect_observations<'a>(model: &ClusterModel<'a>) -> BTreeMap<Nod
                     let own = Observation { report: Report::Synced, moment, at, order };
                     observations.entry((log.cluster, log.name())).or_default().push(own);
                 }
-                MembershipChange::Synced(name) => observe(Some(bearer(name)), Report::Synced),
-                MembershipChange::Joining(name) => observe(Some(bearer(name)), Report::Joining),
+                MembershipChange::Synced(name) => observe(Some(sender(name)), Report::Synced),
+                MembershipChange::Joining(name) => observe(Some(sender(name)), Report::Joining),
                 MembershipChange::View(view) => {
                     members = &view.members;
                     for departure in &view.departures {

@@ -101,7 +101,7 @@ impl<'a> ClusterModel<'a> {
     fn logged_state(&self, node: &NodeHistory<'_>, log: &Log) -> PresentState {
         let Some(current) = node.reliable_state(log) else { return PresentState::new(OperationalState::Unknown) };
         let (mut logged, source) = (PresentState::new(current.state), &self.logs[current.start.log]);
-        match (current.state, current.process.and_then(|index| source.process(index))) {
+        match (current.state, self.process_of(current)) {
             (OperationalState::Synced, _) if !log.is_member() => logged.state = OperationalState::Standalone,
             (OperationalState::Unknown, Some(process)) => {
                 logged.suppressed_lines = source.hidden_state(process).map(|(_, lines)| lines);

@@ -82,12 +82,18 @@ impl<'a> ClusterModel<'a> {
         failures + usize::from(failures > 0 && is_starting)
     }
 
-    /// Returns the first state that shows that the last server of a node that got beyond its start has ended, or else the end
-    /// of the first one that failed to start.
+    /// Returns the server process that has logged a state, or `None` if the state is known from another source.
+    pub fn process_of(&self, interval: &StateInterval) -> Option<&'a ServerProcess> {
+        self.logs[interval.start.log].process(interval.process?)
+    }
+
+    /// Returns the state with which a node went down for the last time. Failed starts do not interrupt the downtime, but
+    /// a server that became ready for connections does. Returns `None` if the node is in service.
     pub fn down_since<'n>(&self, node: &'n NodeHistory<'_>) -> Option<&'n StateInterval> {
         let is_down = |interval: &&StateInterval| {
+            let became_ready = self.process_of(interval).is_some_and(|process| process.synced);
             interval.state.has_ended()
-                || interval.state == OperationalState::Joining
+                || (interval.state == OperationalState::Joining && !became_ready)
                 || self.is_of_failed_start(interval)
         };
         let since_running = node.intervals_of(node.open_outage()?).iter().rev().take_while(is_down);
@@ -95,7 +101,7 @@ impl<'a> ClusterModel<'a> {
         while ends.pop_if(|first| !first.state.has_ended()).is_some() {}
         // A death that nothing has reported is dated by the last line before it, so only the next start bounds it.
         let is_undated = |first: &StateInterval| {
-            let process = first.process.and_then(|number| self.logs[first.start.log].process(number));
+            let process = self.process_of(first);
             first.state == OperationalState::Killed && process.is_some_and(|process| !process.has_reported_exit())
         };
         match ends[..] {
@@ -106,8 +112,7 @@ impl<'a> ClusterModel<'a> {
 
     /// Returns whether an interval belongs to a server that never served clients.
     pub fn is_of_failed_start(&self, interval: &StateInterval) -> bool {
-        let process = interval.process.and_then(|number| self.logs[interval.start.log].process(number));
-        process.is_some_and(|process| process.start_seen && !process.synced)
+        self.process_of(interval).is_some_and(|process| process.start_seen && !process.synced)
     }
 
     /// Describes the latest server processes in a log.

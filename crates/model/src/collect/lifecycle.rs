@@ -46,7 +46,11 @@ pub(crate) fn end_previous_process(log: &mut Log, start: LinePosition, is_in_ord
 /// Records that the current process no longer exists at `line`, unless an earlier line has shown that. `previous_time` is
 /// the time of the preceding matching line.
 pub(crate) fn record_absence(log: &mut Log, sign: AbsenceSign, line: EvidenceLine, previous_time: Option<Timestamp>) {
-    let Some(process) = log.processes.last_mut().filter(|last| last.absence.is_none()) else { return };
+    let Some(process) = log.processes.last_mut() else { return };
+    if let Some(absence) = &mut process.absence {
+        absence.has_later_boot |= sign == AbsenceSign::Boot;
+        return;
+    }
     let last_alive = match sign {
         AbsenceSign::Exit => line.position.time,
         AbsenceSign::Boot => {
@@ -61,7 +65,7 @@ pub(crate) fn record_absence(log: &mut Log, sign: AbsenceSign, line: EvidenceLin
             early_warning.and(process.last_output()).and_then(|line| line.position.time).or(previous_time)
         }
     };
-    process.absence = Some(Box::new(Absence { sign, line, last_alive }));
+    process.absence = Some(Box::new(Absence { sign, line, last_alive, has_later_boot: false }));
 }
 
 /// Returns whether a line was logged so shortly before the start line that the new server has probably logged it.

@@ -29,6 +29,8 @@ struct UndatedHit {
     line: u64,
     /// The line comes from a startup script, not from a crashing server.
     is_from_script: bool,
+    /// The journal has dated the line of the script, so it only needs to be tied to the next start.
+    has_own_time: bool,
 }
 
 /// Tracks the timestamps seen so far in one log.
@@ -40,6 +42,8 @@ pub(crate) struct TimeTracker {
     pub last_hit: Option<Timestamp>,
     /// Time of the matching line before the current one.
     pub previous_time: Option<Timestamp>,
+    /// Whether `last_hit` is the timestamp of the latest matching line itself.
+    has_own_time: bool,
 
     undated: Vec<UndatedHit>,
     /// Time of the latest line with a log level. Lines of systemd and similar sources are excluded because they use
@@ -80,7 +84,7 @@ impl TimeTracker {
             (Some(printed), _) => Some(printed),
             (None, last) => last,
         };
-        self.last_hit = time.or(last);
+        (self.last_hit, self.has_own_time) = (time.or(last), printed.is_some() && time == printed);
         time
     }
 
@@ -166,7 +170,8 @@ impl TimeTracker {
         let is_abort = is_runtime_abort(text);
         let is_from_script = is_cause && !is_abort && self.is_script_line(log, text);
         if self.undated.len() < MAX_UNDATED_HITS && (is_from_script || is_abort) {
-            self.undated.push(UndatedHit { match_id, line, is_from_script });
+            let has_own_time = is_from_script && self.has_own_time;
+            self.undated.push(UndatedHit { match_id, line, is_from_script, has_own_time });
         }
     }
 
@@ -183,11 +188,13 @@ impl TimeTracker {
         is_server_start: bool,
     ) {
         let Some(time) = time.filter(|_| line.level.is_some() && !self.undated.is_empty()) else { return };
-        for UndatedHit { match_id: subject, line, is_from_script } in std::mem::take(&mut self.undated) {
+        for UndatedHit { match_id: subject, line, is_from_script, has_own_time } in std::mem::take(&mut self.undated) {
             let Some(bursts) = log.bursts.get_mut(&subject).filter(|_| is_server_start || !is_from_script) else {
                 continue;
             };
-            bursts.set_latest_time(line, time);
+            if !has_own_time {
+                bursts.set_latest_time(line, time);
+            }
             if is_from_script {
                 bursts.mark_precedes_next_start();
             }

@@ -357,7 +357,7 @@ impl Steps<'_> {
         let step = Step { run: [run, step.run.clone()].concat(), ..step };
         // The logs do not show these holds.
         match [Operation::StartManager, Operation::EndStandby].map(|operation| shell.commands(operation).concat()) {
-            [start, end_standby] if step.action == Action::Start && !node.is_collected && !start.is_empty() => {
+            [start, end_standby] if step.action == Action::Start && !node.are_holds_known && !start.is_empty() => {
                 let text = format!(
                     "If pcs cannot connect, Pacemaker is stopped there: run `{start}` first. If the node is in standby, \
                      run `{end_standby}`."
@@ -383,7 +383,8 @@ impl Steps<'_> {
         for (hold, operation) in RELEASES {
             // The logs do not show why Pacemaker has stopped all servers, and enabling the resource again does no harm.
             let is_assumed = hold == Hold::Disabled && is_down && self.platform().restarts_servers();
-            for node in nodes.iter().filter(|node| node.holds.contains(&hold) || (is_assumed && !node.is_collected)) {
+            for node in nodes.iter().filter(|node| node.holds.contains(&hold) || (is_assumed && !node.are_holds_known))
+            {
                 held.get_or_insert(node);
                 releases.extend(self.shell(&node.name).commands(operation));
             }

@@ -17,7 +17,11 @@ pub(crate) fn findings(node: &NodeConfig) -> Vec<CheckFinding> {
         let finding =
             new_finding(node, "provider-option-malformed").with_text("part", &part.part).with_text("what", part.reason);
         // An empty change triggers a rewritten line, which leaves out the malformed part.
-        findings.push(finding.with_change("", None));
+        let mut finding = finding.with_change("", None);
+        for option in options_between_commas(&part.part) {
+            finding = finding.with_change(&option.key, Some(&option.value));
+        }
+        findings.push(finding);
     }
     for option in &node.provider.options {
         if node.provider.get(&option.key) != Some(&option.value) {
@@ -31,6 +35,16 @@ pub(crate) fn findings(node: &NodeConfig) -> Vec<CheckFinding> {
     }
     findings.extend(check_send_windows(node));
     findings
+}
+
+/// Returns the known options in a malformed entry that has commas where semicolons belong.
+fn options_between_commas(entry: &str) -> Vec<ProviderOption> {
+    let mut options = ProviderOptionSet::parse(&entry.replace(',', ";")).options;
+    options.retain(|option| {
+        let spec = provider_option_specs().get(&option.key).filter(|spec| spec.is_in_standard_provider());
+        spec.is_some_and(|spec| spec.kind.parse(&option.value).is_ok() && spec.allows(&option.value))
+    });
+    options
 }
 
 /// Reports an `evs.user_send_window` above `evs.send_window`, with which the provider does not start.

@@ -88,7 +88,7 @@ fn uncollected_peers<'a>(member: &Member<'a>, members: &[Member<'a>]) -> Vec<(&'
 /// Reports the rules that drop both the connections of a peer to the group port and its replies from that port. Opening the
 /// port would not repair that.
 fn check_partition(member: &Member<'_>, members: &[Member<'_>]) -> Option<CheckFinding> {
-    let (mut lines, mut names, port) = (BTreeSet::new(), Vec::new(), member.ports()[0]);
+    let (mut rules, mut names, port) = (BTreeSet::new(), Vec::new(), member.ports()[0]);
     let collected =
         member.peers(members).filter_map(|other| Some((other.name(), ip_address(other)?, other.ports()[0])));
     let others = uncollected_peers(member, members).into_iter().map(|(name, address)| (name, address, port));
@@ -97,12 +97,14 @@ fn check_partition(member: &Member<'_>, members: &[Member<'_>]) -> Option<CheckF
             blocking_rules(&member.config.host, Attempt { direction: Direction::Incoming, peer, port, is_reply })
         });
         if !requests.is_empty() && !replies.is_empty() {
-            lines.extend(requests.into_iter().chain(replies).map(|(_, line)| line));
+            rules.extend(requests.into_iter().chain(replies));
             names.push(name);
         }
     }
     names.sort_unstable();
-    let finding = lines.into_iter().fold(member.finding("firewall-cuts-off-node"), CheckFinding::with_line);
+    let places = BTreeSet::from_iter(rules.iter().map(|(filter, _)| filter.to_string()));
+    let finding = member.finding("firewall-cuts-off-node").with_text("place", Vec::from_iter(places).join(" and "));
+    let finding = rules.into_iter().fold(finding, |finding, (_, line)| finding.with_line(line));
     (!names.is_empty()).then(|| finding.with_text("port", port).with_text("peers", format_name_list(&names)))
 }
 

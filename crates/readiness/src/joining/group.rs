@@ -21,8 +21,8 @@ pub(super) fn findings(member: &Member<'_>, members: &[Member<'_>]) -> Vec<Check
 fn check_cluster_address(member: &Member<'_>, members: &[Member<'_>]) -> Option<CheckFinding> {
     let (config, donors) = (member.config, possible_donors(member, members));
     let entries = &config.cluster.members;
-    let (has_connected, has_dialed_in_vain) = (has_connected_with(member, entries), has_dialed_in_vain(member));
-    if (member.is_serving && !has_dialed_in_vain)
+    let (has_connected, has_no_entry_answered) = (has_connected_with(member, entries), has_no_entry_answered(member));
+    if (member.is_serving && !has_no_entry_answered)
         || donors.is_empty()
         || entries.is_empty()
         || !config.cluster.invalid.is_empty()
@@ -57,7 +57,7 @@ fn check_cluster_address(member: &Member<'_>, members: &[Member<'_>]) -> Option<
             finding = finding.with_line(&resolution.line);
         }
     }
-    if has_connected && !has_dialed_in_vain {
+    if has_connected && !has_no_entry_answered {
         return None;
     }
     let as_entry = |member: &Member<'_>| {
@@ -84,7 +84,7 @@ fn has_connected_with(member: &Member<'_>, entries: &[HostAndPort]) -> bool {
 
 /// Returns whether the server has dialed every entry of its cluster address, and has never found a peer at one of them. It
 /// can still have joined, because another starting node has dialed it.
-fn has_dialed_in_vain(member: &Member<'_>) -> bool {
+fn has_no_entry_answered(member: &Member<'_>) -> bool {
     let Some(identity) = member.log.map(|log| &log.identity) else { return false };
     let is_unanswered = |address: &&str| {
         identity.target_hosts.facts_for(address).next().is_some() && identity.peers.facts_for(address).next().is_none()

@@ -30,11 +30,13 @@ pub(super) fn add_findings(
         let is_about_group = |finding: &&CheckFinding| finding.tls_purpose == Some(TlsPurpose::Group);
         findings.iter().filter(is_about_group).any(|finding| finding.is_error() && finding.node.contains(member.name))
     };
-    for member in members {
-        // The repair of a file includes its reload, and a wrong file must not be loaded before.
-        if !is_at_fault(findings, member) {
-            findings.extend(check_presented(member, reference, window));
-        }
+    // The repair of a file includes its reload, and a wrong file must not be loaded before.
+    let without_fault = Vec::from_iter(members.iter().filter(|member| !is_at_fault(findings, member)));
+    for member in &without_fault {
+        // In the last step of a CA rotation, some right CA files still have the old CA, and others do not.
+        let peers = without_fault.iter().filter(|peer| peer.name != member.name);
+        let verifiers = [reference].into_iter().chain(peers.filter_map(|peer| peer.group.as_ref()));
+        findings.extend(check_presented(member, verifiers, window));
     }
     let has_right_files =
         Vec::from_iter(members.iter().map(|member| member.group.is_some() && !is_at_fault(findings, member)));
@@ -112,16 +114,17 @@ impl<'a> Unexplained<'a> {
     }
 }
 
-/// Reports a member that presents another certificate than the one on disk.
-fn check_presented(
+/// Reports a member that presents another certificate than the one on disk. That is an error if the CA file of one of the
+/// `verifiers` refuses it.
+fn check_presented<'a>(
     member: &Member<'_>,
-    reference: &ParsedTlsFiles<'_>,
+    verifiers: impl Iterator<Item = &'a ParsedTlsFiles<'a>>,
     window: ValidityWindow,
 ) -> Option<CheckFinding> {
     let chain = member.outdated_chain()?;
     let leaf = chain.first()?;
-    let error =
-        validate_chain(chain, &reference.ca_certificates, window.now).into_iter().find(|error| error.is_fatal());
+    let mut errors = verifiers.flat_map(|verifier| validate_chain(chain, &verifier.ca_certificates, window.now));
+    let error = errors.find(|error| error.is_fatal());
     let check_id = match error {
         Some(_) => "tls-files-not-loaded",
         None if window.is_expiring(leaf) => "loaded-certificate-ends-soon",

@@ -1,5 +1,7 @@
 //! Lists the causes of the headline's incident: its trigger, the faults that are in force, and what happened after them.
 
+use std::collections::BTreeSet;
+
 use galera_rca_document::incident::{EventKind, KeyEvent, select_events};
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{Diagnosis, Document};
@@ -37,6 +39,9 @@ impl<'a> Causes<'a> {
         }
         let began = |fault: &Diagnosis| document.start_of(fault).map(ReportTimestamp::instant);
         faults.sort_by_key(|fault| (began(fault).is_none(), began(fault)));
+        // A mismatch between several nodes has a repair for each of them, but only one description.
+        let mut described = BTreeSet::new();
+        faults.retain(|fault| described.insert((&fault.rule, &fault.cause)));
 
         let is_fault = |event: &KeyEvent| faults.iter().any(|fault| event.diagnosis == Some(fault.rank));
         let mut events = Vec::new();

@@ -23,7 +23,7 @@ use galera_rca_model::state::OperationalState;
 use galera_rca_model::thresholds::{INCIDENT_GAP, QUIET_PERIOD};
 use galera_rca_readiness::Requirement;
 use galera_rca_rules::placeholder::generic_title;
-use galera_rca_rules::schema::{Maturity, Remedy, RemedyKind, ResolvedBy, Role, Rule, Severity};
+use galera_rca_rules::schema::{Blame, Maturity, Remedy, RemedyKind, ResolvedBy, Role, Rule, Severity};
 use galera_rca_rules::table::{CompiledRule, MatchId, RuleTable};
 use galera_rca_rules::tag::Tag;
 
@@ -306,7 +306,9 @@ impl<'a> FindingBuilder<'a> {
             let is_separate = latest.zip(span).is_some_and(|(latest, span)| {
                 let has_gap =
                     span.first.at.zip(latest.last.at).is_some_and(|(from, until)| from - until > INCIDENT_GAP);
-                (has_gap && !is_repetition) || self.causality.model.are_separated(latest, span)
+                (has_gap && !is_repetition)
+                    || self.causality.model.are_separated(latest, span)
+                    || self.has_blamed_peer_left_between(member, latest, span)
             });
             match occurrences.last_mut().filter(|_| !is_separate) {
                 Some(occurrence) => occurrence.push(member),
@@ -317,6 +319,20 @@ impl<'a> FindingBuilder<'a> {
             }
         }
         occurrences
+    }
+
+    /// Returns whether a match blames the settings of a peer that was in service at the `earlier` lines, and was restarted
+    /// before the `later` ones. The nodes that complained about its previous run may have been repaired since.
+    fn has_blamed_peer_left_between(&self, id: RuleMatchId, earlier: Span, later: Span) -> bool {
+        let rule = self.table.rule(self.rule_matches[id].rule).map(|compiled| &compiled.rule);
+        let blames_settings =
+            rule.is_some_and(|rule| rule.blame == Blame::Peer && rule.resolved_by == Some(ResolvedBy::Setting));
+        let name = self.causality.blamed[id].names.as_ref().and_then(NodeNames::single).filter(|_| blames_settings);
+        let peer = name.and_then(|name| self.model.node(self.logs[later.first.log].cluster, name));
+        let outage = peer.and_then(|peer| peer.outages_from(later.first).next());
+        outage.is_some_and(|outage| {
+            outage.is_planned && earlier.last.at < outage.start.at && outage.start.at <= later.first.at
+        })
     }
 
     /// Returns the times of the first and last line of the match with this id, if both are known.

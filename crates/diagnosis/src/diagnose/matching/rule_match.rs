@@ -174,9 +174,14 @@ impl RuleEvaluator<'_> {
             trace.too_short(duration_seconds);
             return None;
         }
-        if compiled.rule.cluster_running && !self.model.may_have_running_peer(Span::of_burst(log, candidate).first) {
-            trace.cluster_down();
-            return None;
+        if let Some(must_run) = compiled.rule.cluster_running {
+            let line = Span::of_burst(log, candidate).first;
+            let holds =
+                if must_run { self.model.may_have_running_peer(line) } else { !self.model.has_running_member(line) };
+            if !holds {
+                trace.cluster_mismatch(must_run);
+                return None;
+            }
         }
         if let Some(must_be_down) = compiled.rule.peers_down
             && must_be_down != self.were_peers_down(log, candidate)
@@ -431,6 +436,10 @@ impl RuleMatch {
         let list = if supports { &mut self.supports } else { &mut self.contradicts };
         list.extend(&outcome.bursts);
         if condition.names {
+            // A line with the same captured value identifies the node, whereas other lines only coincide with the match.
+            if condition.same.is_some() && !outcome.bursts.is_empty() {
+                self.blamed_logs.clear();
+            }
             for BurstRef { log, .. } in &outcome.bursts {
                 if !self.blamed_logs.contains(log) {
                     self.blamed_logs.push(*log);

@@ -59,9 +59,10 @@ impl<'a> RuleTrace<'a> {
         }
     }
 
-    /// Reports that the rule needs a running cluster, and all other nodes were out of service.
-    pub(crate) fn cluster_down(&self) {
-        debug!("rule {self} rejected: no other node was in service at that time");
+    /// Reports that the state of the cluster is not the one that the rule's `cluster_running` asks for.
+    pub(crate) fn cluster_mismatch(&self, must_run: bool) {
+        let reason = if must_run { "no other node was in service" } else { "another member was running" };
+        debug!("rule {self} rejected: {reason} at that time");
     }
 
     /// Reports that the state of the other nodes is not the one that the rule's `peers_down` asks for.

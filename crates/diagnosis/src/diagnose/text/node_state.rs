@@ -184,7 +184,7 @@ fn status_with_log(model: &ClusterModel<'_>, node: &NodeHistory<'_>, log: &Log, 
     };
     let status = status_from_interval(model, node, current);
     let source = &model.logs()[current.start.log];
-    match (current.state, current.process.and_then(|index| source.process(index))) {
+    match (current.state, model.process_of(current)) {
         (OperationalState::Stopped | OperationalState::Stopping, Some(process)) => {
             with_shutdown_initiator(status, process, current.start, exits)
         }
@@ -204,6 +204,9 @@ fn status_with_log(model: &ClusterModel<'_>, node: &NodeHistory<'_>, log: &Log, 
             let text = "Starting the MySQL server used for post-processing".to_owned();
             let proof = QuotedLine { node: node_name(source), place: log_position(source, position), text };
             NodeStatus { proof: Some(proof), ..status }
+        }
+        (OperationalState::Joining, Some(process)) if process.availability.awaits_first_primary => {
+            NodeStatus { awaits_primary: model.current_view(node).is_some_and(|view| !view.is_primary), ..status }
         }
         _ => status,
     }

@@ -22,6 +22,8 @@ pub enum Durability {
     BinlogNotSynced,
     #[default]
     Unknown,
+    /// The server writes each commit without syncing it, and its host has outlived the server.
+    KeptByHost,
     Durable,
 }
 
@@ -30,13 +32,25 @@ impl Durability {
     pub fn is_relaxed(self) -> bool {
         self < Self::Unknown
     }
+
+    /// Returns what these settings mean for a server that has died while its host kept running. Only
+    /// `innodb_flush_log_at_trx_commit=0` keeps commits in the memory of the server itself.
+    fn on_surviving_host(self) -> Self {
+        match self {
+            Self::RedoLogNotSynced(2) | Self::BinlogNotSynced => Self::KeptByHost,
+            other => other,
+        }
+    }
 }
 
 /// The end of a primary component whose last members all died.
 #[derive(Clone, Debug)]
 pub struct TotalCrash {
-    /// The members that died, sorted by name, with their settings at the end of the evidence.
+    /// The members that died, sorted by name, with the durability that follows from their settings at the end of the
+    /// evidence.
     pub members: Vec<(String, Durability)>,
+    /// Whether the last view had further members, which were shut down or lost quorum.
+    pub has_other_members: bool,
     /// The first line or observation that shows one of the deaths.
     pub noticed: Moment,
     /// The last view of the component.
@@ -69,12 +83,23 @@ pub enum Trace {
 /// How a member that had the state of a view left it.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum MemberEnd {
-    /// Its server ended without leaving the group, as this line or observation shows.
-    Died(Moment),
+    /// Its server ended without leaving the group.
+    Died {
+        /// The line or observation that shows the death.
+        line: Moment,
+        has_host_survived: bool,
+    },
     /// It lost quorum at this seqno.
     LostQuorum(i64),
     /// It left gracefully, so the others may have continued in a view that their logs have lost.
     Left,
+}
+
+impl MemberEnd {
+    /// Creates the death of a server process, which is `None` if no log shows it.
+    pub(super) fn death(line: Moment, process: Option<&ServerProcess>) -> Self {
+        Self::Died { line, has_host_survived: process.is_some_and(ServerProcess::has_host_survived) }
+    }
 }
 
 impl TotalCrash {
@@ -89,7 +114,7 @@ impl TotalCrash {
             _ if self.lost.is_some() => DataAnswer::Lost,
             Durability::RedoLogNotSynced(_) | Durability::BinlogNotSynced => DataAnswer::MayBeLost,
             Durability::Unknown => DataAnswer::Unknown,
-            Durability::Durable => DataAnswer::NoneLost,
+            Durability::KeptByHost | Durability::Durable => DataAnswer::NoneLost,
         }
     }
 }
@@ -110,7 +135,10 @@ impl<'a> Replay<'_, 'a> {
                 if !node.is_unlogged =>
             {
                 let was_shut_down = previous.is_some_and(|previous| previous.ending == ProcessEnding::Shutdown);
-                self.end_membership(index, if was_shut_down { MemberEnd::Left } else { MemberEnd::Died(line) });
+                self.end_membership(
+                    index,
+                    if was_shut_down { MemberEnd::Left } else { MemberEnd::death(line, previous) },
+                );
             }
             Event::Shift { to: MemberState::Open | MemberState::Closed, seqno, .. } => {
                 let request = process.and_then(|process| process.shutdown_requested);
@@ -162,7 +190,7 @@ impl<'a> Replay<'_, 'a> {
                     || (current.state == Joining && current.basis == Basis::Live)
             };
             if let Some(current) = current.filter(has_died) {
-                self.end_membership(index, MemberEnd::Died(current.start));
+                self.end_membership(index, MemberEnd::death(current.start, self.nodes[index].process));
             }
         }
         (0..self.branches.len()).filter_map(|branch| self.crash_of(branch)).collect()
@@ -173,14 +201,18 @@ impl<'a> Replay<'_, 'a> {
         let view = &self.views[branch.last_view];
         let restart = self.branches.get(index + 1).and_then(|next| next.point.clone());
         let ends = self.member_ends.range((branch.last_view, 0)..(branch.last_view + 1, 0));
+        let are_all_ends_known = ends.clone().count() >= branch.last_members.len();
         let (mut members, mut deaths) = (Vec::new(), Vec::new());
-        for (&(_, node), end) in ends.clone() {
+        for (&(_, node), end) in ends {
             match *end {
                 MemberEnd::LostQuorum(seqno) if seqno >= branch.until => return None,
                 MemberEnd::LostQuorum(_) | MemberEnd::Left => {}
-                MemberEnd::Died(line) => {
-                    let durability = self.history_of(node).map(|history| history.live.durability);
-                    members.push((self.nodes[node].name.clone(), durability.unwrap_or_default()));
+                MemberEnd::Died { line, has_host_survived } => {
+                    let settings = self.history_of(node).map(|history| history.live.durability).unwrap_or_default();
+                    // A member whose end no log shows may have lost power, and with it commits that only it had applied.
+                    let is_kept = has_host_survived && are_all_ends_known;
+                    let durability = if is_kept { settings.on_surviving_host() } else { settings };
+                    members.push((self.nodes[node].name.clone(), durability));
                     deaths.push(line);
                 }
             }
@@ -188,11 +220,12 @@ impl<'a> Replay<'_, 'a> {
         let noticed = deaths.into_iter().min_by_key(|line| line.at)?;
         // A member whose end no log shows may have survived, unless pc.recovery has found all members restarted.
         let is_recovered = restart.as_ref().is_some_and(|point| point.formation == Formation::Recovery);
-        if ends.count() < branch.last_members.len() && !is_recovered {
+        if !are_all_ends_known && !is_recovered {
             return None;
         }
         members.sort();
-        let mut crash = TotalCrash { members, noticed, view: view.line, restart, lost: None };
+        let has_other_members = members.len() < branch.last_members.len() && !is_recovered;
+        let mut crash = TotalCrash { members, has_other_members, noticed, view: view.line, restart, lost: None };
         crash.lost = self.lost_commits(index, crash.durability());
         Some(crash)
     }

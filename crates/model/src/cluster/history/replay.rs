@@ -453,7 +453,7 @@ impl<'m, 'a> Replay<'m, 'a> {
     fn postpone_death(&mut self, index: usize, view: usize) {
         let (node, branch) = (&mut self.nodes[index], self.branch_of_view[view]);
         let Some(parent) = self.views[view].parent.filter(|parent| node.view == Some(*parent)) else { return };
-        if let Some(&death @ MemberEnd::Died(line)) = self.member_ends.get(&(parent, index))
+        if let Some(&death @ MemberEnd::Died { line, .. }) = self.member_ends.get(&(parent, index))
             && node.data.branch() == Some(branch)
             && self.views[view].line.at < line.at
         {
@@ -542,7 +542,7 @@ impl<'m, 'a> Replay<'m, 'a> {
             self.nodes[index].data = data;
             self.mark_member(index, line);
         }
-        self.end_membership(index, MemberEnd::Died(line));
+        self.end_membership(index, MemberEnd::death(line, None));
         let node = &mut self.nodes[index];
         (node.is_in_view, node.has_state, node.is_unlogged) = (false, false, false);
     }
