@@ -31,6 +31,7 @@ const EXCEPTIONS: &[(&str, &str)] = &[
     ("expired-after-the-last-log-line", NO_CERTIFICATES),
     ("files-replaced-during-a-start", NO_CERTIFICATES),
     ("files-replaced-without-reload", NO_CERTIFICATES),
+    ("old-certificate-at-the-end-of-a-rotation", NO_CERTIFICATES),
     ("one-node-of-another-ca", NO_CERTIFICATES),
     ("refused-joiner-costs-the-quorum", NO_CERTIFICATES),
     ("refused-pair-splits-two-segments", NO_CERTIFICATES),

@@ -305,3 +305,21 @@ fn provider_options_between_commas_are_kept_by_the_repair() {
     let text = sandbox.run(&["check", "galera.cnf"]).text();
     assert!(text.contains("gcache.size=16M; gcache.recover=yes"), "{text}");
 }
+
+#[test]
+fn rotated_log_does_not_undo_the_loss_that_the_peers_have_logged() {
+    let wrong = ["db1: Synced", "Save and clear", "the cluster is running"];
+    assert_screen("starting-container-with-a-rotated-log", &["The whole cluster"], &wrong);
+}
+
+#[test]
+fn stopped_members_lead_the_screen_after_several_past_failures() {
+    let wrong = ["no failure is open", "The cluster needs no repair"];
+    assert_screen("members-stopped-after-several-failures", &["STOPPED", "Start db2 and db3"], &wrong);
+}
+
+#[test]
+fn refusals_beside_timeouts_are_no_fault_of_their_own() {
+    let wrong = ["All connections from db3", "may be unable to write"];
+    assert_screen("one-peer-down-and-one-filtered", &["no TCP response"], &wrong);
+}

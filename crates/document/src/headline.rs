@@ -287,15 +287,17 @@ fn has_only_unproven_liveness(document: &Document) -> bool {
         && !document.nodes_with_unproven_liveness().is_empty()
 }
 
-/// Returns the node that stopped serving clients at least a day after all faults were resolved, if there is one. Those
-/// old faults are then not what the user is asking about.
+/// Returns the node that stopped serving clients at least a day after all faults were resolved, or after a whole list of
+/// them. Those old faults are then not what the user is asking about.
 fn node_down_after_faults(document: &Document) -> Option<&NodeStatus> {
     if document.verdict != Verdict::Warning || document.has_unknown_errors() || document.hidden > 0 {
         return None;
     }
     let faults = document.diagnoses.iter().filter(|diagnosis| diagnosis.severity > Severity::Info);
     let recovered_at = faults.map(|fault| fault.in_service_since).collect::<Option<Vec<_>>>()?.into_iter().max()?;
-    let is_newer = |since: ReportTimestamp| (since.instant() - recovered_at.instant()).num_days() > 0;
+    let is_after_history = document.has_many_past_failures() && document.has_stopped_member();
+    let is_newer =
+        |since: ReportTimestamp| is_after_history || (since.instant() - recovered_at.instant()).num_days() > 0;
     let went_down_later =
         |node: &&NodeStatus| node.own_log && !node.displayed_state().is_available() && node.since.is_some_and(is_newer);
     document.now.iter().filter(went_down_later).min_by_key(|node| (node.state, node.since))

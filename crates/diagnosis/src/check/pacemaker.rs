@@ -30,7 +30,7 @@ pub(super) fn findings(model: &ClusterModel<'_>) -> Vec<CheckFinding> {
         let Some(resource) = &supervision.pacemaker else { continue };
         let member = Member { node, supervision, resource };
         let is_serving = node.present_state().is_some_and(OperationalState::is_available);
-        if let Some(hold) = resource.holds.first() {
+        for hold in &resource.holds {
             let check_id = if node.live.is_not_running() {
                 "pacemaker-keeps-server-stopped"
             } else {

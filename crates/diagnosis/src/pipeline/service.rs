@@ -47,7 +47,9 @@ pub(super) fn service(model: &ClusterModel<'_>, document: &Document) -> Option<S
             && diagnosis.nodes().all(|name| document.now.iter().any(|status| status.node == name && has_left(status)))
     };
     let fails_clients = |diagnosis: &Diagnosis| match diagnosis.effect {
-        Some(Effect::ClientsFailing) => diagnosis.source != Source::Check && !has_left(diagnosis),
+        Some(Effect::ClientsFailing) => {
+            diagnosis.source != Source::Check && !diagnosis.is_obstacle() && !has_left(diagnosis)
+        }
         Some(Effect::MemberOut) => stops_serving_node(diagnosis),
         _ => false,
     };

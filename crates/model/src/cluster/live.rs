@@ -339,12 +339,20 @@ impl<'a> ClusterModel<'a> {
             || self.confirmed_by_peers().iter().any(|(_, confirmed)| *confirmed == name)
     }
 
-    /// Records a start that the log does not show, if the node's unit is active. A server that the log shows in service
-    /// may only use another socket, unless its unit is still starting.
+    /// Records a start that the log does not show, if the node's unit is active or its container runs. A server that the log
+    /// shows in service may only use another socket, unless its unit is still starting.
     fn observe_closed_socket(&self, node: &mut NodeHistory<'a>) {
-        let Some(((unit, _), logged)) = node.live.unit.zip(node.current().map(|current| current.state)) else { return };
-        let is_new_start = logged.has_ended() || (unit.is_starting && logged.is_available());
-        if unit.is_active && node.log.is_some() && is_new_start {
+        let Some(current) = node.current().filter(|_| node.log.is_some()) else { return };
+        let is_new_start = match (node.live.unit, node.live.container) {
+            (_, Some(container)) if current.basis == Basis::PeerLog => {
+                container.state == ContainerState::Running && current.state.has_ended()
+            }
+            (Some((unit, _)), _) => {
+                unit.is_active && (current.state.has_ended() || (unit.is_starting && current.state.is_available()))
+            }
+            (None, _) => false,
+        };
+        if is_new_start {
             self.push_live_state(node, OperationalState::Joining);
         }
     }

@@ -359,8 +359,13 @@ fn has_reacted(logs: &[Log], log_id: LogId, observation: &Observation<'_>, peer_
         Some((process, ..)) if has_restarted(process) => false,
         // A primary view proves that the node was excluded, even if it noticed that a moment later.
         Some((_, view, at)) => view.is_primary || (!peer_view.is_primary && at - observation.at <= timeouts.inactive),
-        // A log without any view may have been filtered, so then only its silence counts.
-        None => before.is_none() && !is_silent && log.end_time() > Some(observation.at + timeouts.impact_window()),
+        // A log without any view may have been filtered, so then only its silence counts. One that was rotated after the
+        // loss shows nothing about it.
+        None => {
+            let begins = log.cluster_time(log.files.iter().find_map(|file| file.first_time));
+            let continues = log.end_time() > Some(observation.at + timeouts.impact_window());
+            before.is_none() && !is_silent && continues && begins <= Some(observation.at + timeouts.impact_window())
+        }
     }
 }
 

@@ -127,11 +127,13 @@ impl<'a> ClusterModel<'a> {
         let has_logged_state = logged.state != OperationalState::Unknown;
         let is_member = logged.state.is_available() || !has_logged_state;
         let is_log_complete = logged.suppressed_lines.is_none();
+        let is_from_peer = node.current().is_some_and(|current| current.basis == Basis::PeerLog);
         // Each sign of life, and whether it also shows that the last logged state still holds.
         let (alive, is_state_current) = match node.live.probe {
             _ if log.is_growing && is_log_complete => (Some(Liveness::GrowingLog), true),
             _ if is_member && is_watched && is_log_complete => (Some(Liveness::Peer), true),
-            Some(ProcessProbe::WritesLog) => (Some(Liveness::Process), has_logged_state),
+            // If only a peer has shown the state, the lines that would show a later change may have been rotated away.
+            Some(ProcessProbe::WritesLog) => (Some(Liveness::Process), has_logged_state && !is_from_peer),
             Some(ProcessProbe::GrowingLog) => (Some(Liveness::GrowingLog), is_log_complete),
             Some(ProcessProbe::Running) => (Some(Liveness::Process), false),
             None => (None, false),
