@@ -131,7 +131,8 @@ fn the_chain_leads_from_the_setting_through_the_donor_to_the_vote() {
         event = &events[event["caused_by"].as_u64().expect("a cause") as usize];
         assert_eq!(event["kind"], kind);
     }
-    assert_says(&evidence.run(&["runbook"]), &["Remove `innodb_force_primary_key", "We recommend db1"], &[]);
+    let runbook = evidence.run(&["runbook"]);
+    assert_says(&runbook, &["Remove `innodb_force_primary_key", "We recommend db1", "only in their saved data"], &[]);
     assert_says(
         &evidence.run(&["runbook", "--keep=db1"]),
         &["Remove `innodb_force_primary_key", "An SST replaces"],

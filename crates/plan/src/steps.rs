@@ -755,13 +755,17 @@ impl<'a> Steps<'a> {
         step.summarized(format!("{}{otherwise}", self.summarize_choice(sides, &list(&at_risk))))
     }
 
-    /// Adds to a `choice` about the data of the `contested` nodes that `best` has every change.
+    /// Adds to a `choice` about the data of the `contested` nodes that `best` has the changes on which the nodes differ.
     pub(crate) fn recommend(self, choice: Step, best: &Node, contested: &[String]) -> Step {
+        /// The winners of a vote go on committing, so the node that they have expelled does not have everything either.
+        const LATER_WRITES_ARE_SET_ASIDE: &str =
+            "Writes that the others have committed since it left then remain only in their saved data.";
         let (name, command) = (&best.name, format!("`{} --keep {}`", self.command(), node_argument(&best.name)));
-        let text =
+        let mut text =
             format!("{} We recommend {name}, because it has the changes that the other side lacks.", choice.text);
         let summary = if best.is_contested() {
-            format!("{name} has the good copy, so do not restart it yet. Run {command}.")
+            text.push_str(&format!(" {LATER_WRITES_ARE_SET_ASIDE}"));
+            format!("{name} has the good copy, so do not restart it yet. Run {command}. {LATER_WRITES_ARE_SET_ASIDE}")
         } else {
             format!("Run {command}, which saves the data of {} and rebuilds by SST.", list(contested))
         };
