@@ -34,6 +34,7 @@ const EXCEPTIONS: &[(&str, &str)] = &[
     ("old-certificate-at-the-end-of-a-rotation", NO_CERTIFICATES),
     ("one-node-of-another-ca", NO_CERTIFICATES),
     ("refused-joiner-costs-the-quorum", NO_CERTIFICATES),
+    ("refused-link-behind-a-relay", NO_CERTIFICATES),
     ("refused-pair-splits-two-segments", NO_CERTIFICATES),
     ("reload-on-the-wrong-node", NO_CERTIFICATES),
     ("sst-certificates-expired-on-all", NO_CERTIFICATES),
