@@ -2,8 +2,8 @@
 
 use std::fs::File;
 use std::path::Path;
-use std::thread;
 use std::time::Duration;
+use std::{env, thread};
 
 use chrono::Utc;
 use galera_rca_plan::{Action, Step};
@@ -182,6 +182,10 @@ impl<'a> Incident<'a> {
         let mut operator = Operator::new(self.lab, &scenario, directory, transcript);
         operator.note(&format!("{:?}\n{}\n", self.episode.cluster, self.lab.run("cat $lab/trace", &[])?));
         let mut is_whole = self.observe_incident(&mut operator)?;
+        if env::var_os("GALERA_RCA_EVIDENCE_ONLY").is_some() {
+            self.episode.obstacle = Some("GALERA_RCA_EVIDENCE_ONLY is set, so no plan was followed".to_owned());
+            return Ok(());
+        }
         let mut is_interrupted = self.performed.iter().any(|instance| instance.primitive.interrupts_plan);
         let mut complete_plans = 0;
         // The first plan is followed even if the cluster is whole, because it must be safe then too.
