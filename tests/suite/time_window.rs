@@ -68,18 +68,32 @@ fn answer(ran: &RunOutput) -> [(&'static str, Value); 5] {
 
 #[test]
 fn open_failure_of_every_incident_has_the_answer_of_the_full_input() {
+    // This long test is among the last to start, and would otherwise keep only one core busy.
+    let directories = Vec::from_iter(incident_directories());
+    let (first, second) = directories.split_at(directories.len() / 2);
+    let results = std::thread::scope(|scope| {
+        let threads = [first, second].map(|half| scope.spawn(|| compare_with_full_input(half)));
+        threads.map(|thread| thread.join().expect("the comparison ends"))
+    });
+    let failures: usize = results.iter().map(|(count, _)| count).sum();
+    let differences = results.map(|(_, differences)| differences).concat();
+    assert!(failures > 100 && differences.is_empty(), "{failures} failures:\n{}", differences.join("\n"));
+}
+
+/// Returns how many of these incidents are open failures, and the parts of their answers that `--since` changes.
+fn compare_with_full_input(directories: &[String]) -> (usize, Vec<String>) {
     let (mut failures, mut differences) = (0, Vec::new());
-    for directory in incident_directories() {
-        let incident = Incident::load(&directory);
+    for directory in directories {
+        let incident = Incident::load(directory);
         if incident.command.is_some() {
             continue;
         }
-        let inputs = incident.arguments.unwrap_or_else(|| vec![evidence_in(&directory).unwrap_or(".").to_owned()]);
+        let inputs = incident.arguments.unwrap_or_else(|| vec![evidence_in(directory).unwrap_or(".").to_owned()]);
         // Only the JSON of a report has the plan.
         let report = |options: &[String]| {
             let sandbox = Sandbox::new();
             let (mut command, path) = (sandbox.command(), sandbox.path("report.json"));
-            command.current_dir(repo_root().join(&directory));
+            command.current_dir(repo_root().join(directory));
             command.args(["report", "--redact=off", "--fail-on=error", "--year=2026", "-o"]).arg(&path);
             let ran = run_command(command.args(options).args(&inputs));
             RunOutput { stdout: std::fs::read(path).expect("a report"), ..ran }
@@ -99,7 +113,7 @@ fn open_failure_of_every_incident_has_the_answer_of_the_full_input() {
             }
         }
     }
-    assert!(failures > 100 && differences.is_empty(), "{failures} failures:\n{}", differences.join("\n"));
+    (failures, differences)
 }
 
 #[test]

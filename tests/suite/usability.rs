@@ -21,7 +21,7 @@ fn fix_names_the_option_and_bootstraps_a_cluster_that_is_down() {
     let screen = words(&["--brief", "samples/opt-unknown-key"]);
     assert_contains(
         &screen,
-        "Bootstrap node1 (seqno 19), as described by galera-rca runbook. 3. On node3: Correct or remove evs.no_such_option.",
+        "Bootstrap node1 (seqno 19), as described by galera-rca runbook. 3. On node3: Correct evs.no_such_option to a valid name, or remove it.",
     );
 }
 

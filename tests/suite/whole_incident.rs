@@ -323,3 +323,168 @@ fn refusals_beside_timeouts_are_no_fault_of_their_own() {
     let wrong = ["All connections from db3", "may be unable to write"];
     assert_screen("one-peer-down-and-one-filtered", &["no TCP response"], &wrong);
 }
+
+#[test]
+fn data_that_is_older_than_the_last_shutdown_is_a_fault() {
+    let expected = ["db3 was shut down at seqno 20, but its files are now from before", "Bootstrap db2 (seqno 28)"];
+    assert_screen("older-copy-on-a-stopped-node", &expected, &[]);
+}
+
+#[test]
+fn missing_redo_log_is_found_before_a_start_fails() {
+    let expected = ["has ibdata1 but no ib_logfile0"];
+    assert_screen("redo-log-deleted-on-a-stopped-node", &expected, &["Bootstrap db3"]);
+}
+
+#[test]
+fn kill_is_not_hidden_by_a_start_that_the_entrypoint_refuses() {
+    let expected = ["db2 died without a shutdown", "max_conections"];
+    assert_screen("kill-before-a-refused-start", &expected, &["aborted"]);
+}
+
+#[test]
+fn member_that_does_not_answer_the_joiners_is_named() {
+    let expected = ["no TCP response from db1"];
+    assert_screen("joiners-reach-only-each-other", &expected, &["not bootstrapped"]);
+}
+
+#[test]
+fn loopback_address_is_found_before_the_transfer() {
+    let expected = ["db2 uses 127.0.0.1 as its own address", "Set wsrep_node_address"];
+    assert_screen("loopback-address-behind-a-firewall", &expected, &[]);
+}
+
+#[test]
+fn start_that_dials_no_peer_does_not_resolve_a_refusal() {
+    let expected = ["shop-prod", "set wsrep_cluster_name to 'shop'"];
+    assert_screen("cluster-name-before-a-refused-bootstrap", &expected, &[]);
+}
+
+#[test]
+fn firewall_rules_replace_the_guess_of_a_common_network_failure() {
+    let expected = ["Firewall rules on db3", "kill -CONT"];
+    assert_screen("firewall-beside-a-suspended-server", &expected, &["single network", "Restore the network path"]);
+}
+
+#[test]
+fn arbitrator_that_a_waiting_node_misses_is_not_synced() {
+    let expected = ["garb: unreachable"];
+    assert_screen("arbitrator-missing-from-the-saved-view", &expected, &["garb: Synced"]);
+}
+
+#[test]
+fn plan_says_how_to_continue_without_a_node_that_left_early() {
+    let expected = ["--without db2", "db4 was the last member", "db2 is not Primary"];
+    assert_screen("first-to-leave-has-no-log", &expected, &[]);
+}
+
+#[test]
+fn node_that_accepts_one_peer_has_a_working_ca_file() {
+    let expected = ["db1"];
+    assert_screen(
+        "one-certificate-of-the-old-ca",
+        &expected,
+        &["does not contain the cluster's CA", "option is not set"],
+    );
+}
+
+#[test]
+fn obstacle_explains_why_the_agent_finds_no_position() {
+    let expected = ["belongs to root"];
+    assert_screen("position-unknown-because-of-the-owner", &expected, &["could not determine the position"]);
+}
+
+#[test]
+fn outage_does_not_begin_with_a_start() {
+    let expected = ["unavailable since 15:59:37 or earlier", "db2: waiting for quorum"];
+    assert_screen("rotated-log-begins-with-a-start", &expected, &[]);
+}
+
+#[test]
+fn waiting_server_is_restarted_for_its_new_certificate() {
+    let expected = ["Bootstrap db1 (seqno 136)", "Start db2 and db3"];
+    assert_screen("new-certificate-for-a-waiting-server", &expected, &["Wait for db2 and db3"]);
+}
+
+#[test]
+fn state_of_a_container_overrules_a_network_partition() {
+    let expected = ["db3 died without a shutdown"];
+    assert_screen("killed-container-is-no-partition", &expected, &["network", "split in half"]);
+}
+
+#[test]
+fn recreated_container_remains_a_node_of_its_cluster() {
+    let expected = ["Split brain: db1 was bootstrapped"];
+    assert_screen("recreated-container-is-bootstrapped", &expected, &["db1, db1"]);
+}
+
+#[test]
+fn silent_peer_is_no_sign_of_tls_if_another_one_answers() {
+    let expected = ["shop-prod", "kill -CONT"];
+    assert_screen("suspended-peer-is-no-sign-of-tls", &expected, &["TLS"]);
+}
+
+#[test]
+fn flag_that_was_set_by_hand_does_not_make_data_unique() {
+    let expected = ["Check that db2 is Primary"];
+    assert_screen("safe-flag-set-by-hand", &expected, &["Save and clear"]);
+}
+
+#[test]
+fn unreachable_host_that_left_first_is_neither_banned_nor_called_the_newest() {
+    let expected = ["Restore access to db3", "--without db3"];
+    assert_screen("unreachable-host-left-first", &expected, &["may have the newest data", "Ban the servers"]);
+}
+
+#[test]
+fn firewall_between_a_joiner_and_one_member_is_listed_and_repaired() {
+    let expected = ["The firewall of db1 blocks", "On db1: Allow TCP ports"];
+    assert_screen("firewall-admits-one-peer", &expected, &[]);
+}
+
+#[test]
+fn position_that_rises_between_two_starts_is_no_stale_bootstrap() {
+    let expected = ["Save and clear the data of db1"];
+    assert_screen(
+        "backup-restored-between-two-starts",
+        &expected,
+        &["outdated node", "--keep db1", "Keep clients away"],
+    );
+}
+
+#[test]
+fn name_that_resolves_to_another_address_is_shown() {
+    let expected = ["resolves db2 to 192.0.2.22 instead of 192.0.2.12"];
+    assert_screen("names-resolve-to-old-addresses", &expected, &[]);
+}
+
+#[test]
+fn standalone_server_is_saved_unless_it_is_known_to_be_empty() {
+    assert_screen("standalone-server-without-a-listing", &["Save and clear the data of db3"], &["Restart db3"]);
+}
+
+#[test]
+fn nodes_are_checked_before_pacemaker_bans_them() {
+    let runbook = Sandbox::new().run_at_root(&["runbook", &incident("older-copy-on-a-stopped-node")]).text();
+    let [check, ban] =
+        ["SHOW STATUS", "pcs resource ban shop-clone db1"].map(|command| runbook.find(command).expect(command));
+    assert!(check < ban, "{runbook}");
+}
+
+#[test]
+fn node_that_is_behind_an_unexplained_position_is_not_recommended() {
+    let expected = ["--keep db3"];
+    assert_screen("last-member-with-a-rotated-log", &expected, &["--keep db1"]);
+}
+
+#[test]
+fn firewall_explains_the_wait_of_the_other_side() {
+    let expected = ["FAILURE The firewall of db1"];
+    assert_screen("firewall-blocks-the-saved-view", &expected, &["Restore the network path"]);
+}
+
+#[test]
+fn earlier_run_of_the_arbitrator_does_not_hide_its_tls_mismatch() {
+    let expected = ["socket.dynamic=true"];
+    assert_screen("arbitrator-with-tls-among-plaintext-nodes", &expected, &["Correct the reported setting"]);
+}

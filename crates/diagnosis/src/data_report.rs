@@ -368,10 +368,11 @@ impl ReportWriter<'_> {
             matches!(known.present_state(), Some(OperationalState::Killed | OperationalState::Down))
                 && node.line.map(|line| line.log) != known.log
         });
+        let older = history.and_then(|known| self.model.older_data(known));
         Some(DataPosition {
             node: sanitize(&node.name),
             uuid: sanitize(&position.uuid),
-            seqno: (position.seqno >= 0).then_some(position.seqno),
+            seqno: older.map_or((position.seqno >= 0).then_some(position.seqno), |older| older.seqno),
             is_exact: node.is_exact && !has_died,
             proof: node.line.map(|line| self.locate(line)),
         })

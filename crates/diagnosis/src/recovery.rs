@@ -7,6 +7,7 @@ use galera_rca_plan::state::Node;
 use galera_rca_plan::{ClusterState, FixOutline, Repairs, plan, success_check};
 use galera_rca_readiness::Obstacle;
 use galera_rca_rules::schema::{CheckSubject, RemedyKind, Risk, RunOn, Severity};
+use galera_rca_rules::tag::Tag;
 
 /// Limits the diagnoses that get a FIX of their own, because each takes time in proportion to the number of nodes.
 const MAX_DIAGNOSES_WITH_FIX: usize = 20;
@@ -170,6 +171,7 @@ fn place_check(check: &DiagnosisCheck, cluster: &ClusterState) -> Check {
         run: check.run.clone(),
         variants: check.node_variants.iter().map(|variant| (variant.on.clone(), variant.run.clone())).collect(),
         requires,
+        needs_stopped_server: template.recovers_position(),
         optional_program: template.optional_program,
         confirms: check.confirms.clone(),
         refutation,
@@ -182,7 +184,14 @@ fn prevention_fix(diagnosis: &Diagnosis) -> FixOutline {
     let of_kind = |kind| diagnosis.remedy.iter().find(|remedy| remedy.kind == kind && remedy.risk != Risk::DataLoss);
     if let Some(remedy) = of_kind(RemedyKind::Prevention).or_else(|| of_kind(RemedyKind::Investigate)) {
         let lines = remedy.paste.lines().map(str::to_owned).collect();
-        return FixOutline::advice(remedy.step.clone(), remedy.risk, lines);
+        // After a death, the advice would read as a step that is needed now.
+        let is_death = diagnosis.is_resolved() && diagnosis.tags.contains(&Tag::ServerDeath);
+        let lead_in = if is_death && remedy.risk == Risk::Restart {
+            "This needs no repair. The kernel log may show the cause. "
+        } else {
+            ""
+        };
+        return FixOutline::advice(format!("{lead_in}{}", remedy.step), remedy.risk, lines);
     }
     let text = match of_kind(RemedyKind::Fix) {
         Some(fix) => {

@@ -103,9 +103,9 @@ impl Headline {
         if let Some(incident) = document.selected_incident().filter(is_caused_by_action) {
             return plain(VerdictLabel::Recovered, incident.title.clone());
         }
-        if let Some(first) =
-            document.diagnoses.first().filter(|first| first.severity > Severity::Info || first.is_refuted())
-        {
+        // A note leads only if it outranks a warning.
+        let has_warning = document.diagnoses.iter().any(|diagnosis| diagnosis.severity > Severity::Info);
+        if let Some(first) = document.diagnoses.first().filter(|first| has_warning || first.is_refuted()) {
             let next_check = first.next_check_index().map(|index| CheckRef::Diagnosis { index });
             let latest = document.incidents.last().filter(|_| document.leads_with_incidents());
             let title = latest.filter(is_caused_by_action).map_or(&first.title, |incident| &incident.title);

@@ -6,7 +6,7 @@
 
 use galera_rca_log::parse::event::{Event, Gtid};
 use galera_rca_log::parse::vocabulary::{
-    ComponentStatus, MemberState, ScriptStep, TransferKind, TransferRole, ViewStatus,
+    ComponentStatus, MemberState, ScriptStep, ServerStatus, TransferKind, TransferRole, ViewStatus,
 };
 
 use super::process::LinePosition;
@@ -35,6 +35,10 @@ pub struct Availability {
     pub in_group: bool,
     /// The log contains the start of the process, and the process has not been in a primary component since.
     pub awaits_first_primary: bool,
+    /// The process has begun to connect to the group.
+    pub has_dialed_peers: bool,
+    /// The process has been in a view without quorum.
+    pub has_non_primary_view: bool,
     /// The line that shows that the process received a full SST, as opposed to an IST.
     pub sst_received: Option<LinePosition>,
     /// The line at which Percona's SST script began to post-process the received data, if the state has not changed
@@ -83,6 +87,16 @@ impl Availability {
         }
         if matches!(event, Event::PostProcessing { starting: true }) {
             self.post_processing = Some(position);
+        }
+        self.has_dialed_peers |= matches!(event, Event::Connecting { .. });
+        self.has_non_primary_view |=
+            matches!(event, Event::NonPrimary | Event::GcommView { status: ViewStatus::NonPrimary, .. });
+        // A rotated log can begin with the first view of a start, which looks like a loss of quorum until this line.
+        if matches!(event, Event::StatusChange { from: ServerStatus::Disconnected, to: ServerStatus::Connected })
+            && self.changes.iter().all(|change| !change.in_primary)
+            && let Some(view) = self.changes.last_mut().filter(|last| last.state == OperationalState::NonPrimary)
+        {
+            (view.state, self.awaits_first_primary) = (OperationalState::Joining, true);
         }
         let Some((state, reason)) = self.next_state(event) else { return };
         let in_primary = state.is_available() || (state == OperationalState::Joining && enters_primary(event));

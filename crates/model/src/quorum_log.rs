@@ -202,6 +202,11 @@ impl EventSource<'_> {
 }
 
 impl QuorumLog {
+    /// Returns whether the last server has restored a view from `gvwstate.dat`, and has not become Primary since.
+    pub fn awaits_saved_view(&self) -> bool {
+        self.recovery.is_some()
+    }
+
     /// Updates the records from the next event of the log.
     pub(crate) fn observe(&mut self, event: &Event, source: EventSource<'_>) {
         match event {

@@ -50,7 +50,7 @@ impl OperationalState {
         let is_off = |name| variable(name).is_some_and(|value| value.eq_ignore_ascii_case("OFF") || value == "0");
         let component = variable("wsrep_cluster_status").unwrap_or("Primary");
         match variable("wsrep_local_state_comment") {
-            _ if is_off("wsrep_on") => Self::Standalone,
+            _ if is_off("wsrep_on") || variable("wsrep_provider") == Some("none") => Self::Standalone,
             Some(state) if state.starts_with("Inconsistent") => Self::Disconnected,
             _ if is_off("wsrep_connected") || component.eq_ignore_ascii_case("Disconnected") => Self::Disconnected,
             _ if !component.eq_ignore_ascii_case("Primary") => Self::NonPrimary,

@@ -272,6 +272,11 @@ impl HostFacts {
         self.paths.as_ref()?.items.iter().find(|item| std::path::Path::new(&item.value.path) == path)
     }
 
+    /// Returns the metadata of one of the server's own files in the data directory, or `None` if it is not listed.
+    pub fn data_file(&self, name: &str) -> Option<&FileMetadata> {
+        self.data_entries.as_ref()?.items.iter().find(|item| item.value.path == name)?.value.metadata.as_ref()
+    }
+
     /// Returns the first value of a property of the unit, or `None` if it is empty or unknown.
     pub fn unit_property(&self, name: &str) -> Option<&Cited<UnitProperty>> {
         self.unit_properties.as_ref()?.items.iter().find(|item| item.value.name == name)

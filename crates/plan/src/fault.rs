@@ -78,6 +78,8 @@ pub struct Check {
     /// The node name and the command for each node that needs another form than `run`.
     pub variants: Vec<(String, String)>,
     pub requires: Requirement,
+    /// Whether it runs a second server on the data, which it must not do beside a live one.
+    pub needs_stopped_server: bool,
     /// Its program, if minimal hosts usually lack it.
     pub optional_program: Option<&'static str>,
     /// The output that confirms the fault, as a clause.
@@ -245,7 +247,8 @@ impl Check {
             Condition::NonPrimary | Condition::Detached => Requirement::Connection,
             Condition::Member | Condition::PresumedMember | Condition::Unknown => Requirement::Quorum,
         };
-        !node.is_host_unreachable && self.requires <= available
+        let is_in_use = self.needs_stopped_server && node.condition != Condition::Down;
+        !is_in_use && !node.is_host_unreachable && self.requires <= available
     }
 }
 
@@ -262,5 +265,11 @@ impl Fault {
     pub(crate) fn edits_options_of(&self, node: &String) -> bool {
         let mut repairs = self.remedies.iter().filter_map(|remedy| remedy.repair.as_ref());
         repairs.any(|repair| matches!(repair.change, Change::SetOption(_)) && repair.nodes.contains(node))
+    }
+
+    /// Returns whether a repair of the fault changes a TLS file that the server on `node` must then load.
+    pub(crate) fn replaces_tls_files_of(&self, node: &String) -> bool {
+        let mut repairs = self.remedies.iter().filter_map(|remedy| remedy.repair.as_ref());
+        repairs.any(|repair| repair.takes_effect == TakesEffect::AfterTlsReload && repair.nodes.contains(node))
     }
 }

@@ -67,6 +67,7 @@ impl ClusterState {
         state.add_gaps(model, sources);
         if let Some(decision) = sources.decision {
             let advice = decision.summary();
+            state.last_member = model.last_member(ClusterId::MAIN).map(|node| sanitize(node.name));
             state.bootstrap_doubts = if advice.node.is_none() { advice.reasons } else { Vec::new() };
             (state.bootstrap, state.may_lack_nodes) = (advice.node, decision.may_lack_nodes);
         }
@@ -234,6 +235,7 @@ impl NodeReader<'_> {
             name: sanitize(history.name),
             unique,
             last_transfer: self.last_transfer(history.name),
+            was_dropped: self.model.was_dropped_unseen(history),
             is_host_unreachable: self.sources.unreachable_hosts.contains(&history.name),
             ..Node::default()
         };
@@ -275,6 +277,7 @@ impl NodeReader<'_> {
                     .is_some_and(|data| data.lacks_log_of(history.name) && !data.is_contained(history.name));
             node.lacks_state_file = self.model.has_lost_state_file(history)
                 || (self.model.is_before_first_bootstrap() && !node.has_nil_state_uuid);
+            node.awaits_primary = self.model.awaits_primary(history);
             node.is_new = self.model.is_new(history);
             node.has_unused_rsync_sst = self.model.has_unused_rsync_sst(history);
             node.has_placeholder_name = !log.is_named_after_host();

@@ -265,7 +265,7 @@ impl Action {
             Self::Start => "Start {nodes}.",
             Self::Restart => "Restart {nodes}.",
             Self::Wait => "Wait for {nodes} to join.",
-            Self::Merge => "Recover the rows that only {nodes} had.",
+            Self::Merge => "Recover any rows that only {nodes} had.",
             Self::Fix | Self::Decide | Self::Collect => return Outline::Text,
             Self::Protect | Self::Inspect | Self::Compare | Self::Verify | Self::MarkSafe => return Outline::Omitted,
             Self::Dump | Self::CopyData | Self::VerifyCopy | Self::OpenVolume | Self::CloseVolume => {

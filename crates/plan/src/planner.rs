@@ -224,11 +224,16 @@ impl Situation {
             |node: &Node| node.host.is_some() || (node.supervisor.is_some() && node.condition == Condition::Down);
         let is_known_to_be_down =
             nodes.iter().all(is_seen) && remedies.any(|remedy| remedy.kind == RemedyKind::Bootstrap);
+        let are_others_down = |starting: &Node| {
+            let mut others = nodes.iter().filter(|other| other.name != starting.name);
+            !state.has_unseen_members && others.all(|other| other.condition == Condition::Down && other.is_observed)
+        };
         let is_starting = |node: &Node| {
             node.condition == Condition::Joining
                 && !node.needs.is_failing_to_start
                 && !node.is_waiting()
                 && !is_known_to_be_down
+                && !(node.awaits_primary && are_others_down(node))
         };
         let may_be_running =
             state.bootstrap.is_none() && nodes.iter().any(|node| is_out_of_sight(node) || is_starting(node));
@@ -246,6 +251,8 @@ impl Situation {
             Self::Undecided
         } else if has(Condition::NonPrimary) && !is_restarted {
             Self::QuorumLost
+        } else if has_stopped_after_unseen_nodes(state, nodes) {
+            Self::Stopped
         } else if nodes.iter().any(|node| node.is_host_unreachable) {
             Self::HostsMissing
         } else if can_recover(state, nodes) && !is_restarted {
@@ -256,6 +263,29 @@ impl Situation {
             Self::Stopped
         }
     }
+}
+
+/// Returns whether a minority of the nodes has no evidence, but had left before all others went down. The cluster is then
+/// down unless somebody has bootstrapped one of them, which the plan checks. No node is chosen without their positions.
+fn has_stopped_after_unseen_nodes(state: &ClusterState, nodes: &[Node]) -> bool {
+    let (unseen, seen): (Vec<&Node>, Vec<&Node>) = nodes.iter().partition(|node| node.was_dropped);
+    let is_out = |node: &&Node| {
+        !node.is_host_unreachable && (node.condition == Condition::Down || (node.awaits_primary && !node.is_waiting()))
+    };
+    // After an orderly shutdown, only a start that has found no cluster suggests that nobody has done so.
+    let may_be_bootstrapped = state.describe_unseen_cluster_risk().is_some()
+        && !unseen.iter().any(|node| node.is_host_unreachable)
+        && !seen.iter().all(|node| node.runs.failed_starts > 0 || node.awaits_primary);
+    // Under Pacemaker, such a plan bans every node, which would stop one that is Primary.
+    let would_ban_unchecked =
+        Steps::new(state).platform().restarts_servers() && unseen.iter().any(|node| node.is_host_unreachable);
+    (1..seen.len()).contains(&unseen.len())
+        && !may_be_bootstrapped
+        && !would_ban_unchecked
+        && seen.iter().all(is_out)
+        && state.bootstrap.is_none()
+        && !state.has_unseen_members
+        && !Steps::new(state).has_stateful_set()
 }
 
 /// Returns whether pc.recovery is under way and can safely complete: every node still has its saved view, and comes up
@@ -344,6 +374,7 @@ impl Planner<'_> {
         let (state, steps) = (self.state, self.steps);
         if let [last] = self.select(|node| node.condition.is_member()).as_slice()
             && last.condition == Condition::Member
+            && !last.is_refused_by_supervisor
             && self.situation != Situation::Stopped
             && self.nodes.iter().any(must_rejoin)
             && !self.nodes.iter().any(|node| node.condition == Condition::Unknown)
@@ -381,7 +412,13 @@ impl Planner<'_> {
         let is_looping = |node: &Node| {
             let has_given_up =
                 node.condition == Condition::Down && node.unit.as_ref().is_some_and(|unit| !unit.is_active);
-            node.needs.is_failing_to_start && !node.condition.is_member() && !has_given_up && !is_left_to_platform
+            // The bootstrap stops a waiting server, after a check that it has not become Primary.
+            let is_stopped_later = node.is_waiting() && self.situation == Situation::Stopped;
+            node.needs.is_failing_to_start
+                && !node.condition.is_member()
+                && !is_stopped_later
+                && !has_given_up
+                && !is_left_to_platform
         };
         let looping: Vec<Node> = self.select(|node| is_looping(node) && !self.has_planned(Action::Stop, node));
         for node in looping {
@@ -441,7 +478,9 @@ impl Planner<'_> {
         let runs_server = |name: &String| {
             let repeats_recovery =
                 |node: &Node| matches!(node.position, Position::Recovered(_)) && !node.runs.ends_with_recovery;
-            *name == first.name || self.nodes.iter().any(|node| node.name == *name && repeats_recovery(node))
+            // A frozen server must be resumed before it can be shut down.
+            let is_affected = |node: &Node| repeats_recovery(node) || node.condition == Condition::Unreachable;
+            *name == first.name || self.nodes.iter().any(|node| node.name == *name && is_affected(node))
         };
         let is_on_first = fault.nodes.is_empty() || fault.nodes.contains(&first.name);
         let mut fixes = fault.remedies.iter().filter(|remedy| remedy.kind == RemedyKind::Fix && !remedy.is_online);
@@ -472,9 +511,11 @@ impl Planner<'_> {
         if self.situation == Situation::PresumedRunning && self.nodes.iter().any(must_rejoin) {
             let candidates = [Condition::PresumedMember, Condition::Unknown, Condition::Unreachable];
             let with_condition = |condition: &Condition| {
-                self.nodes
-                    .iter()
-                    .find(|node| node.condition == *condition && node.unique.is_none() && !node.needs.restart)
+                self.nodes.iter().find(|node| {
+                    node.condition == *condition
+                        && node.unique.is_none()
+                        && (condition.is_member() || !node.needs.restart)
+                })
             };
             self.push(steps.check_primary(candidates.iter().find_map(with_condition)));
         }
@@ -579,6 +620,10 @@ impl Planner<'_> {
                 let keeps_running = |node: &Node| node.condition.is_member() || node.condition == Condition::NonPrimary;
                 for node in self.select(|node| keeps_running(node) && changed.contains(&node.name)) {
                     self.push_fix(steps.reload_tls(&node));
+                }
+                // The reloads after a typed repair are planned together with all others.
+                if fault.remedies.iter().all(|remedy| remedy.repair.is_none()) {
+                    self.arbitrators.iter_mut().for_each(|node| node.needs.restart |= changed.contains(&node.name));
                 }
             }
         }
@@ -721,7 +766,7 @@ impl Planner<'_> {
             Situation::HostsMissing => {
                 let hosts = names(&self.select(|node| node.is_host_unreachable));
                 self.obstacles.push(format!("The state of the data on {} is unknown.", list(&hosts)));
-                self.push(self.steps.await_hosts(&hosts));
+                self.push(self.steps.await_hosts(&hosts, &[]));
                 Break(())
             }
             Situation::EvidenceMissing => {
@@ -778,9 +823,13 @@ impl Planner<'_> {
         !self.state.may_lack_nodes && !self.nodes.is_empty() && self.nodes.iter().all(is_unusable)
     }
 
-    /// Returns the node with the highest position among those whose data and position are not in doubt.
+    /// Returns the node with the highest known position among those whose data is not known to be wrong. A position that
+    /// the logs cannot explain counts, because the last member has one if its log was rotated.
     fn most_advanced_stopped_node(&self) -> Option<Node> {
-        let proven = self.select(|node| is_trusted(node) && has_final_position(node));
+        let is_usable = |node: &Node| {
+            is_trusted(node) || (node.reason() == Some(Reason::UnexplainedPosition) && !node.is_damaged())
+        };
+        let proven = self.select(|node| is_usable(node) && has_final_position(node));
         proven.into_iter().rev().max_by_key(Node::seqno)
     }
 
@@ -799,7 +848,9 @@ impl Planner<'_> {
             ));
         }
         let survivors = self.select(|node| is_present(node) && is_trusted(node));
-        let missing = self.select(|node| !is_present(node) && is_trusted(node) && !blockers.contains(&node.name));
+        let has_vote = |node: &Node| !(node.is_new && node.condition == Condition::Detached);
+        let missing = self
+            .select(|node| !is_present(node) && is_trusted(node) && has_vote(node) && !blockers.contains(&node.name));
         let Some(best) = survivors.iter().rev().max_by_key(|node| node.seqno()) else {
             return self.ask_for_source("No running node has data that is known to be right.");
         };
@@ -876,7 +927,8 @@ impl Planner<'_> {
         if self.has_no_usable_data() {
             return self.ask_for_backup();
         }
-        let running = self.select(|node| node.condition != Condition::Down);
+        let is_left_alone = |node: &Node| node.is_host_unreachable && chosen.is_none();
+        let running = self.select(|node| node.condition != Condition::Down && !is_left_alone(node));
         // Somebody may have restored the cluster since the evidence was gathered.
         if (chosen.is_some() || !steps.platform().is_host()) && !self.stops_all_pods() && !self.bans_all_nodes() {
             let role = if running.is_empty() { NodeRole::Every } else { NodeRole::Joiner };
@@ -884,8 +936,9 @@ impl Planner<'_> {
                 self.push(steps.check_stopped(&node, role));
             }
         }
-        // A server that is starting accepts no queries.
-        let may_have_recovered = |node: &&Node| node.condition != Condition::Joining && !node.is_observed;
+        // A server that is starting accepts no queries, but one that waits for quorum may have obtained it since.
+        let may_have_recovered =
+            |node: &&Node| (node.condition != Condition::Joining || node.awaits_primary) && !node.is_observed;
         for node in running.iter().filter(may_have_recovered).filter(|_| state.choices.keep.is_none()) {
             self.push(steps.check_not_primary(node));
         }
@@ -951,7 +1004,10 @@ impl Planner<'_> {
                 in_files.extend((!steps.shell(&node.name).is_host()).then_some(node));
             }
         }
-        self.push(steps.collect_positions(&in_files));
+        self.push(match &names(&self.select(|node| node.is_host_unreachable))[..] {
+            [] => steps.collect_positions(&in_files),
+            hosts => steps.await_hosts(hosts, &in_files),
+        });
         Break(())
     }
 

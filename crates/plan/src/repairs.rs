@@ -41,6 +41,9 @@ impl Repairs {
                 node.condition = Condition::Unknown;
             }
             node.needs.is_failing_to_start = is_failing_to_start(node, is_at_fault, &failures);
+            // A server that is still starting accepts no statement that would reload its TLS files.
+            node.needs.restart |=
+                node.is_waiting() && failures.iter().any(|fault| fault.replaces_tls_files_of(&node.name));
             let has_unusable_sst = node.has_sst_filled_volume() || observed.lacks_redo_log(node);
             if has_unusable_sst && (node.condition == Condition::Down || node.needs.is_failing_to_start) {
                 node.needs.data = Suspicion::Damaged;

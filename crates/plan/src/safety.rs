@@ -254,7 +254,7 @@ impl<'a> Simulation<'a> {
                             && other.node.seqno().is_some_and(|own| Some(own) <= seqno)
                     }
                 };
-                other.has_unique_writes |= other_index != index && !is_behind;
+                other.has_unique_writes |= other_index != index && !is_behind && !other.node.is_new;
             }
         }
         if step.removes_bootstrap_setting {

@@ -30,6 +30,8 @@ pub struct ClusterState {
     pub bootstrap: Option<String>,
     /// The reasons why the positions do not prove such a node.
     pub bootstrap_doubts: Vec<String>,
+    /// The data node that left service last, if it was then the only one in its primary component.
+    pub last_member: Option<String>,
     /// Whether one of those reasons is that the inputs may not cover all nodes.
     pub may_lack_nodes: bool,
     /// Whether the last primary component may have had members that are not among `nodes` and `arbitrators`.
@@ -111,6 +113,10 @@ pub struct Node {
     pub has_placeholder_name: bool,
     pub last_service: LastService,
     pub runs: ServerRuns,
+    /// Whether its server is starting, and has found no primary component.
+    pub awaits_primary: bool,
+    /// Whether it has no log, and was last seen when the primary component continued without it.
+    pub was_dropped: bool,
     pub last_transfer: LastTransfer,
     /// Whether its server ended while it was a member and has not been started since, so that it still has the view
     /// that pc.recovery needs.
@@ -441,6 +447,11 @@ impl Node {
     /// Returns whether the node was started after a crash, and waits for the other members of its last view.
     pub fn is_waiting(&self) -> bool {
         self.condition == Condition::Joining && matches!(self.runs.last, LastRun::AwaitsSavedView { .. })
+    }
+
+    /// Returns whether the peers have lost the node, while its own evidence shows no end of its server.
+    pub(crate) fn may_be_frozen(&self) -> bool {
+        self.condition == Condition::Unreachable && self.host.is_some() && !self.is_host_unreachable
     }
 
     /// Returns whether the node's current or next start has the position of its data. A node is assumed to if nothing

@@ -381,7 +381,14 @@ impl<'a> Steps<'a> {
         if !shell.supports(Operation::Kill) {
             return Step { run, ..stop };
         }
-        let text = "Kill the server. It has accepted no writes since it started, so no data is lost.".to_owned();
+        let mut text = "Kill the server. It has accepted no writes since it started, so no data is lost.".to_owned();
+        let voters = self.state.nodes.iter().chain(&self.state.arbitrators);
+        if let [only] = Vec::from_iter(voters.filter(|other| other.condition.is_member()))[..] {
+            text += &format!(
+                " First wait until wsrep_cluster_size is 1 on {}, which would lose its quorum if its only peer died.",
+                only.name
+            );
+        }
         let kill = Step { text, run: shell.commands(Operation::Kill), branches: Vec::new(), ..stop.clone() };
         Step { run, ..stop }.or_else("If the command times out and the server never finished starting:", vec![kill])
     }
@@ -481,15 +488,8 @@ impl<'a> Steps<'a> {
             .outlined("Check that {nodes} is Primary.")
             .on(NodeRole::Member, &nodes)
             .until_synced(&shell);
-        let is_only_hope = |last: &&Node| {
-            let mut others = self.state.nodes.iter().filter(|other| other.name != last.name);
-            last.host.is_none() && others.all(|other| other.host.is_some() && !other.condition.is_member())
-        };
-        let step = match node.filter(is_only_hope).filter(|last| last.condition != Condition::Unreachable) {
-            Some(Node { name, .. }) => step.summarized(format!(
-                "Check that {name} is Primary. If it is down too, start no other node, because {name} may have the newest \
-                 data. Run `galera-rca runbook` with its files."
-            )),
+        let step = match node {
+            Some(node) => step.summarized(self.summarize_primary_check(node)),
             None => step,
         };
         let mut step = step.or_else("If no node is Primary, do not continue with this plan:", vec![self.collect()]);
@@ -497,6 +497,28 @@ impl<'a> Steps<'a> {
             step = offer_to_give_up(step, node);
         }
         self.offer_single_node(step)
+    }
+
+    /// Says in brief how to check that the cluster is running on `node`, and what it means if it is not.
+    fn summarize_primary_check(self, node: &Node) -> String {
+        const NEXT_PLAN: &str = "`galera-rca runbook` with its files then bootstraps the most advanced node.";
+        let name = &node.name;
+        let others = Vec::from_iter(self.state.nodes.iter().filter(|other| other.name != *name));
+        let are_others_out = others.iter().all(|other| other.host.is_some() && !other.condition.is_member());
+        let is_in_doubt = node.host.is_none() || others.iter().any(|other| other.awaits_primary);
+        match node.condition {
+            _ if !are_others_out => format!("Check that {name} is Primary."),
+            Condition::Unreachable => format!("Check whether {name} is Primary. If not, start no node. {NEXT_PLAN}"),
+            _ if node.host.is_none() && !others.is_empty() && !self.state.has_unseen_members => format!(
+                "Check that {name} is Primary. If not, start no other node, because {name} may have the newest data. \
+                 `galera-rca runbook` with its files then makes it Primary."
+            ),
+            _ if is_in_doubt => format!(
+                "Check that {name} is Primary. If it is down too, start no other node, because {name} may have the newest \
+                 data. {NEXT_PLAN}"
+            ),
+            _ => format!("Check that {name} is Primary. Keep it running."),
+        }
     }
 
     /// Checks that a node which is about to be stopped for a bootstrap has not become Primary after its log ends.
@@ -511,7 +533,13 @@ impl<'a> Steps<'a> {
             postcondition,
             ..step
         };
-        step.or_else("If it is Primary, do not stop it:", vec![self.collect()])
+        let step = step.or_else("If it is Primary, do not stop it:", vec![self.collect()]);
+        // Nothing else in FIX says that the stop of such a node has a condition.
+        if node.was_dropped {
+            step.outlined("Check that {nodes} is not Primary. If it is, do not continue.")
+        } else {
+            step
+        }
     }
 
     /// Checks that a node without quorum is where the evidence left it, before one is made primary.
@@ -839,6 +867,10 @@ impl<'a> Steps<'a> {
             keep = format!(
                 "With `--keep {argument}`, the plan bootstraps {name}, which has the highest known position. {keep}"
             );
+            step = step.summarized(format!(
+                "Decide which node has the right data, and start none until then. `galera-rca runbook --keep {argument}` \
+                 saves the data of the others, and bootstraps {name}, which has the highest usable position."
+            ));
         }
         step = step.unless(keep, Vec::new());
         step.unless("If a node is lost or damaged, exclude it with `--without NODE`.", Vec::new()).unless(
@@ -883,18 +915,28 @@ impl<'a> Steps<'a> {
     }
 
     /// Ends a plan that depends on hosts that could not be reached.
-    pub(crate) fn await_hosts(self, hosts: &[String]) -> Step {
-        let names = list(hosts);
-        let options: Vec<String> = hosts.iter().map(|name| format!("--without {}", node_argument(name))).collect();
-        let text = format!(
-            "Bring back {names}, which could not be reached and may have the newest data. Leave the other servers as \
-             they are until then."
-        );
-        let lost =
-            format!("If {names} cannot be brought back, run `galera-rca runbook` again with `{}`.", options.join(" "));
+    pub(crate) fn await_hosts(self, hosts: &[String], recovered: &[Node]) -> Step {
+        let (names, lost) =
+            (list(hosts), format!("If {} cannot be brought back, {}", list(hosts), rerun_without(hosts)));
+        let nodes = &self.state.nodes;
+        let were_dropped = nodes.iter().all(|node| node.was_dropped || !hosts.contains(&node.name));
+        let (text, when_back) = if were_dropped && !nodes.iter().any(Node::is_waiting) {
+            let text = format!(
+                "Restore access to {names}, and let galera-rca runbook find the node to bootstrap. {}",
+                self.describe_next_plan()
+            );
+            let is_held = nodes.iter().any(|node| !node.holds.is_empty());
+            let release = if is_held { " It also lets Pacemaker manage and start the servers again." } else { "" };
+            (text + release, "When the host is back, do the following:")
+        } else {
+            let text = format!(
+                "Bring back {names}, which could not be reached and may have the newest data. Leave the other servers as \
+                 they are until then."
+            );
+            (text, "When the host is back, start its server, and then do the following:")
+        };
         let step = Step::new(Rejoin, Action::Decide, text.clone()).summarized(format!("{text} {lost}"));
-        step.unless(lost, Vec::new())
-            .unless("When the host is back, start its server, and then do the following:", vec![self.collect()])
+        step.unless(lost, Vec::new()).unless(when_back, vec![self.collect_with(recovered)])
     }
 
     /// Ends a plan that cannot choose a node to bootstrap, because there may be nodes that the inputs do not show.
@@ -931,13 +973,25 @@ impl<'a> Steps<'a> {
     /// Returns the step that ends a plan whose next step is not safe.
     pub(crate) fn close_gap(self) -> Step {
         match self.state.gaps.first() {
-            Some(EvidenceGap::SeveralClusters { may_be_one, .. }) => {
+            Some(EvidenceGap::SeveralClusters { clusters, may_be_one }) => {
                 let text = "Collect the logs of one cluster at a time, and run `galera-rca runbook` on them.";
                 let step = Step::new(Rejoin, Action::Collect, text);
                 let merge = "If these nodes are meant to be one cluster, run the command with `--keep NODE` for the \
                              node with the correct data. That plan backs up the data of the other clusters before \
                              replacing it.";
-                if *may_be_one { step.unless(merge, Vec::new()) } else { step }
+                if !may_be_one {
+                    return step;
+                }
+                // A node that has left one cluster and founded another is listed in both.
+                let is_unique = |name: &&String| clusters.iter().filter(|nodes| nodes.contains(name)).count() == 1;
+                let firsts = clusters.iter().filter_map(|nodes| nodes.iter().find(is_unique).or(nodes.first()));
+                let options = Vec::from_iter(firsts.map(|name| format!("`--keep {}`", node_argument(name))));
+                step.unless(merge, Vec::new()).summarized(format!(
+                    "If these nodes are meant to be one cluster, send all clients to the side with the right data, and run \
+                     `galera-rca runbook` with {}. That plan saves the other data, and joins its nodes by SST. Otherwise, \
+                     analyze one cluster at a time.",
+                    options.join(" or ")
+                ))
             }
             Some(EvidenceGap::TimeWindow) => {
                 Step::new(Rejoin, Action::Collect, "Run `galera-rca runbook` on the same logs for the remaining steps.")
@@ -1028,18 +1082,33 @@ impl<'a> Steps<'a> {
 
     /// Collects the positions from which the next plan chooses the node to bootstrap; see [`Self::collect_with`].
     pub(crate) fn collect_positions(self, recovered: &[Node]) -> Step {
-        let known =
-            self.state.nodes.iter().filter_map(|node| Some((node.seqno().filter(|seqno| *seqno > 0)?, &node.name)));
-        let is_unrecovered_last_member = |node: &&Node| {
-            node.last_service == LastService::LastMember && matches!(node.position, Position::AtLeast(_))
+        let (step, next) = (self.collect_with(recovered), self.describe_next_plan());
+        let step = Step { text: format!("{} {next}", step.text), ..step };
+        let unseen =
+            Vec::from_iter(self.state.nodes.iter().filter(|node| node.was_dropped).map(|node| node.name.clone()));
+        if unseen.is_empty() {
+            return step.summarized(format!("Let galera-rca runbook find the node to bootstrap. {next}"));
+        }
+        let names = list(&unseen);
+        let lost = format!("If the files of {names} are lost, {}", rerun_without(&unseen));
+        let summary =
+            format!("Add the files of {names}, and let galera-rca runbook find the node to bootstrap. {next} {lost}");
+        step.summarized(summary).unless(lost, Vec::new())
+    }
+
+    /// Says what the plan does that has the positions of all nodes, and which node it will probably choose.
+    fn describe_next_plan(self) -> String {
+        let nodes = &self.state.nodes;
+        let is_exact = |node: &Node| !matches!(node.position, Position::AtLeast(_) | Position::Unknown);
+        let highest = nodes.iter().max_by_key(|node| (node.seqno(), is_exact(node))).filter(|node| is_exact(node));
+        let favorite = match (&self.state.last_member, highest.and_then(|node| Some((&node.name, node.seqno()?)))) {
+            (Some(last), _) => format!(" {last} was the last member, so it probably has the newest data."),
+            (None, Some((name, seqno @ 1..))) if nodes.iter().all(|node| node.seqno().is_some()) => {
+                format!(" So far, {name} has the highest known seqno, {seqno}.")
+            }
+            _ => String::new(),
         };
-        let highest = match self.state.nodes.iter().find(is_unrecovered_last_member) {
-            Some(last) => Some(format!(" {} was the last member, so it probably has the newest data.", last.name)),
-            None if self.state.nodes.iter().any(|node| node.seqno().is_none()) => None,
-            None => known.max().map(|(seqno, name)| format!(" So far, {name} has the highest known seqno, {seqno}.")),
-        };
-        let summary = "Let galera-rca runbook find the node to bootstrap.";
-        self.collect_with(recovered).summarized(format!("{summary}{}", highest.unwrap_or_default()))
+        format!("That plan bootstraps the one with the highest seqno, and starts the others.{favorite}")
     }
 
     /// Warns of a stopped node that `galera_new_cluster` would accept, although another node has newer data.
@@ -1161,9 +1230,20 @@ impl<'a> Steps<'a> {
             step.text = format!("{action} {warning}");
         }
         if self.state.choices.keep.is_none()
-            && self.state.nodes.iter().any(|other| other.condition == Condition::Member)
+            && self
+                .state
+                .nodes
+                .iter()
+                .any(|other| other.condition == Condition::Member && !other.is_refused_by_supervisor)
         {
             step = step.outlined("Start {nodes}. Do not bootstrap: the cluster is running.");
+        }
+        // With the state of its unit or container, a frozen server is a fault with a repair of its own.
+        if node.may_be_frozen() && node.unit.is_none() && node.supervisor.is_none() && !node.are_holds_known {
+            step = step.outlined("Start {nodes}, or resume a frozen server (kill -CONT).").unless(
+                "If the server process exists, it is frozen, and the start has no effect. Resume it with kill -CONT.",
+                Vec::new(),
+            );
         }
         let mut step = step.on_node(role_of(node), node).performing(&shell, Operation::Start, Risk::Restart);
         if donors.is_some() && shell.is_host() && self.save_target(node).has_large_data() {
@@ -1209,6 +1289,12 @@ fn offer_to_give_up(step: Step, node: &Node) -> Step {
         format!("If the host stays unreachable, run `galera-rca runbook` again with `--without {argument}`."),
         Vec::new(),
     )
+}
+
+/// Returns the end of a sentence that says how to get a plan without the named nodes.
+fn rerun_without(names: &[String]) -> String {
+    let options = Vec::from_iter(names.iter().map(|name| format!("--without {}", node_argument(name))));
+    format!("run `galera-rca runbook` again with `{}`.", options.join(" "))
 }
 
 /// Returns the warning for a start that can end in an SST, if no log shows what that would overwrite.

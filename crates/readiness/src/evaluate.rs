@@ -40,9 +40,15 @@ impl Requirement {
         &prerequisites()[self.id]
     }
 
-    /// Returns the server option of which its subject is a misspelling, if it is about the options of the server.
+    /// Returns the option of which its subject is a misspelling, if it is about the options of the server or the provider.
     pub fn intended_option(&self) -> Option<&'static str> {
-        intended_server_option(&self.subject).filter(|_| self.id == "server-options")
+        match self.id {
+            "server-options" => intended_server_option(&self.subject),
+            "provider-options" => {
+                configuration::provider_options::nearest_option(&self.subject).filter(|key| *key != self.subject)
+            }
+            _ => None,
+        }
     }
 
     /// Returns whether both are the same prerequisite, whatever their subjects.

@@ -110,7 +110,7 @@ pub(crate) fn describe_outage(document: &Document) -> Option<String> {
         return Some("All nodes were shut down cleanly.".to_owned());
     }
     // Next to the diagnosis of a later or earlier incident, a past outage would seem to be its effect.
-    let shown = document.headline_diagnosis().and_then(|diagnosis| document.incident_of(diagnosis));
+    let shown = document.headline_incident().or(document.incidents.last());
     let with_outage = document.incidents.iter().rfind(|incident| !incident.cluster_outages.is_empty());
     if to.is_some() && shown.zip(with_outage).is_some_and(|(shown, other)| shown.number != other.number) {
         return None;
@@ -136,7 +136,12 @@ pub(crate) fn describe_outage(document: &Document) -> Option<String> {
             None => format!("{began}, and has been unavailable since."),
         });
     }
+    // No outage begins with a start, so the log of that node has lost the end of the server before it.
+    let is_start = |node: &NodeStatus| node.awaits_primary && node.since == Some(from);
     Some(match to {
+        None if document.now.iter().any(is_start) => {
+            format!("The whole cluster has been unavailable since {start} or earlier.")
+        }
         Some(_) if seconds == 0 => format!("The whole cluster was briefly unavailable at {start}."),
         Some(to) => {
             format!("The whole cluster was unavailable for {duration} ({start} to {}).", to.format_relative_to(from))

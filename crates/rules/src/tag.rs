@@ -65,6 +65,10 @@ pub enum Tag {
     FoundNoPeer,
     /// It reports a server that has started, and has reached no primary component.
     FoundNoPrimary,
+    /// `collect` could not reach the node.
+    NotCollected,
+    /// A change to all nodes, such as a CA rotation, has been made on only some of them.
+    UnfinishedChange,
 }
 
 impl Tag {

@@ -93,10 +93,11 @@ impl DiscoveredFiles {
         if name.is_some() {
             servers = self.combine_option_files(&servers).into_iter().collect();
         }
-        let mut user_databases = None;
+        let (mut user_databases, mut state_file_modified) = (None, None);
         if let Some(source) = self.texts.sources().iter().find(|source| source.ends_with(HOST_FACTS_FILE)) {
             let facts = Arc::new(HostFacts::parse(source, &String::from_utf8_lossy(self.texts.content(source))));
             user_databases = self.user_databases(&facts);
+            state_file_modified = facts.data_file(STATE_FILE).map(|metadata| metadata.modified);
             servers.iter_mut().for_each(|server| server.host = Arc::clone(&facts));
         }
         node_files.configurations.extend(servers.into_iter().filter(|server| is_galera_config(server, log)));
@@ -123,6 +124,7 @@ impl DiscoveredFiles {
                 let found = Collection {
                     at: None,
                     lacks_state_file: !may_have_state_file,
+                    state_file_modified,
                     user_databases: user_databases.clone(),
                     storage,
                 };

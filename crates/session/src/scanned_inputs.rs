@@ -341,13 +341,7 @@ impl ScannedInputs {
         // Comparing the positions in all logs is expensive, and pointless while a node is serving.
         let may_be_down = !model.present_states().any(is_serving) && self.logs.len() <= MAX_LOGS;
         let decision = may_be_down.then(|| {
-            self.decide_bootstrap(
-                model,
-                choices.size,
-                without,
-                |_| None,
-                BootstrapEvidence::assume_dropped_nodes_stopped,
-            )
+            self.decide_bootstrap(model, choices.size, without, |_| None, BootstrapEvidence::assume_outsiders_stopped)
         });
         let sources = Sources {
             settings: configurations.iter().map(|node| (node.name.as_str(), &node.server)).collect(),

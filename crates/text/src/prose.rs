@@ -1,7 +1,7 @@
 //! Turns clauses into sentences, and names into lists.
 
 /// A longer list of nodes is abbreviated to two names and a count.
-const MAX_LISTED_NAMES: usize = 4;
+const MAX_LISTED_NAMES: usize = 5;
 
 /// The words with which our own clauses begin. Any other first word may be a path or a name, whose case must not change.
 const FIRST_WORDS: [&str; 10] = ["a", "all", "an", "logs", "more", "no", "snapshots", "the", "there", "two"];

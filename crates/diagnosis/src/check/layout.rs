@@ -10,11 +10,11 @@ use galera_rca_text::prose::format_name_list;
 /// Returns a finding for each node with a decisive weight, and for the segments that the others cannot do without.
 ///
 /// Members that `wsrep_cluster_address` lists but whose files were not given count with the default weight, outside
-/// every segment.
-pub(crate) fn findings(nodes: &[NodeConfig]) -> Vec<CheckFinding> {
+/// every segment. So do the `arbitrators` that the logs show.
+pub(crate) fn findings(nodes: &[NodeConfig], arbitrators: usize) -> Vec<CheckFinding> {
     let nodes: Vec<&NodeConfig> = nodes.iter().filter(|node| node.is_galera_enabled()).collect();
     let listed = nodes.iter().map(|node| listed_member_count(node)).max().unwrap_or(0);
-    let unknown_count = listed.saturating_sub(nodes.len());
+    let unknown_count = listed.saturating_sub(nodes.len()).max(arbitrators);
     let unknown = Voter { name: "", known_weight: None, segment: None, is_arbitrator: false };
     let voters = nodes.iter().map(|node| voter(node)).chain(std::iter::repeat_n(unknown, unknown_count));
     let layout = Layout { voters: voters.collect() };

@@ -170,7 +170,8 @@ impl NodeFiles {
         if logs.is_empty() && snapshots.is_empty() {
             findings.extend(cluster::check_two_nodes(nodes));
         }
-        findings.extend(layout::findings(nodes));
+        let arbitrators = model.nodes().filter(|node| node.is_arbitrator && node.open_outage().is_none()).count();
+        findings.extend(layout::findings(nodes, arbitrators));
         findings.extend(divergence::findings(nodes));
         findings.extend(durability::finding(self, nodes, snapshots));
         findings.extend(container::risks(model, nodes));

@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 
 use galera_rca_model::cluster::{ClusterModel, NodeHistory};
 use galera_rca_model::platform::detect_platform;
-use galera_rca_model::state::OperationalState;
 use galera_rca_node::container::DescriptionLine;
 use galera_rca_node::supervision::{Hold, PacemakerResource, Supervision};
 use galera_rca_rules::schema::CaptureType;
@@ -29,7 +28,6 @@ pub(super) fn findings(model: &ClusterModel<'_>) -> Vec<CheckFinding> {
         let Some(supervision) = node.live.supervision else { continue };
         let Some(resource) = &supervision.pacemaker else { continue };
         let member = Member { node, supervision, resource };
-        let is_serving = node.present_state().is_some_and(OperationalState::is_available);
         for hold in &resource.holds {
             let check_id = if node.live.is_not_running() {
                 "pacemaker-keeps-server-stopped"
@@ -38,9 +36,7 @@ pub(super) fn findings(model: &ClusterModel<'_>) -> Vec<CheckFinding> {
             };
             groups.entry((check_id, *hold)).or_default().push(member);
         }
-        if !is_serving {
-            findings.extend(timed_out_promotion(model, member));
-        }
+        findings.extend(timed_out_promotion(model, member));
         if let Some(process) = supervision.process.as_ref().filter(|process| process.is_in_server_unit()) {
             findings.push(finding_for("pacemaker-server-in-unit", model, &[member], |_| {
                 supervision.cite(&process.control_group)

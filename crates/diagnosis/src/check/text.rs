@@ -46,6 +46,7 @@ pub(crate) fn to_finding(values: CheckFinding, source: Source) -> Option<Finding
             obstacle: values.obstacle.clone(),
             explains: &check.explains,
             is_state: check.is_symptom,
+            tags: check.known_tags(),
             prevents_start: values.prevents_start,
             ..Scope::default()
         },

@@ -89,6 +89,9 @@ impl<'a> ClusterEffects<'a> {
         let needs_cause = |node: &str| self.failing.contains_key(node) && !explained.contains(node);
         for fault in faults.iter_mut().filter(|fault| fault.root.is_open() && fault.root.severity == Severity::Warning)
         {
+            // The missing files of a member in service must not hide what has happened to the cluster.
+            fault.root.scope.is_standing |=
+                fault.root.scope.tags.contains(&Tag::NotCollected) && self.are_in_service(&fault.root);
             let Finding { scope, observed, .. } = &fault.root;
             let is_about_membership = matches!(scope.resolved_by, Some(ResolvedBy::Rejoin | ResolvedBy::Reconnect));
             let is_at_fault = |node: &str| observed.node.as_ref().is_some_and(|nodes| nodes.contains(node));
@@ -143,6 +146,10 @@ impl<'a> ClusterEffects<'a> {
         if scope.is_retried && !keeps_out_failing {
             return None;
         }
+        // The agent stops each server that it has bootstrapped, even if one is Synced at this moment.
+        if self.is_bootstrap_loop(finding) {
+            return Some(Effect::ClusterDown);
+        }
         // Diverged data on a node that has left the cluster can do no further harm.
         let has_diverged = match scope.resolved_by {
             Some(ResolvedBy::SharedHistory | ResolvedBy::Resync | ResolvedBy::History) => true,
@@ -168,6 +175,15 @@ impl<'a> ClusterEffects<'a> {
             Source::Status | Source::Stall | Source::Compare | Source::Model => false,
         };
         (!is_harmless).then_some(Effect::ClientsFailing)
+    }
+
+    /// Returns whether Pacemaker rejects the only servers that are in service, and so never starts the others.
+    pub(super) fn is_bootstrap_loop(&self, finding: &Finding<'_>) -> bool {
+        let mut serving = self.nodes.iter().filter(|(_, node)| node.is_serving()).peekable();
+        finding.scope.prevents_bootstrap
+            && finding.scope.tags.contains(&Tag::PacemakerAgent)
+            && serving.peek().is_some()
+            && serving.all(|(name, _)| finding.involves(name))
     }
 
     /// Returns whether a finding that keeps nodes out of service is a cause of the cluster's outage or only of theirs.

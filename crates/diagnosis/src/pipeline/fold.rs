@@ -82,7 +82,12 @@ impl<'a> Fault<'a> {
         if check.severity >= Severity::Error {
             self.root.observed.resolved = None;
             // The files show which node is at fault, where the logs only show that two nodes disagree.
-            self.is_overruled |= check.source == Source::Check && self.root.observed.node.is_none();
+            let is_mismatch = check.scope.obstacle.as_ref().is_some_and(|obstacle| {
+                !obstacle.is_latent && obstacle.fails.prerequisite().met_when == Some(Proof::SettingsAgree)
+            });
+            let names_other_node = |blamed: &NodeNames| is_mismatch && check.nodes().any(|node| !blamed.contains(node));
+            self.is_overruled |=
+                check.source == Source::Check && self.root.observed.node.as_ref().is_none_or(names_other_node);
         }
         self.root.observed.confidence = self.root.observed.confidence.max(check.observed.confidence);
         self.root.precedence = self.root.precedence.max(check.precedence);
@@ -410,7 +415,9 @@ fn is_split_by(loss: &Finding<'_>, refusal: &Finding<'_>) -> bool {
     let Some(((began, _), (_, last_refusal))) = loss.observed.latest.zip(refusal.observed.latest) else { return false };
     let handshake = refusal.scope.fails.as_ref().and_then(|failed| failed.prerequisite().handshake);
     let is_lost_contact = loss.scope.resolved_by == Some(ResolvedBy::Reconnect);
-    let has_same_nodes = loss.nodes().any(|node| refusal.involves(node));
+    // Two members that refuse each other can cost all others their quorum.
+    let has_same_nodes =
+        loss.scope.tags.contains(&Tag::QuorumArithmetic) || loss.nodes().any(|node| refusal.involves(node));
     is_lost_contact
         && loss.is_open()
         && handshake == Some(Handshake::Group)

@@ -126,10 +126,16 @@ pub fn analyze<'a>(
 ) -> (Document, OpenFaults) {
     let (logs, read) = (model.logs(), inputs.read);
     let topology = LogTopology::new(logs);
-    let rule_matches = evaluate_rules(table, model, &topology);
+    let mut rule_matches = evaluate_rules(table, model, &topology);
+    let losses_by_death = (!inputs.nodes.observations.is_empty()).then(|| model.count_quorum_losses_by_death());
     let exits = node_state::collect_exit_evidence(table, model, &rule_matches);
     node_state::record_exits(model, &exits);
     model.observe(&inputs.nodes.observations);
+    // To its peers, a killed container looks like a network partition. Only its own state shows the difference.
+    if losses_by_death.is_some_and(|count| count < model.count_quorum_losses_by_death()) {
+        model.derive_events_again(table);
+        rule_matches = evaluate_rules(table, model, &topology);
+    }
 
     let model = &*model;
     let mut incidents = model.incidents();

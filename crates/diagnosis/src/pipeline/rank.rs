@@ -10,6 +10,7 @@ use galera_rca_model::cluster::incidents::Incidents;
 use galera_rca_model::thresholds::{CLOCK_SKEW, INCIDENT_GAP};
 use galera_rca_rules::schema::{ResolvedBy, Role, Severity};
 use galera_rca_rules::tables::{StartupOutcome, config_check};
+use galera_rca_rules::tag::Tag;
 
 use super::fold::Fault;
 use crate::diagnose::matching::finding::Finding;
@@ -52,6 +53,8 @@ enum Urgency {
     ResolvedWarning,
     /// A warning that holds for the whole life of a server process and endangers neither data nor service.
     StandingWarning,
+    /// A change to all nodes is under way, and makes other advice on the same settings obsolete.
+    UnfinishedChange,
     /// Advice on the configuration.
     Advice,
     Note,
@@ -74,6 +77,7 @@ enum RoleOrder {
 impl Urgency {
     fn of(finding: &Finding<'_>) -> Self {
         match (finding.severity, finding.is_open()) {
+            (Severity::Info, true) if finding.scope.tags.contains(&Tag::UnfinishedChange) => Self::UnfinishedChange,
             (Severity::Info, true) => Self::Note,
             (Severity::Info, false) => Self::ResolvedNote,
             (Severity::Warning, true) if finding.source == Source::Check && finding.role.is_none() => {
@@ -96,6 +100,7 @@ impl Urgency {
             Self::LatentObstacle => "an obstacle to the next start",
             Self::ResolvedWarning => "a resolved warning",
             Self::StandingWarning => "a standing condition",
+            Self::UnfinishedChange => "an unfinished change",
             Self::Advice => "advice on the configuration",
             Self::Note => "a note",
             Self::ResolvedNote => "a note on something that is over",

@@ -1,14 +1,14 @@
-//! Says whether clients can write during a failure, and what the next failure would cost.
+//! Says whether clients can write, and what the next failure would cost.
 
 use chrono::NaiveDateTime;
 use galera_rca_document::node_status::NodeStatus;
 use galera_rca_document::timestamp::ReportTimestamp;
-use galera_rca_document::{Diagnosis, Document, Effect, Source};
+use galera_rca_document::{Diagnosis, Document, Effect, Source, Verdict};
 use galera_rca_model::cluster::{ClusterModel, NodeHistory};
 use galera_rca_model::ids::ClusterId;
 use galera_rca_model::log::Log;
 use galera_rca_model::state::OperationalState;
-use galera_rca_model::thresholds::CLOCK_SKEW;
+use galera_rca_model::thresholds::{CLOCK_SKEW, SAME_EVENT_WINDOW};
 use galera_rca_rules::tag::Tag;
 use galera_rca_text::printable::sanitize;
 use galera_rca_text::prose::format_name_list;
@@ -16,17 +16,20 @@ use galera_rca_text::prose::format_name_list;
 /// With this many members or fewer, the failure of one can leave the others without quorum.
 const MAX_MEMBERS_WITHOUT_RESERVE: usize = 2;
 
+/// A node that has left service this often just before the end of the evidence is in a restart loop.
+const MIN_STOPS_IN_LOOP: usize = 3;
+
 /// More nodes than this are counted instead of named.
 const MAX_NAMED_NODES: usize = 4;
 
-/// Returns the sentences for a document that has its verdict and its node states. Returns `None` unless a failure is open
-/// and the evidence shows an answer that the outage of the whole cluster does not already give.
+/// Returns the sentences for a document that has its verdict and its node states. Returns `None` if the evidence shows no
+/// answer, or if the outage of the whole cluster or its health already gives it.
 pub(super) fn service(model: &ClusterModel<'_>, document: &Document) -> Option<String> {
     let is_down = document.cluster_outage.is_some_and(|outage| outage.to.is_none());
-    if !document.is_open_failure() || is_down {
+    if is_down || !(document.is_open_failure() || raises_doubt_about_service(document)) {
         return None;
     }
-    if let Some(survivor) = unseen_survivor_of_two(document) {
+    if let Some(survivor) = unseen_survivor_of_two(model, document) {
         return Some(format!(
             "Clients probably cannot write: {survivor} has only one of two votes, and its log is missing."
         ));
@@ -41,6 +44,12 @@ pub(super) fn service(model: &ClusterModel<'_>, document: &Document) -> Option<S
             |status: &NodeStatus| status.displayed_state().is_available() && diagnosis.node.contains(&status.node);
         diagnosis.tags.contains(&Tag::PacemakerAgent) && !diagnosis.is_symptom() && document.now.iter().any(is_serving)
     };
+    let mut outage_causes = document.diagnoses.iter().filter(|found| found.effect == Some(Effect::ClusterDown));
+    if let Some(Diagnosis { node, .. }) = outage_causes.find(|found| stops_serving_node(found)) {
+        return Some(format!(
+            "Clients cannot write for more than seconds: Pacemaker keeps stopping and restarting {node}."
+        ));
+    }
     let has_left = |diagnosis: &Diagnosis| {
         let has_left = |status: &NodeStatus| status.state == OperationalState::Disconnected || status.state.has_ended();
         diagnosis.node_known
@@ -48,7 +57,8 @@ pub(super) fn service(model: &ClusterModel<'_>, document: &Document) -> Option<S
     };
     let fails_clients = |diagnosis: &Diagnosis| match diagnosis.effect {
         Some(Effect::ClientsFailing) => {
-            diagnosis.source != Source::Check && !diagnosis.is_obstacle() && !has_left(diagnosis)
+            let is_between_nodes = diagnosis.is_obstacle() || diagnosis.tags.contains(&Tag::Tls);
+            diagnosis.source != Source::Check && !is_between_nodes && !has_left(diagnosis)
         }
         Some(Effect::MemberOut) => stops_serving_node(diagnosis),
         _ => false,
@@ -116,12 +126,43 @@ pub(super) fn service(model: &ClusterModel<'_>, document: &Document) -> Option<S
     }
     let sizes = serving.iter().filter_map(|(node, _)| model.log_of(node)?.primary_component_size());
     let is_reduced = serving.len() < nodes.len() || document.now.iter().any(|status| status.state.has_ended());
+    let is_out = |status: &NodeStatus| status.own_log && !status.displayed_state().is_available();
+    let is_alone = nodes.iter().filter(|(_, status)| !is_out(status)).count() == 1;
     let risk = match sizes.min().filter(|_| is_reduced) {
-        Some(1) => " only. If it fails, all writes stop",
+        Some(size) if serving.len() == 1 && (size == 1 || is_alone) => " only. If it fails, all writes stop",
         Some(..=MAX_MEMBERS_WITHOUT_RESERVE) => ". Another loss can stop writes",
         _ => "",
     };
-    Some(format!("Clients {can} write on {names}{risk}."))
+    let standalone = nodes.iter().filter(|(_, status)| status.state == OperationalState::Standalone);
+    let unreplicated = match Vec::from_iter(standalone.map(|(_, status)| status.node.as_str()))[..] {
+        [] => String::new(),
+        ref names => format!(" Writes on {} are not replicated.", format_name_list(names)),
+    };
+    let restarts = describe_supervisor_loop(model).unwrap_or_default();
+    Some(format!("Clients {can} write on {names}{risk}.{unreplicated}{restarts}"))
+}
+
+/// Names the nodes whose last start Pacemaker has rejected, as it did several before. Their states change every few
+/// seconds. The sentence begins with a space.
+fn describe_supervisor_loop(model: &ClusterModel<'_>) -> Option<String> {
+    let is_in_loop = |node: &&NodeHistory<'_>| {
+        let Some(end) = model.end_time().filter(|_| node.live.is_refused_by_supervisor()) else { return false };
+        let recent =
+            node.outages.iter().filter(|outage| outage.start.at.is_some_and(|at| end - at <= SAME_EVENT_WINDOW));
+        recent.count() >= MIN_STOPS_IN_LOOP
+    };
+    let names = Vec::from_iter(model.nodes().filter(is_in_loop).map(|node| node.name));
+    (!names.is_empty())
+        .then(|| format!(" Pacemaker keeps stopping and restarting {}.", sanitize(&format_name_list(&names))))
+}
+
+/// Returns whether a document without a failure has a warning or a stopped member beside nodes that are Synced now.
+fn raises_doubt_about_service(document: &Document) -> bool {
+    let has_state = |state| document.now.iter().any(|status| status.state == state);
+    let is_about_present = !document.describes_past() && document.range_end.is_none();
+    let was_synced = document.now.iter().any(|status| status.displayed_state() == OperationalState::Synced);
+    let has_warning = document.verdict == Verdict::Warning && has_state(OperationalState::Synced);
+    is_about_present && (has_warning || (was_synced && has_state(OperationalState::Stopped)))
 }
 
 /// Says whether clients can write if no node is known to be Synced. A node without evidence of its own may still be.
@@ -180,9 +221,14 @@ fn describe_without_synced_node(model: &ClusterModel<'_>, nodes: &[(&NodeHistory
 }
 
 /// Returns the node of a two-node cluster that is known only from the log of the other one, if that one has died.
-fn unseen_survivor_of_two(document: &Document) -> Option<&str> {
+fn unseen_survivor_of_two<'d>(model: &ClusterModel<'_>, document: &'d Document) -> Option<&'d str> {
     let [first, second] = &document.now[..] else { return None };
     let (dead, survivor) = if first.own_log { (first, second) } else { (second, first) };
-    let has_died = dead.own_log && matches!(dead.state, OperationalState::Killed | OperationalState::Crashed);
-    (has_died && !survivor.own_log && survivor.displayed_state() == OperationalState::Synced).then_some(&survivor.node)
+    // Failed starts may have followed the death.
+    let node = model.nodes().find(|node| sanitize(node.name) == dead.node)?;
+    let departure = node.intervals_of(node.open_outage()?).first()?.state;
+    let is_death = |state| matches!(state, OperationalState::Killed | OperationalState::Crashed);
+    let has_died = dead.own_log && (is_death(dead.state) || (is_death(departure) && dead.state.has_ended()));
+    (has_died && !survivor.own_log && survivor.last_state.unwrap_or(survivor.state) == OperationalState::Synced)
+        .then_some(&survivor.node)
 }

@@ -5,6 +5,7 @@ use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{CheckResult, Document, Effect, Source};
 use galera_rca_model::cluster::history::{DataAnswer, NodeData, Reason};
 use galera_rca_model::cluster::incidents::IncidentId;
+use galera_rca_model::cluster::replaced_data::OlderData;
 use galera_rca_model::cluster::retries::RetriedTransfer;
 use galera_rca_model::cluster::transfers::TransferFacts;
 use galera_rca_model::cluster::{Basis, ClusterModel, NodeHistory};
@@ -50,8 +51,11 @@ pub(super) fn faults<'a>(effects: &ClusterEffects<'a>, faults: &[Fault<'_>], doc
         let mut dead = members.clone();
         dead.retain(|member| has_died_unnoticed(member.node) && !is_blamed(&member.status.node));
         let check = if dead.is_empty() {
-            let last = effects.last_of_down_cluster.map_or("", |node| node.name);
-            finding_for("cluster-out-of-service", &members, effects.model).with_text("last", last)
+            let check = finding_for("cluster-out-of-service", &members, effects.model);
+            match effects.last_of_down_cluster.filter(|node| !is_departure_missing(node)) {
+                Some(last) => check.with_text("last", last.name),
+                None => check,
+            }
         } else {
             let names = format_name_list(&Vec::from_iter(dead.iter().map(|member| member.node.name)));
             finding_for("member-died-unnoticed", &dead, effects.model)
@@ -62,6 +66,7 @@ pub(super) fn faults<'a>(effects: &ClusterEffects<'a>, faults: &[Fault<'_>], doc
     }
     let mut groups: Vec<Vec<FailingMember<'_>>> = Vec::new();
     for member in members {
+        result.extend(replaced_data(member, effects));
         if let Some((unit, observation)) = member.node.live.unit.filter(|(unit, _)| unit.is_masked) {
             let mut check = CheckFinding::new("member-unit-masked", member.node.name).with_text("unit", &unit.name);
             if let Some(line) = &observation.citation {
@@ -103,6 +108,21 @@ pub(super) fn faults<'a>(effects: &ClusterEffects<'a>, faults: &[Fault<'_>], doc
         result.extend(to_fault(check, Effect::MemberOut, &group, effects));
     }
     result
+}
+
+/// Returns a fault if the data of a member is older than its last shutdown. No server logs an error for that.
+fn replaced_data<'a>(member: FailingMember<'_>, effects: &ClusterEffects<'a>) -> Option<Fault<'a>> {
+    let OlderData { shutdown, seqno } = effects.model.older_data(member.node)?;
+    let place = log_position(&effects.model.logs()[shutdown.line.log], shutdown.line.position);
+    let mut check = CheckFinding::new("data-older-than-shutdown", member.node.name)
+        .with_text("shutdown", shutdown.gtid.seqno)
+        .with_evidence(&place.input, place.line, "state CLOSED");
+    if let Some(seqno) = seqno {
+        check = check.with_text("position", format!("at seqno {seqno}"));
+    }
+    let mut fault = to_fault(check, Effect::MemberOut, &[member], effects)?;
+    fault.root.role = Some(Role::Cause);
+    Some(fault)
 }
 
 /// Returns the nodes that are in service although the history of the data says that their rows may differ.
@@ -150,6 +170,12 @@ fn has_died_unnoticed(node: &NodeHistory<'_>) -> bool {
         && observed.state == OperationalState::Down
 }
 
+/// Returns whether the open outage of a node begins with a start, because its log has lost the end of the server before.
+fn is_departure_missing(node: &NodeHistory<'_>) -> bool {
+    let first = node.open_outage().and_then(|outage| node.intervals_of(outage).first());
+    first.is_some_and(|first| first.state == OperationalState::Joining)
+}
+
 /// Says in complete sentences what else is known about deaths that nothing noticed.
 fn describe_deaths(dead: &[FailingMember<'_>], model: &ClusterModel<'_>) -> String {
     let mut sentences = Vec::from_iter(dead.iter().filter_map(|member| describe_lost_tail(model, member.node)));
@@ -173,6 +199,7 @@ fn explains(failure: &Fault<'_>, member: FailingMember<'_>, effects: &ClusterEff
     scope.nodes_out.contains(&member.status.node)
         || failure.root.nodes().any(|node| node == member.status.node)
         || (is_same_incident && !scope.nodes_out.is_empty() && !member.node.live.is_not_running())
+        || (effects.is_bootstrap_loop(&failure.root) && member.status.state == OperationalState::Stopped)
         || failure.has_check_result(CheckResult::Refuted)
 }
 

@@ -21,6 +21,7 @@ use galera_rca_rules::schema::{RemedyKind, Risk, Severity};
 use galera_rca_rules::table::RuleTable;
 use galera_rca_rules::tables::StartupOutcome;
 use galera_rca_rules::tag::Tag;
+use galera_rca_text::prose::format_name_list;
 
 use super::effect::ClusterEffects;
 use super::fold::Fault;
@@ -363,6 +364,9 @@ fn adopt_cause(diagnosis: &mut Diagnosis, checks: &mut [Diagnosis], nodes: NodeN
     let others = Vec::from_iter(nodes.iter().filter(|node| !first.node.contains(node)));
     let also_on = if others.is_empty() { String::new() } else { format!(" (also on {})", others.join(", ")) };
     (diagnosis.title, diagnosis.cause, diagnosis.why) = (first.title + &also_on, first.cause, first.why);
+    if others.iter().any(|node| !diagnosis.cause.contains(node)) {
+        diagnosis.cause += &format!(" The same fault is on {}.", format_name_list(&others));
+    }
     (diagnosis.impact, diagnosis.verify) = (first.impact, first.verify);
     (diagnosis.node, diagnosis.node_known) = (nodes, true);
     diagnosis.alternatives.clear();

@@ -14,6 +14,7 @@ use super::transfers::{StateTransfer, TransferFacts};
 use super::{Basis, ClusterModel, Moment, NodeHistory, Outage, StateInterval};
 use crate::hash::HashMap;
 use crate::ids::{ClusterId, LogId, logs_with_ids};
+use crate::log::Log;
 use crate::process::{LinePosition, ServerProcess};
 use crate::state::OperationalState;
 use crate::thresholds::{CLOCK_SKEW, MAX_LEAVE_AFTER_VOTE};
@@ -424,6 +425,8 @@ impl<'a> ClusterEvents<'a> {
                     self.completed_transfers.push(CompletedTransfer { joiner, requested_at, transfer });
                 }
                 TransferOutcome::Unknown => {}
+                // The real joiner has the `wsrep_node_name` of another node, and its own log has the failed start.
+                _ if donor == Some(joiner) || model.logs.iter().any(|log| has_taken_name(log, joiner)) => {}
                 TransferOutcome::Failed | TransferOutcome::NoDonor | TransferOutcome::JoinerLeft => {
                     let line = Moment::new(model.logs, log, timed.position());
                     let event = ChainEvent::new(vec![joiner], Change::TransferFailed(transfer), line);
@@ -483,6 +486,11 @@ fn departures(model: &ClusterModel<'_>) -> Vec<Vec<Departure>> {
         by_log.push(own);
     }
     by_log
+}
+
+/// Returns whether the last server in `log` calls itself by the name of another node.
+fn has_taken_name(log: &Log, name: &str) -> bool {
+    log.name() != name && log.identity.own_names().last().is_some_and(|own| own.value == name)
 }
 
 fn is_exit(interval: &StateInterval) -> bool {

@@ -24,6 +24,7 @@ impl<'a> ClusterModel<'a> {
             OperationalState::Stopped => is_member && self.is_missing_from_snapshot(node),
             // Nothing shows that a start which is missing from the log makes progress.
             OperationalState::Joining if is_unlogged && node.live.status().is_none() => true,
+            OperationalState::Joining if self.awaits_primary(node) && self.are_peers_stopped(node) => true,
             OperationalState::Joining => {
                 self.current_donor_wait(node)
                     .is_some_and(|wait| wait >= MAX_RETRY_TIME || self.are_donors_still_desynced(node))
@@ -33,10 +34,42 @@ impl<'a> ClusterModel<'a> {
         }
     }
 
+    /// Returns whether a node has peers, and the servers of all of them were seen not to be running.
+    fn are_peers_stopped(&self, node: &NodeHistory<'_>) -> bool {
+        let mut peers = self.data_nodes_of(node.cluster).filter(|peer| peer.name != node.name).peekable();
+        peers.peek().is_some() && peers.all(|peer| peer.live.is_not_running())
+    }
+
     /// Returns the node that left service last, if no node of the cluster is in service at the end of the evidence.
     pub fn last_node_of_down_cluster(&self, cluster: ClusterId) -> Option<&NodeHistory<'a>> {
         let outage = self.last_cluster_outage(cluster).filter(|outage| outage.end.is_none())?;
         self.nodes_of(cluster).find(|node| node.open_outage().is_some_and(|open| open.start == outage.start))
+    }
+
+    /// Returns the data node that left service last, if it was then the only one in its primary component. Anybody can
+    /// set `safe_to_bootstrap`, so that flag counts only for a log without views.
+    pub fn last_member(&self, cluster: ClusterId) -> Option<&NodeHistory<'a>> {
+        let was_alone = |node: &NodeHistory<'_>| match self.log_of(node) {
+            Some(log) if log.membership.views().all(|(_, view)| !view.is_primary) => self.was_last_member(node),
+            _ => self.was_last_data_node(node.log.as_slice()),
+        };
+        let mut departures = Vec::new();
+        for node in self.data_nodes_of(cluster) {
+            departures.push((node.open_outage()?.start.at, was_alone(node), node));
+        }
+        let (_, was_alone, node) = departures.into_iter().max_by_key(|(at, was_alone, _)| (*at, *was_alone))?;
+        was_alone.then_some(node)
+    }
+
+    /// Returns whether a node has no log, and was last seen when a primary component continued without it. It can only
+    /// have become Primary again by a bootstrap, or by joining a node that was still Primary.
+    pub fn was_dropped_unseen(&self, node: &NodeHistory<'_>) -> bool {
+        let has_departed = |state| matches!(state, OperationalState::Disconnected | OperationalState::Unreachable);
+        let Some(last) = node.current().filter(|last| node.log.is_none() && has_departed(last.state)) else {
+            return false;
+        };
+        let mut views = self.logs[last.start.log].membership.views();
+        views.any(|(record, view)| record.position == last.start.position && view.is_primary)
     }
 
     /// Returns whether a snapshot shows a primary component that has no room for a node, because the nodes that are

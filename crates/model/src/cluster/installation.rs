@@ -27,6 +27,11 @@ impl ClusterModel<'_> {
 
     /// Returns whether a node has databases that no cluster is known to have given it. An SST would delete them.
     pub(super) fn has_data_of_its_own(&self, node: &NodeHistory<'_>) -> bool {
+        // A server that runs without Galera takes writes, and only a listing can show that it has had none.
+        let is_standalone = node.live.status().is_some_and(|status| status.state == OperationalState::Standalone);
+        if is_standalone && node.live.collection.is_some() && node.has_user_databases() != Some(false) {
+            return true;
+        }
         let Some(own) = node.user_databases().filter(|own| !own.is_empty() && self.has_never_had_state(node)) else {
             return false;
         };

@@ -73,6 +73,8 @@ pub struct Collection {
     pub at: Option<Timestamp>,
     /// The data directory has no `grastate.dat`. It is `false` if the file could not be read.
     pub lacks_state_file: bool,
+    /// When `grastate.dat` was last written, in seconds since 1970.
+    pub state_file_modified: Option<i64>,
     /// The databases of users in the data directory or on the running server. `None` if the directory was not listed.
     pub user_databases: Option<Vec<String>>,
     pub storage: Storage,
@@ -333,7 +335,12 @@ impl<'a> ClusterModel<'a> {
     /// Returns whether another member is running, and would have lost contact with the node `name` if its server were
     /// frozen. With a long `evs.suspect_timeout`, the connections time out long before the view changes.
     fn would_peers_notice(&self, name: &str) -> bool {
-        let is_member = |node: &NodeHistory<'_>| node.live.status().is_some_and(|status| status.state.is_available());
+        let answering = self.nodes().filter(|node| node.live.status().is_some() && node.is_serving()).count();
+        // A component that has no room for the node was formed without it, and so has never missed it.
+        let is_member = |node: &NodeHistory<'_>| {
+            let status = node.live.status().filter(|status| status.state.is_available());
+            status.is_some_and(|status| status.cluster_size.is_none_or(|size| size > answering))
+        };
         let misses_node = |log: &Log| log.membership.failing_peers().any(|id| self.name_of_id(log, id) == Some(name));
         self.nodes().any(|node| is_member(node) && !self.log_of(node).is_some_and(misses_node))
             || self.confirmed_by_peers().iter().any(|(_, confirmed)| *confirmed == name)

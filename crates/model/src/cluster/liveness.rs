@@ -57,6 +57,9 @@ impl<'a> ClusterModel<'a> {
     /// a node logged `line`.
     pub fn has_running_member(&self, line: Moment) -> bool {
         let (own_log, Some(at)) = (&self.logs[line.log], line.at) else { return false };
+        // A newly installed node has seen no outage, so nothing suggests that a silent member has died.
+        let has_never_joined =
+            !own_log.identity.was_in_primary && own_log.processes.iter().any(|process| process.is_unused);
         let is_member = |state: OperationalState| state.is_available() || state == OperationalState::NonPrimary;
         self.data_nodes_of(own_log.cluster).filter(|node| node.name != own_log.name()).any(|node| {
             let Some(current) = node.interval_at(at).filter(|current| current.basis == Basis::OwnLog) else {
@@ -68,7 +71,9 @@ impl<'a> ClusterModel<'a> {
                 Some(next) => next.process == current.process && next.state != OperationalState::Killed,
                 None => {
                     node.current().is_some_and(|last| last.process == current.process && is_member(last.state))
-                        && (node.live.status().is_some() || self.log_of(node).and_then(Log::end_time) > later)
+                        && (has_never_joined
+                            || node.live.status().is_some()
+                            || self.log_of(node).and_then(Log::end_time) > later)
                 }
             };
             is_member(current.state) && has_lived_on

@@ -40,6 +40,7 @@ pub mod positions;
 pub mod present;
 pub mod quorum;
 mod removals;
+pub mod replaced_data;
 pub mod retries;
 pub mod runs;
 pub mod separate;
@@ -130,6 +131,16 @@ impl<'a> ClusterModel<'a> {
         model.silent_ends = model.find_silent_ends();
         model.derived_bursts = model.match_derived_events(table);
         model
+    }
+
+    /// Returns the number of losses of quorum in which all lost members are known to have been down.
+    pub fn count_quorum_losses_by_death(&self) -> usize {
+        self.quorum_losses().iter().filter(|loss| loss.are_lost_members_down()).count()
+    }
+
+    /// Matches the rules against the derived events again, after exits and observations have changed them.
+    pub fn derive_events_again(&mut self, table: &RuleTable) {
+        self.derived_bursts = self.match_derived_events(table);
     }
 
     /// Creates a model without nodes, for an analysis that has no logs.
@@ -450,6 +461,15 @@ impl<'a> ClusterModel<'a> {
             Some(noticed) => StateInterval { state, ..noticed },
             None => exit,
         });
+        node.update_outages();
+    }
+
+    /// Records a start that was refused at `line` before a server ran. The previous server has logged no end, so it had died.
+    pub fn record_refused_start(&mut self, key: NodeKey<'a>, line: Moment, reason: String) {
+        self.record_exit(key, OperationalState::Killed, line, "started again without a shutdown".to_owned());
+        let Some(node) = self.nodes.get_mut(&key) else { return };
+        let (state, basis, reason) = (OperationalState::Aborted, Basis::Host, reason.into());
+        node.intervals.push(StateInterval { state, start: line, reason, basis, process: None, not_before: line.at });
         node.update_outages();
     }
 

@@ -31,6 +31,10 @@ pub struct FinalPosition {
     pub stored: Option<LoggedPosition>,
     /// The position at which the node left the group in a clean shutdown, with all write-sets applied.
     pub at_shutdown: Option<LoggedPosition>,
+    /// The same position, which later starts that never joined do not make void.
+    pub(super) last_shutdown: Option<LoggedPosition>,
+    /// What the first of those starts read from `grastate.dat`.
+    pub(super) first_saved_state: Option<Gtid>,
     /// The highest seqno that the node logged. It has at least this seqno, except for writes lost in a crash.
     pub at_least: Option<i64>,
     /// The seqno at which the node left the group, or at which the other members continued without it.
@@ -196,6 +200,7 @@ impl FinalPosition {
             Event::ServerStart { .. } => self.is_synced = false,
             // Seqno -1 at startup proves nothing: the server may have crashed before, or been given a start position.
             Event::SavedState { uuid, seqno, safe } => {
+                self.first_saved_state.get_or_insert(Gtid { uuid: *uuid, seqno: *seqno });
                 self.safe_to_bootstrap = safe.map(|safe| safe == 1);
                 (self.at_shutdown, self.has_failed_start) = (None, true);
                 if is_nil_uuid(uuid) {
@@ -244,6 +249,7 @@ impl FinalPosition {
                 }
                 if self.at_least == Some(*seqno) && process.is_some_and(has_applied_everything) {
                     self.at_shutdown = self.history.and_then(|uuid| logged(uuid, *seqno, true));
+                    self.last_shutdown.clone_from(&self.at_shutdown);
                 }
             }
             _ => {}
@@ -253,7 +259,7 @@ impl FinalPosition {
     /// Discards the earlier positions, because a member of a primary component can apply more writes.
     fn enter_primary(&mut self) {
         (self.stored, self.at_shutdown, self.at_most, self.safe_to_bootstrap) = (None, None, None, None);
-        self.has_failed_start = false;
+        (self.last_shutdown, self.first_saved_state, self.has_failed_start) = (None, None, false);
     }
 }
 

@@ -6,6 +6,7 @@
 use galera_rca_log::keyword_enum;
 
 use super::live::ProcessProbe;
+use super::waiting::RecoveryWait;
 use super::{Basis, ClusterModel, NodeHistory, StateInterval};
 use crate::log::Log;
 use crate::state::OperationalState;
@@ -145,6 +146,11 @@ impl<'a> ClusterModel<'a> {
         let unproven = PresentState { alive, needs_check: true, ..logged };
         if !is_member || !is_log_complete {
             return unproven;
+        }
+        // `collect` does not ask an arbitrator for its state, but a running one would have met the waiting nodes.
+        let is_awaited = |wait: &RecoveryWait<'_>| wait.missing.iter().any(|member| member.name == node.name);
+        if node.is_arbitrator && self.recovery_waits().iter().any(is_awaited) {
+            return PresentState { state: OperationalState::Unreachable, ..unproven };
         }
         let last_state = has_logged_state.then_some(logged.state);
         PresentState { state: OperationalState::Unknown, last_state, ..unproven }

@@ -156,6 +156,11 @@ impl<'a> QuorumLoss<'a> {
         self.members.iter().filter(|member| !matches!(member.fate, Fate::NonPrimary(0) | Fate::LeftGracefully))
     }
 
+    /// Returns whether all lost members were down, so that the network is not at fault.
+    pub fn are_lost_members_down(&self) -> bool {
+        self.lost_members().all(|member| member.fate.is_down())
+    }
+
     /// Returns whether some members are known to have kept the primary component.
     pub fn has_surviving_primary(&self) -> bool {
         self.members_with(Fate::StayedPrimary).next().is_some()

@@ -4,7 +4,7 @@ use chrono::NaiveDateTime;
 use galera_rca_log::parse::event::Event;
 use galera_rca_log::parse::vocabulary::ProcessEnding;
 
-use super::{ClusterModel, NodeHistory, StateInterval};
+use super::{Basis, ClusterModel, NodeHistory, StateInterval};
 use crate::ids::LogId;
 use crate::process::ServerProcess;
 use crate::state::OperationalState;
@@ -96,7 +96,15 @@ impl<'a> ClusterModel<'a> {
                 || (interval.state == OperationalState::Joining && !became_ready)
                 || self.is_of_failed_start(interval)
         };
-        let since_running = node.intervals_of(node.open_outage()?).iter().rev().take_while(is_down);
+        let intervals = node.intervals_of(node.open_outage()?);
+        // A rotated log may have lost both the shutdown and the beginning of the failed start.
+        if let [left, later @ ..] = intervals
+            && (left.state, left.basis) == (OperationalState::Disconnected, Basis::PeerLog)
+            && later.iter().all(|interval| self.process_of(interval).is_some_and(|process| !process.synced))
+        {
+            return Some(left);
+        }
+        let since_running = intervals.iter().rev().take_while(is_down);
         let mut ends = Vec::from_iter(since_running);
         while ends.pop_if(|first| !first.state.has_ended()).is_some() {}
         // A death that nothing has reported is dated by the last line before it, so only the next start bounds it.

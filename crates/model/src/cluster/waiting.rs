@@ -131,6 +131,13 @@ impl<'a> ClusterModel<'a> {
         waits_for_donor || (is_outside && matches!(last.event, Event::Connecting { .. }) && is_long_ago(last.time))
     }
 
+    /// Returns whether the node's server is starting, and has found only nodes without quorum, or none at all.
+    pub fn awaits_primary(&self, node: &NodeHistory<'_>) -> bool {
+        let starting = node.current().filter(|current| current.state == OperationalState::Joining);
+        let Some(process) = starting.and_then(|current| self.process_of(current)) else { return false };
+        process.availability.awaits_first_primary && process.availability.has_non_primary_view
+    }
+
     /// Returns how long a joiner has been refused a donor in its present state, or `None` if its latest request was not
     /// refused.
     pub(super) fn current_donor_wait(&self, node: &NodeHistory<'_>) -> Option<TimeDelta> {

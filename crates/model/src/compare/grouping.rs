@@ -200,6 +200,7 @@ fn assign_clusters(logs: &[&mut Log]) -> Vec<usize> {
     join_by_ids(logs, &mut sets);
     join_by_addresses(logs, &cluster_names, &mut sets);
     join_listed_peers(logs, &mut sets);
+    join_former_members(logs, &mut sets);
     cluster_indexes(&join_by_cluster_name(logs, &cluster_names, sets.members()), logs)
 }
 
@@ -326,6 +327,37 @@ fn join_listed_peers(logs: &[&mut Log], sets: &mut UnionFind) {
             }
         }
     }
+}
+
+/// Joins each collected container that has met no peer to those of its project that had a member of its name, if that
+/// name is unique.
+///
+/// A container that is recreated for a bootstrap loses the log that would show its membership.
+fn join_former_members(logs: &[&mut Log], sets: &mut UnionFind) {
+    let collected = || logs.iter().enumerate().filter(|(_, log)| log.is_collected);
+    for (index, log) in collected() {
+        let is_alone = log.identity.member_names().iter().all(|name| *name == log.name());
+        let is_unique = logs.iter().filter(|other| other.name() == log.name()).count() == 1;
+        let knew_it = |other: &Log| {
+            other.cluster_label == log.cluster_label
+                && compose_project(log).is_some()
+                && compose_project(other) == compose_project(log)
+                && other.identity.member_names().contains(log.name())
+        };
+        if is_alone
+            && is_unique
+            && let Some((peer, _)) = collected().find(|(peer, other)| *peer != index && knew_it(other))
+        {
+            sets.join(index, peer);
+        }
+    }
+}
+
+/// Returns the beginning of the name `PROJECT-NODE-NUMBER`, after which `collect` names the directory of a container.
+fn compose_project(log: &Log) -> Option<&str> {
+    let directory = log.files.first()?.path.rsplit('/').nth(1)?;
+    let (service, _) = directory.rsplit_once(['-', '_'])?;
+    service.strip_suffix(log.name()).filter(|project| !project.is_empty())
 }
 
 fn contacted_hosts(log: &Log) -> impl Iterator<Item = &str> {

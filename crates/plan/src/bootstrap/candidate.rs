@@ -29,6 +29,10 @@ pub(super) fn candidate_from_logs(
         history: position.history.map(|uuid| uuid.to_string()),
         marked_safe: position.safe_to_bootstrap,
         stopped: model.server_exit(own_logs).map(|exit| describe_exit(model, exit)),
+        awaits_primary: own_logs
+            .last()
+            .and_then(|&id| model.node_of_log(id))
+            .is_some_and(|node| model.awaits_primary(node)),
         contradiction: None,
         has_nil_state_uuid: false,
         datadir: logs.clone().rev().find_map(|log| log.facts.get(LogFact::TableDir)).map(str::to_owned),

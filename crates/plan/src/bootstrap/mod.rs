@@ -16,7 +16,7 @@ use std::collections::BTreeSet;
 use galera_rca_log::parse::event::Gtid;
 use galera_rca_model::cluster::history::splits::Side;
 use galera_rca_node::state_file::SavedState;
-use galera_rca_rules::command::platform::Platform;
+use galera_rca_rules::command::platform::{Platform, Supervisor};
 use galera_rca_text::timestamp::ReportTimestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -68,15 +68,15 @@ pub struct BootstrapEvidence {
 }
 
 impl BootstrapEvidence {
-    /// Counts a node as stopped if the primary component continued without it and it has no known position. A plan
-    /// stops such a node before the bootstrap, and it cannot have more than the seqno at which it was dropped.
-    pub fn assume_dropped_nodes_stopped(&mut self) {
+    /// Counts a node as stopped if it is outside any primary component and its position has a limit. A plan stops such a
+    /// node before the bootstrap. One that was dropped cannot have more than the seqno at which the others continued, and
+    /// one that waits for quorum still has the position with which it started, which the plan checks.
+    pub fn assume_outsiders_stopped(&mut self) {
         for node in &mut self.nodes {
-            if node.stopped.is_none()
-                && node.at_most.is_some()
-                && node.position.is_none()
-                && node.contradiction.is_none()
-            {
+            // The stop of a pod deletes the log that shows its position.
+            let keeps_position = node.awaits_primary && node.platform.supervisor != Supervisor::Kubernetes;
+            let has_limit = if node.position.is_some() { keeps_position } else { node.at_most.is_some() };
+            if node.stopped.is_none() && has_limit && node.contradiction.is_none() {
                 node.stopped = Some("the plan stops it".to_owned());
             }
         }
@@ -111,6 +111,9 @@ pub struct BootstrapCandidate {
     pub has_nil_state_uuid: bool,
     /// The evidence that the server has stopped. Absent if it may still be running.
     pub stopped: Option<String>,
+    /// Whether its server is starting, and has found no primary component.
+    #[serde(skip)]
+    pub awaits_primary: bool,
     /// Describes inputs of this node that cannot be from the same point in time.
     pub contradiction: Option<String>,
     /// The data directory, if the log names it.

@@ -90,8 +90,9 @@ impl Planner<'_> {
             for node in self.select(|_| self.state.choices.keep.is_none()) {
                 self.push(Step { stage: RunbookStage::Confirm, ..steps.check_not_primary(&node) });
             }
-            for node in self.select(|node| self.is_restarted_by_manager(node) && !self.has_planned(Action::Stop, node))
-            {
+            // A frozen server cannot shut down, so it is stopped after the repair that resumes it.
+            let can_stop = |node: &Node| self.is_restarted_by_manager(node) && !node.may_be_frozen();
+            for node in self.select(|node| can_stop(node) && !self.has_planned(Action::Stop, node)) {
                 let stop = if node.condition.is_member() { Steps::stop } else { Steps::stop_starting };
                 self.push(stop(
                     steps,
@@ -269,7 +270,11 @@ impl Planner<'_> {
         };
         let mut first = vec![notice];
         if self.planned.iter().any(|step| starts_or_stops(step) || step.stage == RunbookStage::Verify) {
-            first.extend(steps.release_resource());
+            // The release bans the nodes, which would stop one that has become Primary.
+            let release = steps.release_resource();
+            let checks = self.planned.extract_if(.., |step| release.is_some() && rules_out_primary(step));
+            first.extend(checks.map(|check| Step { stage: RunbookStage::Isolate, ..check }));
+            first.extend(release);
         }
         let is_suspended = self.planned.iter().any(starts_or_stops) && !self.is_left_to_manager();
         if let Some((suspend, resume)) = steps.suspend_and_resume().filter(|_| is_suspended) {
@@ -281,6 +286,12 @@ impl Planner<'_> {
         }
         self.planned.splice(0..0, first);
     }
+}
+
+/// Returns whether a step is the check of [`Steps::check_not_primary`].
+fn rules_out_primary(step: &Step) -> bool {
+    step.action == Action::Inspect
+        && step.postcondition.as_ref().is_some_and(|check| check.forbidden_words == ["Primary"])
 }
 
 fn needs_manager_notice(step: &Step) -> bool {

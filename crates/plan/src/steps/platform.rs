@@ -354,15 +354,31 @@ impl Steps<'_> {
                 run.extend(shell.commands(operation));
             }
         }
-        let step = Step { run: [run, step.run.clone()].concat(), ..step };
+        let mut step = Step { run: [run, step.run.clone()].concat(), ..step };
+        let outlines = [
+            (Hold::PacemakerStopped, "Start Pacemaker on {nodes} (pcs cluster start), which starts the server."),
+            (Hold::Standby, "Start {nodes} by ending the standby (pcs node unstandby)."),
+            (Hold::Banned, "Start {nodes} by clearing the ban (pcs resource clear)."),
+        ];
+        if let Some((_, outline)) =
+            outlines.iter().find(|(hold, _)| step.action == Action::Start && node.holds.contains(hold))
+        {
+            step = step.outlined(outline);
+        }
         // The logs do not show these holds.
-        match [Operation::StartManager, Operation::EndStandby].map(|operation| shell.commands(operation).concat()) {
-            [start, end_standby] if step.action == Action::Start && !node.are_holds_known && !start.is_empty() => {
+        match [Operation::StartManager, Operation::EndStandby, Operation::EndClusterMaintenance]
+            .map(|operation| shell.commands(operation).concat())
+        {
+            [start, end_standby, end_maintenance]
+                if step.action == Action::Start && !node.are_holds_known && !start.is_empty() =>
+            {
                 let text = format!(
                     "If pcs cannot connect, Pacemaker is stopped there: run `{start}` first. If the node is in standby, \
-                     run `{end_standby}`."
+                     run `{end_standby}`. If pcs status shows maintenance mode, and nobody is working on the cluster, run \
+                     `{end_maintenance}`."
                 );
-                step.unless(text, Vec::new())
+                let outline = "Start {nodes}. End any ban or maintenance mode.";
+                step.outlined(outline).unless(text, Vec::new())
             }
             _ => step,
         }
@@ -395,7 +411,7 @@ impl Steps<'_> {
         let text = "Let Pacemaker manage the resource again, unless somebody is still working on the cluster. The servers \
                     that are out of service stay stopped until their own steps.";
         let step = Step::new(Isolate, Action::Fix, text)
-            .outlined("Let Pacemaker manage and start the resource again.")
+            .outlined("Ban the servers that are out of service, and only then let Pacemaker manage and start the resource again.")
             .on_node(NodeRole::Member, held?);
         Some(step.running(bans.chain(releases), Risk::Low).chained())
     }

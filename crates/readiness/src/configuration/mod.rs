@@ -7,7 +7,7 @@ mod encryption;
 mod gcache;
 pub mod options;
 mod port;
-mod provider_options;
+pub(crate) mod provider_options;
 mod quotes;
 mod server;
 pub(crate) mod spelling;

@@ -140,10 +140,7 @@ fn unknown_option_finding(node: &NodeConfig, option: &ProviderOption) -> CheckFi
         Some(OptionRestriction::DebugBuild) => Some("Only debug builds support it."),
         _ => None,
     };
-    let keys =
-        provider_option_specs().iter().filter(|(_, spec)| spec.is_in_standard_provider()).map(|(key, _)| key.as_str());
-    let nearest = intended_name(&option.key, &keys.collect::<Vec<_>>())
-        .filter(|key| provider_option_specs()[*key].state.is_none());
+    let nearest = nearest_option(&option.key);
     let hint = availability_note
         .map(str::to_owned)
         .or_else(|| nearest.map(|key| format!("The closest valid option is {key}.")));
@@ -196,4 +193,11 @@ fn check_restriction(node: &NodeConfig, option: &ProviderOption, spec: &Provider
         OptionRestriction::DebugBuild | OptionRestriction::Percona => return None,
     };
     Some(option_finding(node, check_id, option).with_text("note", &spec.note).with_change(&option.key, None))
+}
+
+/// Returns the option of the standard provider whose name is closest to `name`, if only one is close.
+pub(crate) fn nearest_option(name: &str) -> Option<&'static str> {
+    let keys =
+        provider_option_specs().iter().filter(|(_, spec)| spec.is_in_standard_provider()).map(|(key, _)| key.as_str());
+    intended_name(name, &keys.collect::<Vec<_>>()).filter(|key| provider_option_specs()[*key].state.is_none())
 }

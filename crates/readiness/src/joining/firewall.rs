@@ -6,6 +6,7 @@
 use core::net::IpAddr;
 use std::collections::{BTreeMap, BTreeSet};
 
+use galera_rca_model::state::OperationalState;
 use galera_rca_node::configuration::load::FileLine;
 use galera_rca_rules::tables::StartupOutcome;
 use galera_rca_text::prose::format_name_list;
@@ -23,6 +24,8 @@ struct Blocked<'a> {
     peers: BTreeSet<IpAddr>,
     /// The nodes that cannot join because of it.
     joiners: BTreeSet<&'a str>,
+    /// The nodes out of service that it keeps from a member, although they can reach another one.
+    hindered_joiners: BTreeSet<&'a str>,
     prevents_connection: bool,
 }
 
@@ -47,6 +50,9 @@ pub(super) fn findings<'a>(member: &Member<'a>, members: &[Member<'a>]) -> Vec<C
                     blocked.peers.insert(address);
                     let donors = possible_donors(joiner, members);
                     let has_other_way = is_group_port && donors.iter().any(|other| may_connect(joiner, other));
+                    if has_other_way && donor.is_serving && !joiner.is_serving {
+                        blocked.hindered_joiners.insert(joiner.name());
+                    }
                     if donors.iter().any(|other| other.name() == donor.name()) && !has_other_way {
                         blocked.joiners.insert(joiner.name());
                         blocked.prevents_connection |= is_group_port;
@@ -104,7 +110,18 @@ fn check_partition(member: &Member<'_>, members: &[Member<'_>]) -> Option<CheckF
     names.sort_unstable();
     let places = BTreeSet::from_iter(rules.iter().map(|(filter, _)| filter.to_string()));
     let finding = member.finding("firewall-cuts-off-node").with_text("place", Vec::from_iter(places).join(" and "));
-    let finding = rules.into_iter().fold(finding, |finding, (_, line)| finding.with_line(line));
+    let mut finding = rules.into_iter().fold(finding, |finding, (_, line)| finding.with_line(line));
+    // Without another member in service, the peers need this node as their donor or for their quorum.
+    if member.peers(members).all(|peer| !peer.is_serving) {
+        for peer in member.peers(members).filter(|peer| names.contains(&peer.name())) {
+            let state = peer.history.and_then(|history| history.present_state());
+            let awaits_saved_view =
+                state == Some(OperationalState::Joining) && peer.log.is_some_and(|log| log.quorum.awaits_saved_view());
+            if member.is_serving || awaits_saved_view || state == Some(OperationalState::NonPrimary) {
+                finding.keeps_out.push(peer.name().to_owned());
+            }
+        }
+    }
     (!names.is_empty()).then(|| finding.with_text("port", port).with_text("peers", format_name_list(&names)))
 }
 
@@ -130,8 +147,12 @@ fn describe(member: &Member<'_>, direction: Direction, filter: PacketFilter, blo
         false => "firewall-blocks-transfer",
     });
     finding = blocked.lines.iter().fold(finding, |finding, line| finding.with_line(line));
-    finding.keeps_out =
-        blocked.joiners.iter().filter(|name| **name != member.name()).map(|name| (*name).to_owned()).collect();
+    finding.keeps_out = blocked
+        .joiners
+        .union(&blocked.hindered_joiners)
+        .filter(|name| **name != member.name())
+        .map(|name| (*name).to_owned())
+        .collect();
     finding.startup = (!blocked.joiners.contains(member.name())).then_some(StartupOutcome::Joins);
     let ports = Vec::from_iter(blocked.ports.iter().copied());
     let peers = Vec::from_iter(blocked.peers.iter().map(IpAddr::to_string));

@@ -55,6 +55,14 @@ fn check_cluster_address(member: &Member<'_>, members: &[Member<'_>]) -> Option<
         }
         if let Some(resolution) = config.host.resolution(&entry.host) {
             finding = finding.with_line(&resolution.line);
+            let donor = donors.iter().find(|donor| donor.name() == entry.host);
+            if let Some((right, wrong)) =
+                donor.and_then(|donor| donor.address_for_peers()).zip(resolution.value.addresses.first())
+                && right != wrong
+            {
+                let text = format!("Its DNS or /etc/hosts resolves {} to {wrong} instead of {right}.", entry.host);
+                finding = finding.with_text("resolution", text);
+            }
         }
     }
     if has_connected && !has_no_entry_answered {

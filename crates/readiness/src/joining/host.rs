@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use galera_rca_model::facts::LogFact;
+use galera_rca_model::versions::latest_server_version;
 use galera_rca_node::configuration::load::is_misnamed_option_file;
 use galera_rca_node::host_facts::{Cited, FileEntry, HostFacts};
 
@@ -25,6 +26,7 @@ pub(super) fn findings(member: &Member<'_>) -> Vec<CheckFinding> {
     if !member.is_serving {
         findings.extend(check_sandbox(member).filter(|_| uses_unit));
         findings.extend(check_owner(member));
+        findings.extend(check_redo_log(member));
     }
     findings
 }
@@ -83,6 +85,19 @@ fn check_sandbox(member: &Member<'_>) -> Option<CheckFinding> {
         _ => return None,
     };
     Some(finding.with_repair(Change::AllowHomeDirectories { unit: unit.clone() }))
+}
+
+/// Reports a redo log that has disappeared since the server last ran. After a failed start, its log says so itself.
+fn check_redo_log(member: &Member<'_>) -> Option<CheckFinding> {
+    let (host, log) = (&member.config.host, member.log?);
+    // Earlier releases create the file again after a clean shutdown.
+    let needs_file = latest_server_version(log)?.series() >= "10.8".parse().ok()?;
+    let has_data = ["ibdata1", "grastate.dat"].iter().all(|name| host.data_file(name).is_some());
+    let is_missing =
+        host.data_file("ib_logfile0").is_none() && member.config.server.get("innodb_log_group_home_dir").is_none();
+    let finding = member.finding("redo-log-not-in-datadir").with_line(&host.data_entries.as_ref()?.line);
+    (needs_file && has_data && is_missing && log.last_process()?.synced && member.history?.live.is_not_running())
+        .then_some(finding)
 }
 
 fn check_owner(member: &Member<'_>) -> Option<CheckFinding> {

@@ -37,8 +37,17 @@ pub(super) fn group_findings(members: &[Member<'_>]) -> Vec<CheckFinding> {
         return Vec::new();
     }
     if plain.is_empty() || strict.is_empty() {
+        let next = match plain[..] {
+            [] => format!("Remove socket.dynamic on {}, with a rolling restart.", names(&dynamic)),
+            _ => format!(
+                "On {}, install the TLS files and set the socket options of {}, including socket.dynamic=true, with a \
+                 rolling restart. Only then remove socket.dynamic, with a second one.",
+                names(&plain),
+                names(&dynamic)
+            ),
+        };
         let unfinished = if plain.is_empty() || dynamic.is_empty() { dynamic } else { plain };
-        return unfinished.iter().map(|member| finding("tls-half-way", member)).collect();
+        return unfinished.iter().map(|member| finding("tls-half-way", member).with_text("next", &next)).collect();
     }
     // Enabling TLS takes a restart, so the running members keep what they have until the others have joined them.
     let is_in_use = |wanted| members.iter().any(|member| member.is_running() && member.encryption() == Some(wanted));

@@ -210,7 +210,15 @@ fn check_ca_rotation(nodes: &[&ParsedTlsFiles], window: ValidityWindow) -> Optio
     let has_new = |node: &ParsedTlsFiles| node.ca_certificates.contains(newest);
     let uses_new = |node: &ParsedTlsFiles| root(node).as_ref() == Some(newest);
     let holder = nodes.iter().find(|node| has_new(node))?;
-    let finding = holder.files.finding("certificate-authority-change");
+    let next = if nodes.iter().all(|node| has_new(node)) {
+        format!("Give {} a certificate from the new CA.", names_where(false, &uses_new))
+    } else {
+        format!(
+            "Add the new CA to the CA file on {}. Only then replace the certificates.",
+            names_where(false, &has_new)
+        )
+    };
+    let finding = holder.files.finding("certificate-authority-change").with_text("next", next);
     let finding = CheckFinding { node: node_names(nodes.iter().copied()), ..finding }
         .with_value("old", &oldest.subject, CaptureType::Text)
         .with_value("new", &newest.subject, CaptureType::Text)

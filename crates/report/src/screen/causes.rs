@@ -31,11 +31,14 @@ impl<'a> Causes<'a> {
         let chain = document.headline_incident().map_or(&[][..], |incident| &incident.events);
         // The event says all that such a diagnosis does, in one line.
         let is_told_by_event = |fault: &Diagnosis| {
-            fault.tags.contains(&Tag::ServerDeath) && chain.iter().any(|event| event.diagnosis == Some(fault.rank))
+            fault.tags.contains(&Tag::ServerDeath)
+                && !fault.is_obstacle()
+                && chain.iter().any(|event| event.diagnosis == Some(fault.rank))
         };
         let mut faults = Vec::from_iter(headline);
         if headline.is_some_and(|first| first.effect.is_some()) {
             faults.extend(document.further_faults().filter(|fault| !is_told_by_event(fault)));
+            faults.extend(document.diagnoses.iter().filter(|warning| hinders_joiner(document, warning)));
         }
         let began = |fault: &Diagnosis| document.start_of(fault).map(ReportTimestamp::instant);
         faults.sort_by_key(|fault| (began(fault).is_none(), began(fault)));
@@ -64,7 +67,13 @@ impl<'a> Causes<'a> {
                 || is_loop
                 || !(is_routine || is_irrelevant || is_told || is_repeated_fault(event, &faults))
             {
-                events.push(event.clone());
+                let mut event = event.clone();
+                if event.kind == EventKind::Unreachable
+                    && explanation.is_some_and(|death| death.tags.contains(&Tag::ServerDeath))
+                {
+                    event.description += " (dead or frozen)";
+                }
+                events.push(event);
             }
         }
         events.dedup_by(|later, earlier| later.description == earlier.description);
@@ -77,6 +86,15 @@ impl<'a> Causes<'a> {
         let later = trigger.split_off(trigger.iter().take_while(|event| is_earlier(event)).count());
         Self { trigger, faults, later }
     }
+}
+
+/// Returns whether a diagnosis is no failure yet, but is in the way of a node that has to join.
+fn hinders_joiner(document: &Document, diagnosis: &Diagnosis) -> bool {
+    let mut obstacles = document.repairs.obstacles.iter().filter(|obstacle| !obstacle.keeps_out.is_empty());
+    diagnosis.effect.is_none()
+        && !diagnosis.is_resolved()
+        && obstacles
+            .any(|obstacle| obstacle.check_id == diagnosis.rule && diagnosis.nodes().all(|node| obstacle.is_on(node)))
 }
 
 /// Returns the number of events up to the bootstrap that created the cluster. They are the usual steps of an installation.
@@ -140,5 +158,7 @@ fn begins_failed_restart(chain: &[KeyEvent], index: usize) -> bool {
     let is_restart = |next: &KeyEvent| {
         matches!(next.kind, EventKind::FailedStart | EventKind::Fault) && next.nodes == chain[index].nodes
     };
-    chain[index].kind == EventKind::Stop && chain.get(index + 1).is_some_and(is_restart)
+    // The last of several shutdowns shows which node has the newest data.
+    let follows_shutdown = chain[..index].last().is_some_and(|previous| previous.kind == EventKind::Stop);
+    chain[index].kind == EventKind::Stop && !follows_shutdown && chain.get(index + 1).is_some_and(is_restart)
 }

@@ -164,7 +164,8 @@ impl<'a> FirstScreen<'a> {
             None if document.is_open_failure() => Some("The input does not show whether clients can write."),
             service => service.as_deref(),
         };
-        self.layout.add_text("STATUS", Fact, service.unwrap_or_default());
+        let priority = if is_down || document.is_open_failure() { Fact } else { Explanation };
+        self.layout.add_text("STATUS", priority, service.unwrap_or_default());
         if let Some(earlier) = summary::describe_range_end(document) {
             self.layout.add_text("STATUS", Fact, earlier);
             let later = format!("At the end of the logs: {}", summary::summarize_nodes(&document.now, logs_end));
@@ -414,16 +415,17 @@ impl<'a> FirstScreen<'a> {
         }
         let has_obstacle =
             document.headline_diagnosis().is_some_and(Diagnosis::is_obstacle) && !document.now.is_empty();
-        if !statements.is_empty() || !(document.is_open_failure() || has_obstacle) {
+        let is_urgent = document.is_open_failure() || has_obstacle;
+        if !statements.is_empty() || !(is_urgent || document.service.is_some()) {
             return;
         }
         let items = || document.fix.iter().flat_map(|fix| &fix.items);
         if let Some(merge) = items().find(|item| item.action == Action::Merge) {
             let names = format_name_list(&Vec::from_iter(merge.nodes.iter().map(String::as_str)));
-            let text = format!("No sign of a loss so far, but an SST would delete rows that are only on {names}.");
+            let text = format!("No sign of a loss so far, but an SST would delete any rows that are only on {names}.");
             return self.layout.add_text("DATA", Fact, text);
         }
-        if items().any(|item| matches!(item.action, Action::Decide | Action::StopWrites)) {
+        if is_urgent && items().any(|item| matches!(item.action, Action::Decide | Action::StopWrites)) {
             return self.layout.add_text(
                 "DATA",
                 Fact,
@@ -433,7 +435,7 @@ impl<'a> FirstScreen<'a> {
         let is_at_risk = document.diagnoses.iter().any(|diagnosis| diagnosis.effect == Some(Effect::DataAtRisk));
         let answer = of_incident.map(|data| data.answer).or(document.data.as_ref().map(|data| data.answer));
         if !is_at_risk && matches!(answer, Some(DataAnswer::NoneLost | DataAnswer::Unknown)) {
-            self.layout.add_text("DATA", Fact, "No sign of a loss so far.");
+            self.layout.add_text("DATA", if is_urgent { Fact } else { Explanation }, "No sign of a loss so far.");
         }
     }
 

@@ -205,6 +205,13 @@ pub fn chain(parts: &[String]) -> String {
     format!("( {} )", parts.join(" && "))
 }
 
+impl AdaptedCommand {
+    /// Returns whether the command runs a server on the data directory in order to recover its position.
+    pub fn recovers_position(&self) -> bool {
+        self.run.split(' ').any(|word| word.ends_with("galera_recovery") || word == "--wsrep-recover")
+    }
+}
+
 impl Platform {
     /// Returns whether the server runs directly on a host.
     pub fn is_host(&self) -> bool {

@@ -265,15 +265,14 @@ impl<'a> FaultScope<'a> {
         // In a restart loop, each server is Synced for a moment before its supervisor stops it.
         let is_in_loop = node.live.is_refused_by_supervisor() && !is_long_ago(model, self.last);
         // Without the supervisor's own state, only a server that outlasts the next check shows that the loop has ended.
-        let needs_check =
-            node.live.supervision.is_none() && self.rule.known_tags().any(|tag| tag == Tag::PacemakerAgent);
+        let is_of_agent = self.rule.has_tag(Tag::PacemakerAgent);
         let is_checked = |end: &Moment| {
-            model.observed_until(*end).zip(end.at).is_none_or(|(until, at)| until - at >= MAX_RETRY_TIME)
+            let next_stop = node.outages.iter().filter_map(|outage| outage.start.at).find(|at| Some(*at) >= end.at);
+            let until = next_stop.or_else(|| model.observed_until(*end).filter(|_| node.live.supervision.is_none()));
+            until.zip(end.at).is_none_or(|(until, at)| until - at >= MAX_RETRY_TIME)
         };
-        node.outages_from(self.last)
-            .find(is_later_process)?
-            .end
-            .filter(|end| !is_in_loop && (!needs_check || is_checked(end)))
+        let mut returns = node.outages_from(self.last).filter(is_later_process).map_while(|outage| outage.end);
+        returns.find(|end| !is_in_loop && (!is_of_agent || is_checked(end)))
     }
 
     /// Returns the line at which the node at fault, or the other side of a split, was in service after a full SST.
@@ -314,6 +313,9 @@ impl<'a> FaultScope<'a> {
         let (log_id, log) = node.log.zip(model.log_of(node))?;
         let stage =
             |process: &ServerProcess| (process.provider_loaded.is_some(), !process.availability.awaits_first_primary);
+        // Only a server that dials its peers can show that they accept it.
+        let is_refusal = self.rule.blame == Blame::Peer && !self.rule.transfer;
+        let could_recur = |process: &ServerProcess| !is_refusal || process.availability.has_dialed_peers;
         let has_other_cause = |start: Moment| {
             faults.iter().any(|other| {
                 let is_cause = other.rule.role == Role::Cause && other.rule.severity >= Severity::Error;
@@ -333,7 +335,9 @@ impl<'a> FaultScope<'a> {
                 if log_id == self.last.log { process.number > self.process } else { start.at > self.last.at };
             if !is_later {
                 failed_stage = Some(stage(process));
-            } else if failed_stage.is_some_and(|failed| stage(process) > failed) || has_other_cause(start) {
+            } else if failed_stage.is_some_and(|failed| stage(process) > failed)
+                || (could_recur(process) && has_other_cause(start))
+            {
                 return Some(start);
             }
         }

@@ -3,12 +3,13 @@
 //! It also lowers the confidence of diagnoses that the log of an absent peer could change.
 
 use chrono::NaiveDateTime;
-use galera_rca_document::node_status::{Liveness, NodeStatus};
+use galera_rca_document::node_status::NodeStatus;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{Document, MissingEvidence, Source};
 use galera_rca_model::cluster::coverage::Coverage;
 use galera_rca_model::cluster::{ClusterModel, NodeHistory};
 use galera_rca_model::log::Log;
+use galera_rca_model::state::OperationalState;
 use galera_rca_model::thresholds::LATE_LOG_START;
 use galera_rca_rules::schema::{Blame, NodeRelation, Severity};
 use galera_rca_rules::table::CompiledRule;
@@ -33,8 +34,9 @@ pub(crate) fn missing_log_evidence(model: &ClusterModel<'_>, document: &Document
         let fault_start = incident.and_then(|incident| incident.from).map(ReportTimestamp::instant);
         for (log, covered) in logs.iter().zip(coverage) {
             requests.extend(fault_start.and_then(|fault_start| late_start_gap(log, covered, fault_start)));
-            // The state of a container shows whether its server has died.
-            if !model.nodes().any(|node| node.name == log.name() && node.live.container.is_some()) {
+            // The state of a container or a unit shows whether its server has died.
+            let is_observed = |node: &NodeHistory<'_>| node.live.container.is_some() || node.live.unit.is_some();
+            if !model.nodes().any(|node| node.name == log.name() && is_observed(node)) {
                 requests.extend(early_end_gap(log, covered, &document.now));
             }
         }
@@ -77,11 +79,11 @@ fn late_start_gap(log: &Log, covered: &Coverage, fault_start: NaiveDateTime) -> 
     })
 }
 
-/// Reports a log that stops without a shutdown while the logs of its peers continue, unless its server was seen running.
+/// Reports a log that stops without a shutdown while the logs of its peers continue, unless its server is known to run.
 fn early_end_gap(log: &Log, covered: &Coverage, states: &[NodeStatus]) -> Option<MissingEvidence> {
     let (node, last_entry) = (node_name(log), ReportTimestamp::from(covered.early_end?));
-    let liveness = states.iter().find(|status| status.node == node).and_then(|status| status.alive);
-    liveness.is_none_or(|liveness| liveness == Liveness::Peer).then(|| MissingEvidence {
+    let status = states.iter().find(|status| status.node == node)?;
+    (status.alive.is_none() && status.state != OperationalState::Killed).then(|| MissingEvidence {
         what: format!(
             "the log of {node} after {} and the system journal from that host",
             last_entry.format_date_time()

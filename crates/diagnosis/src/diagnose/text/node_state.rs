@@ -8,6 +8,7 @@ use galera_rca_document::history::{LogPosition, QuotedLine};
 use galera_rca_document::node_status::{Liveness, NodeStatus, STATE_QUERY, ShutdownInitiator};
 use galera_rca_document::printable::printable;
 use galera_rca_document::timestamp::ReportTimestamp;
+use galera_rca_log::parse::line_prefix::{Producer, parse_line_prefix};
 use galera_rca_log::parse::vocabulary::ProcessEnding;
 use galera_rca_model::burst::Hit;
 use galera_rca_model::cluster::live::UnitState;
@@ -116,6 +117,14 @@ pub(crate) fn record_exits<'a>(model: &mut ClusterModel<'a>, exits: &ExitsByNode
                 ExitCause::Stop => OperationalState::Stopped,
                 ExitCause::Systemd | ExitCause::Probe => continue,
             };
+            // The entrypoint of a container runs only when no server does.
+            let is_of_entrypoint =
+                parse_line_prefix(&hit.text).is_some_and(|prefix| prefix.producer == Producer::Entrypoint);
+            let has_served = process.is_some_and(|last| last.synced && last.is_running() && last.availability.in_group);
+            if *cause == ExitCause::Abort && is_last && is_of_entrypoint && has_served {
+                model.record_refused_start((cluster, name), Moment::of_hit(*source, hit), printable(&hit.text));
+                break;
+            }
             if is_last {
                 model.record_exit((cluster, name), state, Moment::of_hit(*source, hit), printable(&hit.text));
                 break;
@@ -193,8 +202,8 @@ fn status_with_log(model: &ClusterModel<'_>, node: &NodeHistory<'_>, log: &Log, 
             let is_start = |process: &ServerProcess| {
                 (process.start_seen && !process.synced) || process.ending == ProcessEnding::Shutdown
             };
-            let startup_failed = log.last_process().is_some_and(is_start);
             let first = model.down_since(node).unwrap_or(current);
+            let startup_failed = log.last_process().is_some_and(is_start) || first.state == OperationalState::Killed;
             let NodeStatus { since, may_have_begun_earlier, .. } = status_from_interval(model, node, first);
             let may_have_begun_earlier = may_have_begun_earlier || model.is_of_failed_start(first);
             NodeStatus { startup_failed, since, may_have_begun_earlier, ..status }
@@ -205,9 +214,7 @@ fn status_with_log(model: &ClusterModel<'_>, node: &NodeHistory<'_>, log: &Log, 
             let proof = QuotedLine { node: node_name(source), place: log_position(source, position), text };
             NodeStatus { proof: Some(proof), ..status }
         }
-        (OperationalState::Joining, Some(process)) if process.availability.awaits_first_primary => {
-            NodeStatus { awaits_primary: model.current_view(node).is_some_and(|view| !view.is_primary), ..status }
-        }
+        (OperationalState::Joining, _) => NodeStatus { awaits_primary: model.awaits_primary(node), ..status },
         _ => status,
     }
 }
@@ -244,6 +251,9 @@ fn with_check(mut status: NodeStatus, node: &NodeHistory<'_>, log: &Log, present
         status.run = platform_command(log, STATE_QUERY);
     } else if present.needs_check {
         status.run = liveness_command(log);
+    }
+    if present.state == OperationalState::Unreachable && status.state != present.state {
+        status.since = None;
     }
     if present.needs_check && present.state == OperationalState::Unknown && present.suppressed_lines.is_none() {
         status.since = log.last_time.map(|time| ReportTimestamp::from(log.report_time(time)));

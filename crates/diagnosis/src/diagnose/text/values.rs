@@ -18,6 +18,7 @@ use galera_rca_model::identity::id::host_of;
 use galera_rca_model::ids::LogId;
 use galera_rca_model::log::Log;
 use galera_rca_model::recent::MAX_LOGS;
+use galera_rca_readiness::Requirement;
 use galera_rca_rules::command::platform::{Platform, Supervisor};
 use galera_rca_rules::placeholder::{FACTS, TemplateSegment, parse_template};
 use galera_rca_rules::schema::{Blame, CaptureType, RunOn};
@@ -64,6 +65,24 @@ impl Placeholders for MatchPlaceholders<'_> {
                 let file = self.typed_capture("path").filter(|(path, _)| path.starts_with('/'));
                 let directory = file.and_then(|(path, _)| Some(Path::new(&path).parent()?.to_str()?.to_owned()));
                 directory.map(|path| (path, CaptureType::Path)).or_else(|| self.get("datadir", log))
+            }
+            "intended" => {
+                let rule = &self.compiled.rule;
+                let failed = Requirement::new(
+                    rule.fails.as_ref()?,
+                    &fill::fill_text(&rule.subject, &|name| self.typed_capture(name)),
+                )?;
+                Some((failed.intended_option()?.to_owned(), CaptureType::Identifier))
+            }
+            "member_addresses" => {
+                let addresses = self.other_members().filter_map(|log| log.facts.get(LogFact::NodeAddress));
+                let list = Vec::from_iter(BTreeSet::from_iter(addresses)).join(",");
+                (!list.is_empty()).then_some((list, CaptureType::Text))
+            }
+            "member_cluster_name" => Some((self.model.last_cluster_name()?.to_owned(), CaptureType::Text)),
+            "member_provider" => {
+                let path = self.other_members().find_map(|log| log.facts.get(LogFact::Provider))?;
+                Some((path.to_owned(), CaptureType::Path))
             }
             "release" => Some((self.running_versions()?.server()?.to_string(), CaptureType::Word)),
             "donor_release" => Some((self.running_versions()?.donor()?.to_string(), CaptureType::Word)),
@@ -170,6 +189,14 @@ impl<'a> MatchPlaceholders<'a> {
             }
         }
         true
+    }
+
+    /// Iterates over the logs of the other data nodes that are in service.
+    fn other_members(&self) -> impl Iterator<Item = &'a Log> {
+        let nodes = self.model.data_nodes_of(self.logs[self.rule_match.log].cluster);
+        nodes
+            .filter(|node| node.is_serving() && node.name != self.observer())
+            .filter_map(|node| self.model.log_of(node))
     }
 
     /// Returns the host of a peer whose name is unknown: the address in the line or, if any peer will do, a host that

@@ -71,7 +71,7 @@ pub(super) fn derive_events(model: &ClusterModel<'_>) -> Vec<DerivedEvent> {
 /// Adds an event to the log of each member whose component the kind of the loss describes.
 fn add_quorum_loss(loss: &QuorumLoss<'_>, events: &mut Vec<DerivedEvent>) {
     let largest_weight = loss.weight_of(Fate::NonPrimary(0));
-    let are_others_down = loss.lost_members().all(|member| member.fate.is_down());
+    let are_others_down = loss.are_lost_members_down();
     for observation in &loss.observations {
         let is_largest = loss.weight_of(Fate::NonPrimary(observation.component)) == largest_weight;
         let kind = if is_largest { &loss.kind } else { &LossKind::Minority };

@@ -581,7 +581,17 @@ impl<'m, 'a> Replay<'m, 'a> {
                 node.has_no_saved_state = is_nil_uuid(uuid);
                 node.store(Gtid { uuid: *uuid, seqno: *seqno }, line);
             }
-            Event::RecoveredPosition { uuid, seqno } => node.store(Gtid { uuid: *uuid, seqno: *seqno }, line),
+            Event::RecoveredPosition { uuid, seqno } => {
+                // Data that advances between two starts is a backup of a member, if the cluster has got that far.
+                let has_advanced = |(earlier, _): &(Gtid, Moment)| earlier.uuid == *uuid && earlier.seqno < *seqno;
+                if node.has_recovered_position
+                    && node.stored.as_ref().is_some_and(has_advanced)
+                    && self.views.iter().any(|view| view.uuid == *uuid && view.seqno >= *seqno)
+                {
+                    self.apply_stored_position(index);
+                }
+                self.nodes[index].store(Gtid { uuid: *uuid, seqno: *seqno }, line);
+            }
             Event::ProviderLoad { position: Some(gtid), .. } => {
                 node.has_recovered_position = gtid.seqno >= 0;
                 node.store(gtid.clone(), line);
@@ -707,7 +717,8 @@ impl<'m, 'a> Replay<'m, 'a> {
             (self.nodes[index].data, self.nodes[index].stored) = (Data::default(), None);
             return;
         };
-        if node.branch.is_none() && node.data.position().is_none() && self.begins_after_first_write() {
+        if node.branch.is_none() && node.data.position().is_none() && !node.is_empty && self.begins_after_first_write()
+        {
             self.doubts.insert(Doubt::MissingLog(node.name.clone()));
         }
         let donor = node.donor.map(|name| self.node_named(name));

@@ -17,7 +17,13 @@ impl ClusterModel<'_> {
     /// Returns whether the node was the only data node of its last primary component, according to its log or its state
     /// file.
     pub fn was_last_member(&self, node: &NodeHistory<'_>) -> bool {
-        saved_position(self.saved_positions, node.name).is_some_and(|saved| saved.is_marked_safe)
+        // If the position is still that of a shutdown among other members, a person has set the flag.
+        let is_set_by_hand = |saved: &SavedPosition| {
+            let (position, last_view) = self.own_final_position(node.log.as_slice());
+            last_view.is_some() && position.last_shutdown.is_some_and(|shutdown| shutdown.gtid == saved.gtid)
+        };
+        saved_position(self.saved_positions, node.name)
+            .is_some_and(|saved| saved.is_marked_safe && !is_set_by_hand(saved))
             || self.was_last_data_node(node.log.as_slice())
     }
 

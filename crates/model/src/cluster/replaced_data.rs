@@ -1,0 +1,55 @@
+//! Recognizes a data directory that was replaced by an older copy while its server was stopped.
+//!
+//! A clean shutdown writes the seqno into `grastate.dat`, and deletes `gvwstate.dat`. A snapshot of a running server has
+//! the seqno -1 and a saved view. So has a server that was started again and died without leaving a line, which is why
+//! the seqno -1 alone proves nothing.
+
+use chrono::{DateTime, TimeDelta};
+use galera_rca_log::parse::event::Event;
+
+use super::positions::LoggedPosition;
+use super::{ClusterModel, NodeHistory};
+use crate::thresholds::CLOCK_SKEW;
+
+/// Data that is older than the last clean shutdown of its node.
+#[derive(Clone, Debug)]
+pub struct OlderData {
+    /// The position at that shutdown.
+    pub shutdown: LoggedPosition,
+    /// The seqno of the present data, if a state file or a recovery shows it.
+    pub seqno: Option<i64>,
+}
+
+impl ClusterModel<'_> {
+    /// Returns the proof that the data of a node has been replaced by an older copy since it was last a member.
+    pub fn older_data(&self, node: &NodeHistory<'_>) -> Option<OlderData> {
+        let id = node.log.filter(|_| !node.is_serving() && node.final_lost_tail().is_none())?;
+        let (position, _) = self.own_final_position(&[id]);
+        let shutdown = position.last_shutdown?;
+        let collected = self.saved_positions.iter().find(|saved| saved.node == node.name);
+        let collected = collected.filter(|_| node.live.collection.is_some()).map(|saved| saved.gtid.clone());
+        let saved = position.first_saved_state.or(collected)?;
+        if saved.uuid != shutdown.gtid.uuid || saved.seqno >= shutdown.gtid.seqno {
+            return None;
+        }
+        let seqno = position.stored.map(|stored| stored.gtid.seqno).or(Some(saved.seqno)).filter(|seqno| *seqno >= 0);
+        let is_older = match seqno {
+            Some(seqno) => seqno < shutdown.gtid.seqno,
+            None => {
+                let mut later = self.logs[id].event_log.events.iter().filter(|timed| timed.at > shutdown.line.at);
+                later.any(|timed| matches!(timed.event, Event::ViewRestored))
+                    || age_of_state_file(node, &shutdown) > Some(CLOCK_SKEW)
+            }
+        };
+        is_older.then_some(OlderData { shutdown, seqno })
+    }
+}
+
+/// Returns how long before `shutdown` the collected `grastate.dat` was last written.
+fn age_of_state_file(node: &NodeHistory<'_>, shutdown: &LoggedPosition) -> Option<TimeDelta> {
+    let (collection, logged) = (node.live.collection?, shutdown.line.position.time?);
+    // A server that logs no time zone uses that of its host.
+    let offset = TimeDelta::seconds(logged.offset.or(collection.at?.offset)?.into());
+    let written = DateTime::from_timestamp(collection.state_file_modified?, 0)?.naive_utc();
+    Some(logged.time - written - offset)
+}
