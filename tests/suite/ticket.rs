@@ -18,6 +18,8 @@ const EXCEPTIONS: &[(&str, &str)] = &[
     ("arbitrator-left-without-tls", NO_CERTIFICATES),
     ("faults-behind-missing-wsrep-on", NO_ADDRESSES),
     ("firewall-and-a-donor-without-a-log", NO_ADDRESSES),
+    ("firewall-beside-a-suspended-server", NO_ADDRESSES),
+    ("firewall-blocks-the-saved-view", NO_ADDRESSES),
     ("firewalld-default-zone", NO_ADDRESSES),
     ("ipv6-default-listener", NO_ADDRESSES),
     ("joiners-meet-behind-a-firewall", NO_ADDRESSES),
@@ -43,6 +45,7 @@ const EXCEPTIONS: &[(&str, &str)] = &[
     ("statement-fails-again-on-another-node", NO_STATEMENTS),
     ("definitions-differ-without-an-error", "Only the catalogs show the difference, and they are never shared."),
     ("two-joiners-refuse-their-donor", "Only the catalog shows that the account is missing, and it is never shared."),
+    ("recreated-container-is-bootstrapped", "Only the name of its project links the container, and it is redacted."),
     ("pacemaker-waits-for-a-lost-host", HOST_JOURNAL),
 ];
 
