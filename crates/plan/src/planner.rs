@@ -229,11 +229,12 @@ impl Situation {
             !state.has_unseen_members && others.all(|other| other.condition == Condition::Down && other.is_observed)
         };
         let is_starting = |node: &Node| {
+            let waits_in_vain = node.awaits_primary && are_others_down(node);
             node.condition == Condition::Joining
                 && !node.needs.is_failing_to_start
                 && !node.is_waiting()
                 && !is_known_to_be_down
-                && !(node.awaits_primary && are_others_down(node))
+                && !waits_in_vain
         };
         let may_be_running =
             state.bootstrap.is_none() && nodes.iter().any(|node| is_out_of_sight(node) || is_starting(node));
