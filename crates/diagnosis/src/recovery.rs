@@ -35,9 +35,12 @@ pub fn add_plan(document: &mut Document, open: OpenFaults, observed: &ClusterSta
     let mut faults = Vec::new();
     for fault in planned {
         // Only the diagnosis knows which of its checks the inputs have answered.
-        let checks = document.diagnoses.get(fault.rank - 1).into_iter().flat_map(|diagnosis| &diagnosis.verify);
+        let diagnosis = document.diagnoses.get(fault.rank - 1);
+        let checks = diagnosis.into_iter().flat_map(|diagnosis| &diagnosis.verify);
         let checks = checks.filter_map(|check| to_check(check, observed)).collect();
-        faults.push(Fault { checks, ..fault.placed(observed) });
+        // The chain of the incident may have given it a more exact title.
+        let title = diagnosis.map_or(&fault.title, |diagnosis| &diagnosis.title).clone();
+        faults.push(Fault { checks, title, ..fault.placed(observed) });
     }
     let repairs = Repairs { obstacles, unsafe_to_restart, ..Repairs::new(observed, faults) };
     let mut plan = plan(observed, &repairs);

@@ -3,6 +3,7 @@
 //! The choice depends only on the verdict, the first diagnosis, the node states and the startup forecasts. Renderers lay
 //! out the result and decide nothing.
 
+use galera_rca_model::cluster::arbitrator;
 use galera_rca_model::state::OperationalState;
 use galera_rca_rules::schema::Severity;
 use galera_rca_rules::tables::StartupOutcome;
@@ -267,7 +268,7 @@ fn is_without_galera(document: &Document, node: &NodeStatus) -> bool {
 fn node_needing_attention(document: &Document) -> Option<&NodeStatus> {
     let needs_attention = |node: &&NodeStatus| match document.verdict {
         Verdict::Healthy | Verdict::Unknown if node.is_healthy() => {
-            node.own_log
+            (node.own_log || !(node.excluded || node.node == arbitrator::DEFAULT_NAME))
                 && matches!(node.state, OperationalState::Stopped | OperationalState::Disconnected)
                 && (document.verdict == Verdict::Healthy || has_only_unproven_liveness(document))
         }

@@ -235,7 +235,7 @@ impl NodeReader<'_> {
             name: sanitize(history.name),
             unique,
             last_transfer: self.last_transfer(history.name),
-            was_dropped: self.model.was_dropped_unseen(history),
+            was_dropped: self.model.was_dropped_without_log(history),
             is_host_unreachable: self.sources.unreachable_hosts.contains(&history.name),
             ..Node::default()
         };
@@ -278,6 +278,7 @@ impl NodeReader<'_> {
             node.lacks_state_file = self.model.has_lost_state_file(history)
                 || (self.model.is_before_first_bootstrap() && !node.has_nil_state_uuid);
             node.awaits_primary = self.model.awaits_primary(history);
+            node.has_missed_death = self.model.has_missed_death(log);
             node.is_new = self.model.is_new(history);
             node.has_unused_rsync_sst = self.model.has_unused_rsync_sst(history);
             node.has_placeholder_name = !log.is_named_after_host();

@@ -8,12 +8,15 @@ mod tls;
 use std::ops::ControlFlow::{self, Break, Continue};
 
 use galera_rca_model::cluster::history::Reason;
+use galera_rca_model::cluster::runs::LastRun;
 use galera_rca_rules::schema::{RemedyKind, Risk};
 use galera_rca_rules::tables::RunbookStage;
 use galera_rca_text::prose::capitalized;
 
 use super::fault::{Basis, Check, Fault, RemedyStep, Requirement};
-use super::state::{ClusterState, Condition, LastTransfer, Node, Origin, Position, Side, Suspicion, UniqueData};
+use super::state::{
+    ClusterState, Condition, LastService, LastTransfer, Node, Origin, Position, Side, Suspicion, UniqueData,
+};
 use super::steps::{Steps, list};
 use super::{Action, FixOutline, NodeRole, Outline, Plan, Precondition, Repairs, Step, placeholders, safety};
 use galera_rca_text::quote::node_argument;
@@ -226,7 +229,10 @@ impl Situation {
             nodes.iter().all(is_seen) && remedies.any(|remedy| remedy.kind == RemedyKind::Bootstrap);
         let are_others_down = |starting: &Node| {
             let mut others = nodes.iter().filter(|other| other.name != starting.name);
-            !state.has_unseen_members && others.all(|other| other.condition == Condition::Down && other.is_observed)
+            !state.has_unseen_members
+                && others.all(|other| {
+                    other.condition == Condition::Down && (other.is_observed || other.runs.last == LastRun::Stopped)
+                })
         };
         let is_starting = |node: &Node| {
             let waits_in_vain = node.awaits_primary && are_others_down(node);
@@ -849,12 +855,14 @@ impl Planner<'_> {
             ));
         }
         let survivors = self.select(|node| is_present(node) && is_trusted(node));
-        let has_vote = |node: &Node| !(node.is_new && node.condition == Condition::Detached);
-        let missing = self
-            .select(|node| !is_present(node) && is_trusted(node) && has_vote(node) && !blockers.contains(&node.name));
         let Some(best) = survivors.iter().rev().max_by_key(|node| node.seqno()) else {
             return self.ask_for_source("No running node has data that is known to be right.");
         };
+        // A server without its saved view returns under a new UUID, which the last primary component does not know.
+        let is_stranger = |node: &Node| !is_recovering && !node.has_saved_view && node.has_stopped_by(best.seqno());
+        let has_vote = |node: &Node| !(is_stranger(node) || (node.is_new && node.condition == Condition::Detached));
+        let missing = self
+            .select(|node| !is_present(node) && is_trusted(node) && has_vote(node) && !blockers.contains(&node.name));
         self.stop_diverged_nodes(RunbookStage::Rejoin, Condition::may_connect);
         let may_be_primary = |node: &Node| matches!(node.condition, Condition::Unknown | Condition::Unreachable);
         let can_force = !is_recovering
@@ -864,6 +872,9 @@ impl Planner<'_> {
             && (survivors.len() == 1 || survivors.iter().all(|node| node.seqno().is_some()));
         let mut force = Vec::new();
         survivors.iter().for_each(|node| append(&mut force, steps.check_still_non_primary(node)));
+        for node in self.select(is_stranger) {
+            append(&mut force, steps.check_stopped(&node, NodeRole::Joiner));
+        }
         force.push(steps.force_primary(best));
         let has_lost_votes = !self.state.choices.without.is_empty() || !self.nodes.iter().all(is_trusted);
         if can_force && has_lost_votes {
@@ -882,7 +893,7 @@ impl Planner<'_> {
                 );
             }
         }
-        let wait = steps.wait_for_quorum(best, absent.first().copied());
+        let wait = steps.wait_for_quorum(best, absent.first().copied(), can_force);
         let mut wait = if can_force {
             wait.or_else("If it is still non-Primary after a minute:", force)
         } else if self.state.has_unseen_members {
@@ -984,15 +995,21 @@ impl Planner<'_> {
         }
         // Another recovery would report the same position again.
         let has_older_data = |node: &Node| matches!(node.position, Position::OlderThanLog(_));
-        let unproven =
-            self.select(|node| !has_final_position(node) && !node.runs.ends_with_recovery && !has_older_data(node));
+        let is_unproven =
+            |node: &Node| !has_final_position(node) && !node.runs.ends_with_recovery && !has_older_data(node);
+        // The recovery of a position fails for the same reason as the start.
+        let (damaged, unproven): (Vec<Node>, Vec<Node>) =
+            self.select(is_unproven).into_iter().partition(Node::is_damaged);
         if unproven.is_empty() {
             let best = self.most_advanced_stopped_node();
             let older = self.select(has_older_data);
             self.push(match older.first() {
                 _ if self.state.may_lack_nodes => steps.count_nodes(),
                 Some(node) => steps.choose_without_older_data(node, best.as_ref()),
-                None => steps.choose_source(None),
+                None => match best.filter(|_| !damaged.is_empty()) {
+                    Some(best) => steps.choose_without_damaged_data(&names(&damaged), &best),
+                    None => steps.choose_source(None),
+                },
             });
             return Break(());
         }
@@ -1044,6 +1061,7 @@ impl Planner<'_> {
         if !steps.has_stateful_set() {
             self.rejoin_trusted_nodes();
         }
+        untrusted.iter().for_each(|node| self.examine_if_unexplained(node));
         let untrusted = [untrusted, self.excluded_pods()].concat();
         if !self.clear_data(&untrusted) {
             return Break(());
@@ -1061,6 +1079,17 @@ impl Planner<'_> {
             self.push(steps.merge(&dumped, self.has_planned(Action::Dump, node)));
         }
         Continue(())
+    }
+
+    /// Has a person look for what keeps a node out, if no input is from it and no step repairs or examines it.
+    fn examine_if_unexplained(&mut self, node: &Node) {
+        let is_unseen =
+            self.state.nodes.iter().any(|observed| observed.name == node.name && observed.is_unseen_and_out());
+        let is_diagnosed =
+            self.faults.iter().any(|fault| fault.basis != Basis::Effect && fault.nodes.contains(&node.name));
+        if is_unseen && !is_diagnosed && !self.has_planned(Action::Fix, node) {
+            self.push(Steps::examine_unseen(node));
+        }
     }
 
     /// Appends a step after which its node must be in one cluster with all members so far.
@@ -1084,6 +1113,7 @@ impl Planner<'_> {
         joiners.sort_by_key(|node| {
             (
                 !matches!(node.condition, Condition::Joining | Condition::NonPrimary),
+                node.is_unseen_and_out(),
                 node.needs.restart,
                 node.is_host_unreachable,
             )
@@ -1103,6 +1133,10 @@ impl Planner<'_> {
             }
         }
         for node in joiners {
+            self.examine_if_unexplained(node);
+            if node.is_new && node.last_service == LastService::Standalone && node.condition == Condition::Detached {
+                self.push(steps.check_still_empty(node));
+            }
             let keeps_data = node.condition == Condition::Down && is_trusted(node) && !node.may_need_rebuild();
             if let Some(start) = steps.start_at_position(node).filter(|_| keeps_data) {
                 start.into_iter().for_each(|step| self.push_join(step));

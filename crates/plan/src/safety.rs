@@ -249,6 +249,7 @@ impl<'a> Simulation<'a> {
             for (other_index, other) in self.nodes.iter_mut().enumerate() {
                 let is_behind = match step.action {
                     Action::Bootstrap => is_proven,
+                    _ if other.condition == Condition::Down => other.node.has_stopped_by(seqno),
                     _ => {
                         other.condition == Condition::NonPrimary
                             && other.node.seqno().is_some_and(|own| Some(own) <= seqno)

@@ -117,6 +117,8 @@ pub struct Node {
     pub awaits_primary: bool,
     /// Whether it has no log, and was last seen when the primary component continued without it.
     pub was_dropped: bool,
+    /// Whether its log ends in service, but lacks the loss of a member that has died.
+    pub has_missed_death: bool,
     pub last_transfer: LastTransfer,
     /// Whether its server ended while it was a member and has not been started since, so that it still has the view
     /// that pc.recovery needs.
@@ -381,6 +383,17 @@ impl Node {
         self.position.seqno()
     }
 
+    /// Returns whether `collect` has seen its server stopped, with data that is proven to end at `seqno` or before.
+    pub(crate) fn has_stopped_by(&self, seqno: Option<i64>) -> bool {
+        let is_behind = self.position.at_stop().is_some_and(|own| own.seqno >= 0 && Some(own.seqno) <= seqno);
+        self.condition == Condition::Down && self.is_observed && is_behind
+    }
+
+    /// Returns whether the node is out of the cluster, and no input is from it.
+    pub(crate) fn is_unseen_and_out(&self) -> bool {
+        self.condition == Condition::Unreachable && self.host.is_none() && self.supervisor.is_none()
+    }
+
     /// Returns whether a fault says that its files are corrupt.
     pub fn is_damaged(&self) -> bool {
         self.needs.data == Suspicion::Damaged
@@ -418,6 +431,16 @@ impl Node {
     /// Returns whether a fault suggests an SST in case its fix does not help.
     pub fn may_need_rebuild(&self) -> bool {
         self.needs.data == Suspicion::MayNeedRebuild
+    }
+
+    /// Returns whether its server is down, its log shows no later start by Pacemaker, and no input shows Pacemaker's state.
+    pub fn may_be_held(&self) -> bool {
+        let is_managed = self.host.as_ref().is_some_and(|host| host.platform.restarts_servers());
+        is_managed
+            && !self.are_holds_known
+            && self.condition == Condition::Down
+            && self.runs.failed_starts == 0
+            && !self.needs.restart
     }
 
     /// Returns whether its systemd unit keeps it from being started.

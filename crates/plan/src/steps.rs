@@ -352,8 +352,14 @@ impl<'a> Steps<'a> {
         let step = Step::new(stage, Action::Stop, format!("Stop the server{reason}.")).on_node(role_of(node), node);
         let step = step.performing(&shell, Operation::Stop, Risk::Restart);
         let step = Step { check: "the server is not running".to_owned(), postcondition: shell.is_stopped(), ..step };
-        let step =
-            if node.condition == Condition::Down { step.outlined("Keep {nodes} from being restarted.") } else { step };
+        let step = match node.condition {
+            Condition::Down => step.outlined("Keep {nodes} from being restarted."),
+            _ if node.may_be_frozen() => step.outlined("Stop {nodes}. If that hangs, resume the frozen server (kill -CONT).").unless(
+                "If the command hangs, resume the frozen server with kill -CONT in another shell, so that it shuts down cleanly.",
+                Vec::new(),
+            ),
+            _ => step,
+        };
         offer_to_give_up(step, node)
     }
 
@@ -383,7 +389,9 @@ impl<'a> Steps<'a> {
         }
         let mut text = "Kill the server. It has accepted no writes since it started, so no data is lost.".to_owned();
         let voters = self.state.nodes.iter().chain(&self.state.arbitrators);
-        if let [only] = Vec::from_iter(voters.filter(|other| other.condition.is_member()))[..] {
+        if let [only] = Vec::from_iter(voters.filter(|other| other.condition.is_member()))[..]
+            && self.state.nodes.iter().any(|other| other.name == only.name)
+        {
             text += &format!(
                 " First wait until wsrep_cluster_size is 1 on {}, which would lose its quorum if its only peer died.",
                 only.name
@@ -505,9 +513,13 @@ impl<'a> Steps<'a> {
         let name = &node.name;
         let others = Vec::from_iter(self.state.nodes.iter().filter(|other| other.name != *name));
         let are_others_out = others.iter().all(|other| other.host.is_some() && !other.condition.is_member());
-        let is_in_doubt = node.host.is_none() || others.iter().any(|other| other.awaits_primary);
+        let is_in_doubt =
+            node.host.is_none() || node.has_missed_death || others.iter().any(|other| other.awaits_primary);
         match node.condition {
-            _ if !are_others_out => format!("Check that {name} is Primary."),
+            _ if node.may_be_frozen() => format!(
+                "Check whether {name} is Primary. If it is frozen, resume it (kill -CONT). If no node is Primary, start none. {NEXT_PLAN}"
+            ),
+            _ if !are_others_out && !node.has_missed_death => format!("Check that {name} is Primary."),
             Condition::Unreachable => format!("Check whether {name} is Primary. If not, start no node. {NEXT_PLAN}"),
             _ if node.host.is_none() && !others.is_empty() && !self.state.has_unseen_members => format!(
                 "Check that {name} is Primary. If not, start no other node, because {name} may have the newest data. \
@@ -703,7 +715,7 @@ impl<'a> Steps<'a> {
     }
 
     pub(crate) fn reload_tls(self, node: &Node) -> Step {
-        let text = "Load the new TLS files without a restart (Galera 26.4.8 and later).";
+        let text = "Reload the TLS files without a restart (Galera 26.4.8 and later).";
         let step = Step::new(RunbookStage::Fix, Action::ReloadTls, text).on_node(NodeRole::Member, node);
         let outcome = "If the server rejects this, it keeps its old files. Correct the file that its log names, and repeat \
                        the statement. An older provider loads the files only at its next start.";
@@ -914,6 +926,43 @@ impl<'a> Steps<'a> {
             .unless(format!("If the newer data of {name} still exists, put it back first:"), vec![self.collect()])
     }
 
+    /// Ends a plan because the `damaged` nodes cannot report their positions. `best` is the most advanced of the others.
+    pub(crate) fn choose_without_damaged_data(self, damaged: &[String], best: &Node) -> Step {
+        let (names, name) = (list(damaged), &best.name);
+        let text = format!(
+            "No position can be recovered from the damaged files of {names}. Decide whether you can put them back, because \
+             they may have later commits."
+        );
+        let keep = format!(
+            "run `galera-rca runbook --keep {}`, which bootstraps {name}, saves the other data, and rebuilds {names} by SST.",
+            node_argument(name)
+        );
+        Step::new(Rejoin, Action::Decide, text)
+            .summarized(format!("Unless you can put back the files of {names}, which may have later commits, {keep}"))
+            .unless(format!("If you cannot, {keep}"), Vec::new())
+            .unless("If you have put them back:", vec![self.collect()])
+    }
+
+    /// Asks why a node is out of the cluster, because no input is from it.
+    pub(crate) fn examine_unseen(node: &Node) -> Step {
+        let text = "Find out why this node is out, because its log is missing. Check that the host is up and that no firewall \
+                    blocks TCP ports 4567, 4568 and 4444. Run `galera-rca` on its error log, and repair what that reports.";
+        Step::new(Rejoin, Action::Inspect, text)
+            .outlined("Check the host, firewall and log of {nodes}, and repair them.")
+            .on_node(NodeRole::Joiner, node)
+    }
+
+    /// Checks that a server without Galera, which had no database of a user at the collection, still has none.
+    pub(crate) fn check_still_empty(self, node: &Node) -> Step {
+        let text = "Check that no client has created a table on this server, because an SST would delete it.";
+        let query = "SELECT COUNT(*) FROM information_schema.tables WHERE table_schema NOT IN \
+                     ('mysql','sys','performance_schema','information_schema')";
+        let (run, expected_words) = (self.shell(&node.name).sql(query), vec!["0".to_owned()]);
+        let postcondition = Some(Postcondition { run, expected_words, forbidden_words: Vec::new() });
+        let step = Step::new(Rejoin, Action::Inspect, text).on_node(NodeRole::Joiner, node);
+        Step { check: "it prints 0".to_owned(), postcondition, ..step }
+    }
+
     /// Ends a plan that depends on hosts that could not be reached.
     pub(crate) fn await_hosts(self, hosts: &[String], recovered: &[Node]) -> Step {
         let (names, lost) =
@@ -1096,7 +1145,7 @@ impl<'a> Steps<'a> {
         step.summarized(summary).unless(lost, Vec::new())
     }
 
-    /// Says what the plan does that has the positions of all nodes, and which node it will probably choose.
+    /// Describes the next plan, which will have the positions of all nodes, and names the node that it will probably choose.
     fn describe_next_plan(self) -> String {
         let nodes = &self.state.nodes;
         let is_exact = |node: &Node| !matches!(node.position, Position::AtLeast(_) | Position::Unknown);
@@ -1118,11 +1167,14 @@ impl<'a> Steps<'a> {
         step.outlined("Do not bootstrap {nodes}: it is behind, although it has safe_to_bootstrap: 1.")
     }
 
-    /// Waits on `survivor` for the quorum, which may depend on the `absent` node.
-    pub(crate) fn wait_for_quorum(self, survivor: &Node, absent: Option<&Node>) -> Step {
+    /// Waits on `survivor` for the quorum, which may depend on the `absent` node. `can_force` says whether the plan falls
+    /// back to `pc.bootstrap`.
+    pub(crate) fn wait_for_quorum(self, survivor: &Node, absent: Option<&Node>, can_force: bool) -> Step {
         let step = self.wait(survivor, "Wait for the primary component to recover.");
         let mut summary = format!("Wait until {} is Primary.", survivor.name);
-        if let Some(Node { name, .. }) = absent {
+        if can_force {
+            summary.push_str(" If it stays non-Primary, use pc.bootstrap as described by galera-rca runbook.");
+        } else if let Some(Node { name, .. }) = absent {
             summary =
                 format!("{summary} If {name} is lost, run `galera-rca runbook --without {}`.", node_argument(name));
         }
@@ -1190,7 +1242,11 @@ impl<'a> Steps<'a> {
         let step = Step::new(Rejoin, Action::Start, text)
             .outlined("Start {nodes} to restore the quorum.")
             .on_node(NodeRole::Joiner, node);
-        let step = step.performing(&self.shell(&node.name), Operation::StartInBackground, Risk::Restart);
+        let step = offer_to_resume(step, node).performing(
+            &self.shell(&node.name),
+            Operation::StartInBackground,
+            Risk::Restart,
+        );
         step.requiring(Precondition::NoPrimaryComponent)
     }
 
@@ -1238,14 +1294,11 @@ impl<'a> Steps<'a> {
         {
             step = step.outlined("Start {nodes}. Do not bootstrap: the cluster is running.");
         }
-        // With the state of its unit or container, a frozen server is a fault with a repair of its own.
-        if node.may_be_frozen() && node.unit.is_none() && node.supervisor.is_none() && !node.are_holds_known {
-            step = step.outlined("Start {nodes}, or resume a frozen server (kill -CONT).").unless(
-                "If the server process exists, it is frozen, and the start has no effect. Resume it with kill -CONT.",
-                Vec::new(),
-            );
-        }
-        let mut step = step.on_node(role_of(node), node).performing(&shell, Operation::Start, Risk::Restart);
+        let mut step = offer_to_resume(step, node).on_node(role_of(node), node).performing(
+            &shell,
+            Operation::Start,
+            Risk::Restart,
+        );
         if donors.is_some() && shell.is_host() && self.save_target(node).has_large_data() {
             let text = "If a recent backup is faster to restore than an SST, follow `galera-rca runbook restore-node` instead.";
             step = step.unless(text, Vec::new());
@@ -1279,6 +1332,15 @@ impl<'a> Steps<'a> {
     }
 }
 
+/// Adds to a start what to do if the server is frozen. With the state of its unit or container, that is a fault of its own.
+fn offer_to_resume(start: Step, node: &Node) -> Step {
+    if !node.may_be_frozen() || node.unit.is_some() || node.supervisor.is_some() || node.are_holds_known {
+        return start;
+    }
+    let text = "If the server process exists, it is frozen, and the start has no effect. Resume it with kill -CONT.";
+    start.outlined("Start {nodes}, or resume a frozen server (kill -CONT).").unless(text, Vec::new())
+}
+
 /// Adds the way to continue if the step's node may be on a host that does not come back.
 fn offer_to_give_up(step: Step, node: &Node) -> Step {
     if node.condition != Condition::Unreachable {
@@ -1305,8 +1367,8 @@ fn describe_unknown_data(node: &Node) -> Option<&'static str> {
         );
     }
     node.has_partial_log.then_some(
-        "Its log is incomplete. If the server has run without Galera or in another primary component, or if the cluster \
-         was bootstrapped without it, save its data first.",
+        "The history of its data is incomplete. If the server has run without Galera or in another primary component, or if \
+         the cluster was bootstrapped without it, save its data first.",
     )
 }
 

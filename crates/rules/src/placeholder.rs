@@ -23,6 +23,8 @@ pub const FACTS: &[(&str, CaptureType)] = &[
     ("member_addresses", CaptureType::Text),
     ("member_cluster_name", CaptureType::Text),
     ("member_provider", CaptureType::Path),
+    ("seen_address", CaptureType::Host),
+    ("unproven_death", CaptureType::Text),
     ("intended", CaptureType::Identifier),
     ("listen_address", CaptureType::Address),
     ("node_address", CaptureType::Host),

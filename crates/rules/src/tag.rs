@@ -65,6 +65,8 @@ pub enum Tag {
     FoundNoPeer,
     /// It reports a server that has started, and has reached no primary component.
     FoundNoPrimary,
+    /// The server finds this mistake only after its state transfer, so a start that fails earlier does not rule it out.
+    CheckedAfterJoin,
     /// `collect` could not reach the node.
     NotCollected,
     /// A change to all nodes, such as a CA rotation, has been made on only some of them.

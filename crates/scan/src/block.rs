@@ -270,7 +270,10 @@ impl<'a> BlockScan<'a> {
         }
         let (number, envelope_time) = self.lines.number_and_envelope_time();
         let printed = line.prefix().and_then(|prefix| prefix.timestamp);
-        let timestamp = printed.or_else(|| self.lines.inherited_timestamp(range.start, envelope_time));
+        // The line of another program continues no record. Its time is preferred if it is in the form of the server's.
+        let is_of_host = line.prefix().is_some_and(|prefix| prefix.producer == Producer::Host);
+        let own_time = printed.or(envelope_time.filter(|time| is_of_host && time.offset.is_none()));
+        let timestamp = own_time.or_else(|| self.lines.inherited_timestamp(range.start, envelope_time));
         self.lines.last_hit = Some((range.start, timestamp));
         self.hits.push(HitLine { number, range, timestamp, level: line.level(), signatures, events });
     }

@@ -117,8 +117,9 @@ impl DiscoveredFiles {
             } else if let Some(directory) = source.strip_suffix(CLOCK_FILE) {
                 let disk = String::from_utf8_lossy(self.texts.content(&format!("{directory}{DISK_FILE}")));
                 let failures = String::from_utf8_lossy(self.texts.content(&format!("{directory}{NOT_COLLECTED_FILE}")));
+                let is_unread = |line: &str| line.contains(STATE_FILE) && !is_missing_in_container(line);
                 let may_have_state_file =
-                    failures.contains(STATE_FILE) || nodes.keys().any(|path| path.ends_with(STATE_FILE));
+                    failures.lines().any(is_unread) || nodes.keys().any(|path| path.ends_with(STATE_FILE));
                 let is_container = nodes.keys().any(|path| is_description(self.texts.content(path)));
                 let storage = if is_container { Storage::parse(&disk).of_container() } else { Storage::parse(&disk) };
                 let found = Collection {
@@ -224,4 +225,10 @@ impl HostEnv for DiscoveredFilesEnv<'_> {
     fn host_name(&self, node: &NodeConfig) -> Option<String> {
         self.fallback.host_name(node)
     }
+}
+
+/// Returns whether a line of [`NOT_COLLECTED_FILE`] is a container engine's answer that the file to copy does not exist.
+fn is_missing_in_container(line: &str) -> bool {
+    let answer = line.split_once("Error response from daemon: ").map_or("", |(_, answer)| answer);
+    answer == "no such file or directory" || answer.starts_with("Could not find the file")
 }

@@ -415,13 +415,19 @@ impl<'a> LogMerger<'a> {
         begins.zip(self.open[index].second).is_some_and(|(begins, now)| begins - now > TimeDelta::hours(1))
     }
 
-    /// Returns whether a system log line concerns the database, kernel or kubelet, has a timestamp, and matches a rule
-    /// or event.
+    /// Returns whether a system log line concerns the database, the kernel or a supervisor, has a timestamp, and matches a
+    /// rule or event.
     ///
     /// The full disk of another program is not a database fault, and a line without a timestamp may be months old.
     fn matches_rule(&mut self, index: usize) -> bool {
         let (text, time) = (self.open[index].current_line(), self.open[index].current_metadata().envelope_time);
-        let is_relevant = mentions_database(text) || text.starts_with(b"kernel: ") || text.starts_with(b"kubelet: ");
+        // Pacemaker names only the resource, which can have any name.
+        let is_promotion = text.starts_with(b"pacemaker-")
+            && ["Result of promote ", "_promote_0 on "]
+                .iter()
+                .any(|part| memchr::memmem::find(text, part.as_bytes()).is_some());
+        let is_relevant =
+            is_promotion || mentions_database(text) || text.starts_with(b"kernel: ") || text.starts_with(b"kubelet: ");
         let block = || Block { text: text.to_vec(), ..Block::default() };
         is_relevant && time.is_some() && !self.scanner.scan(block(), &mut self.scratch).hits.is_empty()
     }

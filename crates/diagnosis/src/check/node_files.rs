@@ -185,7 +185,7 @@ impl NodeFiles {
         let current: Vec<StatusSnapshot> =
             snapshots.iter().filter(|snapshot| !is_outdated(snapshot)).cloned().collect();
         let mut observed = status::findings(&current, &stopped);
-        observed.retain_mut(|finding| status::qualify_standalone(finding, nodes));
+        observed.retain_mut(|finding| status::qualify_standalone(finding, nodes, model));
         if self.options.forecasts_startup && model.is_before_first_bootstrap() {
             observed.clear();
         }

@@ -82,10 +82,8 @@ impl<'a> Fault<'a> {
         if check.severity >= Severity::Error {
             self.root.observed.resolved = None;
             // The files show which node is at fault, where the logs only show that two nodes disagree.
-            let is_mismatch = check.scope.obstacle.as_ref().is_some_and(|obstacle| {
-                !obstacle.is_latent && obstacle.fails.prerequisite().met_when == Some(Proof::SettingsAgree)
-            });
-            let names_other_node = |blamed: &NodeNames| is_mismatch && check.nodes().any(|node| !blamed.contains(node));
+            let names_other_node =
+                |blamed: &NodeNames| is_mismatch_in_force(&check) && check.nodes().any(|node| !blamed.contains(node));
             self.is_overruled |=
                 check.source == Source::Check && self.root.observed.node.as_ref().is_none_or(names_other_node);
         }
@@ -341,6 +339,12 @@ fn most_current<'f, 'a>(
     })
 }
 
+/// Returns whether a check shows that a node is kept out by a setting in which it must agree with the members.
+fn is_mismatch_in_force(check: &Finding<'_>) -> bool {
+    let obstacle = check.scope.obstacle.as_ref().filter(|obstacle| !obstacle.is_latent);
+    obstacle.is_some_and(|obstacle| obstacle.fails.prerequisite().met_when == Some(Proof::SettingsAgree))
+}
+
 /// Returns whether a check of files or settings shows the same cause as a finding in the logs.
 fn has_same_cause(check: &Finding<'_>, logged: &Finding<'_>) -> bool {
     let has_same_subject = match (&check.scope.obstacle, &logged.scope.fails) {
@@ -355,10 +359,7 @@ fn has_same_cause(check: &Finding<'_>, logged: &Finding<'_>) -> bool {
             && !logged.nodes().any(|node| obstacle.is_on(node))
     });
     // A member does not log the name of a peer that it refuses.
-    let is_unnamed_peer = logged.observed.node.is_none()
-        && check.scope.obstacle.as_ref().is_some_and(|obstacle| {
-            !obstacle.is_latent && obstacle.fails.prerequisite().met_when == Some(Proof::SettingsAgree)
-        });
+    let is_unnamed_peer = logged.observed.node.is_none() && is_mismatch_in_force(check);
     matches!(check.source, Source::Check | Source::Status)
         && !is_only_observer
         && logged.source == Source::Log

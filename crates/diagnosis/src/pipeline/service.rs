@@ -38,30 +38,25 @@ pub(super) fn service(model: &ClusterModel<'_>, document: &Document) -> Option<S
     if document.incidents.iter().flat_map(|incident| &incident.blocked_commits).any(|period| period.to.is_none()) {
         return Some("Clients cannot write, because commits are blocked.".to_owned());
     }
-    // A server whose health check fails serves only until Pacemaker stops it again.
-    let stops_serving_node = |diagnosis: &Diagnosis| {
-        let is_serving =
-            |status: &NodeStatus| status.displayed_state().is_available() && diagnosis.node.contains(&status.node);
-        diagnosis.tags.contains(&Tag::PacemakerAgent) && !diagnosis.is_symptom() && document.now.iter().any(is_serving)
-    };
-    let mut outage_causes = document.diagnoses.iter().filter(|found| found.effect == Some(Effect::ClusterDown));
-    if let Some(Diagnosis { node, .. }) = outage_causes.find(|found| stops_serving_node(found)) {
-        return Some(format!(
-            "Clients cannot write for more than seconds: Pacemaker keeps stopping and restarting {node}."
-        ));
+    let restarted = nodes_restarted_by_pacemaker(model, document);
+    let restarts = format!("Pacemaker keeps stopping and restarting {}.", format_name_list(&restarted));
+    let is_stable = |status: &NodeStatus| !restarted.contains(&status.node.as_str());
+    let available = Vec::from_iter(document.now.iter().filter(|status| status.displayed_state().is_available()));
+    if !available.is_empty() && !available.into_iter().any(is_stable) {
+        return Some(format!("Clients can write only for seconds at a time: {restarts}"));
     }
     let has_left = |diagnosis: &Diagnosis| {
         let has_left = |status: &NodeStatus| status.state == OperationalState::Disconnected || status.state.has_ended();
         diagnosis.node_known
             && diagnosis.nodes().all(|name| document.now.iter().any(|status| status.node == name && has_left(status)))
     };
-    let fails_clients = |diagnosis: &Diagnosis| match diagnosis.effect {
-        Some(Effect::ClientsFailing) => {
-            let is_between_nodes = diagnosis.is_obstacle() || diagnosis.tags.contains(&Tag::Tls);
-            diagnosis.source != Source::Check && !is_between_nodes && !has_left(diagnosis)
-        }
-        Some(Effect::MemberOut) => stops_serving_node(diagnosis),
-        _ => false,
+    let fails_clients = |diagnosis: &Diagnosis| {
+        let is_between_nodes =
+            diagnosis.is_obstacle() || diagnosis.tags.iter().any(|tag| matches!(tag, Tag::Tls | Tag::PacemakerAgent));
+        diagnosis.effect == Some(Effect::ClientsFailing)
+            && diagnosis.source != Source::Check
+            && !is_between_nodes
+            && !has_left(diagnosis)
     };
     let is_split = |diagnosis: &Diagnosis| diagnosis.effect.is_some() && diagnosis.tags.contains(&Tag::SplitBrain);
     let is_split = document.diagnoses.iter().any(is_split);
@@ -70,8 +65,9 @@ pub(super) fn service(model: &ClusterModel<'_>, document: &Document) -> Option<S
     }
     let status_of = |node: &NodeHistory<'_>| document.now.iter().find(|status| status.node == sanitize(node.name));
     let nodes = Vec::from_iter(model.data_nodes_of(ClusterId::MAIN).filter_map(|node| Some((node, status_of(node)?))));
-    let serving =
-        Vec::from_iter(nodes.iter().filter(|(_, status)| status.displayed_state() == OperationalState::Synced));
+    let serving = Vec::from_iter(
+        nodes.iter().filter(|(_, status)| status.displayed_state() == OperationalState::Synced && is_stable(status)),
+    );
     if serving.is_empty() {
         let donors = nodes.iter().filter(|(_, status)| status.displayed_state() == OperationalState::Donor);
         let donors = Vec::from_iter(donors.map(|(_, status)| status.node.as_str()));
@@ -113,11 +109,17 @@ pub(super) fn service(model: &ClusterModel<'_>, document: &Document) -> Option<S
     };
     let has_found_no_peer =
         document.diagnoses.iter().any(|found| found.effect.is_some() && found.tags.contains(&Tag::FoundNoPeer));
-    let have_missed_death =
-        serving.iter().all(|(node, _)| model.log_of(node).is_some_and(|log| model.has_missed_death(log)));
+    let missed_restarts: Option<Vec<_>> =
+        serving.iter().map(|(node, _)| model.missed_restart(model.log_of(node)?)).collect();
+    if let Some([restarted, ..]) = missed_restarts.as_deref().filter(|_| !is_proven) {
+        return Some(format!(
+            "Clients probably cannot write: {names} never logged the loss of {}, and so may have died with it.",
+            sanitize(restarted.name)
+        ));
+    }
     if let Some(since) = last_line.into_iter().flatten().max().filter(|_| !is_proven)
         && let Some((starter, _)) = nodes.iter().find(|(node, _)| has_started_since(node, since))
-        && (has_found_no_peer || have_missed_death)
+        && has_found_no_peer
     {
         let (since, starter) = (ReportTimestamp::from(since).format_time(), sanitize(starter.name));
         return Some(format!(
@@ -138,22 +140,30 @@ pub(super) fn service(model: &ClusterModel<'_>, document: &Document) -> Option<S
         [] => String::new(),
         ref names => format!(" Writes on {} are not replicated.", format_name_list(names)),
     };
-    let restarts = describe_supervisor_loop(model).unwrap_or_default();
+    let restarts = if restarted.is_empty() { String::new() } else { format!(" {restarts}") };
     Some(format!("Clients {can} write on {names}{risk}.{unreplicated}{restarts}"))
 }
 
-/// Names the nodes whose last start Pacemaker has rejected, as it did several before. Their states change every few
-/// seconds. The sentence begins with a space.
-fn describe_supervisor_loop(model: &ClusterModel<'_>) -> Option<String> {
+/// Returns the nodes that serve only until Pacemaker stops them again: it has rejected their last starts, or an open
+/// failure of its agent is on a node that is in service at this moment.
+fn nodes_restarted_by_pacemaker<'d>(model: &ClusterModel<'_>, document: &'d Document) -> Vec<&'d str> {
     let is_in_loop = |node: &&NodeHistory<'_>| {
         let Some(end) = model.end_time().filter(|_| node.live.is_refused_by_supervisor()) else { return false };
         let recent =
             node.outages.iter().filter(|outage| outage.start.at.is_some_and(|at| end - at <= SAME_EVENT_WINDOW));
         recent.count() >= MIN_STOPS_IN_LOOP
     };
-    let names = Vec::from_iter(model.nodes().filter(is_in_loop).map(|node| node.name));
-    (!names.is_empty())
-        .then(|| format!(" Pacemaker keeps stopping and restarting {}.", sanitize(&format_name_list(&names))))
+    let looping = Vec::from_iter(model.nodes().filter(is_in_loop).map(|node| sanitize(node.name)));
+    let is_of_agent =
+        |found: &&Diagnosis| found.effect.is_some() && found.tags.contains(&Tag::PacemakerAgent) && !found.is_symptom();
+    let mut names = Vec::new();
+    for status in &document.now {
+        let is_at_fault = document.diagnoses.iter().filter(is_of_agent).any(|found| found.node.contains(&status.node));
+        if looping.contains(&status.node) || (is_at_fault && status.displayed_state().is_available()) {
+            names.push(status.node.as_str());
+        }
+    }
+    names
 }
 
 /// Returns whether a document without a failure has a warning or a stopped member beside nodes that are Synced now.
@@ -162,7 +172,8 @@ fn raises_doubt_about_service(document: &Document) -> bool {
     let is_about_present = !document.describes_past() && document.range_end.is_none();
     let was_synced = document.now.iter().any(|status| status.displayed_state() == OperationalState::Synced);
     let has_warning = document.verdict == Verdict::Warning && has_state(OperationalState::Synced);
-    is_about_present && (has_warning || (was_synced && has_state(OperationalState::Stopped)))
+    let lacks_member = has_state(OperationalState::Stopped) || has_state(OperationalState::Disconnected);
+    is_about_present && (has_warning || (was_synced && lacks_member))
 }
 
 /// Says whether clients can write if no node is known to be Synced. A node without evidence of its own may still be.
@@ -196,11 +207,10 @@ fn describe_without_synced_node(model: &ClusterModel<'_>, nodes: &[(&NodeHistory
     }
     let (last_members, departed): (Vec<_>, Vec<_>) =
         unseen.iter().partition(|status| status.last_state.is_some_and(OperationalState::is_available));
-    let have_left_in_order = nodes.iter().filter(|(_, status)| status.own_log).all(|(node, _)| {
-        node.open_outage()
-            .and_then(|outage| node.intervals_of(outage).first())
-            .is_some_and(|first| matches!(first.state, OperationalState::Stopping | OperationalState::Stopped))
-    });
+    let have_left_in_order = nodes
+        .iter()
+        .filter(|(_, status)| status.own_log)
+        .all(|(node, _)| matches!(node.departure(), Some(OperationalState::Stopping | OperationalState::Stopped)));
     Some(if last_members.is_empty() {
         format!("Clients cannot write, unless {} (no log) was bootstrapped after leaving.", names(&departed))
     } else if have_left_in_order {
@@ -226,7 +236,7 @@ fn unseen_survivor_of_two<'d>(model: &ClusterModel<'_>, document: &'d Document) 
     let (dead, survivor) = if first.own_log { (first, second) } else { (second, first) };
     // Failed starts may have followed the death.
     let node = model.nodes().find(|node| sanitize(node.name) == dead.node)?;
-    let departure = node.intervals_of(node.open_outage()?).first()?.state;
+    let departure = node.departure()?;
     let is_death = |state| matches!(state, OperationalState::Killed | OperationalState::Crashed);
     let has_died = dead.own_log && (is_death(dead.state) || (is_death(departure) && dead.state.has_ended()));
     (has_died && !survivor.own_log && survivor.last_state.unwrap_or(survivor.state) == OperationalState::Synced)

@@ -51,11 +51,7 @@ pub(super) fn faults<'a>(effects: &ClusterEffects<'a>, faults: &[Fault<'_>], doc
         let mut dead = members.clone();
         dead.retain(|member| has_died_unnoticed(member.node) && !is_blamed(&member.status.node));
         let check = if dead.is_empty() {
-            let check = finding_for("cluster-out-of-service", &members, effects.model);
-            match effects.last_of_down_cluster.filter(|node| !is_departure_missing(node)) {
-                Some(last) => check.with_text("last", last.name),
-                None => check,
-            }
+            describe_cluster_outage(&members, effects)
         } else {
             let names = format_name_list(&Vec::from_iter(dead.iter().map(|member| member.node.name)));
             finding_for("member-died-unnoticed", &dead, effects.model)
@@ -65,8 +61,15 @@ pub(super) fn faults<'a>(effects: &ClusterEffects<'a>, faults: &[Fault<'_>], doc
         result.extend(to_fault(check, Effect::ClusterDown, &members, effects));
     }
     let mut groups: Vec<Vec<FailingMember<'_>>> = Vec::new();
+    // In logs alone, a server that is stopped or has only begun to wait is not failing, but it must not be bootstrapped.
+    for node in effects.model.nodes() {
+        let Some(status) = document.now.iter().find(|status| status.node == sanitize(node.name)) else { continue };
+        let is_out = status.state == OperationalState::Stopped || (status.awaits_primary && !failures.is_empty());
+        if effects.failing.contains_key(&status.node) || (is_out && !effects.without.contains(&status.node)) {
+            result.extend(replaced_data(FailingMember { node, status }, effects));
+        }
+    }
     for member in members {
-        result.extend(replaced_data(member, effects));
         if let Some((unit, observation)) = member.node.live.unit.filter(|(unit, _)| unit.is_masked) {
             let mut check = CheckFinding::new("member-unit-masked", member.node.name).with_text("unit", &unit.name);
             if let Some(line) = &observation.citation {
@@ -170,10 +173,18 @@ fn has_died_unnoticed(node: &NodeHistory<'_>) -> bool {
         && observed.state == OperationalState::Down
 }
 
-/// Returns whether the open outage of a node begins with a start, because its log has lost the end of the server before.
-fn is_departure_missing(node: &NodeHistory<'_>) -> bool {
-    let first = node.open_outage().and_then(|outage| node.intervals_of(outage).first());
-    first.is_some_and(|first| first.state == OperationalState::Joining)
+/// Creates the finding that no node is in service. It first cites the node that left last, if that is known.
+fn describe_cluster_outage(members: &[FailingMember<'_>], effects: &ClusterEffects<'_>) -> CheckFinding {
+    let mut check = finding_for("cluster-out-of-service", members, effects.model);
+    // An outage begins with a start if the log has lost the end of the server before.
+    let Some(last) = effects.last_of_down_cluster.filter(|node| node.departure() != Some(OperationalState::Joining))
+    else {
+        return check;
+    };
+    let mut last_first = members.to_vec();
+    last_first.sort_by_key(|member| member.node.name != last.name);
+    check.evidence = finding_for(check.check_id, &last_first, effects.model).evidence;
+    check.with_text("last", last.name)
 }
 
 /// Says in complete sentences what else is known about deaths that nothing noticed.

@@ -408,6 +408,10 @@ events! {
         /// The addresses that the nodes advertise.
         addresses: CompactString,
     },
+    /// Derived: the node `peer`, which has no log, has joined from `host` under the `name` of another member.
+    "name-copied" => NameCopied { peer: CompactString, name: CompactString, host: CompactString },
+    /// Derived: the server accepts plaintext, while the member `peer` accepts only TLS.
+    "peer-requires-tls" => PeerRequiresTls { peer: CompactString },
     /// Derived: a node outside the running cluster has data with a state UUID that the cluster never had.
     "other-history" => OtherHistory { member: CompactString, own: Gtid, group: Gtid },
     /// Derived: this node became a member under the all-zero state UUID, and the nodes have not received an SST from one

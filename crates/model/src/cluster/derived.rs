@@ -168,11 +168,28 @@ impl ClusterModel<'_> {
         events
     }
 
+    /// Returns the event for a server that its peers have lost, and whose log goes on only with a new boot of its host.
+    fn host_death_event(&self, id: LogId) -> Option<DerivedEvent> {
+        let log = &self.logs[id];
+        let process = log.processes.last().filter(|last| last.is_running() && last.is_followed_by_boot())?;
+        self.node_of_log(id)?.current().filter(|current| current.state.has_ended() && current.start.log != id)?;
+        Some(DerivedEvent {
+            log: id,
+            phase: log.current_phase(),
+            line: process.absence.as_ref()?.line.clone(),
+            event: process.end_event(ProcessEnding::Silent),
+            occurrence: Occurrence::AtLine,
+        })
+    }
+
     /// Returns an event for each server whose log stops without a shutdown, and that its peers then lost.
     fn silent_death_events(&self) -> Vec<DerivedEvent> {
         let mut events = Vec::new();
         for (id, log) in logs_with_ids(self.logs) {
-            let Some(end) = self.silent_end(id).filter(|end| end.is_lost_by_peers) else { continue };
+            let Some(end) = self.silent_end(id).filter(|end| end.is_lost_by_peers) else {
+                events.extend(self.host_death_event(id));
+                continue;
+            };
             let Some((_, _, text)) = &log.last_line else { continue };
             let Some(process) = log.processes.last() else { continue };
             events.push(DerivedEvent {

@@ -34,10 +34,11 @@ impl<'a> ClusterModel<'a> {
         }
     }
 
-    /// Returns whether a node has peers, and the servers of all of them were seen not to be running.
+    /// Returns whether a node has peers, and the servers of all of them were shut down or seen not to be running.
     fn are_peers_stopped(&self, node: &NodeHistory<'_>) -> bool {
         let mut peers = self.data_nodes_of(node.cluster).filter(|peer| peer.name != node.name).peekable();
-        peers.peek().is_some() && peers.all(|peer| peer.live.is_not_running())
+        peers.peek().is_some()
+            && peers.all(|peer| peer.live.is_not_running() || peer.present_state() == Some(OperationalState::Stopped))
     }
 
     /// Returns the node that left service last, if no node of the cluster is in service at the end of the evidence.
@@ -46,8 +47,8 @@ impl<'a> ClusterModel<'a> {
         self.nodes_of(cluster).find(|node| node.open_outage().is_some_and(|open| open.start == outage.start))
     }
 
-    /// Returns the data node that left service last, if it was then the only one in its primary component. Anybody can
-    /// set `safe_to_bootstrap`, so that flag counts only for a log without views.
+    /// Returns the data node that left service last, if it was then the only one in its primary component and still has
+    /// that data. Anybody can set `safe_to_bootstrap`, so that flag counts only for a log without views.
     pub fn last_member(&self, cluster: ClusterId) -> Option<&NodeHistory<'a>> {
         let was_alone = |node: &NodeHistory<'_>| match self.log_of(node) {
             Some(log) if log.membership.views().all(|(_, view)| !view.is_primary) => self.was_last_member(node),
@@ -58,12 +59,12 @@ impl<'a> ClusterModel<'a> {
             departures.push((node.open_outage()?.start.at, was_alone(node), node));
         }
         let (_, was_alone, node) = departures.into_iter().max_by_key(|(at, was_alone, _)| (*at, *was_alone))?;
-        was_alone.then_some(node)
+        (was_alone && self.older_data(node).is_none()).then_some(node)
     }
 
     /// Returns whether a node has no log, and was last seen when a primary component continued without it. It can only
     /// have become Primary again by a bootstrap, or by joining a node that was still Primary.
-    pub fn was_dropped_unseen(&self, node: &NodeHistory<'_>) -> bool {
+    pub fn was_dropped_without_log(&self, node: &NodeHistory<'_>) -> bool {
         let has_departed = |state| matches!(state, OperationalState::Disconnected | OperationalState::Unreachable);
         let Some(last) = node.current().filter(|last| node.log.is_none() && has_departed(last.state)) else {
             return false;
@@ -82,5 +83,12 @@ impl<'a> ClusterModel<'a> {
         let mut statuses = self.nodes_of(node.cluster).filter_map(|peer| peer.live.status());
         statuses
             .any(|status| status.state.is_available() && status.cluster_size.is_some_and(|size| size <= known_members))
+    }
+}
+
+impl NodeHistory<'_> {
+    /// Returns the state with which the node's open outage began, or `None` if it has no such outage.
+    pub fn departure(&self) -> Option<OperationalState> {
+        Some(self.intervals_of(self.open_outage()?).first()?.state)
     }
 }

@@ -6,9 +6,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use chrono::NaiveDateTime;
+use galera_rca_log::parse::event::GaleraId;
 
 use super::{ClusterModel, NodeHistory, NodeKey, StateInterval};
-use crate::identity::id::first_group;
+use crate::identity::id::{first_group, is_same_id, is_specific_host};
 use crate::log::Log;
 use crate::membership::View;
 use crate::thresholds::EvsTimeouts;
@@ -24,7 +25,44 @@ impl<'a> ClusterModel<'a> {
                 }
             }
         }
+        for log in self.logs {
+            for (id, _) in log.identity.namesakes.iter() {
+                if let Some((name, _)) = self.misnamed_member(log, id) {
+                    self.misnamed_members.insert((log.cluster, first_group(id)), name);
+                }
+            }
+        }
         self.deduce_by_elimination(own_intervals);
+    }
+
+    /// Returns the real name and the host of a member that shares its name with another one, if no log is its own and a
+    /// node without a log was at its host before. Such a node has probably been given a copy of an option file.
+    pub(super) fn misnamed_member(&self, log: &'a Log, id: &str) -> Option<(&'a str, &'a str)> {
+        if self.logs.iter().any(|own| own.identity.is_own_id(id)) {
+            return None;
+        }
+        let (shared_name, peers) = (self.names.name_of_id(log, id)?, &log.identity.peers);
+        let (host, _) = peers.iter().find(|(_, peer)| is_same_id(&peer.value, id))?;
+        let earlier = peers.facts_for(host).take_while(|peer| !is_same_id(&peer.value, id));
+        let names = BTreeSet::from_iter(earlier.filter_map(|peer| self.names.name_of_id(log, &peer.value)));
+        let [name] = Vec::from_iter(names.into_iter().filter(|name| *name != shared_name))[..] else { return None };
+        let has_log = self.logs.iter().any(|own| own.cluster == log.cluster && own.belongs_to(name));
+        (!has_log).then_some((name, host))
+    }
+
+    /// Returns the real name of the one among `members` that has wrongly joined as `name`, if it is still in the last view
+    /// of `log`. One that has left since may have failed to join, so a message about `name` may be about its donor.
+    pub(super) fn lasting_namesake(&self, log: &Log, members: &'a [GaleraId], name: &str) -> Option<&'a str> {
+        members.iter().find_map(|id| {
+            let real_name = self.misnamed_members.get(&(log.cluster, first_group(id)))?;
+            let (_, last_view) = log.membership.views().next_back()?;
+            (self.names.name_of_id(log, id) == Some(name) && last_view.members.contains(id)).then_some(*real_name)
+        })
+    }
+
+    /// Returns the host from which a peer last saw the node connect, whatever address the node itself advertises.
+    pub fn address_seen_by_peers(&self, node: &NodeHistory<'_>) -> Option<&'a str> {
+        self.names.last_host(node.cluster, node.name).filter(|host| is_specific_host(host))
     }
 
     fn deduce_by_elimination(&mut self, own_intervals: &BTreeMap<NodeKey<'a>, Vec<StateInterval>>) {

@@ -87,6 +87,8 @@ pub struct ClusterModel<'a> {
     display_names: HashMap<NodeKey<'a>, &'a str>,
     /// Names that no line gives together with the member's UUID, keyed by cluster and the first group of that UUID.
     deduced_names: HashMap<NodeKey<'a>, &'a str>,
+    /// The nodes without a log that have joined under the name of another member, with the same keys.
+    misnamed_members: HashMap<NodeKey<'a>, &'a str>,
     /// For each cluster, the sorted times at which any of its nodes returned to service.
     recoveries: BTreeMap<ClusterId, Vec<NaiveDateTime>>,
     /// The positions in the `grastate.dat` files.
@@ -157,6 +159,7 @@ impl<'a> ClusterModel<'a> {
             nodes: BTreeMap::new(),
             display_names: display_names.collect(),
             deduced_names: HashMap::default(),
+            misnamed_members: HashMap::default(),
             recoveries: BTreeMap::new(),
             saved_positions,
             ongoing_splits: ongoing_splits(&Vec::from_iter(logs), &lineages),
@@ -266,9 +269,8 @@ impl<'a> ClusterModel<'a> {
 
     /// Returns the name of the member with this UUID or short ID in the cluster of `log`.
     pub fn name_of_id(&self, log: &Log, id: &str) -> Option<&'a str> {
-        let deduced_names: &HashMap<NodeKey<'_>, &'a str> = &self.deduced_names;
-        let deduced = || deduced_names.get(&(log.cluster, first_group(id))).copied();
-        self.names.name_of_id(log, id).or_else(deduced)
+        let find = |names: &HashMap<NodeKey<'_>, &'a str>| names.get(&(log.cluster, first_group(id))).copied();
+        find(&self.misnamed_members).or_else(|| self.names.name_of_id(log, id)).or_else(|| find(&self.deduced_names))
     }
 
     /// Returns the latest time in any log.

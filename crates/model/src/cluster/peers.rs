@@ -77,7 +77,10 @@ pub(super) fn collect_observations<'a>(model: &ClusterModel<'a>) -> BTreeMap<Nod
                     let own = Observation { report: Report::Synced, moment, at, order };
                     observations.entry((log.cluster, log.name())).or_default().push(own);
                 }
-                MembershipChange::Synced(name) => observe(Some(sender(name)), Report::Synced),
+                MembershipChange::Synced(name) => {
+                    observe(Some(sender(name)), Report::Synced);
+                    observe(model.lasting_namesake(log, members, name), Report::Synced);
+                }
                 MembershipChange::Joining(name) => observe(Some(sender(name)), Report::Joining),
                 MembershipChange::View(view) => {
                     members = &view.members;

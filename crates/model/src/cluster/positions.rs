@@ -35,6 +35,10 @@ pub struct FinalPosition {
     pub(super) last_shutdown: Option<LoggedPosition>,
     /// What the first of those starts read from `grastate.dat`.
     pub(super) first_saved_state: Option<Gtid>,
+    /// The highest seqno that a recovery has read from the data since the node was last a member.
+    recovered: Option<i64>,
+    /// A later recovery has read a lower one, or Pacemaker's agent has found the data before the last shutdown.
+    pub(super) has_moved_back: bool,
     /// The highest seqno that the node logged. It has at least this seqno, except for writes lost in a crash.
     pub at_least: Option<i64>,
     /// The seqno at which the node left the group, or at which the other members continued without it.
@@ -210,7 +214,14 @@ impl FinalPosition {
                 }
             }
             Event::RecoveredPosition { uuid, seqno } if *seqno >= 0 || is_nil_uuid(uuid) => {
-                self.stored = logged(*uuid, *seqno, false);
+                self.has_moved_back |= *seqno >= 0 && Some(*seqno) < self.recovered;
+                (self.stored, self.recovered) = (logged(*uuid, *seqno, false), self.recovered.max(Some(*seqno)));
+            }
+            // The agent reads the seqno that the shutdown has saved, unless the files have been replaced.
+            Event::AgentPosition { seqno: seqno @ 1.. } => {
+                if let Some(shutdown) = self.at_shutdown.take_if(|shutdown| *seqno < shutdown.gtid.seqno) {
+                    (self.stored, self.has_moved_back) = (logged(shutdown.gtid.uuid, *seqno, false), true);
+                }
             }
             Event::ProviderLoad { position: Some(gtid), .. } if gtid.seqno >= 0 => {
                 self.stored = logged(gtid.uuid, gtid.seqno, false);
@@ -260,6 +271,7 @@ impl FinalPosition {
     fn enter_primary(&mut self) {
         (self.stored, self.at_shutdown, self.at_most, self.safe_to_bootstrap) = (None, None, None, None);
         (self.last_shutdown, self.first_saved_state, self.has_failed_start) = (None, None, false);
+        (self.recovered, self.has_moved_back) = (None, false);
     }
 }
 

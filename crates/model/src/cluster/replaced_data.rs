@@ -5,10 +5,10 @@
 //! the seqno -1 alone proves nothing.
 
 use chrono::{DateTime, TimeDelta};
-use galera_rca_log::parse::event::Event;
+use galera_rca_log::parse::event::Gtid;
 
 use super::positions::LoggedPosition;
-use super::{ClusterModel, NodeHistory};
+use super::{ClusterModel, Moment, NodeHistory};
 use crate::thresholds::CLOCK_SKEW;
 
 /// Data that is older than the last clean shutdown of its node.
@@ -28,19 +28,20 @@ impl ClusterModel<'_> {
         let shutdown = position.last_shutdown?;
         let collected = self.saved_positions.iter().find(|saved| saved.node == node.name);
         let collected = collected.filter(|_| node.live.collection.is_some()).map(|saved| saved.gtid.clone());
-        let saved = position.first_saved_state.or(collected)?;
-        if saved.uuid != shutdown.gtid.uuid || saved.seqno >= shutdown.gtid.seqno {
-            return None;
-        }
-        let seqno = position.stored.map(|stored| stored.gtid.seqno).or(Some(saved.seqno)).filter(|seqno| *seqno >= 0);
-        let is_older = match seqno {
-            Some(seqno) => seqno < shutdown.gtid.seqno,
-            None => {
-                let mut later = self.logs[id].event_log.events.iter().filter(|timed| timed.at > shutdown.line.at);
-                later.any(|timed| matches!(timed.event, Event::ViewRestored))
-                    || age_of_state_file(node, &shutdown) > Some(CLOCK_SKEW)
-            }
-        };
+        let is_earlier = |gtid: &&Gtid| gtid.uuid == shutdown.gtid.uuid && gtid.seqno < shutdown.gtid.seqno;
+        let saved = position.first_saved_state.as_ref().or(collected.as_ref()).filter(is_earlier);
+        let current = position.stored.as_ref().map(|stored| &stored.gtid).or(saved);
+        let seqno = current.filter(is_earlier).map(|gtid| gtid.seqno).filter(|seqno| *seqno >= 0);
+        // The copy may have been restored after other starts, which still found the position of the shutdown.
+        let recovery = self.logs[id].quorum.recovery.as_ref();
+        let has_older_files = recovery
+            .is_some_and(|record| shutdown.line.is_above(Moment::new(self.logs, id, record.start.line.position)))
+            || (collected.iter().any(|gtid| is_earlier(&gtid))
+                && age_of_state_file(node, &shutdown) > Some(CLOCK_SKEW));
+        let has_advanced =
+            current.is_some_and(|gtid| gtid.uuid != shutdown.gtid.uuid || gtid.seqno > shutdown.gtid.seqno);
+        let is_older =
+            ((saved.is_some() || position.has_moved_back) && seqno.is_some()) || (has_older_files && !has_advanced);
         is_older.then_some(OlderData { shutdown, seqno })
     }
 }

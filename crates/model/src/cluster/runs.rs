@@ -1,7 +1,6 @@
 //! Determines how the latest starts of a node's server went.
 
 use chrono::NaiveDateTime;
-use galera_rca_log::parse::event::Event;
 use galera_rca_log::parse::vocabulary::ProcessEnding;
 
 use super::{Basis, ClusterModel, NodeHistory, StateInterval};
@@ -154,7 +153,8 @@ impl<'a> ClusterModel<'a> {
             return LastRun::Serving;
         }
         // Lines before the first start line, such as those of an entrypoint, do not show that a member ran.
-        let has_restored_view = log.last_process_events().any(|timed| matches!(timed.event, Event::ViewRestored));
+        let has_restored_view =
+            log.quorum.recovery.as_ref().is_some_and(|record| record.start.phase.process == last.number);
         let follows_crash = runs.next().is_some_and(|previous| {
             let was_member = previous.synced || (!previous.start_seen && has_restored_view);
             was_member && !matches!(previous.ending, ProcessEnding::Shutdown | ProcessEnding::Abort)

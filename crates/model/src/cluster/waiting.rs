@@ -64,7 +64,7 @@ pub enum Absence {
     Down,
     /// Its log shows it running after the saved view, but the waiting node cannot reach it.
     Unreachable,
-    /// Its log was not given.
+    /// Its log was not given, or only stops.
     Unknown,
 }
 
@@ -260,6 +260,9 @@ impl<'a> ClusterModel<'a> {
         let Some((current, own_log)) = node.and_then(|node| node.current().zip(self.log_of(node))) else {
             return if record.was_refused && !has_timeouts { Absence::Down } else { Absence::Unknown };
         };
+        if current.state == OperationalState::Unreachable && !record.was_refused {
+            return Absence::Unknown;
+        }
         if current.state.has_ended() || current.state == OperationalState::Stopping {
             return Absence::Down;
         }

@@ -115,7 +115,7 @@ impl<'a> NodeResolver<'a> {
     }
 
     /// Returns the host at which a peer last saw the node with this name or ID.
-    fn last_host(&self, cluster: ClusterId, node: &str) -> Option<&'a str> {
+    pub(crate) fn last_host(&self, cluster: ClusterId, node: &str) -> Option<&'a str> {
         let PeerSightings { by_id, latest_by_name } = self.sightings();
         let candidates =
             by_id.get(cluster, id::first_group(node)).iter().map(|sighting| self.sighting_details(*sighting));

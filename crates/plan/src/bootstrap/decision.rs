@@ -184,7 +184,10 @@ fn missing_node_refusals(evidence: &BootstrapEvidence) -> Vec<Refusal> {
     match evidence.cluster_size {
         Some(size) if node_count + evidence.exempt_members.len() < size => {
             refusals.push(Refusal::new(
-                format!("the cluster has {size} nodes, but the input covers only {node_count}"),
+                format!(
+                    "the cluster has {size} nodes, but the input covers only {}",
+                    node_count + evidence.exempt_members.len()
+                ),
                 "the state files or logs of the other nodes. For an arbitrator, use --without NAME",
             ));
         }

@@ -274,6 +274,10 @@ fn state_from_logs(model: &ClusterModel<'_>, own_logs: &[LogId]) -> NodeEvidence
         (shutdown_position, node.marked_safe, node.at_most) = (None, None, None);
         node.has_lost_state_file = true;
     }
+    let history = own_logs.last().and_then(|&id| model.node_of_log(id));
+    if history.and_then(|own| model.older_data(own)).is_some_and(|older| older.seqno.is_none()) && !ends_with_recovery {
+        (node.position, shutdown_position) = (None, None);
+    }
     let end_times = own_logs.iter().filter_map(|&id| model.logs()[id].last_time);
     let last_process = own_logs.last().and_then(|&id| model.logs()[id].last_process());
     let is_silent = own_logs.last().is_some_and(|&id| model.silent_end(id).is_some());

@@ -85,9 +85,13 @@ fn is_in_the_way(obstacle: &Obstacle, step: &Step, is_on_member: bool) -> bool {
 
 /// Returns whether a member has the same mistake that keeps another node out, with an exact edit for its next start.
 fn repeats_fault(obstacle: &Obstacle, repairs: &Repairs) -> bool {
+    let is_repaired = |other: &Obstacle| {
+        !other.is_latent
+            || repairs.state.nodes.iter().any(|node| other.is_on(&node.name) && node.condition == Condition::Down)
+    };
     obstacle.is_latent
         && matches!(obstacle.repair.change, Change::SetOption(_))
-        && repairs.obstacles.iter().any(|other| other.check_id == obstacle.check_id && !other.is_latent)
+        && repairs.obstacles.iter().any(|other| other.check_id == obstacle.check_id && is_repaired(other))
 }
 
 /// Returns whether a node is in the primary component after the steps `earlier`.

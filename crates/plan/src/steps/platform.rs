@@ -377,7 +377,7 @@ impl Steps<'_> {
                      run `{end_standby}`. If pcs status shows maintenance mode, and nobody is working on the cluster, run \
                      `{end_maintenance}`."
                 );
-                let outline = "Start {nodes}. End any ban or maintenance mode.";
+                let outline = "Start {nodes}. End any forgotten ban or maintenance mode.";
                 step.outlined(outline).unless(text, Vec::new())
             }
             _ => step,
@@ -437,9 +437,9 @@ impl Steps<'_> {
     pub(crate) fn stop_sst_scripts(self, node: &Node) -> Option<Step> {
         let shell = self.shell(&node.name);
         let text =
-            "End what is left of the interrupted SST. Its script outlives the server, and would block the next one.";
+            "End any script that is left of the last SST. It can outlive the server, and would block the next one.";
         let step = Step::new(Rejoin, Action::Fix, text)
-            .outlined("End the interrupted SST on {nodes}.")
+            .outlined("End any leftover SST script on {nodes}.")
             .on_node(NodeRole::Joiner, node);
         let step = step.requiring(Precondition::NodeStopped).performing(&shell, Operation::StopSstScripts, Risk::Low);
         shell.supports(Operation::StopSstScripts).then_some(step)

@@ -7,6 +7,7 @@ use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{Diagnosis, Document};
 use galera_rca_model::thresholds::SAME_EVENT_WINDOW;
 use galera_rca_rules::tag::Tag;
+use galera_rca_text::prose::format_name_list;
 
 /// The most events that the screen shows.
 const MAX_EVENTS: usize = 5;
@@ -86,6 +87,25 @@ impl<'a> Causes<'a> {
         let later = trigger.split_off(trigger.iter().take_while(|event| is_earlier(event)).count());
         Self { trigger, faults, later }
     }
+}
+
+/// Says that Pacemaker has not tried to start the servers that are down, unless a diagnosis or its own state says why.
+pub(super) fn describe_idle_pacemaker(document: &Document) -> Option<String> {
+    let nodes = &document.repairs.state.nodes;
+    let is_of_agent = |found: &Diagnosis| !found.is_resolved() && found.tags.contains(&Tag::PacemakerAgent);
+    // The agent starts no server of a stopped cluster until all nodes have reported their positions.
+    let may_wait = nodes.iter().all(|node| !node.condition.accepts_connections()) && !document.is_cluster_stopped();
+    if may_wait || document.diagnoses.iter().any(is_of_agent) {
+        return None;
+    }
+    let names = Vec::from_iter(nodes.iter().filter(|node| node.may_be_held()).map(|node| node.name.as_str()));
+    (!names.is_empty()).then(|| {
+        format!(
+            "Pacemaker has not started the server on {} again. It may be stopped or in maintenance mode, or the resource may be \
+             disabled or banned; pcs status shows which.",
+            format_name_list(&names)
+        )
+    })
 }
 
 /// Returns whether a diagnosis is no failure yet, but is in the way of a node that has to join.

@@ -219,6 +219,7 @@ impl<'a> FirstScreen<'a> {
             entries.push(rows);
         }
         entries.extend(causes.faults.iter().take(MAX_FAULTS).map(|fault| self.describe_fault(fault)));
+        entries.extend(causes::describe_idle_pacemaker(self.document).map(|text| vec![Paragraph::prose(text)]));
         self.has_several_causes = entries.len() > 1;
         for (number, mut paragraphs) in (1..).zip(entries) {
             let number = if self.has_several_causes { format!("{number}. ") } else { String::new() };
@@ -243,7 +244,9 @@ impl<'a> FirstScreen<'a> {
             EventKind::Kill if event.nodes.len() > 1 => "after ",
             _ => "",
         };
-        let at = if event.is_noticed_death { event.until.or(event.at) } else { event.at };
+        let is_one_failure =
+            matches!(event.kind, EventKind::FailedStart | EventKind::FailedTransfer) && event.count == 1;
+        let at = if event.is_noticed_death || is_one_failure { event.until.or(event.at) } else { event.at };
         let time = at.map(|at| format!("{bound}{} ", self.format_time(at))).unwrap_or_default();
         // The logs of one side of a partition do not show whether the other side was cut off or died.
         let is_one_side = event.kind == EventKind::Partition && event.nodes.len() > 1;
@@ -260,16 +263,16 @@ impl<'a> FirstScreen<'a> {
     /// Returns the cause of a fault with its node and its time, and the line that proves it.
     fn describe_fault(&self, fault: &Diagnosis) -> Vec<Paragraph> {
         let document = self.document;
-        let mut text = fault.cause.as_str();
+        let mut text = fault.cause.clone();
         let mut events = document.headline_incident().into_iter().flat_map(|incident| &incident.events);
         // The weights matter only if they are the fault, or if the fault has cost a node its quorum in this incident.
         let removes_votes = fault.source == Source::Model
             || fault.tags.iter().any(|tag| matches!(tag, Tag::Departure | Tag::ServerDeath));
         let has_cost_quorum = removes_votes && events.any(|event| event.kind == EventKind::Partition);
         if !fault.tags.contains(&Tag::QuorumArithmetic) && !has_cost_quorum {
-            let essential =
-                document.history.quorum_losses.iter().rev().find_map(|loss| text.strip_suffix(&loss.reason));
-            text = essential.map(str::trim_end).filter(|essential| !essential.is_empty()).unwrap_or(text);
+            for loss in &document.history.quorum_losses {
+                text = text.replace(&format!(" {}", loss.reason), "");
+            }
         }
         let is_named = !fault.node_known || fault.nodes().any(|node| text.contains(node));
         let node = if is_named { String::new() } else { format!("On {}: ", fault.node) };

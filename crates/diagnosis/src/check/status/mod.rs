@@ -11,6 +11,7 @@ pub(crate) mod node;
 use std::collections::BTreeMap;
 
 pub use cluster::NodePosition;
+use galera_rca_model::cluster::ClusterModel;
 use galera_rca_node::status::StatusSnapshot;
 
 use super::CheckFinding;
@@ -61,9 +62,18 @@ pub fn write_rate(snapshots: &[StatusSnapshot], interval: Option<f64>) -> Option
 }
 
 /// Lets collected option files say why a server runs without Galera. Returns false if their own check reports that.
-pub(crate) fn qualify_standalone(finding: &mut CheckFinding, nodes: &[super::NodeConfig]) -> bool {
+pub(crate) fn qualify_standalone(
+    finding: &mut CheckFinding,
+    nodes: &[super::NodeConfig],
+    model: &ClusterModel<'_>,
+) -> bool {
     let node = nodes.iter().find(|node| node.is_collected() && finding.node.contains(&node.name));
     let Some(node) = node.filter(|_| finding.check_id == "status-replication-off") else { return true };
     finding.check_id = "status-options-not-loaded";
+    let live = model.nodes().find(|known| known.name == node.name).map(|known| &known.live);
+    if let Some((unit, _)) = live.and_then(|live| live.unit).filter(|(unit, _)| !unit.is_active) {
+        let start = format!("It was started by hand or by another supervisor, because {} is not active", unit.name);
+        *finding = finding.clone().with_text("start", start);
+    }
     node.is_galera_enabled()
 }

@@ -76,8 +76,8 @@ pub(crate) fn log_findings<'a>(
         cluster_keys: cluster_keys(logs),
     };
     let groups = builder.group_by_incident(roots.into_values(), incidents);
-    let (groups, scopes): (Vec<_>, Vec<_>) =
-        groups.into_iter().filter_map(|group| builder.scope(&group.recent).map(|scope| (group, scope))).unzip();
+    let scoped = groups.into_iter().filter_map(|group| builder.scope(&group.recent).map(|scope| (group, scope)));
+    let (groups, scopes): (Vec<_>, Vec<_>) = scoped.filter(|(_, scope)| !scope.is_false_death(causality.model)).unzip();
     let resolutions = recovery::resolve_all(causality.model, &scopes);
     let has_error = scopes.iter().any(|scope| scope.rule.severity >= Severity::Error);
     let lacks_member_log = has_error && !missing::absent_members(logs).is_empty();

@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use galera_rca_document::Resolution;
 use galera_rca_model::cluster::incidents::{IncidentId, Incidents};
 use galera_rca_model::cluster::retries::RetriedTransfer;
-use galera_rca_model::cluster::{ClusterModel, Moment, NodeHistory, NodeKey, Outage};
+use galera_rca_model::cluster::{Basis, ClusterModel, Moment, NodeHistory, NodeKey, Outage, StateInterval};
 use galera_rca_model::ids::{ClusterId, logs_with_ids};
 use galera_rca_model::process::ServerProcess;
 use galera_rca_model::state::OperationalState;
@@ -154,6 +154,9 @@ impl<'a> FaultScope<'a> {
         if self.is_failed_backup && own.is_empty() {
             return Some((self.last, Resolution::Rejoin));
         }
+        if let Some(bootstrap) = self.end_of_wait_for_bootstrap(model) {
+            return Some((bootstrap, Resolution::Rejoin));
+        }
         if !own.is_empty() {
             let ends: Option<Vec<_>> = own.iter().map(|&tied| self.end_for_node(model, tied, faults)).collect();
             return ends?.into_iter().max_by_key(|(line, _)| line.at);
@@ -173,6 +176,28 @@ impl<'a> FaultScope<'a> {
         let restart = self.next_restart(model).filter(|_| others.is_empty()).map(|line| (line, Resolution::Restart));
         let commit = self.resumed_commits(model).filter(|_| others.is_empty()).map(|line| (line, Resolution::Status));
         restart.or(commit).or_else(|| self.expiry(model).filter(|_| may_expire && self.was_logged_in_service(model)))
+    }
+
+    /// Returns the first return of any node to service, if the fault is that a supervisor does not bootstrap the cluster.
+    fn end_of_wait_for_bootstrap(&self, model: &ClusterModel<'_>) -> Option<Moment> {
+        if !self.rule.prevents_bootstrap || !self.rule.has_tag(Tag::SupervisorReaction) {
+            return None;
+        }
+        let returns = model.data_nodes_of(self.cluster).flat_map(|node| &node.outages).filter_map(|outage| outage.end);
+        returns.filter(|end| end.at > self.last.at).min_by_key(|end| end.at)
+    }
+
+    /// Returns whether a peer has taken a node for dead, although that node's own log shows that it only lost its quorum.
+    pub(crate) fn is_false_death(&self, model: &ClusterModel<'_>) -> bool {
+        let has_survived = |tied: &NodeOutage<'_>| {
+            let intervals = tied.node.intervals_of(tied.outage);
+            let is_running =
+                |own: &StateInterval| own.state == OperationalState::NonPrimary && own.basis == Basis::OwnLog;
+            !intervals.is_empty() && intervals.iter().all(is_running) && tied.node.live.status().is_some()
+        };
+        self.rule.blame == Blame::Peer
+            && self.rule.has_tag(Tag::ServerDeath)
+            && matches!(&self.own_outages(model)[..], [only] if has_survived(only))
     }
 
     /// Returns whether a donor blames a joiner that had already rejoined. The donor's script does not notice that its
@@ -335,6 +360,8 @@ impl<'a> FaultScope<'a> {
                 if log_id == self.last.log { process.number > self.process } else { start.at > self.last.at };
             if !is_later {
                 failed_stage = Some(stage(process));
+            } else if self.rule.has_tag(Tag::CheckedAfterJoin) && !process.synced {
+                continue;
             } else if failed_stage.is_some_and(|failed| stage(process) > failed)
                 || (could_recur(process) && has_other_cause(start))
             {

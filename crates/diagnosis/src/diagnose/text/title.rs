@@ -48,7 +48,7 @@ impl DiagnosisNodes<'_> {
         } else if self.also_on.is_empty() {
             cause
         } else {
-            format!("{cause} This also happened on {} at the same time.", format_name_list(&self.also_on))
+            format!("{cause} This also happened on {}.", format_name_list(&self.also_on))
         }
     }
 

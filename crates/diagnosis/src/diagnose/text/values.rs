@@ -15,9 +15,11 @@ use galera_rca_model::cluster::arbitrator::is_arbitrator;
 use galera_rca_model::compare::resolve::{NodeResolver, first_peer_host, host_of_node, name_of_host};
 use galera_rca_model::facts::LogFact;
 use galera_rca_model::identity::id::host_of;
+use galera_rca_model::identity::id::is_specific_host;
 use galera_rca_model::ids::LogId;
 use galera_rca_model::log::Log;
 use galera_rca_model::recent::MAX_LOGS;
+use galera_rca_model::state::OperationalState;
 use galera_rca_readiness::Requirement;
 use galera_rca_rules::command::platform::{Platform, Supervisor};
 use galera_rca_rules::placeholder::{FACTS, TemplateSegment, parse_template};
@@ -75,9 +77,21 @@ impl Placeholders for MatchPlaceholders<'_> {
                 Some((failed.intended_option()?.to_owned(), CaptureType::Identifier))
             }
             "member_addresses" => {
-                let addresses = self.other_members().filter_map(|log| log.facts.get(LogFact::NodeAddress));
+                let address_of = |log: &'_ Log| {
+                    let seen = self.model.address_seen_by_peers(self.model.node(log.cluster, log.name())?);
+                    seen.or(log.facts.get(LogFact::NodeAddress).filter(|own| is_specific_host(own))).map(str::to_owned)
+                };
+                let addresses = self.other_members().filter_map(address_of);
                 let list = Vec::from_iter(BTreeSet::from_iter(addresses)).join(",");
                 (!list.is_empty()).then_some((list, CaptureType::Text))
+            }
+            "seen_address" => {
+                let node = self.model.node_of_log(self.blamed.log?)?;
+                Some((self.model.address_seen_by_peers(node)?.to_owned(), CaptureType::Host))
+            }
+            "unproven_death" => {
+                let state = self.model.node_of_log(self.rule_match.log)?.present_state()?;
+                (state == OperationalState::Unreachable).then(|| ("froze or died".to_owned(), CaptureType::Text))
             }
             "member_cluster_name" => Some((self.model.last_cluster_name()?.to_owned(), CaptureType::Text)),
             "member_provider" => {
@@ -318,7 +332,12 @@ impl<'a> MatchPlaceholders<'a> {
                 let name = blamed.single()?;
                 host_of_node(names, logs, observer, name).or(Some(name)).filter(|host| !host.contains([' ', ',']))
             }
-            _ => first_peer_host(&logs[observer]),
+            _ => {
+                // Only a peer that is in service can answer a check.
+                let listed = Vec::from_iter(logs[observer].configured_peers());
+                let member = self.other_members().map(Log::name).find(|name| listed.contains(name));
+                member.or_else(|| first_peer_host(&logs[observer]))
+            }
         }
     }
 

@@ -1,23 +1,86 @@
-//! Compares the cluster address with which each server was started with the addresses that the nodes have logged.
+//! Compares the addresses and the name with which each server was started with those in the other logs.
 
 use std::collections::BTreeSet;
 
 use galera_rca_log::parse::event::Event;
 
 use super::{DerivedEvent, Occurrence};
-use crate::cluster::ClusterModel;
+use crate::cluster::{ClusterModel, NodeHistory};
 use crate::facts::LogFact;
 use crate::identity::address_source;
+use crate::identity::history::IdentityFact;
 use crate::identity::id::{host_of, is_specific_host, looks_like_ip_address};
+use crate::ids::logs_with_ids;
 use crate::log::Log;
+use crate::platform::detect_platform;
+
+/// Returns the events of all logs.
+pub(super) fn derive_events(model: &ClusterModel<'_>) -> Vec<DerivedEvent> {
+    let mut events = wrong_cluster_addresses(model);
+    events.extend(copied_names(model));
+    // The files that `collect` gathers with the state files show the TLS settings exactly.
+    if model.saved_positions.is_empty() {
+        events.extend(members_beside_tls(model));
+    }
+    events
+}
+
+/// Returns an event for each member in service that accepts plaintext, while another one accepts only TLS.
+fn members_beside_tls(model: &ClusterModel<'_>) -> Vec<DerivedEvent> {
+    let listens_with = |node: &NodeHistory<'_>, scheme| {
+        let address = model.log_of(node).and_then(|log| log.facts.get(LogFact::ListenAddress));
+        node.is_serving() && address.is_some_and(|address| address.starts_with(scheme))
+    };
+    let mut events = Vec::new();
+    let Some(strict) = model.nodes().find(|node| listens_with(node, "ssl://")) else { return events };
+    for node in model.nodes_of(strict.cluster).filter(|node| listens_with(node, "tcp://")) {
+        let Some((id, log)) = node.log.zip(model.log_of(node)) else { continue };
+        let Some(line) = log.last_primary_view.clone() else { continue };
+        let event = Event::PeerRequiresTls { peer: strict.name.into() };
+        events.push(DerivedEvent { log: id, phase: log.current_phase(), line, event, occurrence: Occurrence::AtLine });
+    }
+    events
+}
+
+/// Returns an event for each node without a log that is out of service, and last joined under the name of another.
+fn copied_names(model: &ClusterModel<'_>) -> Vec<DerivedEvent> {
+    let mut events = Vec::new();
+    for (id, log) in logs_with_ids(model.logs()) {
+        for (uuid, namesake) in log.identity.namesakes.iter() {
+            let Some((node, host)) = model.misnamed_member(log, uuid) else { continue };
+            if model.node(log.cluster, node).is_some_and(|known| known.is_serving()) {
+                continue;
+            }
+            let mut joins =
+                log.identity.peers.facts_for(host).filter_map(|peer| model.names.name_of_id(log, &peer.value));
+            let Some(name) = joins.next_back().filter(|name| *name != node) else { continue };
+            events.push(DerivedEvent {
+                log: id,
+                phase: log.current_phase(),
+                line: namesake.first_line.clone(),
+                event: Event::NameCopied { peer: node.into(), name: name.into(), host: host.into() },
+                occurrence: Occurrence::AtLine,
+            });
+        }
+    }
+    events.sort_by_key(|event| (event.log, event.line.position.file, event.line.position.line));
+    events
+}
 
 /// Returns an event for each server that has not joined, and whose cluster address has no address of any node.
-pub(super) fn derive_events(model: &ClusterModel<'_>) -> Vec<DerivedEvent> {
+fn wrong_cluster_addresses(model: &ClusterModel<'_>) -> Vec<DerivedEvent> {
     let mut events = Vec::new();
     for node in model.nodes() {
         let Some((id, log)) = node.log.zip(model.log_of(node)) else { continue };
         let Some((phase, line)) = &log.last_connection_attempt else { continue };
-        let listed = listed_hosts(log);
+        let mut listed = listed_hosts(log);
+        if listed.iter().any(|host| !looks_like_ip_address(host)) && detect_platform(log).is_host() {
+            // The attempts that time out show what the names resolve to.
+            let is_recent = |fact: &IdentityFact| fact.last_seen_at(&log.clock) >= log.cluster_time(line.position.time);
+            let dialed =
+                log.identity.target_hosts.iter().filter(|(host, fact)| looks_like_ip_address(host) && is_recent(fact));
+            listed = dialed.map(|(host, _)| host).collect();
+        }
         let has_connected = log.process(phase.process).is_none_or(|process| process.connected.is_some());
         if has_connected || listed.is_empty() || !listed.iter().all(|host| looks_like_ip_address(host)) {
             continue;

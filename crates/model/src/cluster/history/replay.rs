@@ -472,12 +472,16 @@ impl<'m, 'a> Replay<'m, 'a> {
         {
             return before.line.at < line.at && line.at <= after.line.at;
         }
-        let times = || node.events.iter().filter_map(|event| event.line.at);
-        let (Some(first), Some(last), Some(at)) = (times().next(), times().next_back(), line.at) else {
+        let (Some(last), Some(at)) = (node.events.iter().rev().find_map(|event| event.line.at), line.at) else {
             return node.events.is_empty();
         };
         if at <= last + CLOCK_SKEW {
-            return at < first && node.next_event == 0;
+            // The journal of the host may begin long before a rotated log of the server.
+            let mut earlier = node.events.iter().take_while(|event| event.line.at < Some(at));
+            let is_of_server = |event: &NodeEvent<'_>| {
+                event.is_view || matches!(event.event, Event::ServerStart { .. } | Event::Shift { .. })
+            };
+            return node.next_event == 0 && !earlier.any(is_of_server);
         }
         self.apply_events(index);
         self.apply_stored_position(index);

@@ -86,7 +86,13 @@ impl<'a> QuorumAnswers<'a> {
             let start = Moment::new(self.model.logs(), wait.log, wait.start.line.position);
             !wait.missing.is_empty() && waiting.iter().any(|span| start.is_above(span.last))
         };
-        let recovery = self.recovery_waits.iter().find(is_waiting).map(sentences::recovery_wait);
+        let waits = Vec::from_iter(self.recovery_waits.iter().filter(is_waiting));
+        let recovery = waits.iter().min_by_key(|wait| wait.missing.len()).map(|wait| {
+            let is_shared = waits
+                .iter()
+                .all(|other| other.missing.iter().map(|own| own.name).eq(wait.missing.iter().map(|own| own.name)));
+            sentences::recovery_wait(wait, (!is_shared).then(|| self.model.logs()[wait.log].name()))
+        });
         let refused = tagged(&[Tag::NoDonor]);
         let is_refused = |wait: &&DonorWait<'_>| refused.iter().any(|span| overlaps(*span, wait.span));
         let donor = self

@@ -149,8 +149,9 @@ pub(super) fn prevention(flaw: &LayoutFlaw<'_>) -> String {
     })
 }
 
-/// Names the members of the saved view that a node waits for, and says whether they are running.
-pub(super) fn recovery_wait(wait: &RecoveryWait<'_>) -> String {
+/// Names the members of the saved view that a node waits for, and says whether they are running. `node` is the name of
+/// that node, if other nodes wait for other members.
+pub(super) fn recovery_wait(wait: &RecoveryWait<'_>, node: Option<&str>) -> String {
     let absences: BTreeSet<Absence> = wait.missing.iter().map(|member| member.absence).collect();
     let mut clauses = Vec::new();
     for absence in absences {
@@ -164,7 +165,7 @@ pub(super) fn recovery_wait(wait: &RecoveryWait<'_>) -> String {
         };
         clauses.push(format!("{names}, which {state}"));
     }
-    sanitize(&format!("The saved view still needs {}.", clauses.join(", and ")))
+    sanitize(&format!("{} still needs {}.", node.unwrap_or("The saved view"), clauses.join(", and ")))
 }
 
 /// Says that a starting node has reached no data node. `names` are the arbitrators that it has reached.
