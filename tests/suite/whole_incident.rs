@@ -159,7 +159,7 @@ fn warning_of_an_earlier_incident_does_not_hide_a_split_brain() {
 
 #[test]
 fn cluster_address_of_other_hosts_is_no_blocked_port() {
-    let expected = ["lists 192.0.2.101,", "to gcomm://192.0.2.11,192.0.2.12,192.0.2.13"];
+    let expected = ["leads to 192.0.2.101,", "to gcomm://192.0.2.11,192.0.2.12,192.0.2.13"];
     assert_screen("cluster-address-of-other-hosts", &expected, &["firewall", "4567"]);
 }
 
@@ -246,7 +246,7 @@ fn start_beside_a_running_member_needs_no_bootstrap() {
 
 #[test]
 fn node_that_missed_the_death_of_its_peers_is_not_said_to_serve() {
-    let expected = ["Clients may be unable to write: no line from db2", "db3: waiting for quorum"];
+    let expected = ["Clients probably cannot write: db2 never logged", "db3: waiting for quorum"];
     assert_screen("log-ends-before-the-deaths-of-its-peers", &expected, &["could still write"]);
 }
 
@@ -472,8 +472,8 @@ fn nodes_are_checked_before_pacemaker_bans_them() {
 }
 
 #[test]
-fn node_that_is_behind_an_unexplained_position_is_not_recommended() {
-    let expected = ["--keep db3"];
+fn last_member_is_bootstrapped_although_its_log_was_rotated() {
+    let expected = ["Bootstrap db3 (seqno 25)"];
     assert_screen("last-member-with-a-rotated-log", &expected, &["--keep db1"]);
 }
 

@@ -244,6 +244,8 @@ impl ReportWriter<'_> {
                 let position = if is_last { format!(" at seqno {last_seqno}") } else { String::new() };
                 format!("the cluster stopped{position}, and {holder} has all of its transactions.")
             }
+            // That bootstrap has created the cluster.
+            Some(point) if point.seqno == Some(0) => format!("all nodes share one history up to seqno {last_seqno}."),
             Some(point) => format!("{}, and no node had a later transaction.", describe_point(point)),
             None => format!(
                 "the primary component ran without interruption from the start of the logs to seqno {last_seqno}."

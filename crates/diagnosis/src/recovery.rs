@@ -78,6 +78,9 @@ pub fn add_plan(document: &mut Document, open: OpenFaults, observed: &ClusterSta
         diagnosis.fix = fix_for(diagnosis);
     }
     document.fix = match document.headline_diagnosis() {
+        Some(headline) if headline.is_resolved() && !document.stopped_members().is_empty() => {
+            outline.or_else(|| headline.fix.clone())
+        }
         Some(headline) => headline.fix.clone(),
         None => outline,
     };

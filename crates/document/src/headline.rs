@@ -114,11 +114,14 @@ impl Headline {
                 Some(note) => format!("{title}; {note}"),
                 None => title.clone(),
             };
+            let stopped = document.stopped_members();
             let text = if label == VerdictLabel::Stopped {
                 format!("All nodes were shut down. Also found: {text}")
             } else if document.leads_with_incidents() {
                 let count = document.incidents.len() - document.count_incidents(IncidentKind::Planned);
                 format!("{count} incidents, and no failure is open. The latest failure: {text}")
+            } else if label == VerdictLabel::Recovered && !stopped.is_empty() {
+                format!("{text}; still shut down: {}", join_as_prose(&stopped))
             } else {
                 text
             };
@@ -161,6 +164,14 @@ impl Document {
     /// Returns whether there are several nodes and all of them were shut down cleanly at the end of the evidence.
     pub fn is_cluster_stopped(&self) -> bool {
         self.now.len() > 1 && self.now.iter().all(|node| node.state == OperationalState::Stopped)
+    }
+
+    /// Returns the members that are shut down while others serve clients. A report on a past time has none.
+    pub fn stopped_members(&self) -> Vec<&NodeStatus> {
+        if self.describes_past() || self.range_end.is_some() || !self.now.iter().any(|node| node.state.is_available()) {
+            return Vec::new();
+        }
+        self.now.iter().filter(|node| node.state == OperationalState::Stopped && !node.excluded).collect()
     }
 
     /// Returns whether the input is a few lines with harmless messages, which show no fault and no state of any node.
@@ -268,7 +279,8 @@ fn is_without_galera(document: &Document, node: &NodeStatus) -> bool {
 fn node_needing_attention(document: &Document) -> Option<&NodeStatus> {
     let needs_attention = |node: &&NodeStatus| match document.verdict {
         Verdict::Healthy | Verdict::Unknown if node.is_healthy() => {
-            (node.own_log || !(node.excluded || node.node == arbitrator::DEFAULT_NAME))
+            let is_data_node = !node.excluded && node.node != arbitrator::DEFAULT_NAME;
+            (node.own_log || (is_data_node && document.verdict == Verdict::Healthy))
                 && matches!(node.state, OperationalState::Stopped | OperationalState::Disconnected)
                 && (document.verdict == Verdict::Healthy || has_only_unproven_liveness(document))
         }

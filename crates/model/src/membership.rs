@@ -112,6 +112,10 @@ impl Membership {
                 // A node that is leaving logs a view in which all others are gone, which says nothing about them.
                 let is_leaving = process.stopping || self.is_aborting;
                 let mut departures = self.departures(left.iter().chain(partitioned));
+                // The node may lose its quorum before it has logged which peer it misses.
+                if !is_primary && self.misses_unnamed_peer() {
+                    departures.iter_mut().for_each(|departure| departure.kind = DepartureKind::Disconnected);
+                }
                 departures.retain(|departure| is_primary || (departure.kind != DepartureKind::Graceful && !is_leaving));
                 let members: Vec<GaleraId> = members.iter().map(|member| member.uuid).collect();
                 (self.members, self.is_relaying) = (Some(members.clone()), false);

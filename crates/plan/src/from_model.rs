@@ -236,6 +236,8 @@ impl NodeReader<'_> {
             unique,
             last_transfer: self.last_transfer(history.name),
             was_dropped: self.model.was_dropped_without_log(history),
+            was_seen_without_quorum: !present.has_own_evidence
+                && present.last_state == Some(OperationalState::NonPrimary),
             is_host_unreachable: self.sources.unreachable_hosts.contains(&history.name),
             ..Node::default()
         };

@@ -136,6 +136,9 @@ pub struct Step {
     /// Whether it removes a setting that makes every start of its nodes a bootstrap. Not serialized.
     #[serde(skip)]
     pub removes_bootstrap_setting: bool,
+    /// Whether it fails if one of its nodes is in a primary component. Not serialized.
+    #[serde(skip)]
+    pub rules_out_primary: bool,
 }
 
 /// How FIX shows a step.

@@ -72,10 +72,16 @@ pub fn unchecked_plan(repairs: &Repairs) -> Option<Plan> {
             None => !planner.can_wait_for_quorum(fault),
         });
     let is_urgent = |node: &Node| first.as_ref().is_none_or(|first| first.name == node.name);
-    planner.check_primary_component();
+    let repairs_first = planner.can_repair_before_check(&urgent);
+    if !repairs_first {
+        planner.check_primary_component(RunbookStage::Confirm);
+    }
     planner.confirm(&urgent);
     planner.prepare_containers();
     planner.fix(&urgent, is_urgent);
+    if repairs_first {
+        planner.check_primary_component(RunbookStage::Rejoin);
+    }
     planner.restart_only_member(&repairs.obstacles);
     let has_primary_component = planner.restore_primary_component().is_continue();
     if has_primary_component && (first.is_some() || !later.is_empty()) {
@@ -244,6 +250,7 @@ impl Situation {
         };
         let may_be_running =
             state.bootstrap.is_none() && nodes.iter().any(|node| is_out_of_sight(node) || is_starting(node));
+        let may_be_member = |node: &Node| node.condition == Condition::Unknown && !node.was_seen_without_quorum;
         // Such a manager does not let a server wait for quorum.
         let is_restarted = Steps::new(state).platform().restarts_servers();
         if state.kept_node().is_some_and(needs_bootstrap) {
@@ -264,7 +271,7 @@ impl Situation {
             Self::HostsMissing
         } else if can_recover(state, nodes) && !is_restarted {
             Self::Recovering
-        } else if has(Condition::Unknown) || may_have_other_nodes || may_be_running {
+        } else if nodes.iter().any(may_be_member) || may_have_other_nodes || may_be_running {
             if state.describe_unseen_cluster_risk().is_some() { Self::EvidenceMissing } else { Self::PresumedRunning }
         } else {
             Self::Stopped
@@ -513,19 +520,57 @@ impl Planner<'_> {
         sides
     }
 
-    fn check_primary_component(&mut self) {
-        let steps = self.steps;
-        if self.situation == Situation::PresumedRunning && self.nodes.iter().any(must_rejoin) {
-            let candidates = [Condition::PresumedMember, Condition::Unknown, Condition::Unreachable];
-            let with_condition = |condition: &Condition| {
-                self.nodes.iter().find(|node| {
-                    node.condition == *condition
-                        && node.unique.is_none()
-                        && (condition.is_member() || !node.needs.restart)
-                })
-            };
-            self.push(steps.check_primary(candidates.iter().find_map(with_condition)));
+    /// Returns the node on which the plan checks that the cluster is running.
+    fn presumed_primary(&self) -> Option<&Node> {
+        [Condition::PresumedMember, Condition::Unknown, Condition::Unreachable].into_iter().find_map(|condition| {
+            self.nodes.iter().find(|node| {
+                node.condition == condition && node.unique.is_none() && (condition.is_member() || !node.needs.restart)
+            })
+        })
+    }
+
+    /// Returns that node if no other one can be Primary, and the evidence suggests that it is not either.
+    fn doubtful_primary(&self) -> Option<&Node> {
+        let node = self.presumed_primary().filter(|_| self.situation == Situation::PresumedRunning)?;
+        let mut others = self.nodes.iter().filter(|other| other.name != node.name);
+        let is_out = |other: &Node| other.host.is_some() && (is_absent(other) || other.awaits_primary);
+        let is_in_doubt = node.host.is_none() || node.has_missed_death || node.may_be_frozen();
+        let is_whole_cluster = self.nodes.len() > 1 && !self.state.has_unseen_members;
+        (is_in_doubt && is_whole_cluster && others.all(is_out) && !self.steps.has_stateful_set()).then_some(node)
+    }
+
+    /// Returns whether the repairs precede the check of a doubtful primary component, which may well fail. They are needed
+    /// whatever its result, but must not let a node join a cluster that may lack its data.
+    fn can_repair_before_check(&self, faults: &[&Fault]) -> bool {
+        let Some(doubtful) = self.doubtful_primary() else { return false };
+        let needs_cluster =
+            |fix: &RemedyStep| fix.kind == RemedyKind::Fix && (fix.is_online || fix.risk == Risk::DataLoss);
+        self.nodes.iter().all(|node| node.name == doubtful.name || node.condition == Condition::Down)
+            && !faults.iter().flat_map(|fault| &fault.remedies).any(needs_cluster)
+    }
+
+    fn check_primary_component(&mut self, stage: RunbookStage) {
+        if self.situation != Situation::PresumedRunning || !self.nodes.iter().any(must_rejoin) {
+            return;
         }
+        let check = match self.doubtful_primary() {
+            Some(node) => self.steps.check_doubtful_primary(node, self.prepare_bootstrap()),
+            None => self.steps.check_primary(self.presumed_primary()),
+        };
+        self.push(Step { stage, ..check });
+    }
+
+    /// Returns the steps of a branch that stops all servers, and gathers the positions for a plan that bootstraps.
+    fn prepare_bootstrap(&self) -> Vec<Step> {
+        let (steps, mut branch) = (self.steps, Vec::new());
+        let may_run = self.select(|node| node.condition != Condition::Down || steps.platform().restarts_servers());
+        may_run.iter().for_each(|node| append(&mut branch, steps.check_not_primary(node)));
+        may_run.iter().for_each(|node| append(&mut branch, steps.stop_or_kill(node, RunbookStage::Rejoin, "")));
+        let mut unproven = self.select(|node| !has_final_position(node) && !node.is_damaged());
+        unproven.iter().for_each(|node| append(&mut branch, steps.recover_position(node)));
+        unproven.retain(|node| !steps.shell(&node.name).is_host());
+        branch.push(steps.collect_positions(&unproven));
+        branch
     }
 
     fn confirm(&mut self, faults: &[&Fault]) {
@@ -881,8 +926,12 @@ impl Planner<'_> {
             force.into_iter().for_each(|step| self.push(step));
             return Continue(());
         }
-        let absent: Vec<&Node> =
+        let mut absent: Vec<&Node> =
             missing.iter().filter(|node| node.condition == Condition::Down || may_be_primary(node)).collect();
+        // A node that has lost its saved view would only wait, so it joins after the others have restored the quorum.
+        if !is_recovering && absent.iter().any(|node| node.has_saved_view) {
+            absent.retain(|node| node.has_saved_view || node.condition != Condition::Down);
+        }
         absent.iter().for_each(|node| self.push(steps.start_for_quorum(node)));
         for arbitrator in self.arbitrators.clone() {
             // With no primary component left, a log that ends in one is that of a garbd that has died.
@@ -1341,7 +1390,7 @@ fn describe_unnamed_nodes(steps: &[Step]) -> Option<String> {
 fn describe_nodes(nodes: &[Node]) -> String {
     const DESCRIPTIONS: [(Condition, &str); 8] = [
         (Condition::Member, "in a primary component"),
-        (Condition::PresumedMember, "probably still in a primary component"),
+        (Condition::PresumedMember, "in an unconfirmed state, last seen in a primary component"),
         (Condition::NonPrimary, "running without quorum"),
         (Condition::Detached, "running outside the cluster"),
         (Condition::Joining, "starting"),

@@ -53,6 +53,8 @@ struct SimulatedNode<'a> {
     is_kept: bool,
     /// The operator has given it up.
     is_excluded: bool,
+    /// It is in the main primary component according to the evidence, and no step has checked that it is not.
+    is_in_main_component: bool,
     copy: DataCopy,
     /// Its next start forms a new cluster.
     has_bootstrap_setting: bool,
@@ -76,6 +78,7 @@ impl<'a> SimulatedNode<'a> {
             has_unique_writes: true,
             is_kept: state.kept_node().is_some_and(|kept| kept.name == node.name),
             is_excluded: state.choices.without.contains(&node.name),
+            is_in_main_component: node.condition.is_member() && !node.is_contested(),
             copy: DataCopy::None,
             has_bootstrap_setting: has_flag || !shell.bootstrap_settings().is_empty(),
         }
@@ -169,7 +172,6 @@ impl<'a> Simulation<'a> {
         if action == Action::MoveDataAside && (target.is_kept || target.condition != Condition::Down) {
             return Err(format!("The data of {name} cannot be moved aside, because it is in use."));
         }
-        let is_in_main_component = target.node.condition.is_member() && !target.node.is_contested();
         let is_last_member = || self.members().all(|member| member.node.name == *name);
         let takes_out_of_service = match action {
             // A clean shutdown gives up the member's vote, so the others keep their quorum.
@@ -183,7 +185,7 @@ impl<'a> Simulation<'a> {
             Action::Restart => is_last_member(),
             _ => false,
         };
-        if is_in_main_component && takes_out_of_service && !is_decided {
+        if target.is_in_main_component && takes_out_of_service && !is_decided {
             return Err(format!(
                 "{name} is a member of the primary component, and nothing proves that its data is wrong."
             ));
@@ -270,6 +272,9 @@ impl<'a> Simulation<'a> {
         match step.action {
             Action::CopyData if is_certain && node.condition == Condition::Down => node.copy = DataCopy::Unverified,
             Action::VerifyCopy if is_certain && node.copy != DataCopy::None => node.copy = DataCopy::Verified,
+            Action::Inspect if step.rules_out_primary && is_certain && node.condition == Condition::PresumedMember => {
+                node.is_in_main_component = false;
+            }
             Action::Stop => node.condition = Condition::Down,
             Action::MoveDataAside => node.has_unique_writes = false,
             Action::Start if step.postcondition.is_none() => node.condition = Condition::Joining,

@@ -117,6 +117,8 @@ pub struct Node {
     pub awaits_primary: bool,
     /// Whether it has no log, and was last seen when the primary component continued without it.
     pub was_dropped: bool,
+    /// Whether it has no log, and a peer has last seen it in a component without quorum.
+    pub was_seen_without_quorum: bool,
     /// Whether its log ends in service, but lacks the loss of a member that has died.
     pub has_missed_death: bool,
     pub last_transfer: LastTransfer,

@@ -52,6 +52,7 @@ impl Step {
             needs_open_volume: false,
             runs_recovery: action == Action::RecoverPosition,
             removes_bootstrap_setting: false,
+            rules_out_primary: false,
         }
     }
 
@@ -507,6 +508,25 @@ impl<'a> Steps<'a> {
         self.offer_single_node(step)
     }
 
+    /// Checks the only node that may still be Primary, and says what to do in each of its other states. `if_down` prepares
+    /// a bootstrap.
+    pub(crate) fn check_doubtful_primary(self, node: &Node, if_down: Vec<Step>) -> Step {
+        let name = &node.name;
+        let resume = if node.may_be_frozen() { " If it is frozen, first resume it (kill -CONT)." } else { "" };
+        let check = Step { branches: Vec::new(), ..self.check_primary(Some(node)) };
+        let check = Step { text: format!("{}{resume}", check.text), ..check }.summarized(format!(
+            "Check whether {name} is Primary, and continue only if it is.{resume} If it is non-Primary, it may need pc.bootstrap. If it is \
+             down, the node with the highest recovered seqno needs a bootstrap. galera-rca runbook has the steps."
+        ));
+        let otherwise = "If it is non-Primary, leave it running and start no other node. The next plan compares the \
+                         positions, and restores the quorum, if necessary with pc.bootstrap:";
+        let check = check.or_else(otherwise, vec![self.collect()]);
+        offer_to_give_up(
+            check.unless("If its server is down or still starting, the cluster needs a bootstrap:", if_down),
+            node,
+        )
+    }
+
     /// Says in brief how to check that the cluster is running on `node`, and what it means if it is not.
     fn summarize_primary_check(self, node: &Node) -> String {
         const NEXT_PLAN: &str = "`galera-rca runbook` with its files then bootstraps the most advanced node.";
@@ -521,10 +541,6 @@ impl<'a> Steps<'a> {
             ),
             _ if !are_others_out && !node.has_missed_death => format!("Check that {name} is Primary."),
             Condition::Unreachable => format!("Check whether {name} is Primary. If not, start no node. {NEXT_PLAN}"),
-            _ if node.host.is_none() && !others.is_empty() && !self.state.has_unseen_members => format!(
-                "Check that {name} is Primary. If not, start no other node, because {name} may have the newest data. \
-                 `galera-rca runbook` with its files then makes it Primary."
-            ),
             _ if is_in_doubt => format!(
                 "Check that {name} is Primary. If it is down too, start no other node, because {name} may have the newest \
                  data. {NEXT_PLAN}"
@@ -543,11 +559,12 @@ impl<'a> Steps<'a> {
         let step = Step {
             check: "the status is not Primary, or the server does not answer".to_owned(),
             postcondition,
+            rules_out_primary: true,
             ..step
         };
         let step = step.or_else("If it is Primary, do not stop it:", vec![self.collect()]);
         // Nothing else in FIX says that the stop of such a node has a condition.
-        if node.was_dropped {
+        if node.was_dropped || node.was_seen_without_quorum {
             step.outlined("Check that {nodes} is not Primary. If it is, do not continue.")
         } else {
             step
@@ -1133,8 +1150,8 @@ impl<'a> Steps<'a> {
     pub(crate) fn collect_positions(self, recovered: &[Node]) -> Step {
         let (step, next) = (self.collect_with(recovered), self.describe_next_plan());
         let step = Step { text: format!("{} {next}", step.text), ..step };
-        let unseen =
-            Vec::from_iter(self.state.nodes.iter().filter(|node| node.was_dropped).map(|node| node.name.clone()));
+        let is_unseen = |node: &&Node| node.was_dropped || node.was_seen_without_quorum;
+        let unseen = Vec::from_iter(self.state.nodes.iter().filter(is_unseen).map(|node| node.name.clone()));
         if unseen.is_empty() {
             return step.summarized(format!("Let galera-rca runbook find the node to bootstrap. {next}"));
         }
@@ -1157,7 +1174,9 @@ impl<'a> Steps<'a> {
             }
             _ => String::new(),
         };
-        format!("That plan bootstraps the one with the highest seqno, and starts the others.{favorite}")
+        let damaged = Vec::from_iter(nodes.iter().filter(|node| node.is_damaged()).map(|node| &node.name));
+        let rebuild = if damaged.is_empty() { String::new() } else { format!(", with an SST for {}", list(&damaged)) };
+        format!("That plan bootstraps the one with the highest seqno, and starts the others{rebuild}.{favorite}")
     }
 
     /// Warns of a stopped node that `galera_new_cluster` would accept, although another node has newer data.
@@ -1242,6 +1261,8 @@ impl<'a> Steps<'a> {
         let step = Step::new(Rejoin, Action::Start, text)
             .outlined("Start {nodes} to restore the quorum.")
             .on_node(NodeRole::Joiner, node);
+        let step =
+            if node.may_be_frozen() { step.outlined("Start {nodes} only if its server has exited.") } else { step };
         let step = offer_to_resume(step, node).performing(
             &self.shell(&node.name),
             Operation::StartInBackground,

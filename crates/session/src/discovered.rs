@@ -102,11 +102,18 @@ impl DiscoveredFiles {
         }
         node_files.configurations.extend(servers.into_iter().filter(|server| is_galera_config(server, log)));
         let mut descriptions = Vec::new();
+        let has_file = |name: &str| nodes.keys().any(|path| path.ends_with(name));
         for (source, node) in &nodes {
             let content = self.texts.content(source);
             let text = || String::from_utf8_lossy(content);
             if source.ends_with(NOT_COLLECTED_FILE) {
                 node_files.gaps.extend(CollectionGap::parse_all(node, source, &text()));
+                // No command runs in a stopped container, so only the failed copy shows that the file is missing.
+                let is_missing = |line: &str| line.contains(STATE_FILE) && is_missing_in_container(line);
+                if text().lines().any(is_missing) && !has_file(CLOCK_FILE) && !has_file(STATE_FILE) {
+                    let found = Collection { lacks_state_file: true, ..Collection::default() };
+                    node_files.observations.push(collection_observation(node, "", found));
+                }
             } else if source.ends_with(UNIT_FILE) {
                 node_files.observations.extend(unit_observation(node, source, &text()));
             } else if source.ends_with(SUPERVISION_FILE) {
@@ -118,8 +125,7 @@ impl DiscoveredFiles {
                 let disk = String::from_utf8_lossy(self.texts.content(&format!("{directory}{DISK_FILE}")));
                 let failures = String::from_utf8_lossy(self.texts.content(&format!("{directory}{NOT_COLLECTED_FILE}")));
                 let is_unread = |line: &str| line.contains(STATE_FILE) && !is_missing_in_container(line);
-                let may_have_state_file =
-                    failures.lines().any(is_unread) || nodes.keys().any(|path| path.ends_with(STATE_FILE));
+                let may_have_state_file = failures.lines().any(is_unread) || has_file(STATE_FILE);
                 let is_container = nodes.keys().any(|path| is_description(self.texts.content(path)));
                 let storage = if is_container { Storage::parse(&disk).of_container() } else { Storage::parse(&disk) };
                 let found = Collection {

@@ -192,6 +192,9 @@ fn describe_without_synced_node(model: &ClusterModel<'_>, nodes: &[(&NodeHistory
     if unseen.is_empty() {
         return Some("Clients cannot write on any of these nodes.".to_owned());
     }
+    if unseen.iter().all(|status| status.last_state == Some(OperationalState::NonPrimary)) {
+        return Some(format!("Clients cannot write: {} (no log) was last seen without quorum too.", names(&unseen)));
+    }
     let mut resources = model.nodes().filter_map(|node| node.live.supervision?.pacemaker.as_ref());
     if let Some(resource) = resources.find(|resource| resource.has_quorum == Some(true) && resource.holds.is_empty()) {
         let is_promoted = |status: &&NodeStatus| {

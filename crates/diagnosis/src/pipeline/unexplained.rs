@@ -281,6 +281,8 @@ fn describe_missing_cause(group: &[FailingMember<'_>]) -> &'static str {
         "The logs of the other members do not show why."
     } else if group[0].status.state == OperationalState::Stopped {
         "The logs show no later start."
+    } else if group.iter().all(|member| has_died_unnoticed(member.node)) {
+        "The logs end without a shutdown or an error, as after a kill or a power failure, and show no later start."
     } else {
         "The logs do not show why."
     }

@@ -259,6 +259,12 @@ impl<'a> ClusterEvents<'a> {
     fn change_to(&self, node: &NodeHistory<'_>, outage: &Outage, interval: &StateInterval) -> Option<Change<'a>> {
         let is_live = interval.basis == Basis::Live;
         Some(match interval.state {
+            // The process list was taken between two of the supervisor's starts.
+            OperationalState::Down
+                if is_live && (node.live.status().is_some() || node.live.is_refused_by_supervisor()) =>
+            {
+                return None;
+            }
             OperationalState::Killed | OperationalState::Down => {
                 let is_reported = self.model.process_of(interval).is_some_and(ServerProcess::has_reported_exit);
                 let is_time_unknown = is_live || (interval.basis == Basis::OwnLog && !is_reported);
@@ -509,7 +515,7 @@ fn is_step_toward_exit(interval: &StateInterval, later: &[StateInterval]) -> boo
     let follows_within = |limit| interval.start.at.zip(next.start.at).is_none_or(|(own, next)| next - own <= limit);
     // The peers may notice a partition a moment before the node does.
     if (interval.state, next.state) == (OperationalState::Unreachable, OperationalState::NonPrimary) {
-        return follows_within(CLOCK_SKEW);
+        return follows_within(CLOCK_SKEW) || next.basis != Basis::OwnLog;
     }
     if next.process != interval.process {
         return false;

@@ -663,8 +663,10 @@ impl Replay<'_, '_> {
                     divergence.is_likely &= history.is_running;
                 }
                 Standing::Unique(divergence) if divergence.reason == Reason::AheadOfBootstrap => {
-                    let is_stopped_ahead =
-                        node.data.pieces.is_empty() && node.data.is_exact() && with_file.contains(&index);
+                    let is_stopped_ahead = node.data.pieces.is_empty()
+                        && node.data.is_exact()
+                        && !node.is_restored
+                        && with_file.contains(&index);
                     divergence.is_likely |= is_stopped_ahead && history.is_running && are_files_attributed;
                     // A node without any file of its own is not reported on a suspicion.
                     divergence.is_likely &=

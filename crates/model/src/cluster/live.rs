@@ -364,6 +364,22 @@ impl<'a> ClusterModel<'a> {
         }
     }
 
+    /// Records that a server is down if its last state precedes a boot of its host. Like a process list, the boot shows
+    /// that the server is gone, but not since when.
+    pub(super) fn observe_boots(&mut self) {
+        let has_died = |node: &NodeHistory<'_>| {
+            let Some((log, current)) = self.log_of(node).zip(node.current()) else { return false };
+            let process = log.processes.last().filter(|last| last.is_running() && last.is_followed_by_boot());
+            let boot = process.and_then(|process| log.cluster_time(process.absence.as_ref()?.line.position.time));
+            !log.is_reversed() && !current.state.has_ended() && current.start.at < boot
+        };
+        for key in Vec::from_iter(self.nodes.iter().filter(|(_, node)| has_died(node)).map(|(key, _)| *key)) {
+            let Some(mut node) = self.nodes.remove(&key) else { continue };
+            self.push_live_state(&mut node, OperationalState::Down);
+            self.nodes.insert(key, node);
+        }
+    }
+
     /// Appends a state that began at an unknown time after the node's last line.
     fn push_live_state(&self, node: &mut NodeHistory<'a>, state: OperationalState) {
         let Some(log) = node.log.or(node.current().map(|current| current.start.log)) else { return };

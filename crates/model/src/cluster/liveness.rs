@@ -65,7 +65,10 @@ impl<'a> ClusterModel<'a> {
             let waiting = member.current().filter(|_| self.awaits_primary(member)).and_then(|current| current.start.at);
             let started = own.last_start().and_then(|start| own.cluster_time(start.time)).or(waiting);
             let has_had_peers = member.primary_entries.last().is_some_and(|entry| entry.at > Some(noticed_by));
-            started > Some(noticed_by) && !outage.is_planned && !has_had_peers
+            let has_died = waiting.is_some()
+                || member.departure() == Some(OperationalState::Killed)
+                || own.last_process().is_some_and(|last| last.follows_unclean_end);
+            started > Some(noticed_by) && has_died && !outage.is_planned && !has_had_peers
         })
     }
 

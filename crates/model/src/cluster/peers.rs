@@ -31,6 +31,8 @@ enum Report<'a> {
     Member,
     /// The node is in the view with which the peer lost its quorum.
     LostQuorum,
+    /// The node is in the last view of the peer, which is not primary.
+    WithoutQuorum,
     /// The node is missing from this view of the peer.
     Departed(&'a Departure, &'a View),
 }
@@ -53,6 +55,7 @@ pub(super) fn collect_observations<'a>(model: &ClusterModel<'a>) -> BTreeMap<Nod
         let mut order = NaiveDateTime::MIN;
         let mut members: &[GaleraId] = &[];
         let mut process_with_quorum = None;
+        let last_view = log.membership.views().next_back().map(|(record, _)| record.position);
         // The state changes in a complete log say more than its messages about itself.
         let has_own_states = !log.event_log.of_kinds(&["shift"]).is_empty();
         for record in log.membership.records.iter() {
@@ -91,6 +94,7 @@ pub(super) fn collect_observations<'a>(model: &ClusterModel<'a>) -> BTreeMap<Nod
                     let had_quorum = process_with_quorum == Some(record.process);
                     process_with_quorum = view.is_primary.then_some(record.process);
                     let report = match view.joiners {
+                        _ if !view.is_primary && Some(record.position) == last_view => Report::WithoutQuorum,
                         _ if !view.is_primary && had_quorum => Report::LostQuorum,
                         _ if !view.is_primary => continue,
                         Some(0) => Report::Synced,
@@ -141,10 +145,11 @@ pub(super) fn merge(
         if node.log.is_some_and(|log| logs[log].omits_states_at(observation.at)) {
             continue;
         }
-        let is_in_tail = !matches!(observation.report, Report::Departed(..) | Report::LostQuorum)
-            && node.lost_tails.iter().any(|tail| {
-                tail.resumed.is_some() && tail.contains(observation.at) && observation.at <= tail.last_seen
-            });
+        let is_in_tail =
+            !matches!(observation.report, Report::Departed(..) | Report::LostQuorum | Report::WithoutQuorum)
+                && node.lost_tails.iter().any(|tail| {
+                    tail.resumed.is_some() && tail.contains(observation.at) && observation.at <= tail.last_seen
+                });
         // The death follows the last sighting, although it has the same time.
         let is_due = |at| if is_in_tail { at < Some(observation.at) } else { at <= Some(observation.at) };
         while let Some(interval) = own.next_if(|interval| is_due(interval.start.at)) {
@@ -163,10 +168,11 @@ pub(super) fn merge(
             Report::Departed(departure, view) => {
                 apply_departure(logs, node, observation, departure.kind, view, next_own)
             }
-            // Without any log of the node, its present state must stay unknown.
-            Report::LostQuorum => {
+            Report::LostQuorum | Report::WithoutQuorum => {
+                // A node without any log may have regained its quorum unseen, once it has left the peer's view.
+                let is_known = node.log.is_some() || matches!(observation.report, Report::WithoutQuorum);
                 let was_in_service = node.current().is_some_and(|current| current.state.is_available());
-                if node.log.is_some() && was_in_service && is_outside_own_log(logs, node, observation, next_own) {
+                if is_known && was_in_service && is_outside_own_log(logs, node, observation, next_own) {
                     let reason = "member of a non-primary view";
                     node.push(observed_interval(observation, OperationalState::NonPrimary, reason));
                 }
@@ -182,7 +188,7 @@ pub(super) fn merge(
 
 /// Iterates over the observations that say whether the node is a member of a primary component.
 fn of_members<'o, 'a>(observations: &'o [Observation<'a>]) -> impl DoubleEndedIterator<Item = &'o Observation<'a>> {
-    observations.iter().filter(|observation| !matches!(observation.report, Report::LostQuorum))
+    observations.iter().filter(|observation| !matches!(observation.report, Report::LostQuorum | Report::WithoutQuorum))
 }
 
 /// Returns `tail` with its last sighting, if a peer saw the node as a member well within it, and did not then see it

@@ -80,10 +80,10 @@ pub(crate) fn begin_process(log: &mut Log, event: &Event, position: LinePosition
     record_first_output(log, rest);
 }
 
-/// Begins a new process at the start of an arbitrator if its previous run has aborted or crashed, because a process that
-/// has ended ignores all further states. garbd logs no shutdown as a server does, so its other runs remain one process.
+/// Begins a new process at the start of an arbitrator if its previous run has aborted, crashed or ended with its host.
+/// garbd logs no shutdown as a server does, so its other runs remain one process.
 pub(crate) fn restart_arbitrator(log: &mut Log) {
-    if log.processes.last().is_some_and(|process| !process.is_running()) {
+    if log.processes.last().is_some_and(|process| !process.is_running() || process.is_followed_by_boot()) {
         add_process(log, ServerProcess::before_log());
     }
     if let Some(process) = log.processes.last_mut() {

@@ -272,7 +272,7 @@ impl Planner<'_> {
         if self.planned.iter().any(|step| starts_or_stops(step) || step.stage == RunbookStage::Verify) {
             // The release bans the nodes, which would stop one that has become Primary.
             let release = steps.release_resource();
-            let checks = self.planned.extract_if(.., |step| release.is_some() && rules_out_primary(step));
+            let checks = self.planned.extract_if(.., |step| release.is_some() && step.rules_out_primary);
             first.extend(checks.map(|check| Step { stage: RunbookStage::Isolate, ..check }));
             first.extend(release);
         }
@@ -286,12 +286,6 @@ impl Planner<'_> {
         }
         self.planned.splice(0..0, first);
     }
-}
-
-/// Returns whether a step is the check of [`Steps::check_not_primary`].
-fn rules_out_primary(step: &Step) -> bool {
-    step.action == Action::Inspect
-        && step.postcondition.as_ref().is_some_and(|check| check.forbidden_words == ["Primary"])
 }
 
 fn needs_manager_notice(step: &Step) -> bool {

@@ -405,7 +405,8 @@ impl<'a> FirstScreen<'a> {
             statements = vec![loss];
         }
         for statement in &statements {
-            if statement.answer == DataAnswer::Unknown && document.is_open_failure() {
+            if statement.answer == DataAnswer::Unknown && (document.is_open_failure() || document.is_cluster_stopped())
+            {
                 if statements.iter().any(|other| other.answer < DataAnswer::Unknown) {
                     continue;
                 }
@@ -418,7 +419,7 @@ impl<'a> FirstScreen<'a> {
         }
         let has_obstacle =
             document.headline_diagnosis().is_some_and(Diagnosis::is_obstacle) && !document.now.is_empty();
-        let is_urgent = document.is_open_failure() || has_obstacle;
+        let is_urgent = document.is_open_failure() || has_obstacle || self.has_several_causes;
         if !statements.is_empty() || !(is_urgent || document.service.is_some()) {
             return;
         }

@@ -89,6 +89,8 @@ pub(super) struct NodeState<'a> {
     pub is_empty: bool,
     /// The node's position cannot result from the views that it was in.
     pub is_unexplained: bool,
+    /// The node's position has advanced while it was in no primary component, so its files were replaced.
+    pub is_restored: bool,
     pub ran_standalone: bool,
     /// The node refused to join because it was ahead of the group.
     pub was_rejected: bool,
@@ -386,7 +388,7 @@ impl<'m, 'a> Replay<'m, 'a> {
             node.components.push((line, branch));
         }
         (node.has_state, node.branch, node.line) = (true, Some(branch), Some(line));
-        (node.is_empty, node.is_unexplained, node.has_lost_vote) = (false, false, false);
+        (node.is_empty, node.is_unexplained, node.is_restored, node.has_lost_vote) = (false, false, false, false);
         node.ist_branch = None;
         (node.reached, node.donor_data) = (self.views[view].first_seqno(), node.data.clone());
     }
@@ -699,6 +701,7 @@ impl<'m, 'a> Replay<'m, 'a> {
         }
         let is_older = |first: &Piece| first.uuid == gtid.uuid && gtid.seqno < first.after;
         node.is_unexplained |= node.data.pieces.first().is_some_and(|first| !is_older(first));
+        node.is_restored |= line.is_some() && node.data.is_exact() && node.data.position().is_some_and(is_further);
         node.data = Data { unverified: node.data.unverified, ..Data::at(gtid.clone(), false) };
         if node.is_unexplained {
             let line = line.or(node.line);
