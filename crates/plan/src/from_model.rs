@@ -238,6 +238,7 @@ impl NodeReader<'_> {
             was_dropped: self.model.was_dropped_without_log(history),
             was_seen_without_quorum: !present.has_own_evidence
                 && present.last_state == Some(OperationalState::NonPrimary),
+            was_shut_down: history.departure() == Some(OperationalState::Stopped),
             is_host_unreachable: self.sources.unreachable_hosts.contains(&history.name),
             ..Node::default()
         };

@@ -928,9 +928,9 @@ impl Planner<'_> {
         }
         let mut absent: Vec<&Node> =
             missing.iter().filter(|node| node.condition == Condition::Down || may_be_primary(node)).collect();
-        // A node that has lost its saved view would only wait, so it joins after the others have restored the quorum.
-        if !is_recovering && absent.iter().any(|node| node.has_saved_view) {
-            absent.retain(|node| node.has_saved_view || node.condition != Condition::Down);
+        // A node that was shut down has given up its vote, so it joins after the others have restored the quorum.
+        if !is_recovering && absent.iter().any(|node| !node.was_shut_down) {
+            absent.retain(|node| !node.was_shut_down || node.condition != Condition::Down);
         }
         absent.iter().for_each(|node| self.push(steps.start_for_quorum(node)));
         for arbitrator in self.arbitrators.clone() {
@@ -951,7 +951,7 @@ impl Planner<'_> {
             wait.or_else(text, vec![steps.collect()])
         } else {
             let mut fallback = Vec::new();
-            let reason = ", unless a node has become Primary";
+            let reason = ", unless a node has become Primary. Without quorum, it serves no clients";
             fallback.extend(steps.stop_cluster(RunbookStage::Rejoin, reason));
             for node in if fallback.is_empty() { &self.nodes[..] } else { &[] } {
                 let is_starting = is_recovering

@@ -1194,8 +1194,10 @@ impl<'a> Steps<'a> {
         if can_force {
             summary.push_str(" If it stays non-Primary, use pc.bootstrap as described by galera-rca runbook.");
         } else if let Some(Node { name, .. }) = absent {
-            summary =
-                format!("{summary} If {name} is lost, run `galera-rca runbook --without {}`.", node_argument(name));
+            summary = format!(
+                "{summary} If {name} is lost, `galera-rca runbook --without {}` leads to pc.bootstrap.",
+                node_argument(name)
+            );
         }
         step.summarized(summary)
     }
@@ -1261,8 +1263,6 @@ impl<'a> Steps<'a> {
         let step = Step::new(Rejoin, Action::Start, text)
             .outlined("Start {nodes} to restore the quorum.")
             .on_node(NodeRole::Joiner, node);
-        let step =
-            if node.may_be_frozen() { step.outlined("Start {nodes} only if its server has exited.") } else { step };
         let step = offer_to_resume(step, node).performing(
             &self.shell(&node.name),
             Operation::StartInBackground,
@@ -1355,8 +1355,11 @@ impl<'a> Steps<'a> {
 
 /// Adds to a start what to do if the server is frozen. With the state of its unit or container, that is a fault of its own.
 fn offer_to_resume(start: Step, node: &Node) -> Step {
-    if !node.may_be_frozen() || node.unit.is_some() || node.supervisor.is_some() || node.are_holds_known {
+    if !node.may_be_frozen() {
         return start;
+    }
+    if node.unit.is_some() || node.supervisor.is_some() || node.are_holds_known {
+        return start.outlined("Let {nodes} rejoin. Start it only if its server has exited.");
     }
     let text = "If the server process exists, it is frozen, and the start has no effect. Resume it with kill -CONT.";
     start.outlined("Start {nodes}, or resume a frozen server (kill -CONT).").unless(text, Vec::new())

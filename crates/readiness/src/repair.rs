@@ -230,6 +230,9 @@ impl Change {
             Self::ReplaceCertificate { certificate, issuer, .. } => {
                 format!("Replace {certificate} with a new certificate from '{issuer}'.")
             }
+            Self::ChooseValue { file, line, text, .. } if text.contains(file) => {
+                text.replacen(file, &format!("{file}:{line}"), 1)
+            }
             Self::ChooseValue { file, line, text, .. } => format!("{text} The line in effect is {file}:{line}."),
             Self::RenameGroup { file, group } => format!("In {file}, change `[{group}]` to `[galera]`."),
             Self::AddGroupHeader { file } => format!("Insert `[galera]` as the first line of {file}."),

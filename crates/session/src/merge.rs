@@ -422,12 +422,12 @@ impl<'a> LogMerger<'a> {
     fn matches_rule(&mut self, index: usize) -> bool {
         let (text, time) = (self.open[index].current_line(), self.open[index].current_metadata().envelope_time);
         // Pacemaker names only the resource, which can have any name.
-        let is_promotion = text.starts_with(b"pacemaker-")
-            && ["Result of promote ", "_promote_0 on "]
+        let is_operation = text.starts_with(b"pacemaker-")
+            && ["Result of promote ", "Result of monitor ", "_promote_0 on "]
                 .iter()
                 .any(|part| memchr::memmem::find(text, part.as_bytes()).is_some());
         let is_relevant =
-            is_promotion || mentions_database(text) || text.starts_with(b"kernel: ") || text.starts_with(b"kubelet: ");
+            is_operation || mentions_database(text) || text.starts_with(b"kernel: ") || text.starts_with(b"kubelet: ");
         let block = || Block { text: text.to_vec(), ..Block::default() };
         is_relevant && time.is_some() && !self.scanner.scan(block(), &mut self.scratch).hits.is_empty()
     }

@@ -319,7 +319,9 @@ fn is_symptom_of_obstacle(fault: &Fault<'_>, obstacle: &Obstacle, readiness: &Re
         && fault.obstacle().is_none()
         && obstacle.has_symptom(logged.rule)
         && is_related
-        && (blamed.len() < 2 || blamed.into_iter().all(is_explained))
+        && (blamed.len() < 2
+            || logged.scope.tags.contains(&Tag::QuorumArithmetic)
+            || blamed.into_iter().all(is_explained))
 }
 
 /// Returns the fault that is most likely to be in force among those whose root satisfies `predicate`.

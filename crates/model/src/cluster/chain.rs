@@ -520,7 +520,7 @@ fn is_step_toward_exit(interval: &StateInterval, later: &[StateInterval]) -> boo
     if next.process != interval.process {
         return false;
     }
-    let is_logged_exit = is_exit(next) && next.state != OperationalState::Killed;
+    let is_logged_exit = is_exit(next) && next.state != OperationalState::Killed && next.basis != Basis::Live;
     match interval.state {
         OperationalState::NonPrimary => {
             (is_logged_exit || next.state == OperationalState::Disconnected) && follows_within(CLOCK_SKEW)

@@ -378,7 +378,8 @@ impl Steps<'_> {
                      `{end_maintenance}`."
                 );
                 let outline = "Start {nodes}. End any forgotten ban or maintenance mode.";
-                step.outlined(outline).unless(text, Vec::new())
+                let step = if node.may_be_frozen() { step } else { step.outlined(outline) };
+                step.unless(text, Vec::new())
             }
             _ => step,
         }

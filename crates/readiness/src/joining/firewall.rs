@@ -10,6 +10,7 @@ use galera_rca_model::state::OperationalState;
 use galera_rca_node::configuration::load::FileLine;
 use galera_rca_rules::tables::StartupOutcome;
 use galera_rca_text::prose::format_name_list;
+use galera_rca_text::quote::node_argument;
 
 use super::member::{Member, has_address, possible_donors, resolve};
 use super::plain_rules::{Attempt, blocking_rules};
@@ -110,7 +111,13 @@ fn check_partition(member: &Member<'_>, members: &[Member<'_>]) -> Option<CheckF
     names.sort_unstable();
     let places = BTreeSet::from_iter(rules.iter().map(|(filter, _)| filter.to_string()));
     let finding = member.finding("firewall-cuts-off-node").with_text("place", Vec::from_iter(places).join(" and "));
-    let mut finding = rules.into_iter().fold(finding, |finding, (_, line)| finding.with_line(line));
+    let mut finding = rules.iter().fold(finding, |finding, (_, line)| finding.with_line(line));
+    if let Some((PacketFilter::Nftables { family, table, chain }, _)) = rules.first() {
+        let chain = [family, table, chain].map(|word| node_argument(word)).join(" ");
+        finding = finding
+            .with_fix(format!("sudo nft -a list chain {chain}"))
+            .with_fix(format!("sudo nft delete rule {chain} handle HANDLE"));
+    }
     // Without another member in service, the peers need this node as their donor or for their quorum.
     if member.peers(members).all(|peer| !peer.is_serving) {
         for peer in member.peers(members).filter(|peer| names.contains(&peer.name())) {

@@ -124,11 +124,13 @@ fn installation_length(chain: &[KeyEvent]) -> usize {
     chain.iter().position(is_first).map_or(0, |index| index + 1)
 }
 
-/// Returns whether an event is the loss of contact with nodes that have returned since, and brought nothing else about.
+/// Returns whether an event is the loss or the shutdown of nodes that have returned since, and brought nothing else about.
 fn has_passed_without_effect(chain: &[KeyEvent], index: usize) -> bool {
     let later = &chain[index + 1..];
     let has_returned = |node| later.iter().any(|event| event.kind == EventKind::Return && event.nodes.contains(node));
-    chain[index].kind == EventKind::Unreachable
+    let is_restart =
+        chain[index].kind == EventKind::Stop && later.iter().all(|event| event.kind != EventKind::Bootstrap);
+    (chain[index].kind == EventKind::Unreachable || is_restart)
         && chain[index].nodes.iter().all(has_returned)
         && later.iter().all(|event| event.caused_by != Some(index))
 }

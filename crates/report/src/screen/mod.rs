@@ -333,7 +333,14 @@ impl<'a> FirstScreen<'a> {
             let command = Paragraph::command(&summary::introduce_success_check(check), &check.run);
             self.layout.add("CHECK", Explanation, command);
         }
-        self.add_fix("");
+        let is_in_service = self.document.now.len() > 1
+            && self.document.now.iter().all(|node| node.displayed_state() == OperationalState::Synced);
+        let is_advice = diagnosis.source == Source::Check && diagnosis.severity < Severity::Error && is_in_service;
+        self.add_fix(if is_advice {
+            "Nothing is broken now. Change one node at a time, and wait for Synced."
+        } else {
+            ""
+        });
         if let Some(stall) = &diagnosis.stall {
             self.layout.add_text("AVOID", Fact, &stall.avoid);
         }

@@ -8,6 +8,7 @@ use galera_rca_model::ids::LogId;
 use galera_rca_model::log::Log;
 use galera_rca_rules::schema::{Blame, CaptureType};
 use galera_rca_rules::table::RuleTable;
+use galera_rca_rules::tag::Tag;
 
 use super::rule_match::RuleMatch;
 use galera_rca_model::transfer_peers::TransferPeers;
@@ -61,7 +62,11 @@ fn peer_at_fault(model: &ClusterModel<'_>, table: &RuleTable, rule_match: &RuleM
     }
     let only_lost = lost.first().filter(|_| lost.len() == 1).map(|name| (*name).to_owned());
     let only_absent = || Some(model.only_absent_member(rule_match.span(model)?.first)?.to_owned());
-    let name = captured.or_else(|| transfer_counterpart(table, model, rule_match)).or(only_lost).or_else(only_absent);
+    // Members that are connected make no handshakes, so a refused one is not that of a member that is lost afterward.
+    let is_handshake =
+        table.rule(rule_match.rule).is_some_and(|compiled| compiled.rule.known_tags().any(|tag| tag == Tag::Tls));
+    let by_membership = || if is_handshake { only_absent().or(only_lost) } else { only_lost.or_else(only_absent) };
+    let name = captured.or_else(|| transfer_counterpart(table, model, rule_match)).or_else(by_membership);
     name.map(|name| BlamedNode::named(model, &name)).unwrap_or_default()
 }
 

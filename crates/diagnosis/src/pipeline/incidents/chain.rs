@@ -250,6 +250,7 @@ fn may_explain(diagnosis: &Diagnosis, event: &ChainEvent<'_>) -> bool {
             is_error && (has_tag(Tag::Inconsistency) || (is_about_node && !diagnosis.is_obstacle()))
         }
         Change::QuorumLost | Change::Unreachable => is_about_node && is_error && !has_tag(Tag::KeepsContact),
+        Change::Left if diagnosis.source == Source::Model => false,
         _ => is_about_node && is_error,
     }
 }
