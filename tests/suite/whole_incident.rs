@@ -488,3 +488,99 @@ fn earlier_run_of_the_arbitrator_does_not_hide_its_tls_mismatch() {
     let expected = ["socket.dynamic=true"];
     assert_screen("arbitrator-with-tls-among-plaintext-nodes", &expected, &["Correct the reported setting"]);
 }
+
+#[test]
+fn node_that_rejoins_under_a_copied_name_is_not_rebuilt() {
+    let expected = ["wsrep_node_name"];
+    assert_screen("unseen-node-with-a-copied-name", &expected, &["Save and clear"]);
+}
+
+#[test]
+fn damaged_node_is_not_asked_for_its_position() {
+    let expected = ["ib_logfile0"];
+    assert_screen("redo-log-missing-after-a-crash-of-all", &expected, &["Recover the last committed position"]);
+}
+
+#[test]
+fn server_does_not_outlive_a_boot_of_its_host() {
+    let expected = ["db2: down", "with an SST for db3"];
+    assert_screen("boot-after-the-last-line", &expected, &["could still write"]);
+}
+
+#[test]
+fn arbitrator_is_started_after_a_boot_of_its_host() {
+    let expected = ["Start garbd on garb"];
+    assert_screen("arbitrator-not-started-after-a-boot", &expected, &["garb: Synced"]);
+}
+
+#[test]
+fn node_in_a_non_primary_view_is_not_presumed_to_be_primary() {
+    let expected = ["last seen without quorum", "Check that db2 is not Primary"];
+    assert_screen("unseen-node-without-quorum", &expected, &["db2 lost quorum"]);
+}
+
+#[test]
+fn repair_precedes_a_check_that_will_probably_fail() {
+    let expected = ["FIX 1. On db2: In", "2. Check whether db1 is Primary"];
+    assert_screen("unseen-survivor-of-two", &expected, &[]);
+}
+
+#[test]
+fn peer_that_no_line_names_is_still_lost() {
+    let expected = ["db3: unreachable"];
+    assert_screen("quorum-lost-before-the-peer-is-named", &expected, &["could still write", "Start db1 to restore"]);
+}
+
+#[test]
+fn recovery_does_not_hide_a_stopped_member() {
+    let expected = ["still shut down: db1", "FIX Start db1"];
+    assert_screen("member-stopped-beside-a-recovery", &expected, &["needs no repair"]);
+}
+
+#[test]
+fn refused_handshake_is_not_that_of_a_connected_member() {
+    let expected = ["db2's certificate"];
+    assert_screen("death-after-a-refused-handshake", &expected, &["db1's certificate"]);
+}
+
+#[test]
+fn monitor_timeout_shows_a_frozen_server() {
+    let expected = ["The server on db1 hangs", "kill -CONT"];
+    assert_screen("frozen-server-under-pacemaker", &expected, &["OOM killer", "network partition"]);
+}
+
+#[test]
+fn partition_is_a_symptom_of_the_firewall() {
+    let expected = ["nft delete rule ip split input"];
+    assert_screen("even-split-by-a-firewall", &expected, &["Restore the network link"]);
+}
+
+#[test]
+fn views_show_a_death_that_a_log_has_lost() {
+    let expected = ["db1 died too"];
+    assert_screen("death-in-a-rotated-log", &expected, &[]);
+}
+
+#[test]
+fn dead_peers_are_no_running_cluster() {
+    let expected = ["write on db2 only", "db1: state unknown", "as a new history"];
+    assert_screen("bootstrap-after-all-containers-died", &expected, &["second cluster"]);
+}
+
+#[test]
+fn restart_of_the_last_member_is_told() {
+    let expected = ["as the last member, and started without a bootstrap"];
+    assert_screen("last-member-restarted-beside-two-faults", &expected, &[]);
+}
+
+#[test]
+fn missing_state_file_of_a_stopped_container_is_noticed() {
+    let expected = ["its grastate.dat is missing"];
+    assert_screen("stopped-container-without-a-state-file", &expected, &[]);
+}
+
+#[test]
+fn restored_backup_is_no_fork() {
+    let expected = ["Keep db3 running", "Save and clear the data of db1"];
+    assert_screen("backup-restored-behind-a-firewall", &expected, &["outdated node"]);
+}

@@ -239,6 +239,7 @@ impl NodeReader<'_> {
             was_seen_without_quorum: !present.has_own_evidence
                 && present.last_state == Some(OperationalState::NonPrimary),
             was_shut_down: history.departure() == Some(OperationalState::Stopped),
+            is_missing_from_cluster: self.has_serving_node && !present.has_own_evidence && present.last_state.is_some(),
             is_host_unreachable: self.sources.unreachable_hosts.contains(&history.name),
             ..Node::default()
         };

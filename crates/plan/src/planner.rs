@@ -94,6 +94,7 @@ pub fn unchecked_plan(repairs: &Repairs) -> Option<Plan> {
         planner.start_arbitrators();
         planner.apply_pending_changes();
         planner.allow_rollouts();
+        planner.examine_members_left_behind();
         planner.verify();
     }
     planner.respect_manager();
@@ -1138,6 +1139,20 @@ impl Planner<'_> {
             self.faults.iter().any(|fault| fault.basis != Basis::Effect && fault.nodes.contains(&node.name));
         if is_unseen && !is_diagnosed && !self.has_planned(Action::Fix, node) {
             self.push(Steps::examine_unseen(node));
+        }
+    }
+
+    /// Asks for the files of the nodes without a log that were members, but are not in the component that runs now.
+    fn examine_members_left_behind(&mut self) {
+        let is_left_behind = |node: &Node| node.condition == Condition::PresumedMember && node.is_missing_from_cluster;
+        for node in self.select(is_left_behind) {
+            let text = format!(
+                "Check {}, which is not in the running cluster and may have newer data. Do not start it yet: \
+                 `galera-rca runbook` with its files rejoins it.",
+                node.name
+            );
+            let step = Step::new(RunbookStage::Rejoin, Action::Protect, text).on(NodeRole::Joiner, &[node.name]);
+            self.push(Step { outline: Outline::Text, ..step });
         }
     }
 

@@ -119,6 +119,8 @@ pub struct Node {
     pub was_dropped: bool,
     /// Whether it has no log, and a peer has last seen it in a component without quorum.
     pub was_seen_without_quorum: bool,
+    /// Whether it has no log, and no serving node has it in its view or has logged its loss.
+    pub is_missing_from_cluster: bool,
     /// Whether it left service by a clean shutdown.
     pub was_shut_down: bool,
     /// Whether its log ends in service, but lacks the loss of a member that has died.

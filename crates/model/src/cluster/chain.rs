@@ -99,6 +99,8 @@ pub struct NewComponent<'a> {
     pub beside: Vec<&'a str>,
     /// The nodes that had, or probably had, later transactions than the new component.
     pub behind: Vec<&'a str>,
+    /// The server was bootstrapped after a crash without a recovery of its position, and so began a new history.
+    pub has_lost_position: bool,
 }
 
 /// A state transfer, as far as an event needs it.
@@ -276,7 +278,8 @@ impl<'a> ClusterEvents<'a> {
             OperationalState::Crashed => Change::Crashed,
             OperationalState::Aborted => Change::Aborted,
             OperationalState::Unreachable => Change::Unreachable,
-            OperationalState::NonPrimary => Change::QuorumLost,
+            // A node without a log may have been restarted into that view.
+            OperationalState::NonPrimary if node.log.is_some() => Change::QuorumLost,
             OperationalState::Standalone => Change::Standalone,
             state if state.is_available() && !self.has_formed_component(node, outage, interval.start) => {
                 let is_own = |completed: &&CompletedTransfer<'_>| {
@@ -386,7 +389,15 @@ impl<'a> ClusterEvents<'a> {
             behind.sort_unstable();
             behind.dedup();
             let nodes = point.founders.iter().map(String::as_str).collect();
-            let event = ChainEvent::new(nodes, Change::Formed(NewComponent { point, beside, behind }), point.line);
+            let founder = self.model.node_of_log(point.line.log).zip(point.line.at);
+            let process = founder.and_then(|(node, at)| self.model.process_of(node.interval_at(at)?));
+            let has_lost_position =
+                point.seqno <= Some(0) && process.is_some_and(|process| process.follows_unclean_end);
+            let event = ChainEvent::new(
+                nodes,
+                Change::Formed(NewComponent { point, beside, behind, has_lost_position }),
+                point.line,
+            );
             self.shared.push(ChainEvent { seqno: point.seqno.filter(|seqno| *seqno >= 0), ..event });
         }
         for loss in &history.losses {

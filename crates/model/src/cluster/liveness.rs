@@ -10,6 +10,7 @@ use galera_rca_log::parse::event::GaleraId;
 
 use super::node::NodeHistory;
 use super::{Basis, ClusterModel, Moment};
+use crate::identity::id::{first_group, is_same_id};
 use crate::ids::ClusterId;
 use crate::log::Log;
 use crate::membership::{MembershipRecord, View};
@@ -104,7 +105,10 @@ impl<'a> ClusterModel<'a> {
         let own_log = &self.logs[line.log];
         self.data_nodes_of(own_log.cluster).any(|node| {
             let Some(log) = self.log_of(node).filter(|log| log.name() != own_log.name()) else { return false };
-            let died_unnoticed = log.end_time() < line.at && self.has_missed_death(log);
+            let has_missed_own_death = own_log.last_process().is_some_and(|last| last.follows_unclean_end)
+                && log.end_time().map(|end| end + EvsTimeouts::of(log).suspect) < line.at
+                && self.is_in_last_view(log, own_log.name()) == Some(true);
+            let died_unnoticed = log.end_time() < line.at && (self.has_missed_death(log) || has_missed_own_death);
             let is_out = node
                 .outage_of(line, TimeDelta::zero())
                 .is_some_and(|outage| outage.start.at <= line.at || outage.has_failure);
@@ -129,6 +133,29 @@ impl<'a> ClusterModel<'a> {
         !peers.is_empty()
             && peers.iter().all(|node| (node.log.is_some() || has_left(node)) && !is_listening(node))
             && !self.may_have_running_peer(line)
+    }
+
+    /// Returns whether the last view of a log has the node `name`. Returns `None` if there is no view, or if the node may be
+    /// one of its unnamed members.
+    pub(super) fn is_in_last_view(&self, log: &Log, name: &str) -> Option<bool> {
+        let names = last_view(log)?.1.members.iter().map(|id| self.name_of_id(log, id));
+        let names = Vec::from_iter(names.map(|logged| Some(self.display_name(log.cluster, logged?))));
+        let is_listed = names.contains(&Some(name));
+        (is_listed || !names.contains(&None)).then_some(is_listed)
+    }
+
+    /// Returns the members of the last view of a server process that have also ended without a shutdown by the next primary
+    /// view of its log. A server that restores its UUID from `gvwstate.dat` increments the incarnation in its fourth group
+    /// (`gcomm/src/pc.cpp`), and a shutdown deletes that file.
+    pub fn members_restarted_with(&self, log: &Log, process: usize) -> Vec<&'a str> {
+        let before = log.membership.views().rfind(|(record, _)| record.process == process);
+        let after = log.membership.views().find(|(record, view)| record.process > process && view.is_primary);
+        let Some(((_, before), (_, after))) = before.zip(after) else { return Vec::new() };
+        let has_restarted = |old: &&GaleraId| {
+            after.members.iter().any(|new| first_group(new) == first_group(old) && !is_same_id(new, old))
+        };
+        let names = before.members.iter().filter(has_restarted).filter_map(|id| self.name_of_id(log, id));
+        names.map(|name| self.display_name(log.cluster, name)).collect()
     }
 
     /// Returns whether the server of `witness` is in the same component as `node`, whose log is `log`.

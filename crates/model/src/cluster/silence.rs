@@ -79,8 +79,10 @@ impl ClusterModel<'_> {
             }
             // A forced bootstrap lists the other component as lost, which does not show that its servers died.
             let is_older_side = self.ongoing_splits.iter().any(|split| split.older == id.index());
+            // A member that has announced its departure has only lost the end of its log.
+            let has_left = node.departure() == Some(OperationalState::Disconnected);
             let last_line = LinePosition { file: *file, line: *line, time: log.last_time };
-            silent.insert(id, SilentEnd { last_line, is_lost_by_peers: is_lost && !is_older_side });
+            silent.insert(id, SilentEnd { last_line, is_lost_by_peers: is_lost && !is_older_side && !has_left });
         }
         silent
     }

@@ -236,7 +236,7 @@ fn node_refusals(node: &BootstrapCandidate, is_likely_best: bool) -> Vec<Refusal
         Some(_) if !may_be_running => return refusals,
         Some(position) => format!("the position of {name} may have changed since it was recorded ({})", position.proof),
         None if node.has_lost_state_file => {
-            format!("the position of {name} is unknown, because its grastate.dat is missing, as after a restore")
+            format!("the position of {name} must be recovered, because its grastate.dat is missing, as after a restore")
         }
         None if is_likely_best => format!(
             "the position of {name} is unknown. It was the last member of the primary component, so it is probably \

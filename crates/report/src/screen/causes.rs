@@ -6,6 +6,7 @@ use galera_rca_document::incident::{EventKind, KeyEvent, select_events};
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{Diagnosis, Document};
 use galera_rca_model::thresholds::SAME_EVENT_WINDOW;
+use galera_rca_plan::state::LastService;
 use galera_rca_rules::tag::Tag;
 use galera_rca_text::prose::format_name_list;
 
@@ -52,8 +53,15 @@ impl<'a> Causes<'a> {
         for (index, event) in chain.iter().enumerate() {
             let cause = event.caused_by.and_then(|cause| chain.get(cause));
             let is_loop = event.kind == EventKind::FailedTransfer && event.count >= MIN_FAILURES_IN_LOOP;
+            let is_restart = begins_failed_restart(chain, index);
+            let is_told_by_fault = faults.iter().any(|fault| fault.tags.contains(&Tag::Bootstrap));
+            if is_restart && !is_told_by_fault && is_restart_of_last_member(document, event) {
+                let description = format!("{} as the last member, and started without a bootstrap", event.description);
+                events.push(KeyEvent { description, ..event.clone() });
+                continue;
+            }
             let is_routine = event.importance() < 2
-                || begins_failed_restart(chain, index)
+                || is_restart
                 || index < installation_length(chain)
                 || (document.is_open_failure() && has_passed_without_effect(chain, index));
             // The start of a fault that is not in force does not explain an open failure.
@@ -183,4 +191,16 @@ fn begins_failed_restart(chain: &[KeyEvent], index: usize) -> bool {
     // The last of several shutdowns shows which node has the newest data.
     let follows_shutdown = chain[..index].last().is_some_and(|previous| previous.kind == EventKind::Stop);
     chain[index].kind == EventKind::Stop && !follows_shutdown && chain.get(index + 1).is_some_and(is_restart)
+}
+
+/// Returns whether a shutdown has begun the open outage of the cluster, and its node has only tried to join since.
+fn is_restart_of_last_member(document: &Document, stop: &KeyEvent) -> bool {
+    let nodes = &document.repairs.state.nodes;
+    document.cluster_outage.is_some_and(|outage| outage.to.is_none() && Some(outage.from) == stop.at)
+        && nodes.iter().any(|node| {
+            stop.nodes == [node.name.as_str()]
+                && node.last_service == LastService::LastMember
+                && node.runs.failed_starts > 0
+                && !node.runs.has_tried_bootstrap
+        })
 }

@@ -16,6 +16,8 @@ use galera_rca_model::cluster::{ClusterModel, Moment, NodeHistory, Span};
 use galera_rca_model::thresholds::{CLOCK_SKEW, EvsTimeouts, VOTE_TRIGGER_WINDOW};
 use galera_rca_rules::schema::{RemedyKind, Risk, Rule, Severity};
 use galera_rca_rules::tag::Tag;
+use galera_rca_text::printable::sanitize;
+use galera_rca_text::prose::format_name_list;
 
 use super::coverage::describe_lost_tail;
 use crate::diagnose::matching::finding::{Finding, FindingText, ObservedFault};
@@ -66,6 +68,9 @@ impl<'a> QuorumAnswers<'a> {
                 append(diagnosis, &sentence);
             }
         }
+        if let Some(sentence) = self.describe_unlogged_deaths(diagnosis, lines) {
+            append(diagnosis, &sentence);
+        }
         let votes = tagged(&[Tag::ApplyError, Tag::VoteError]);
         if let Some(ballot) = self.tied_votes.iter().rfind(|ballot| votes.iter().any(|span| is_about(*span, ballot))) {
             let cluster = self.model.logs()[votes[0].first.log].cluster;
@@ -105,6 +110,19 @@ impl<'a> QuorumAnswers<'a> {
         for sentence in recovery.iter().chain(&donor).chain(&arbitrators) {
             append(diagnosis, sentence);
         }
+    }
+
+    /// Names the members that have died along with the nodes of `diagnosis`, although no log of theirs shows it.
+    fn describe_unlogged_deaths(&self, diagnosis: &Diagnosis, lines: &[RuleLines<'_>]) -> Option<String> {
+        let death = lines.iter().find(|lines| lines.rule.id == diagnosis.rule)?;
+        if !diagnosis.tags.contains(&Tag::ServerDeath) {
+            return None;
+        }
+        let log = &self.model.logs()[death.span.first.log];
+        let mut names = self.model.members_restarted_with(log, death.process);
+        names.retain(|name| !diagnosis.node.contains(&sanitize(name)));
+        names.sort_unstable();
+        (!names.is_empty()).then(|| format!("The views show that {} died too.", format_name_list(&names)))
     }
 
     /// Returns whether `diagnosis` is about what took one of the lost members down just before `loss`.
