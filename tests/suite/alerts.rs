@@ -80,9 +80,13 @@ fn exit_with_state_file_opens_no_alert_that_later_lines_could_refute() {
         let reported = parse_events(&run_command(sandbox.command().args(line.split_whitespace())).text());
         Vec::from_iter(events_of_type(&reported, "opened").iter().map(|event| event["rule"].to_string()))
     };
+    // The peers have just lost a node, which is about to return.
+    write([330, 370, 260]);
+    assert!(!opened_rules("").is_empty(), "without a state file, pending alerts are reported at exit");
+    assert!(opened_rules("--state state").is_empty());
     // Two nodes are about to shut down cleanly, and their peer's log is further along than theirs.
     write([524, 432, 459]);
-    assert!(opened_rules("").concat().contains("died"), "without a state file, pending alerts are reported at exit");
+    assert!(!opened_rules("").concat().contains("died"), "the peer has seen them leave in order");
     assert!(!opened_rules("--state state").concat().contains("died"));
     write([usize::MAX; 3]);
     assert!(!opened_rules("--state state").concat().contains("died"));

@@ -521,7 +521,7 @@ fn node_in_a_non_primary_view_is_not_presumed_to_be_primary() {
 
 #[test]
 fn repair_precedes_a_check_that_will_probably_fail() {
-    let expected = ["FIX 1. On db2: In", "2. Check whether db1 is Primary"];
+    let expected = ["FIX 1. On db2: In", "2. Check that db1 is Primary"];
     assert_screen("unseen-survivor-of-two", &expected, &[]);
 }
 
@@ -533,7 +533,7 @@ fn peer_that_no_line_names_is_still_lost() {
 
 #[test]
 fn recovery_does_not_hide_a_stopped_member() {
-    let expected = ["still shut down: db1", "FIX Start db1"];
+    let expected = ["still out of service: db1", "FIX Start db1"];
     assert_screen("member-stopped-beside-a-recovery", &expected, &["needs no repair"]);
 }
 
@@ -583,4 +583,56 @@ fn missing_state_file_of_a_stopped_container_is_noticed() {
 fn restored_backup_is_no_fork() {
     let expected = ["Keep db3 running", "Save and clear the data of db1"];
     assert_screen("backup-restored-behind-a-firewall", &expected, &["outdated node"]);
+}
+
+#[test]
+fn empty_arbitrator_makes_no_data_contested() {
+    let expected = ["find the node to bootstrap"];
+    assert_screen("arbitrator-outlives-an-outvoted-node", &expected, &["--keep db4", "crashed"]);
+}
+
+#[test]
+fn isolated_node_is_not_said_to_have_had_no_peers() {
+    let expected = ["its own address"];
+    assert_screen("own-address-times-out", &expected, &["no other node was running"]);
+}
+
+#[test]
+fn server_outside_its_unit_is_a_fault_of_its_own() {
+    let expected = ["started by hand"];
+    assert_screen("server-started-by-hand-beside-two-faults", &expected, &[]);
+}
+
+#[test]
+fn node_that_the_new_component_lacks_is_not_synced() {
+    let expected = ["Check that db3 is Primary", "db2, which is not in the running cluster"];
+    assert_screen("unseen-node-left-behind-by-a-bootstrap", &expected, &["db2: Synced"]);
+}
+
+#[test]
+fn history_without_writes_does_not_prevent_a_recommendation() {
+    let expected = ["--keep db4"];
+    assert_screen("empty-history-beside-a-stopped-cluster", &expected, &[]);
+}
+
+#[test]
+fn loopback_address_explains_the_refused_ist() {
+    let expected = ["loopback address"];
+    assert_screen("loopback-address-beside-a-missing-header", &expected, &["Open TCP port"]);
+}
+
+#[test]
+fn unseen_majority_is_not_said_to_be_down() {
+    let expected = ["may have kept quorum"];
+    assert_screen("log-of-the-minority-side", &expected, &["was bootstrapped after leaving"]);
+}
+
+#[test]
+fn unseen_nodes_are_checked_before_a_branch_stops_them() {
+    for name in ["log-of-the-minority-side", "unseen-survivor-of-two"] {
+        let text = Sandbox::new().run_at_root(&["runbook", &incident(name)]).text();
+        let runbook = Vec::from_iter(text.split_whitespace()).join(" ");
+        let check = runbook.find("Check that the server is not Primary").expect("a check");
+        assert!(check < runbook.find("Stop the server").expect("a stop"), "{text}");
+    }
 }

@@ -121,7 +121,7 @@ impl Headline {
                 let count = document.incidents.len() - document.count_incidents(IncidentKind::Planned);
                 format!("{count} incidents, and no failure is open. The latest failure: {text}")
             } else if label == VerdictLabel::Recovered && !stopped.is_empty() {
-                format!("{text}; still shut down: {}", join_as_prose(&stopped))
+                format!("{text}; still out of service: {}", join_as_prose(&stopped))
             } else {
                 text
             };
@@ -166,12 +166,19 @@ impl Document {
         self.now.len() > 1 && self.now.iter().all(|node| node.state == OperationalState::Stopped)
     }
 
-    /// Returns the members that are shut down while others serve clients. A report on a past time has none.
+    /// Returns the members that have left in order while others serve clients. A report on a past time has none.
     pub fn stopped_members(&self) -> Vec<&NodeStatus> {
-        if self.describes_past() || self.range_end.is_some() || !self.now.iter().any(|node| node.state.is_available()) {
+        if self.describes_past()
+            || self.range_end.is_some()
+            || !self.now.iter().any(|node| node.displayed_state().is_available())
+        {
             return Vec::new();
         }
-        self.now.iter().filter(|node| node.state == OperationalState::Stopped && !node.excluded).collect()
+        let has_left = |node: &NodeStatus| node.own_log && node.state == OperationalState::Disconnected;
+        self.now
+            .iter()
+            .filter(|node| (node.state == OperationalState::Stopped || has_left(node)) && !node.excluded)
+            .collect()
     }
 
     /// Returns whether the input is a few lines with harmless messages, which show no fault and no state of any node.

@@ -187,8 +187,9 @@ impl ClusterState {
 /// bootstrap, or if an empty node was bootstrapped beside a standalone server that has some.
 fn contest_first_data(model: &ClusterModel<'_>, unique: &mut BTreeMap<String, UniqueData>) {
     let with_data = Vec::from_iter(model.nodes().filter(|node| node.has_user_databases() == Some(true)));
-    let is_cluster_empty = model.nodes().any(|node| node.is_serving() && node.has_user_databases() == Some(false))
-        && !with_data.iter().any(|node| node.is_serving());
+    let is_cluster_empty =
+        model.nodes().any(|node| node.is_serving() && !node.is_arbitrator && node.has_user_databases() == Some(false))
+            && !with_data.iter().any(|node| node.is_serving());
     let has_rivals = with_data.len() > 1 && model.is_before_first_bootstrap();
     let origin = Origin::History { reason: Reason::Standalone, is_likely: true };
     for (index, name) in with_data.iter().map(|node| sanitize(node.name)).enumerate() {
@@ -239,7 +240,8 @@ impl NodeReader<'_> {
             was_seen_without_quorum: !present.has_own_evidence
                 && present.last_state == Some(OperationalState::NonPrimary),
             was_shut_down: history.departure() == Some(OperationalState::Stopped),
-            is_missing_from_cluster: self.has_serving_node && !present.has_own_evidence && present.last_state.is_some(),
+            is_missing_from_cluster: !present.has_own_evidence
+                && (present.state, present.last_state) == (OperationalState::Unknown, None),
             is_host_unreachable: self.sources.unreachable_hosts.contains(&history.name),
             ..Node::default()
         };
@@ -332,7 +334,12 @@ impl NodeReader<'_> {
                 let logged = log.facts.get(LogFact::Seqno).and_then(|seqno| seqno.parse().ok());
                 // A server that waits for its peers logs seqno 0, whatever position it has recovered.
                 let recovered = candidate.and_then(|candidate| Some(candidate.position.as_ref()?.seqno));
-                logged.max(recovered).map_or(Position::Unknown, Position::AtLeast)
+                let seen =
+                    self.data_history(node).and_then(|data| Some(data.node(node.name)?.position.as_ref()?.seqno));
+                logged
+                    .max(recovered)
+                    .max(seen.filter(|_| node.live.is_not_running()))
+                    .map_or(Position::Unknown, Position::AtLeast)
             }
         }
     }

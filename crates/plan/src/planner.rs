@@ -953,8 +953,12 @@ impl Planner<'_> {
         } else {
             let mut fallback = Vec::new();
             let reason = ", unless a node has become Primary. Without quorum, it serves no clients";
+            // They may be the other side of a partition.
+            for node in missing.iter().filter(|node| may_be_primary(node)) {
+                append(&mut fallback, steps.check_not_primary(node));
+            }
             fallback.extend(steps.stop_cluster(RunbookStage::Rejoin, reason));
-            for node in if fallback.is_empty() { &self.nodes[..] } else { &[] } {
+            for node in if steps.can_stop_cluster() { &[] } else { &self.nodes[..] } {
                 let is_starting = is_recovering
                     || missing.iter().any(|other| other.name == node.name && other.condition != Condition::Detached);
                 let stop = if is_starting { Steps::stop_or_kill } else { Steps::stop };
@@ -1056,9 +1060,9 @@ impl Planner<'_> {
             self.push(match older.first() {
                 _ if self.state.may_lack_nodes => steps.count_nodes(),
                 Some(node) => steps.choose_without_older_data(node, best.as_ref()),
-                None => match best.filter(|_| !damaged.is_empty()) {
-                    Some(best) => steps.choose_without_damaged_data(&names(&damaged), &best),
-                    None => steps.choose_source(None),
+                None => match best {
+                    Some(best) if !damaged.is_empty() => steps.choose_without_damaged_data(&names(&damaged), &best),
+                    best => steps.choose_source(best.as_ref().filter(|best| self.are_other_histories_empty(best))),
                 },
             });
             return Break(());
@@ -1077,6 +1081,14 @@ impl Planner<'_> {
             hosts => steps.await_hosts(hosts, &in_files),
         });
         Break(())
+    }
+
+    /// Returns whether some nodes have another state UUID than `best`, and nothing was written under any of those.
+    fn are_other_histories_empty(&self, best: &Node) -> bool {
+        let uuid = best.position.at_stop().map(|own| own.uuid);
+        let positions = self.nodes.iter().filter_map(|node| node.position.at_stop());
+        // The first view of a new history has the seqno 1.
+        positions.filter(|other| Some(other.uuid) != uuid).map(|other| other.seqno).max() == Some(1)
     }
 
     /// Rejoins the nodes one at a time, those with trusted data first. Ends the plan if one cannot rejoin yet.
@@ -1144,7 +1156,7 @@ impl Planner<'_> {
 
     /// Asks for the files of the nodes without a log that were members, but are not in the component that runs now.
     fn examine_members_left_behind(&mut self) {
-        let is_left_behind = |node: &Node| node.condition == Condition::PresumedMember && node.is_missing_from_cluster;
+        let is_left_behind = |node: &Node| node.condition == Condition::Unknown && node.is_missing_from_cluster;
         for node in self.select(is_left_behind) {
             let text = format!(
                 "Check {}, which is not in the running cluster and may have newer data. Do not start it yet: \

@@ -8,6 +8,7 @@ use galera_rca_log::parse::event::Gtid;
 use galera_rca_model::cluster::history::Reason;
 use galera_rca_model::cluster::runs::LastRun;
 use galera_rca_model::log::UNNAMED_NODE;
+use galera_rca_node::supervision::Hold;
 use galera_rca_readiness::repair::Change;
 use galera_rca_rules::command::platform::chain;
 use galera_rca_rules::schema::{RemedyKind, Risk};
@@ -515,8 +516,8 @@ impl<'a> Steps<'a> {
         let resume = if node.may_be_frozen() { " If it is frozen, first resume it (kill -CONT)." } else { "" };
         let check = Step { branches: Vec::new(), ..self.check_primary(Some(node)) };
         let check = Step { text: format!("{}{resume}", check.text), ..check }.summarized(format!(
-            "Check whether {name} is Primary, and continue only if it is.{resume} If it is non-Primary, it may need pc.bootstrap. If it is \
-             down, the node with the highest recovered seqno needs a bootstrap. galera-rca runbook has the steps."
+            "Check that {name} is Primary.{resume} If not, start no other node, because {name} may have the newest data. It then \
+             needs pc.bootstrap or a comparison of seqnos; see galera-rca runbook."
         ));
         let otherwise = "If it is non-Primary, leave it running and start no other node. The next plan compares the \
                          positions, and restores the quorum, if necessary with pc.bootstrap:";
@@ -982,8 +983,7 @@ impl<'a> Steps<'a> {
 
     /// Ends a plan that depends on hosts that could not be reached.
     pub(crate) fn await_hosts(self, hosts: &[String], recovered: &[Node]) -> Step {
-        let (names, lost) =
-            (list(hosts), format!("If {} cannot be brought back, {}", list(hosts), rerun_without(hosts)));
+        let (names, lost) = (list(hosts), self.describe_plan_without(hosts));
         let nodes = &self.state.nodes;
         let were_dropped = nodes.iter().all(|node| node.was_dropped || !hosts.contains(&node.name));
         let (text, when_back) = if were_dropped && !nodes.iter().any(Node::is_waiting) {
@@ -992,8 +992,12 @@ impl<'a> Steps<'a> {
                 self.describe_next_plan()
             );
             let is_held = nodes.iter().any(|node| !node.holds.is_empty());
-            let release = if is_held { " It also lets Pacemaker manage and start the servers again." } else { "" };
-            (text + release, "When the host is back, do the following:")
+            let release = match nodes.iter().any(|node| node.holds.contains(&Hold::Disabled)) {
+                true => " The plan also enables the resource (pcs resource enable).",
+                false if is_held => " The plan also lets Pacemaker manage and start the servers again.",
+                false => "",
+            };
+            (text + release, "Otherwise, wait until the host is back:")
         } else {
             let text = format!(
                 "Bring back {names}, which could not be reached and may have the newest data. Leave the other servers as \
@@ -1156,10 +1160,21 @@ impl<'a> Steps<'a> {
             return step.summarized(format!("Let galera-rca runbook find the node to bootstrap. {next}"));
         }
         let names = list(&unseen);
-        let lost = format!("If the files of {names} are lost, {}", rerun_without(&unseen));
+        let lost = self.describe_plan_without(&unseen);
         let summary =
             format!("Add the files of {names}, and let galera-rca runbook find the node to bootstrap. {next} {lost}");
         step.summarized(summary).unless(lost, Vec::new())
+    }
+
+    /// Says when and how to restore the cluster without the nodes `unseen`, of which there are no files.
+    fn describe_plan_without(self, unseen: &[String]) -> String {
+        let (names, rerun) = (list(unseen), rerun_without(unseen));
+        if self.state.nodes.iter().any(|node| unseen.contains(&node.name) && !node.was_dropped) {
+            return format!("If {names} cannot be brought back, {rerun}");
+        }
+        format!(
+            "The cluster went on after {names} left. Unless a bootstrap has followed there, you need not wait: {rerun}"
+        )
     }
 
     /// Describes the next plan, which will have the positions of all nodes, and names the node that it will probably choose.
@@ -1194,8 +1209,11 @@ impl<'a> Steps<'a> {
         if can_force {
             summary.push_str(" If it stays non-Primary, use pc.bootstrap as described by galera-rca runbook.");
         } else if let Some(Node { name, .. }) = absent {
+            let is_only_one =
+                self.state.nodes.iter().all(|node| node.name == *name || node.condition == Condition::NonPrimary);
+            let outcome = if is_only_one { ", which uses pc.bootstrap" } else { "" };
             summary = format!(
-                "{summary} If {name} is lost, `galera-rca runbook --without {}` leads to pc.bootstrap.",
+                "{summary} If {name} is lost, run `galera-rca runbook --without {}`{outcome}.",
                 node_argument(name)
             );
         }

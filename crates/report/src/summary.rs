@@ -56,9 +56,7 @@ pub(crate) fn describe_node_groups(nodes: &[NodeStatus], logs_end: Option<Report
         let failed_differently = apart > Some(SAME_TIME_WINDOW) || left.qualifier() != right.qualifier();
         group_key(left) == group_key(right) && !(left.state.has_failed() && failed_differently)
     };
-    // Beside a node that is proven to run, a mere sighting is that of a node which its view lacks.
-    let is_watched = nodes.iter().any(|node| node.own_log && node.displayed_state().is_available())
-        && !nodes.iter().any(|node| node.state.is_available());
+    let is_watched = nodes.iter().any(|node| node.own_log && node.displayed_state().is_available());
     let mut descriptions = Vec::new();
     for (index, group) in nodes.chunk_by(is_same_group).enumerate() {
         let state = match group[0].describe_last_sighting(logs_end).filter(|_| !is_watched) {

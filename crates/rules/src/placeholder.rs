@@ -24,6 +24,7 @@ pub const FACTS: &[(&str, CaptureType)] = &[
     ("member_cluster_name", CaptureType::Text),
     ("member_provider", CaptureType::Path),
     ("seen_address", CaptureType::Host),
+    ("address_owner", CaptureType::Text),
     ("unproven_death", CaptureType::Text),
     ("intended", CaptureType::Identifier),
     ("listen_address", CaptureType::Address),

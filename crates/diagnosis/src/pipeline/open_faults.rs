@@ -132,9 +132,12 @@ pub(super) fn add(open: &mut OpenFaults, mut fault: fault::Fault, part: Part, wr
     }
     let is_cause = matches!(part, Part::Repaired) && !written.follows_error && !written.is_symptom();
     let is_elsewhere = fault.nodes.iter().any(|node| open.planned.iter().all(|earlier| !earlier.nodes.contains(node)));
-    let has_fix = written.remedy.iter().any(|remedy| remedy.kind == RemedyKind::Fix);
+    let has_remedy = |kind| written.remedy.iter().any(|remedy| remedy.kind == kind);
+    let has_fix = written.is_symptom() && has_remedy(RemedyKind::Fix);
+    let has_unloaded_options =
+        written.source == Source::Status && written.category == "config" && has_remedy(RemedyKind::Restart);
     open.planned.push(fault);
-    is_cause || (written.is_symptom() && is_elsewhere && has_fix)
+    is_cause || (is_elsewhere && (has_fix || has_unloaded_options))
 }
 
 /// Returns whether `remedies` may replace a file that a running server must then load.

@@ -214,7 +214,13 @@ fn describe_without_synced_node(model: &ClusterModel<'_>, nodes: &[(&NodeHistory
         .iter()
         .filter(|(_, status)| status.own_log)
         .all(|(node, _)| matches!(node.departure(), Some(OperationalState::Stopping | OperationalState::Stopped)));
-    Some(if last_members.is_empty() {
+    let is_cut_off = |(node, status): &&(&NodeHistory<'_>, &NodeStatus)| {
+        !status.own_log && status.state == OperationalState::Unreachable && !model.was_dropped_without_log(node)
+    };
+    let other_side = Vec::from_iter(nodes.iter().filter(is_cut_off).map(|(_, status)| *status));
+    Some(if 2 * other_side.len() > nodes.len() {
+        format!("Clients cannot write on {}. {} (no log) may have kept quorum.", names(&seen), names(&other_side))
+    } else if last_members.is_empty() {
         format!("Clients cannot write, unless {} (no log) was bootstrapped after leaving.", names(&departed))
     } else if have_left_in_order {
         format!(

@@ -314,7 +314,12 @@ impl<'a> ClusterEvents<'a> {
             return Some(death.start);
         }
         let last = node.intervals.iter().rfind(|interval| !interval.start.is_after_log())?.start;
-        let log_end = self.model.log_of(node).and_then(|log| log.end_time());
+        // The lines after a boot are those of other programs.
+        let log_end = self.model.log_of(node).and_then(|log| {
+            let boot =
+                log.processes.last().filter(|last| last.is_followed_by_boot()).and_then(|last| last.absence.as_ref());
+            boot.map_or(log.end_time(), |boot| log.cluster_time(boot.last_alive))
+        });
         Some(Moment { at: last.at.max(log_end).max(node.final_lost_tail().map(|tail| tail.last_seen)), ..last })
     }
 

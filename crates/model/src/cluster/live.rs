@@ -224,6 +224,7 @@ pub fn host_evidence(observations: &[LiveObservation]) -> HostEvidence<'_> {
 impl<'a> ClusterModel<'a> {
     /// Adds observations of hosts and servers. A node that no log mentions becomes a node of the first cluster.
     pub fn observe(&mut self, observations: &'a [LiveObservation]) {
+        self.observe_boots();
         // What a failed query means depends on the unit and on the other nodes, so it is applied last.
         let (failed_queries, others): (Vec<_>, Vec<_>) = observations
             .iter()
@@ -366,7 +367,7 @@ impl<'a> ClusterModel<'a> {
 
     /// Records that a server is down if its last state precedes a boot of its host. Like a process list, the boot shows
     /// that the server is gone, but not since when.
-    pub(super) fn observe_boots(&mut self) {
+    fn observe_boots(&mut self) {
         let has_died = |node: &NodeHistory<'_>| {
             let Some((log, current)) = self.log_of(node).zip(node.current()) else { return false };
             let process = log.processes.last().filter(|last| last.is_running() && last.is_followed_by_boot());
@@ -377,6 +378,7 @@ impl<'a> ClusterModel<'a> {
             let Some(mut node) = self.nodes.remove(&key) else { continue };
             self.push_live_state(&mut node, OperationalState::Down);
             self.nodes.insert(key, node);
+            self.forget_answers();
         }
     }
 

@@ -190,7 +190,6 @@ impl<'a> ClusterModel<'a> {
             peers::merge(logs, node, own, &observations.remove(key).unwrap_or_default());
             node.update_outages();
         }
-        model.observe_boots();
         let backup_clients = model.nodes.iter().filter(|(_, node)| model.is_departed_backup_client(node));
         for key in Vec::from_iter(backup_clients.map(|(key, _)| *key)) {
             model.nodes.remove(&key);

@@ -84,19 +84,26 @@ impl<'a> ClusterModel<'a> {
             });
         }
         // The state in which the peers last saw a node holds only if one of them would have logged a change.
-        let serving =
-            self.nodes().zip(&states).filter(|(_, known)| known.is_some_and(|known| known.state.is_available()));
+        let is_watched = states.iter().flatten().any(|known| known.state.is_available());
+        let was_serving = |known: PresentState| known.last_state.unwrap_or(known.state).is_available();
+        let serving = self.nodes().zip(&states).filter(|(_, known)| known.is_some_and(was_serving));
         let witnesses = Vec::from_iter(serving.map(|(node, _)| self.log_of(node)));
         for (node, state) in self.nodes().zip(&mut states).filter(|(_, state)| state.is_none()) {
             let Some(current) = node.current() else { continue };
             let seen = PresentState { has_own_evidence: false, ..PresentState::new(current.state) };
             let has_departed = matches!(seen.state, OperationalState::Unreachable | OperationalState::Disconnected);
-            let lacks_node = |log: &Log| self.is_in_last_view(log, node.name) == Some(false);
-            let is_watched = witnesses.iter().any(|log| !log.is_some_and(lacks_node));
-            *state = Some(if has_departed || is_watched {
+            // A component that was bootstrapped without the node has never missed it.
+            let lacks_node =
+                |log: &Log| log.end_time() > current.start.at && self.is_in_last_view(log, node.name) == Some(false);
+            let is_left_behind = !witnesses.is_empty() && witnesses.iter().all(|log| log.is_some_and(lacks_node));
+            *state = Some(if has_departed || (is_watched && !is_left_behind) {
                 seen
             } else {
-                PresentState { state: OperationalState::Unknown, last_state: Some(seen.state), ..seen }
+                PresentState {
+                    state: OperationalState::Unknown,
+                    last_state: (!is_left_behind).then_some(seen.state),
+                    ..seen
+                }
             });
         }
         states

@@ -9,7 +9,7 @@ use galera_rca_rules::tables::platform::Operation;
 use super::{Planner, Situation, is_trusted, must_rejoin};
 use crate::state::{Condition, LastTransfer, Node, Origin, Side, UniqueData};
 use crate::steps::Steps;
-use crate::{Action, NodeRole, Step};
+use crate::{Action, NodeRole, Outline, Step};
 
 impl Planner<'_> {
     /// Returns whether the primary component must be restored by the procedure of an operator or a chart.
@@ -88,7 +88,11 @@ impl Planner<'_> {
         if self.bans_all_nodes() {
             // Pacemaker may have restored the cluster since the evidence was gathered.
             for node in self.select(|_| self.state.choices.keep.is_none()) {
-                self.push(Step { stage: RunbookStage::Confirm, ..steps.check_not_primary(&node) });
+                let mut check = Step { stage: RunbookStage::Confirm, ..steps.check_not_primary(&node) };
+                if self.nodes.iter().all(|node| !node.is_observed) {
+                    check.outline = Outline::Phrase("Check that no node is Primary.");
+                }
+                self.push(check);
             }
             // A frozen server cannot shut down, so it is stopped after the repair that resumes it.
             let can_stop = |node: &Node| self.is_restarted_by_manager(node) && !node.may_be_frozen();

@@ -231,12 +231,19 @@ impl RuleEvaluator<'_> {
         Some(rule_match)
     }
 
-    /// Returns whether all other nodes were down both when the server of a burst was started and at its last line.
+    /// Returns whether all other nodes were down from the start of the server of a burst until its last line.
     fn were_peers_down(&self, log: LogId, burst: &Burst) -> bool {
         let logs = self.model.logs();
         let start = logs[log].process(burst.process).and_then(|process| process.started);
-        self.model.are_peers_down(Span::of_burst(log, burst).last)
-            && start.is_none_or(|position| self.model.are_peers_down(Moment::new(logs, log, position)))
+        let (first, last) = (start.map(|position| Moment::new(logs, log, position)), Span::of_burst(log, burst).last);
+        // Peers that were started a moment later have given up a moment earlier. A start that fails at once does not count.
+        let is_down_after = |thirds| {
+            let at = first.and_then(|first| first.at).zip(last.at).map(|(from, to)| from + (to - from) * thirds / 3);
+            at.is_none() || self.model.are_peers_down(Moment { at, ..last })
+        };
+        self.model.are_peers_down(last)
+            && first.is_none_or(|first| self.model.are_peers_down(first))
+            && (is_down_after(1) || is_down_after(2))
     }
 
     /// Searches for the bursts that a condition asks for around the `candidate` burst. The caller applies the

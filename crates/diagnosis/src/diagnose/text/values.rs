@@ -89,6 +89,14 @@ impl Placeholders for MatchPlaceholders<'_> {
                 let node = self.model.node_of_log(self.blamed.log?)?;
                 Some((self.model.address_seen_by_peers(node)?.to_owned(), CaptureType::Host))
             }
+            "address_owner" => {
+                let own = self.model.address_seen_by_peers(self.model.node_of_log(self.rule_match.log)?);
+                let owner = match own.is_some() && self.capture("peer_address").map(host_of) == own {
+                    true => "its own address, which points to its own firewall".to_owned(),
+                    false => self.peer()?.to_string(),
+                };
+                Some((owner, CaptureType::Text))
+            }
             "unproven_death" => {
                 let state = self.model.node_of_log(self.rule_match.log)?.present_state()?;
                 (state == OperationalState::Unreachable).then(|| ("froze or died".to_owned(), CaptureType::Text))

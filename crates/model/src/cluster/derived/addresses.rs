@@ -29,7 +29,9 @@ pub(super) fn derive_events(model: &ClusterModel<'_>) -> Vec<DerivedEvent> {
 fn members_beside_tls(model: &ClusterModel<'_>) -> Vec<DerivedEvent> {
     let listens_with = |node: &NodeHistory<'_>, scheme| {
         let address = model.log_of(node).and_then(|log| log.facts.get(LogFact::ListenAddress));
-        node.is_serving() && address.is_some_and(|address| address.starts_with(scheme))
+        // A log that ends before a restart has the address of an earlier server.
+        let is_current = node.current().is_some_and(|current| current.process.is_some());
+        node.is_serving() && is_current && address.is_some_and(|address| address.starts_with(scheme))
     };
     let mut events = Vec::new();
     let Some(strict) = model.nodes().find(|node| listens_with(node, "ssl://")) else { return events };

@@ -189,7 +189,12 @@ impl<'a> Replay<'_, 'a> {
                 matches!(current.state, Aborted | Crashed | Down | Killed)
                     || (current.state == Joining && current.basis == Basis::Live)
             };
-            if let Some(current) = current.filter(has_died) {
+            // The log may end before a departure that the peers have seen.
+            let has_left = history.departure() == Some(OperationalState::Disconnected)
+                && self.model.saved_positions().iter().any(|saved| saved.node == history.name && saved.gtid.seqno >= 0);
+            if has_left {
+                self.end_membership(index, MemberEnd::Left);
+            } else if let Some(current) = current.filter(has_died) {
                 self.end_membership(index, MemberEnd::death(current.start, self.nodes[index].process));
             }
         }
