@@ -636,3 +636,21 @@ fn unseen_nodes_are_checked_before_a_branch_stops_them() {
         assert!(check < runbook.find("Stop the server").expect("a stop"), "{text}");
     }
 }
+
+#[test]
+fn node_that_only_an_arbitrator_outlived_may_have_the_newest_data() {
+    let expected = ["may have the newest data"];
+    assert_screen("unseen-node-left-only-an-arbitrator", &expected, &["need not wait"]);
+}
+
+#[test]
+fn closed_second_component_causes_no_outage() {
+    let expected = ["ran in another primary component"];
+    assert_screen("second-component-has-closed", &expected, &["Keep clients away"]);
+}
+
+#[test]
+fn bootstrap_flag_of_a_rejected_command_is_removed() {
+    let expected = ["--wsrep-new-cluster"];
+    assert_screen("bootstrap-flag-in-a-rejected-command", &expected, &[]);
+}

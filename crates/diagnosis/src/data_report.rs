@@ -122,6 +122,9 @@ impl ReportWriter<'_> {
                 (DataAnswer::AboutToBeLost, _) => {
                     format!("Do not start or reconnect {it} until you have saved {its} data.")
                 }
+                (_, Reason::OtherComponent) if self.have_closed_providers(&nodes) => {
+                    format!("Save {its} data before you restart {it}.")
+                }
                 (_, Reason::OtherComponent) if !self.history.sides.is_empty() => {
                     "Stop writes on one side, and back up both sides before they reconnect.".to_owned()
                 }
@@ -133,6 +136,14 @@ impl ReportWriter<'_> {
             statements.push(self.statement(answer, &names, &text, lines, true));
         }
         statements
+    }
+
+    /// Returns whether the logs of all `nodes` show that they have left their component, as one does that meets an older one.
+    fn have_closed_providers(&self, nodes: &[&NodeData]) -> bool {
+        nodes.iter().all(|data| {
+            let node = self.model.node(self.cluster, &data.name).filter(|node| node.log.is_some());
+            node.is_some_and(|node| node.present_state() == Some(OperationalState::Disconnected))
+        })
     }
 
     /// Describes why the data of `nodes` differs. `divergence` is that of the first node.
@@ -169,7 +180,7 @@ impl ReportWriter<'_> {
             (Reason::AheadOfBootstrap, Some(point)) => {
                 format!("{}. The position of {names} is unknown, but is probably further ahead.", describe_point(point))
             }
-            (Reason::OtherComponent, _) if !self.history.sides.is_empty() => {
+            (Reason::OtherComponent, _) if !self.history.sides.is_empty() && !self.have_closed_providers(nodes) => {
                 format!("{names} {is} in a second primary component, with {writes}.")
             }
             (Reason::OtherComponent, _) => {

@@ -80,6 +80,9 @@ keyword_enum! {
         MysqlLines,
         /// Present if the log has lines of a container's entrypoint.
         EntrypointLines,
+        /// Present if the log begins with a command that has `--wsrep-new-cluster`. An entrypoint prints its command if
+        /// it rejects the options.
+        BootstrapCommand,
         /// Present if the log has lines of Pacemaker or its resource agent.
         PacemakerLines,
         /// Present if the log has ended with a line of `mysqld_safe`, which the systemd units of MariaDB do not use.
@@ -140,6 +143,7 @@ const MARKER_FACTS: &[(&str, LogFact)] = &[
     (" galera(", LogFact::PacemakerLines),
     (" pacemaker-", LogFact::PacemakerLines),
     ("] [Entrypoint]", LogFact::EntrypointLines),
+    (" --wsrep-new-cluster --", LogFact::BootstrapCommand),
     (" INFO  ==> ", LogFact::EntrypointLines),
 ];
 

@@ -239,7 +239,7 @@ impl NodeReader<'_> {
             was_dropped: self.model.was_dropped_without_log(history),
             was_seen_without_quorum: !present.has_own_evidence
                 && present.last_state == Some(OperationalState::NonPrimary),
-            was_shut_down: history.departure() == Some(OperationalState::Stopped),
+            was_shut_down: has_given_up_vote(history),
             is_missing_from_cluster: !present.has_own_evidence
                 && (present.state, present.last_state) == (OperationalState::Unknown, None),
             is_host_unreachable: self.sources.unreachable_hosts.contains(&history.name),
@@ -399,6 +399,12 @@ fn parting_time(model: &ClusterModel<'_>, unique: &BTreeMap<String, UniqueData>)
         }
     }
     Some(since)
+}
+
+/// Returns whether a node has left service by a shutdown, and has been in no primary component since.
+fn has_given_up_vote(node: &NodeHistory<'_>) -> bool {
+    let left_at = node.open_outage().and_then(|outage| outage.start.at);
+    node.departure() == Some(OperationalState::Stopped) && node.primary_entries.iter().all(|entry| entry.at <= left_at)
 }
 
 fn is_complete(transfer: &StateTransfer<'_>) -> bool {

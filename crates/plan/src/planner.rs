@@ -190,7 +190,11 @@ fn stops_writes_for_choice(node: &Node, nodes: &[Node]) -> bool {
         _ => false,
     };
     let component_size = nodes.iter().filter(|other| other.name == node.name || node.runs_with(other)).count();
-    node.condition.is_member() && nodes.iter().any(is_split) && 2 * component_size <= nodes.len()
+    // A smaller side that has closed its provider takes no writes, and is not worth an outage.
+    let other_side = Vec::from_iter(nodes.iter().filter(|other| is_split(other)));
+    let has_prevailed =
+        other_side.len() < component_size && other_side.iter().all(|other| other.condition == Condition::Detached);
+    node.condition.is_member() && !has_prevailed && 2 * component_size <= nodes.len()
 }
 
 /// The state of the primary component, which determines how it is restored.

@@ -121,7 +121,7 @@ pub struct Node {
     pub was_seen_without_quorum: bool,
     /// Whether it has no log, and no serving node has it in its view or has logged its loss.
     pub is_missing_from_cluster: bool,
-    /// Whether it left service by a clean shutdown.
+    /// Whether it left its last primary component by a clean shutdown.
     pub was_shut_down: bool,
     /// Whether its log ends in service, but lacks the loss of a member that has died.
     pub has_missed_death: bool,

@@ -869,7 +869,7 @@ impl<'a> Steps<'a> {
             format!("{warning} Back up both sides, and run `galera-rca runbook` with {}.", options.join(" or "));
         match sides.iter().find(|side| members.contains(&&side.name)) {
             Some(serving) => format!(
-                "{choice} The usual choice is {}, whose side has kept serving; that plan rebuilds {at_risk}.",
+                "{choice} The usual choice is {}, whose side stayed Primary; that plan rebuilds {at_risk}.",
                 serving.name
             ),
             None => choice,
@@ -983,7 +983,8 @@ impl<'a> Steps<'a> {
 
     /// Ends a plan that depends on hosts that could not be reached.
     pub(crate) fn await_hosts(self, hosts: &[String], recovered: &[Node]) -> Step {
-        let (names, lost) = (list(hosts), self.describe_plan_without(hosts));
+        let (names, lost) =
+            (list(hosts), format!("If {} cannot be brought back, {}", list(hosts), rerun_without(hosts)));
         let nodes = &self.state.nodes;
         let were_dropped = nodes.iter().all(|node| node.was_dropped || !hosts.contains(&node.name));
         let (text, when_back) = if were_dropped && !nodes.iter().any(Node::is_waiting) {
@@ -1160,21 +1161,10 @@ impl<'a> Steps<'a> {
             return step.summarized(format!("Let galera-rca runbook find the node to bootstrap. {next}"));
         }
         let names = list(&unseen);
-        let lost = self.describe_plan_without(&unseen);
+        let lost = format!("If the files of {names} are lost, {}", rerun_without(&unseen));
         let summary =
             format!("Add the files of {names}, and let galera-rca runbook find the node to bootstrap. {next} {lost}");
         step.summarized(summary).unless(lost, Vec::new())
-    }
-
-    /// Says when and how to restore the cluster without the nodes `unseen`, of which there are no files.
-    fn describe_plan_without(self, unseen: &[String]) -> String {
-        let (names, rerun) = (list(unseen), rerun_without(unseen));
-        if self.state.nodes.iter().any(|node| unseen.contains(&node.name) && !node.was_dropped) {
-            return format!("If {names} cannot be brought back, {rerun}");
-        }
-        format!(
-            "The cluster went on after {names} left. Unless a bootstrap has followed there, you need not wait: {rerun}"
-        )
     }
 
     /// Describes the next plan, which will have the positions of all nodes, and names the node that it will probably choose.

@@ -69,8 +69,12 @@ impl<'a> ClusterModel<'a> {
         let Some(last) = node.current().filter(|last| node.log.is_none() && has_departed(last.state)) else {
             return false;
         };
-        let mut views = self.logs[last.start.log].membership.views();
-        views.any(|(record, view)| record.position == last.start.position && view.is_primary)
+        let log = &self.logs[last.start.log];
+        // If only an arbitrator has continued, the node has the newest data.
+        let has_data = |id| !self.is_arbitrator(log.cluster, self.member_name(log, id));
+        log.membership.views().any(|(record, view)| {
+            record.position == last.start.position && view.is_primary && view.members.iter().any(has_data)
+        })
     }
 
     /// Returns whether a snapshot shows a primary component that has no room for a node, because the nodes that are

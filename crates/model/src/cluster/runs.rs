@@ -4,6 +4,7 @@ use chrono::NaiveDateTime;
 use galera_rca_log::parse::vocabulary::ProcessEnding;
 
 use super::{Basis, ClusterModel, NodeHistory, StateInterval};
+use crate::facts::LogFact;
 use crate::ids::LogId;
 use crate::process::ServerProcess;
 use crate::state::OperationalState;
@@ -130,7 +131,8 @@ impl<'a> ClusterModel<'a> {
             last: self.last_run(id),
             started_at: log.cluster_time(last_start.and_then(|start| start.time)),
             failed_starts: self.failed_starts(id),
-            has_tried_bootstrap: log.has_tried_bootstrap(),
+            has_tried_bootstrap: log.has_tried_bootstrap()
+                || (last_start.is_none() && log.facts.get(LogFact::BootstrapCommand).is_some()),
             has_interrupted_sst_script: log.has_interrupted_sst_script(),
             ends_with_recovery: log.processes.last().is_some_and(|process| process.ending == ProcessEnding::Recovery),
         }
