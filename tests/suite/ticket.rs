@@ -16,6 +16,7 @@ use crate::support::{Sandbox, read_sample, repo_root, run_command};
 const EXCEPTIONS: &[(&str, &str)] = &[
     ("seed-1202", NO_CERTIFICATES),
     ("arbitrator-left-without-tls", NO_CERTIFICATES),
+    ("backup-restored-behind-a-firewall", NO_ADDRESSES),
     ("faults-behind-missing-wsrep-on", NO_ADDRESSES),
     ("firewall-and-a-donor-without-a-log", NO_ADDRESSES),
     ("firewall-beside-a-suspended-server", NO_ADDRESSES),

@@ -646,11 +646,23 @@ fn node_that_only_an_arbitrator_outlived_may_have_the_newest_data() {
 #[test]
 fn closed_second_component_causes_no_outage() {
     let expected = ["ran in another primary component"];
-    assert_screen("second-component-has-closed", &expected, &["Keep clients away"]);
+    assert_screen("second-component-closed-beside-half", &expected, &["Keep clients away"]);
 }
 
 #[test]
 fn bootstrap_flag_of_a_rejected_command_is_removed() {
     let expected = ["--wsrep-new-cluster"];
     assert_screen("bootstrap-flag-in-a-rejected-command", &expected, &[]);
+}
+
+#[test]
+fn node_that_has_joined_the_new_history_is_no_other_side() {
+    let expected = ["RECOVERED"];
+    assert_screen("sst-lost-in-a-rotation", &expected, &["--keep", "not all in the same cluster"]);
+}
+
+#[test]
+fn starting_server_with_a_stale_log_has_no_quorum_to_wait_for() {
+    let expected = ["db3: joining"];
+    assert_screen("stale-log-of-a-starting-server", &expected, &["to restore the quorum"]);
 }

@@ -7,7 +7,7 @@
 //! 1. Every start can end in an SST, so a node that may have writes that the cluster lacks starts only after its data
 //!    has been moved aside, or copied, verified and deleted. This includes an excluded pod that scaling creates. A repair can reconnect such a node too, so it is stopped first.
 //! 2. The members of the main primary component keep their data and their quorum, unless `--keep` decides otherwise. A
-//!    plan has one source of the right data.
+//!    presumed member may be stopped after a check that it is not Primary. A plan has one source of the right data.
 //! 3. Where two sets of data compete, nothing is started or replaced until a person has chosen one.
 //! 4. A step that changes something needs current evidence from one cluster.
 //! 5. A node whose command or option files make every start a bootstrap starts only after that setting is removed.

@@ -1201,7 +1201,7 @@ impl<'a> Steps<'a> {
         } else if let Some(Node { name, .. }) = absent {
             let is_only_one =
                 self.state.nodes.iter().all(|node| node.name == *name || node.condition == Condition::NonPrimary);
-            let outcome = if is_only_one { ", which uses pc.bootstrap" } else { "" };
+            let outcome = if is_only_one { " for pc.bootstrap" } else { "" };
             summary = format!(
                 "{summary} If {name} is lost, run `galera-rca runbook --without {}`{outcome}.",
                 node_argument(name)

@@ -65,8 +65,6 @@ enum Urgency {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum RoleOrder {
     Cause,
-    /// A server has died for a reason that the line does not show.
-    Death,
     Symptom,
     /// The line only reports that an earlier step failed.
     FollowsError,
@@ -228,7 +226,6 @@ fn rank_key(
         _ if root.source == Source::Model => RoleOrder::Effect,
         Some(_) if root.observed.follows_error => RoleOrder::FollowsError,
         Some(Role::Cause) => RoleOrder::Cause,
-        Some(_) if root.scope.tags.contains(&Tag::ServerDeath) => RoleOrder::Death,
         Some(_) => RoleOrder::Symptom,
         None => RoleOrder::Check,
     };

@@ -93,8 +93,12 @@ pub(super) fn collect_observations<'a>(model: &ClusterModel<'a>) -> BTreeMap<Nod
                     // After a short partition a member returns without a message, so only the quorum result shows it.
                     let had_quorum = process_with_quorum == Some(record.process);
                     process_with_quorum = view.is_primary.then_some(record.process);
+                    if !view.is_primary && Some(record.position) == last_view {
+                        view.members
+                            .iter()
+                            .for_each(|member| observe(model.name_of_id(log, member), Report::WithoutQuorum));
+                    }
                     let report = match view.joiners {
-                        _ if !view.is_primary && Some(record.position) == last_view => Report::WithoutQuorum,
                         _ if !view.is_primary && had_quorum => Report::LostQuorum,
                         _ if !view.is_primary => continue,
                         Some(0) => Report::Synced,
@@ -169,8 +173,9 @@ pub(super) fn merge(
                 apply_departure(logs, node, observation, departure.kind, view, next_own)
             }
             Report::LostQuorum | Report::WithoutQuorum => {
-                // A node without any log may have regained its quorum unseen, once it has left the peer's view.
-                let is_known = node.log.is_some() || matches!(observation.report, Report::WithoutQuorum);
+                // A node without any log may have regained its quorum unseen, so only the last view counts for it. One with
+                // a stale log may have been restarted into that view.
+                let is_known = node.log.is_some() == matches!(observation.report, Report::LostQuorum);
                 let was_in_service = node.current().is_some_and(|current| current.state.is_available());
                 if is_known && was_in_service && is_outside_own_log(logs, node, observation, next_own) {
                     let reason = "member of a non-primary view";

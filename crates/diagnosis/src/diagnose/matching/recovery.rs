@@ -11,6 +11,7 @@ use galera_rca_model::cluster::incidents::{IncidentId, Incidents};
 use galera_rca_model::cluster::retries::RetriedTransfer;
 use galera_rca_model::cluster::{Basis, ClusterModel, Moment, NodeHistory, NodeKey, Outage, StateInterval};
 use galera_rca_model::ids::{ClusterId, logs_with_ids};
+use galera_rca_model::membership::MembershipChange;
 use galera_rca_model::process::ServerProcess;
 use galera_rca_model::state::OperationalState;
 use galera_rca_model::thresholds::{EvsTimeouts, MAX_RETRY_TIME, QUIET_PERIOD};
@@ -315,8 +316,16 @@ impl<'a> FaultScope<'a> {
         let others = data_nodes.filter(|node| self.at_fault.iter().all(|own| own.name != node.name));
         // A node can join a cluster with another history only by SST, which only its own log would show.
         let rejoin = |node: &NodeHistory<'_>| node.outages_from(self.last).find_map(|outage| outage.end);
-        let recoveries: Option<Vec<Moment>> =
-            others.map(|node| if node.log.is_some() { recovery(&node) } else { rejoin(node) }).collect();
+        // A rotated log may have lost that SST, but the bootstrapped node has seen its end.
+        let seen_synced = |node: &NodeHistory<'_>| {
+            let mut records = model.logs()[self.last.log].membership.records.iter();
+            let record = records
+                .rfind(|record| matches!(&record.change, MembershipChange::Synced(name) if name == node.name))?;
+            Some(Moment::new(model.logs(), self.last.log, record.position)).filter(|line| self.last.is_above(*line))
+        };
+        let recoveries: Option<Vec<Moment>> = others
+            .map(|node| if node.log.is_some() { recovery(&node).or_else(|| seen_synced(node)) } else { rejoin(node) })
+            .collect();
         recoveries?.into_iter().max_by_key(|line| line.at)
     }
 
