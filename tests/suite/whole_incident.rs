@@ -663,6 +663,6 @@ fn node_that_has_joined_the_new_history_is_no_other_side() {
 
 #[test]
 fn starting_server_with_a_stale_log_has_no_quorum_to_wait_for() {
-    let expected = ["db3: joining"];
+    let expected = ["db3: joining", "find the node to bootstrap"];
     assert_screen("stale-log-of-a-starting-server", &expected, &["to restore the quorum"]);
 }
