@@ -41,6 +41,7 @@ const EXCEPTIONS: &[(&str, &str)] = &[
     ("refused-pair-splits-two-segments", NO_CERTIFICATES),
     ("reload-on-the-wrong-node", NO_CERTIFICATES),
     ("sst-certificates-expired-on-all", NO_CERTIFICATES),
+    ("stale-log-of-a-starting-server", NO_CERTIFICATES),
     ("certificate-name-in-request", "The rule matches the secret in the SST request, which is redacted."),
     ("donor-passed-on-its-gap", NO_STATEMENTS),
     ("statement-fails-again-on-another-node", NO_STATEMENTS),
