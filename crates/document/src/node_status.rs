@@ -39,6 +39,9 @@ pub struct NodeStatus {
     /// For `joining`: true if the server has found only nodes without quorum, or none at all.
     #[serde(skip)]
     pub awaits_primary: bool,
+    /// For `unknown`: a member whose loss the node would have logged if it were still running.
+    #[serde(skip)]
+    pub missed_loss: Option<String>,
     /// The line that proves `state` or `last_state`, with a short summary as its text.
     pub proof: Option<QuotedLine>,
     /// False if the node is known only from the logs of other nodes.
@@ -82,6 +85,7 @@ impl NodeStatus {
             since,
             may_have_begun_earlier: false,
             awaits_primary: false,
+            missed_loss: None,
             proof,
             own_log: true,
             last_state,
@@ -164,7 +168,10 @@ impl NodeStatus {
     /// Describes the state without the time.
     pub fn describe_briefly(&self) -> String {
         if let Some(last) = self.available_state_at_log_end() {
-            return format!("{} at the end of the log", last.display_parts().0);
+            return match &self.missed_loss {
+                Some(member) => format!("probably down (the log ends without the loss of {member})"),
+                None => format!("{} at the end of the log", last.display_parts().0),
+            };
         }
         if let Some(last) = self.state_seen_by_peer() {
             return format!("{} (seen by a peer)", last.display_parts().0);

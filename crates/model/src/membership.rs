@@ -88,6 +88,8 @@ pub struct Membership {
     failing_links: Vec<Departure>,
     /// The node has noticed that a peer is missing. It logs this about a second before it names the peer.
     is_relaying: bool,
+    /// The running server still asks for relaying, even if it has installed views since it began to.
+    pub(crate) lacks_direct_link: bool,
     /// The node has announced that it aborts, and is closing its connections.
     is_aborting: bool,
     /// The members of the latest view, or `None` if the log begins after that view.
@@ -182,7 +184,7 @@ impl Membership {
             }
             Event::ServerStart { .. } => {
                 self.is_aborting = false;
-                (self.members, self.is_relaying) = (Some(Vec::new()), false);
+                (self.members, self.is_relaying, self.lacks_direct_link) = (Some(Vec::new()), false, false);
                 self.failing_links.clear();
             }
             // After a short partition, a node returns to SYNCED without any message to the group.
@@ -204,8 +206,10 @@ impl Membership {
                     view.names.push((index, name.clone()));
                 }
             }
-            Event::RelayOn { peers } => self.is_relaying = !peers.is_empty(),
-            Event::RelayOff => self.is_relaying = false,
+            Event::RelayOn { peers } => {
+                (self.is_relaying, self.lacks_direct_link) = (!peers.is_empty(), !peers.is_empty())
+            }
+            Event::RelayOff => (self.is_relaying, self.lacks_direct_link) = (false, false),
             Event::PeerTimeout { peer, .. } => self.add_failing_link(*peer, DepartureKind::TimedOut),
             Event::Reconnecting { peer, .. } | Event::Suspect { peer } | Event::Inactive { peer } => {
                 self.add_failing_link(*peer, DepartureKind::Disconnected);

@@ -139,6 +139,22 @@ impl ServerProcess {
 }
 
 impl PacemakerNode {
+    /// Returns whether the host is online, and Pacemaker either runs no server there or keeps failing to start one.
+    pub fn has_no_member(&self) -> bool {
+        match self.role.as_deref() {
+            None | Some("Unpromoted") => self.is_online,
+            // This attempt may succeed.
+            Some("Promoting") => false,
+            Some(_) => self.is_online && self.failed_start().is_some(),
+        }
+    }
+
+    /// Returns the failed start or promotion, unless Pacemaker has promoted the server since.
+    pub fn failed_start(&self) -> Option<&FailedOperation> {
+        let is_start = |failure: &&FailedOperation| matches!(&*failure.operation, "start" | "promote");
+        self.failures.iter().find(is_start).filter(|_| !self.is_promoted())
+    }
+
     /// Returns whether Pacemaker last found the server there in a primary component.
     pub fn is_promoted(&self) -> bool {
         self.role.as_deref() == Some("Promoted")
@@ -153,6 +169,13 @@ impl FailedOperation {
 }
 
 impl PacemakerResource {
+    /// Returns whether Pacemaker has quorum and keeps checking the servers, so that `nodes` is up to date.
+    pub fn is_monitored(&self) -> bool {
+        let is_paused =
+            |hold: &Hold| matches!(hold, Hold::ClusterMaintenance | Hold::NodeMaintenance | Hold::Unmanaged);
+        self.has_quorum == Some(true) && !self.holds.iter().any(is_paused)
+    }
+
     /// Returns the failed promotion on this host, unless Pacemaker has promoted the server since. Until it does, a
     /// server that runs there may be stopped again at any moment.
     pub fn failed_promotion(&self) -> Option<&FailedOperation> {

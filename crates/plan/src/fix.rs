@@ -78,7 +78,15 @@ impl FixOutline {
 
     /// Outlines a plan. Returns `None` if it only examines and protects the cluster.
     pub fn of_plan(plan: &Plan) -> Option<Self> {
-        let mut items = outline(&plan.steps);
+        let mut steps = plan.steps.clone();
+        // The continuation has the same outline as the next plan.
+        if steps.last().is_some_and(|last| last.offers_continuation) {
+            steps.pop_if(|last| last.action == Action::Collect);
+            let is_repeated = |step: &Step| step.action == Action::RecoverPosition;
+            steps.iter_mut().filter(|step| is_repeated(step)).for_each(|step| step.outline = Outline::Omitted);
+            steps.extend(plan.continuation.iter().cloned());
+        }
+        let mut items = outline(&steps);
         for item in outline(&plan.postponed) {
             items.push(OutlineItem { text: format!("(Next plan) {}", item.text), ..item });
         }

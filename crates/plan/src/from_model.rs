@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use chrono::NaiveDateTime;
 use galera_rca_log::parse::vocabulary::TransferOutcome;
 use galera_rca_model::cluster::history::{DataHistory, Reason};
+use galera_rca_model::cluster::last_view::LastView;
 use galera_rca_model::cluster::present::PresentState;
 use galera_rca_model::cluster::retries::RetriedTransfer;
 use galera_rca_model::cluster::runs::LastRun;
@@ -62,11 +63,14 @@ impl ClusterState {
         state.recovery_blockers = model.blocked_recovery().map(|blocked| {
             blocked.outsiders.iter().copied().filter(|_| blocked.are_outsiders_behind).map(sanitize).collect()
         });
+        let position = model.data_histories().first().and_then(|(_, history)| history.position.as_ref());
+        state.state_uuid = position.map(|gtid| gtid.uuid.to_string());
         state.parted_at = parting_time(model, &unique);
 
         state.add_gaps(model, sources);
         if let Some(decision) = sources.decision {
             let advice = decision.summary();
+            state.may_have_split = decision.may_have_split;
             state.last_member = model.last_member(ClusterId::MAIN).map(|node| sanitize(node.name));
             state.bootstrap_doubts = if advice.node.is_none() { advice.reasons } else { Vec::new() };
             (state.bootstrap, state.may_lack_nodes) = (advice.node, decision.may_lack_nodes);
@@ -239,7 +243,7 @@ impl NodeReader<'_> {
             was_dropped: self.model.was_dropped_without_log(history),
             was_seen_without_quorum: !present.has_own_evidence
                 && present.last_state == Some(OperationalState::NonPrimary),
-            was_shut_down: has_given_up_vote(history),
+            last_view: if self.has_serving_node { LastView::default() } else { self.model.last_view_of(history) },
             is_missing_from_cluster: !present.has_own_evidence
                 && (present.state, present.last_state) == (OperationalState::Unknown, None),
             is_host_unreachable: self.sources.unreachable_hosts.contains(&history.name),
@@ -248,6 +252,8 @@ impl NodeReader<'_> {
         (node.storage, node.transfer) = (storage_of(history), self.model.transfer_sizes(history));
         let mut saved = self.model.saved_positions().iter().filter(|saved| saved.node == history.name);
         node.has_nil_state_uuid = saved.any(|saved| &*saved.gtid.uuid == NIL_STATE_UUID);
+        let data = self.data_history(history).and_then(|data| data.node(history.name));
+        node.has_outvoted_write = data.is_none_or(|data| data.outvoted_at.is_some()) || history.log.is_none();
         let mut live_state = None;
         // The files of a collected host describe its server, even if that has logged nothing.
         let is_collected_host = history.live.unit.is_some() && history.live.cluster_address.is_some();
@@ -399,12 +405,6 @@ fn parting_time(model: &ClusterModel<'_>, unique: &BTreeMap<String, UniqueData>)
         }
     }
     Some(since)
-}
-
-/// Returns whether a node has left service by a shutdown, and has been in no primary component since.
-fn has_given_up_vote(node: &NodeHistory<'_>) -> bool {
-    let left_at = node.open_outage().and_then(|outage| outage.start.at);
-    node.departure() == Some(OperationalState::Stopped) && node.primary_entries.iter().all(|entry| entry.at <= left_at)
 }
 
 fn is_complete(transfer: &StateTransfer<'_>) -> bool {

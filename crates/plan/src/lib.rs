@@ -76,6 +76,11 @@ pub struct Plan {
     pub placeholders: Vec<Placeholder>,
     /// The steps, in the order in which they must be done.
     pub steps: Vec<Step>,
+    /// The steps with which a person can go on where a step with `offers_continuation` asks for a new plan. They either keep
+    /// the data of the recommended node, or are a bootstrap for which the person compares the positions. In that, the steps
+    /// on the chosen node have the role `most-advanced`, and no nodes.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub continuation: Vec<Step>,
     /// The known repairs that must wait for the next plan, because this one ends with a decision or asks for evidence.
     /// They have no commands.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -124,6 +129,12 @@ pub struct Step {
     /// The change that the step makes, if it repairs a fault.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub repair: Option<Repair>,
+    /// Whether a person may go on with the plan's `continuation` where this step asks for a new plan.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub offers_continuation: bool,
+    /// For a decision, the node whose data is the usual choice. Not serialized.
+    #[serde(skip)]
+    pub recommended: Option<String>,
     /// How FIX shows the step. Not serialized.
     #[serde(skip)]
     pub outline: Outline,
@@ -139,6 +150,9 @@ pub struct Step {
     /// Whether it fails if one of its nodes is in a primary component. Not serialized.
     #[serde(skip)]
     pub rules_out_primary: bool,
+    /// Whether it shows if one of its nodes has data that the others lack. Not serialized.
+    #[serde(skip)]
+    pub compares_position: bool,
 }
 
 /// How FIX shows a step.
@@ -264,7 +278,7 @@ impl Action {
             Self::MoveDataAside => "Save and clear the data of {nodes} for an SST, as described by galera-rca runbook.",
             Self::RecoverPosition => "Recover the last committed position of {nodes}.",
             Self::Bootstrap => "Bootstrap {nodes}, as described by galera-rca runbook.",
-            Self::ForcePrimary => "Make {nodes} primary, as described by galera-rca runbook.",
+            Self::ForcePrimary => "Make {nodes} primary with pc.bootstrap, as described by galera-rca runbook.",
             Self::Start => "Start {nodes}.",
             Self::Restart => "Restart {nodes}.",
             Self::Wait => "Wait for {nodes} to join.",

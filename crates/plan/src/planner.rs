@@ -1,7 +1,9 @@
 //! Decides which steps a cluster needs, and in which order.
 
+mod manual_bootstrap;
 mod obstacles;
 mod platform;
+mod quorum;
 mod saving;
 mod tls;
 
@@ -19,7 +21,6 @@ use super::state::{
 };
 use super::steps::{Steps, list};
 use super::{Action, FixOutline, NodeRole, Outline, Plan, Precondition, Repairs, Step, placeholders, safety};
-use galera_rca_text::quote::node_argument;
 
 /// Returns the shortest safe plan for the cluster, or `None` if there is nothing to repair.
 ///
@@ -33,12 +34,48 @@ pub fn plan(observed: &ClusterState, repairs: &Repairs) -> Option<Plan> {
         plan.steps.push(Step { stage, ..steps.close_gap() });
         plan.obstacles = vec![violation.missing];
     }
-    plan.postponed = obstacles::postponed_repairs(repairs, &plan.steps);
+    if let Err(violation) = safety::check_continuation(observed, &plan) {
+        tracing::debug!("plan: the manual bootstrap is not safe: {}", violation.missing);
+        plan.continuation.clear();
+    }
+    continue_with_recommendation(&mut plan, observed, repairs);
+    if plan.continuation.is_empty() {
+        plan.steps.iter_mut().for_each(|step| step.offers_continuation = false);
+        plan.postponed = obstacles::postponed_repairs(repairs, &plan.steps);
+    }
     let collect = steps.collect();
-    plan.steps.iter_mut().for_each(|step| step.add_default_branch(&collect));
-    plan.placeholders = placeholders::find(&plan.steps, &steps.cluster_shell());
+    plan.steps.iter_mut().chain(&mut plan.continuation).for_each(|step| step.add_default_branch(&collect));
+    plan.placeholders = placeholders::find(&[&plan.steps[..], &plan.continuation].concat(), &steps.cluster_shell());
     plan.fix = FixOutline::of_plan(&plan).map(|outline| outline.text);
     Some(plan)
+}
+
+/// If `first` ends with a decision that has a usual answer, appends the plan for that answer as its continuation.
+fn continue_with_recommendation(first: &mut Plan, observed: &ClusterState, repairs: &Repairs) {
+    let Some((decision, earlier)) = first.steps.split_last_mut().filter(|_| observed.choices.keep.is_none()) else {
+        return;
+    };
+    let Some(kept) = decision.recommended.clone() else { return };
+    let (mut observed, mut repairs) = (observed.clone(), repairs.clone());
+    (observed.choices.keep, repairs.state.choices.keep) = (Some(kept.clone()), Some(kept.clone()));
+    let Some(next) = plan(&observed, &repairs).filter(|next| next.obstacles.is_empty()) else { return };
+    let is_done = |step: &Step| {
+        let is_same = |done: &Step| (done.action, &done.nodes, &done.run) == (step.action, &step.nodes, &step.run);
+        let is_dump = |done: &Step| done.action == Action::Dump && done.nodes == step.nodes;
+        match step.action {
+            Action::Stop => earlier.iter().any(|done| done.action == Action::Stop && done.nodes == step.nodes),
+            Action::Fix => earlier.iter().any(|done| is_same(done) && done.text == step.text),
+            _ if step.stage != RunbookStage::Isolate => false,
+            Action::Inspect | Action::Dump => earlier.iter().any(is_dump),
+            _ => earlier.iter().any(is_same),
+        }
+    };
+    decision.offers_continuation = true;
+    first.continuation.push(Steps::introduce_kept_data(&kept));
+    for mut step in next.steps.into_iter().filter(|step| !is_done(step)) {
+        step.branches.retain(|branch| !branch.is_default);
+        first.continuation.push(Step { stage: step.stage.max(RunbookStage::Rejoin), ..step });
+    }
 }
 
 /// Returns the plan as it is before the safety check. It must not be printed.
@@ -56,6 +93,7 @@ pub fn unchecked_plan(repairs: &Repairs) -> Option<Plan> {
         nodes,
         arbitrators: state.arbitrators.clone(),
         planned: Vec::new(),
+        manual_bootstrap: Vec::new(),
         online_fixes: Vec::new(),
         fixes_after_saving: Vec::new(),
         arbitrator_fixes: Vec::new(),
@@ -104,6 +142,12 @@ pub fn unchecked_plan(repairs: &Repairs) -> Option<Plan> {
         Situation::Undecided => "Decide which data to keep",
         _ => "Restore the primary component",
     };
+    let complete = |planned| {
+        let planned = tls::repair_together(repairs, obstacles::remove_before_starts(repairs, planned));
+        planner.steps.with_open_volumes(planned)
+    };
+    let workplace = planner.steps.describe_workplace().or_else(|| describe_unnamed_nodes(&planner.planned));
+    let steps = complete(planner.planned);
     Some(Plan {
         diagnosis: headline.map(|fault| fault.rank),
         title: headline.map_or(title, |fault| &fault.title).to_owned(),
@@ -111,13 +155,11 @@ pub fn unchecked_plan(repairs: &Repairs) -> Option<Plan> {
         fix: None,
         evidence_end: state.evidence_end,
         assumption: planner.steps.platform().assumption(),
-        workplace: planner.steps.describe_workplace().or_else(|| describe_unnamed_nodes(&planner.planned)),
+        workplace,
         obstacles: planner.obstacles,
         placeholders: Vec::new(),
-        steps: planner.steps.with_open_volumes(tls::repair_together(
-            repairs,
-            obstacles::remove_before_starts(repairs, planner.planned),
-        )),
+        continuation: manual_bootstrap::own_steps(complete(planner.manual_bootstrap), &steps),
+        steps,
         postponed: Vec::new(),
         prevention: prevention.clone(),
     })
@@ -269,7 +311,7 @@ impl Situation {
         } else if has(Condition::Member) || has(Condition::PresumedMember) {
             Self::Undecided
         } else if has(Condition::NonPrimary) && !is_restarted {
-            Self::QuorumLost
+            if quorum::needs_full_stop(state, nodes) { Self::Stopped } else { Self::QuorumLost }
         } else if has_stopped_after_unseen_nodes(state, nodes) {
             Self::Stopped
         } else if nodes.iter().any(|node| node.is_host_unreachable) {
@@ -325,6 +367,7 @@ fn can_recover(state: &ClusterState, nodes: &[Node]) -> bool {
         && nodes.iter().all(takes_part)
 }
 
+#[derive(Clone)]
 struct Planner<'a> {
     state: &'a ClusterState,
     faults: &'a [Fault],
@@ -334,6 +377,8 @@ struct Planner<'a> {
     nodes: Vec<Node>,
     arbitrators: Vec<Node>,
     planned: Vec<Step>,
+    /// The whole plan as it is if a person bootstraps the cluster. Empty unless a step offers that.
+    manual_bootstrap: Vec<Step>,
     /// The fixes that must wait until there is a primary component.
     online_fixes: Vec<Step>,
     /// The fixes that can lose data, which must wait until the data of their nodes has been moved aside.
@@ -346,9 +391,20 @@ struct Planner<'a> {
 }
 
 impl Planner<'_> {
-    /// Appends a step unless it is already planned, and records its effect on the nodes.
+    /// Appends a step like [`Self::record`], with the check and the commands that must precede it.
     fn push(&mut self, step: Step) {
-        let step = self.with_holds_released(self.with_changes_applied(step));
+        if matches!(step.action, Action::Stop | Action::Restart) {
+            let takes_writes =
+                |node: &Node| node.last_service == LastService::Standalone && node.condition == Condition::Detached;
+            for node in self.select(|node| step.nodes.contains(&node.name) && node.is_new && takes_writes(node)) {
+                self.record(Step { stage: step.stage, ..self.steps.check_still_empty(&node) });
+            }
+        }
+        self.record(self.with_holds_released(self.with_changes_applied(step)));
+    }
+
+    /// Appends a step unless it is already planned, and records its effect on the nodes.
+    fn record(&mut self, step: Step) {
         for node in self.nodes.iter_mut().chain(&mut self.arbitrators).filter(|node| step.nodes.contains(&node.name)) {
             match step.action {
                 Action::Stop => node.condition = Condition::Down,
@@ -534,11 +590,14 @@ impl Planner<'_> {
         })
     }
 
-    /// Returns that node if no other one can be Primary, and the evidence suggests that it is not either.
+    /// Returns that node if the evidence suggests that neither it nor any other one is Primary.
     fn doubtful_primary(&self) -> Option<&Node> {
         let node = self.presumed_primary().filter(|_| self.situation == Situation::PresumedRunning)?;
         let mut others = self.nodes.iter().filter(|other| other.name != node.name);
-        let is_out = |other: &Node| other.host.is_some() && (is_absent(other) || other.awaits_primary);
+        let is_out = |other: &Node| match other.host {
+            Some(_) => is_absent(other) || other.awaits_primary || other.has_missed_death,
+            None => node.has_missed_death,
+        };
         let is_in_doubt = node.host.is_none() || node.has_missed_death || node.may_be_frozen();
         let is_whole_cluster = self.nodes.len() > 1 && !self.state.has_unseen_members;
         (is_in_doubt && is_whole_cluster && others.all(is_out) && !self.steps.has_stateful_set()).then_some(node)
@@ -559,23 +618,10 @@ impl Planner<'_> {
             return;
         }
         let check = match self.doubtful_primary() {
-            Some(node) => self.steps.check_doubtful_primary(node, self.prepare_bootstrap()),
+            Some(node) => self.offer_manual_bootstrap(self.steps.check_doubtful_primary(node)),
             None => self.steps.check_primary(self.presumed_primary()),
         };
         self.push(Step { stage, ..check });
-    }
-
-    /// Returns the steps of a branch that stops all servers, and gathers the positions for a plan that bootstraps.
-    fn prepare_bootstrap(&self) -> Vec<Step> {
-        let (steps, mut branch) = (self.steps, Vec::new());
-        let may_run = self.select(|node| node.condition != Condition::Down || steps.platform().restarts_servers());
-        may_run.iter().for_each(|node| append(&mut branch, steps.check_not_primary(node)));
-        may_run.iter().for_each(|node| append(&mut branch, steps.stop_or_kill(node, RunbookStage::Rejoin, "")));
-        let mut unproven = self.select(|node| !has_final_position(node) && !node.is_damaged());
-        unproven.iter().for_each(|node| append(&mut branch, steps.recover_position(node)));
-        unproven.retain(|node| !steps.shell(&node.name).is_host());
-        branch.push(steps.collect_positions(&unproven));
-        branch
     }
 
     fn confirm(&mut self, faults: &[&Fault]) {
@@ -823,13 +869,11 @@ impl Planner<'_> {
             Situation::HostsMissing => {
                 let hosts = names(&self.select(|node| node.is_host_unreachable));
                 self.obstacles.push(format!("The state of the data on {} is unknown.", list(&hosts)));
-                self.push(self.steps.await_hosts(&hosts, &[]));
-                Break(())
+                self.ask_for_positions(self.steps.await_hosts(&hosts, &[]))
             }
             Situation::EvidenceMissing => {
                 self.obstacles.extend(self.state.describe_unseen_cluster_risk());
-                self.push(self.steps.collect_before_joining());
-                Break(())
+                self.ask_for_positions(self.steps.collect_before_joining())
             }
             Situation::Stopped => self.bootstrap(),
             Situation::Undecided => self.ask_which_data(),
@@ -854,11 +898,29 @@ impl Planner<'_> {
             self.faults.iter().filter_map(|fault| fault.difference.as_ref()).flat_map(|known| &known.complete);
         if let Some(best) = complete.into_iter().find_map(|name| sides.iter().find(|side| side.name == *name)) {
             choice = self.steps.recommend(choice, best, &contested);
+        } else if let Some(usual) = self.usual_choice(&sides) {
+            choice = self.steps.suggest(choice, usual, &sides);
         }
         // Such a node serves no clients, and would rejoin by itself if the network recovered in the meantime.
         self.stop_diverged_nodes(RunbookStage::Rejoin, |condition| condition == Condition::NonPrimary);
         compare.into_iter().chain([choice]).for_each(|step| self.push(step));
         Break(())
+    }
+
+    /// Returns the side that people keep unless they know better: the cluster's own, if all others have failed to apply one
+    /// of its write-sets or are second components that have ended. Among nodes without a position, it is any.
+    fn usual_choice<'s>(&self, sides: &'s [Node]) -> Option<&'s Node> {
+        if sides.iter().all(|side| side.reason() == Some(Reason::NoPosition)) {
+            return sides.iter().find(|side| side.host.is_some() && sides.len() > 1);
+        }
+        let own = sides.iter().find(|side| side.unique.is_none())?;
+        let has_ended = |side: &Node| match side.reason() {
+            Some(Reason::LostVote { .. }) => !side.has_outvoted_write,
+            Some(Reason::OtherComponent) => own.condition == Condition::Member,
+            _ => false,
+        };
+        let mut others = sides.iter().filter(|side| side.name != own.name);
+        others.all(|side| has_ended(side) && !side.condition.is_member()).then_some(own)
     }
 
     /// Ends the plan because no node is known to have usable data.
@@ -890,99 +952,11 @@ impl Planner<'_> {
         proven.into_iter().rev().max_by_key(Node::seqno)
     }
 
-    /// Brings back the missing members, which loses nothing. `pc.bootstrap` is used only if all other nodes are known
-    /// to be non-primary or to have unusable data.
-    fn restore_quorum(&mut self) -> ControlFlow<()> {
-        let steps = self.steps;
-        let is_recovering = self.situation == Situation::Recovering;
-        let is_present = |node: &Node| node.condition == Condition::NonPrimary || (is_recovering && node.is_waiting());
-        let blockers = self.state.recovery_blockers.as_deref().filter(|_| is_recovering).unwrap_or_default();
-        for node in self.select(|node| blockers.contains(&node.name)) {
-            self.push(steps.stop_starting(
-                &node,
-                RunbookStage::Rejoin,
-                ", so that the other nodes can recover without it",
-            ));
-        }
-        let survivors = self.select(|node| is_present(node) && is_trusted(node));
-        let Some(best) = survivors.iter().rev().max_by_key(|node| node.seqno()) else {
-            return self.ask_for_source("No running node has data that is known to be right.");
-        };
-        // A server without its saved view returns under a new UUID, which the last primary component does not know.
-        let is_stranger = |node: &Node| !is_recovering && !node.has_saved_view && node.has_stopped_by(best.seqno());
-        let has_vote = |node: &Node| !(is_stranger(node) || (node.is_new && node.condition == Condition::Detached));
-        let missing = self
-            .select(|node| !is_present(node) && is_trusted(node) && has_vote(node) && !blockers.contains(&node.name));
-        self.stop_diverged_nodes(RunbookStage::Rejoin, Condition::may_connect);
-        let may_be_primary = |node: &Node| matches!(node.condition, Condition::Unknown | Condition::Unreachable);
-        let can_force = !is_recovering
-            && missing.is_empty()
-            && !self.state.has_unseen_members
-            && !self.nodes.iter().any(may_be_primary)
-            && (survivors.len() == 1 || survivors.iter().all(|node| node.seqno().is_some()));
-        let mut force = Vec::new();
-        survivors.iter().for_each(|node| append(&mut force, steps.check_still_non_primary(node)));
-        for node in self.select(is_stranger) {
-            append(&mut force, steps.check_stopped(&node, NodeRole::Joiner));
-        }
-        force.push(steps.force_primary(best));
-        let has_lost_votes = !self.state.choices.without.is_empty() || !self.nodes.iter().all(is_trusted);
-        if can_force && has_lost_votes {
-            force.into_iter().for_each(|step| self.push(step));
-            return Continue(());
-        }
-        let mut absent: Vec<&Node> =
-            missing.iter().filter(|node| node.condition == Condition::Down || may_be_primary(node)).collect();
-        // A node that was shut down has given up its vote, so it joins after the others have restored the quorum.
-        if !is_recovering && absent.iter().any(|node| !node.was_shut_down) {
-            absent.retain(|node| !node.was_shut_down || node.condition != Condition::Down);
-        }
-        absent.iter().for_each(|node| self.push(steps.start_for_quorum(node)));
-        for arbitrator in self.arbitrators.clone() {
-            // With no primary component left, a log that ends in one is that of a garbd that has died.
-            if is_absent(&arbitrator) || matches!(arbitrator.condition, Condition::PresumedMember | Condition::Unknown)
-            {
-                self.push(
-                    steps.start_arbitrator(&arbitrator, " The primary component recovers when its members reconnect."),
-                );
-            }
-        }
-        let wait = steps.wait_for_quorum(best, absent.first().copied(), can_force);
-        let mut wait = if can_force {
-            wait.or_else("If it is still non-Primary after a minute:", force)
-        } else if self.state.has_unseen_members {
-            let text = "If it is still non-Primary after a minute, do not force a primary component. The cluster may \
-                        have members that these logs do not show, and they may still be Primary:";
-            wait.or_else(text, vec![steps.collect()])
-        } else {
-            let mut fallback = Vec::new();
-            let reason = ", unless a node has become Primary. Without quorum, it serves no clients";
-            // They may be the other side of a partition.
-            for node in missing.iter().filter(|node| may_be_primary(node)) {
-                append(&mut fallback, steps.check_not_primary(node));
-            }
-            fallback.extend(steps.stop_cluster(RunbookStage::Rejoin, reason));
-            for node in if steps.can_stop_cluster() { &[] } else { &self.nodes[..] } {
-                let is_starting = is_recovering
-                    || missing.iter().any(|other| other.name == node.name && other.condition != Condition::Detached);
-                let stop = if is_starting { Steps::stop_or_kill } else { Steps::stop };
-                append(&mut fallback, stop(steps, node, RunbookStage::Rejoin, reason));
-            }
-            fallback.push(steps.collect());
-            wait.or_else("If no node is Primary after two minutes, the cluster needs a bootstrap:", fallback)
-        };
-        if let Some(first) = absent.first() {
-            let name = node_argument(&first.name);
-            let text = format!(
-                "If a node is permanently lost, run `galera-rca runbook` again and exclude it, as in `--without {name}`."
-            );
-            wait = wait.unless(text, Vec::new());
-        }
-        self.push(wait);
-        for node in absent {
-            self.push(steps.wait_for_join(node).joining(2).omitted_from_outline());
-        }
-        Continue(())
+    /// Ends the plan with a step that obtains the positions of all nodes.
+    fn ask_for_positions(&mut self, step: Step) -> ControlFlow<()> {
+        let step = self.offer_manual_bootstrap(step);
+        self.push(step);
+        Break(())
     }
 
     fn bootstrap(&mut self) -> ControlFlow<()> {
@@ -1080,11 +1054,10 @@ impl Planner<'_> {
                 in_files.extend((!steps.shell(&node.name).is_host()).then_some(node));
             }
         }
-        self.push(match &names(&self.select(|node| node.is_host_unreachable))[..] {
+        self.ask_for_positions(match &names(&self.select(|node| node.is_host_unreachable))[..] {
             [] => steps.collect_positions(&in_files),
             hosts => steps.await_hosts(hosts, &in_files),
-        });
-        Break(())
+        })
     }
 
     /// Returns whether some nodes have another state UUID than `best`, and nothing was written under any of those.
@@ -1153,7 +1126,11 @@ impl Planner<'_> {
             self.state.nodes.iter().any(|observed| observed.name == node.name && observed.is_unseen_and_out());
         let is_diagnosed =
             self.faults.iter().any(|fault| fault.basis != Basis::Effect && fault.nodes.contains(&node.name));
-        if is_unseen && !is_diagnosed && !self.has_planned(Action::Fix, node) {
+        let is_repaired = self
+            .planned
+            .iter()
+            .any(|step| step.action == Action::Fix && step.repair.is_some() && step.nodes == [&*node.name]);
+        if is_unseen && !is_diagnosed && !is_repaired {
             self.push(Steps::examine_unseen(node));
         }
     }
@@ -1214,9 +1191,6 @@ impl Planner<'_> {
         }
         for node in joiners {
             self.examine_if_unexplained(node);
-            if node.is_new && node.last_service == LastService::Standalone && node.condition == Condition::Detached {
-                self.push(steps.check_still_empty(node));
-            }
             let keeps_data = node.condition == Condition::Down && is_trusted(node) && !node.may_need_rebuild();
             if let Some(start) = steps.start_at_position(node).filter(|_| keeps_data) {
                 start.into_iter().for_each(|step| self.push_join(step));
@@ -1260,7 +1234,7 @@ impl Planner<'_> {
             self.push(fix);
         }
         for arbitrator in self.arbitrators.clone() {
-            if is_absent(&arbitrator) {
+            if is_absent(&arbitrator) || (arbitrator.has_missed_death && arbitrator.condition != Condition::Member) {
                 self.push(self.steps.start_arbitrator(&arbitrator, ""));
             } else if arbitrator.needs.restart {
                 self.push(self.steps.restart_arbitrator(&arbitrator));

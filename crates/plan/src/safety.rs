@@ -17,7 +17,7 @@ use galera_rca_rules::schema::Risk;
 use super::shell::Shell;
 use super::state::{ClusterState, Condition, EvidenceGap, Node};
 use super::steps::list;
-use super::{Action, NodeRole, Precondition, Step};
+use super::{Action, NodeRole, Plan, Precondition, Step};
 
 /// The first step of a plan that is not safe.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -42,6 +42,20 @@ pub fn check(state: &ClusterState, steps: &[Step]) -> Result<(), Violation> {
     Ok(())
 }
 
+/// Checks the manual bootstrap of a plan, after the steps that precede the first offer of it.
+///
+/// # Errors
+/// Returns the first step of that sequence that breaks one of the rules, or the end of the plan if no step offers it.
+pub fn check_continuation(state: &ClusterState, plan: &Plan) -> Result<(), Violation> {
+    match plan.steps.iter().position(|step| step.offers_continuation) {
+        _ if plan.continuation.is_empty() => Ok(()),
+        Some(offer) => check(state, &[&plan.steps[..offer], &plan.continuation].concat()),
+        None => {
+            Err(Violation { index: plan.steps.len(), missing: "No step leads to the manual bootstrap.".to_owned() })
+        }
+    }
+}
+
 /// One node, as it is after the steps so far.
 #[derive(Clone)]
 struct SimulatedNode<'a> {
@@ -55,6 +69,8 @@ struct SimulatedNode<'a> {
     is_excluded: bool,
     /// It is in the main primary component according to the evidence, and no step has checked that it is not.
     is_in_main_component: bool,
+    /// A step has shown its position, or that it is not ahead of the running nodes.
+    is_compared: bool,
     copy: DataCopy,
     /// Its next start forms a new cluster.
     has_bootstrap_setting: bool,
@@ -79,6 +95,7 @@ impl<'a> SimulatedNode<'a> {
             is_kept: state.kept_node().is_some_and(|kept| kept.name == node.name),
             is_excluded: state.choices.without.contains(&node.name),
             is_in_main_component: node.condition.is_member() && !node.is_contested(),
+            is_compared: false,
             copy: DataCopy::None,
             has_bootstrap_setting: has_flag || !shell.bootstrap_settings().is_empty(),
         }
@@ -134,6 +151,9 @@ impl<'a> Simulation<'a> {
             let mut alternative = self.clone();
             branch.steps.iter().try_for_each(|step| alternative.play(step))?;
         }
+        if step.action == Action::Bootstrap && step.nodes.is_empty() {
+            self.bootstrap_highest()?;
+        }
         for index in 0..self.nodes.len() {
             if step.nodes.contains(&self.nodes[index].node.name) {
                 self.check_step(step, &self.nodes[index])?;
@@ -142,6 +162,23 @@ impl<'a> Simulation<'a> {
         }
         let skips = step.branches.iter().map(|branch| branch.skips).max().unwrap_or_default();
         self.optional_steps = self.optional_steps.saturating_sub(1).max(skips);
+        Ok(())
+    }
+
+    /// Checks and records the bootstrap of whichever node has shown the highest seqno.
+    fn bootstrap_highest(&mut self) -> Result<(), String> {
+        let is_ready = |node: &SimulatedNode<'_>| {
+            node.condition == Condition::Down
+                && !node.node.is_contested()
+                && !(node.is_compared && node.has_unique_writes)
+        };
+        let is_one_history =
+            !(self.state.has_unseen_members || self.state.may_have_split) && self.state.can_rule_out_second_cluster();
+        if self.has_bootstrapped || !is_one_history || !self.nodes.iter().all(is_ready) {
+            return Err("The highest seqno does not prove which node has all data.".to_owned());
+        }
+        self.has_bootstrapped = true;
+        self.nodes.iter_mut().for_each(|node| node.has_unique_writes |= !node.is_compared);
         Ok(())
     }
 
@@ -194,12 +231,13 @@ impl<'a> Simulation<'a> {
             return Err(format!("{} has different data and could become the donor of {name}.", donor.node.name));
         }
         if step.precondition == Precondition::PrimaryComponent
+            && !self.has_bootstrapped
             && self.members().next().is_none()
             && let Some(missing) = self.state.describe_unseen_cluster_risk()
         {
             return Err(missing);
         }
-        if starts && self.may_restore_component_without_positions() {
+        if starts && !self.has_bootstrapped && self.may_restore_component_without_positions() {
             return Err("pc.recovery could restore the cluster from nodes that do not know their positions.".to_owned());
         }
         if creates_primary { self.check_bootstrap(action, target) } else { Ok(()) }
@@ -247,14 +285,16 @@ impl<'a> Simulation<'a> {
         let is_proven = self.most_advanced == Some(&self.nodes[index].node.name);
         if matches!(step.action, Action::Bootstrap | Action::ForcePrimary) {
             self.has_bootstrapped = true;
-            let seqno = self.nodes[index].node.seqno();
+            let chosen = self.nodes[index].node;
             for (other_index, other) in self.nodes.iter_mut().enumerate() {
                 let is_behind = match step.action {
                     Action::Bootstrap => is_proven,
-                    _ if other.condition == Condition::Down => other.node.has_stopped_by(seqno),
+                    _ if other.condition == Condition::Down => {
+                        other.is_compared || other.node.has_stopped_behind(chosen)
+                    }
                     _ => {
                         other.condition == Condition::NonPrimary
-                            && other.node.seqno().is_some_and(|own| Some(own) <= seqno)
+                            && other.node.seqno().is_some_and(|own| Some(own) <= chosen.seqno())
                     }
                 };
                 other.has_unique_writes |= other_index != index && !is_behind && !other.node.is_new;
@@ -269,6 +309,7 @@ impl<'a> Simulation<'a> {
             }
         }
         let (node, is_certain) = (&mut self.nodes[index], self.optional_steps == 0);
+        node.is_compared |= step.compares_position && is_certain && node.condition == Condition::Down;
         match step.action {
             Action::CopyData if is_certain && node.condition == Condition::Down => node.copy = DataCopy::Unverified,
             Action::VerifyCopy if is_certain && node.copy != DataCopy::None => node.copy = DataCopy::Verified,

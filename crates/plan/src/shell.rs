@@ -17,7 +17,7 @@ use galera_rca_text::sudo::with_sudo;
 
 use crate::Postcondition;
 use crate::host::{BootstrapSetting, Host, usable_directory};
-use crate::state::ClusterState;
+use crate::state::{ClusterState, Node};
 
 const STATUS_QUERY: &str =
     "SHOW STATUS WHERE Variable_name IN ('wsrep_cluster_status','wsrep_local_state_comment','wsrep_cluster_size')";
@@ -29,6 +29,8 @@ pub(crate) struct Shell {
     pub host: Host,
     /// The proven position of the stopped server.
     pub position: Option<Gtid>,
+    /// Whether a person inserts the position.
+    pub has_position_placeholder: bool,
     /// Whether its last start was a bootstrap, or was refused as one.
     pub has_tried_bootstrap: bool,
     /// The sizes of its data directory.
@@ -66,10 +68,23 @@ impl Shell {
             name: name.to_owned(),
             host,
             position: own.and_then(|node| node.position.at_stop().cloned()),
+            has_position_placeholder: false,
             has_tried_bootstrap: own.is_some_and(|node| node.runs.has_tried_bootstrap),
             storage: storage.cloned().unwrap_or_default(),
             number: state.nodes.iter().position(|node| node.name == name).map_or(0, |index| index + 1),
         }
+    }
+
+    /// Creates the commands for whichever of `nodes` a person chooses. They have placeholders for what differs.
+    pub(crate) fn for_any_of(nodes: &[Node], state: &ClusterState) -> Self {
+        let mut shell = Self { has_position_placeholder: true, ..Self::for_node("", state) };
+        let mut directories =
+            Vec::from_iter(nodes.iter().flat_map(|node| &node.host).map(|host| (&host.datadir, &host.state_dir)));
+        directories.dedup();
+        if let [(datadir, state_dir)] = directories[..] {
+            (shell.host.datadir, shell.host.state_dir) = (datadir.clone(), state_dir.clone());
+        }
+        shell
     }
 
     /// Returns the commands for an operation, or none if a person must carry it out.
@@ -178,6 +193,9 @@ impl Shell {
     /// and is the default one in a container.
     fn fill(&self, template: &str, mut values: CommandValues) -> FilledCommand {
         let mut template = template.to_owned();
+        if self.has_position_placeholder {
+            template = template.replace("{position}", "<position>");
+        }
         // This is the server's own value for an unknown position.
         let position = self.position.as_ref().map_or_else(|| format!("{NIL_STATE_UUID}:-1"), Gtid::to_string);
         values.insert("position".to_owned(), (position, CaptureType::Host));

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use chrono::NaiveDateTime;
 use galera_rca_log::parse::event::Gtid;
 use galera_rca_model::cluster::history::{Reason, SideId};
+use galera_rca_model::cluster::last_view::LastView;
 use galera_rca_model::cluster::live::UnitState;
 use galera_rca_model::cluster::runs::{LastRun, ServerRuns};
 use galera_rca_model::cluster::sizes::TransferSizes;
@@ -34,6 +35,10 @@ pub struct ClusterState {
     pub last_member: Option<String>,
     /// Whether one of those reasons is that the inputs may not cover all nodes.
     pub may_lack_nodes: bool,
+    /// Whether one of those reasons is that the nodes may have different histories.
+    pub may_have_split: bool,
+    /// The state UUID of the main primary component, or of the last one.
+    pub state_uuid: Option<String>,
     /// Whether the last primary component may have had members that are not among `nodes` and `arbitrators`.
     pub has_unseen_members: bool,
     /// Set if `pc.recovery` cannot complete although no member is missing. It does once the listed nodes are stopped. If
@@ -90,6 +95,8 @@ pub struct Node {
     pub is_collected: bool,
     /// Set if the model shows that it may have writes that the cluster lacks. No fault changes this.
     pub unique: Option<UniqueData>,
+    /// Whether it may have applied a write-set on which the winners of a vote failed.
+    pub has_outvoted_write: bool,
     /// Whether the evidence proves that a running primary component has all of its data.
     pub is_data_in_cluster: bool,
     /// Whether its log lacks the lines that would relate its data to that of the cluster.
@@ -121,8 +128,8 @@ pub struct Node {
     pub was_seen_without_quorum: bool,
     /// Whether it has no log, and no serving node has it in its view or has logged its loss.
     pub is_missing_from_cluster: bool,
-    /// Whether it left its last primary component by a clean shutdown.
-    pub was_shut_down: bool,
+    /// Its relation to the last primary view. It has its default value while a node is serving.
+    pub last_view: LastView,
     /// Whether its log ends in service, but lacks the loss of a member that has died.
     pub has_missed_death: bool,
     pub last_transfer: LastTransfer,
@@ -335,6 +342,16 @@ impl ClusterState {
             && outside_files.any(|set| set.kind == FileKind::RedoLog)
     }
 
+    /// Returns whether a check of `grastate.dat` can rule out that the nodes which left earlier have formed a cluster. A
+    /// single node marks its file when it does, but several that crash together leave no trace.
+    pub(crate) fn can_rule_out_second_cluster(&self) -> bool {
+        match Vec::from_iter(self.nodes.iter().filter(|node| node.may_have_run_alone()))[..] {
+            [] => true,
+            [only] => !only.is_marked_safe,
+            _ => false,
+        }
+    }
+
     /// Iterates over the nodes that the operator gave up, but that the StatefulSet creates again when it is scaled up.
     pub(crate) fn excluded_pods(&self) -> impl Iterator<Item = &String> {
         let is_in_set = |name: &&String| {
@@ -389,15 +406,23 @@ impl Node {
         self.position.seqno()
     }
 
-    /// Returns whether `collect` has seen its server stopped, with data that is proven to end at `seqno` or before.
-    pub(crate) fn has_stopped_by(&self, seqno: Option<i64>) -> bool {
-        let is_behind = self.position.at_stop().is_some_and(|own| own.seqno >= 0 && Some(own.seqno) <= seqno);
+    /// Returns whether `collect` has seen its server stopped, with data that is proven to end at the seqno of `other` or
+    /// before.
+    pub(crate) fn has_stopped_behind(&self, other: &Self) -> bool {
+        let is_behind = self.position.at_stop().is_some_and(|own| own.seqno >= 0 && Some(own.seqno) <= other.seqno());
         self.condition == Condition::Down && self.is_observed && is_behind
+    }
+
+    /// Returns whether the node had left the last primary component, and no log shows that it has not been bootstrapped since.
+    pub(crate) fn may_have_run_alone(&self) -> bool {
+        self.was_dropped || (self.last_view == LastView::LeftEarlier && (self.host.is_none() || self.has_partial_log))
     }
 
     /// Returns whether the node is out of the cluster, and no input is from it.
     pub(crate) fn is_unseen_and_out(&self) -> bool {
-        self.condition == Condition::Unreachable && self.host.is_none() && self.supervisor.is_none()
+        matches!(self.condition, Condition::Unreachable | Condition::Down)
+            && self.host.is_none()
+            && self.supervisor.is_none()
     }
 
     /// Returns whether a fault says that its files are corrupt.

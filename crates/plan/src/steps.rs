@@ -1,6 +1,7 @@
 //! Builds the individual steps of a plan, with their wording. The planner decides which are needed, and in which order.
 
 mod platform;
+mod positions;
 mod repair;
 mod saving;
 
@@ -8,7 +9,6 @@ use galera_rca_log::parse::event::Gtid;
 use galera_rca_model::cluster::history::Reason;
 use galera_rca_model::cluster::runs::LastRun;
 use galera_rca_model::log::UNNAMED_NODE;
-use galera_rca_node::supervision::Hold;
 use galera_rca_readiness::repair::Change;
 use galera_rca_rules::command::platform::chain;
 use galera_rca_rules::schema::{RemedyKind, Risk};
@@ -54,6 +54,9 @@ impl Step {
             runs_recovery: action == Action::RecoverPosition,
             removes_bootstrap_setting: false,
             rules_out_primary: false,
+            compares_position: false,
+            offers_continuation: false,
+            recommended: None,
         }
     }
 
@@ -66,6 +69,7 @@ impl Step {
             NodeRole::Peer => "the peer".to_owned(),
             NodeRole::Joiner => "the joiner".to_owned(),
             NodeRole::Donor => "the donor".to_owned(),
+            NodeRole::MostAdvanced => "the chosen node".to_owned(),
             NodeRole::Member => "another member".to_owned(),
             _ => "the affected node".to_owned(),
         };
@@ -331,7 +335,7 @@ impl<'a> Steps<'a> {
     }
 
     pub(crate) fn stop_writes(self, node: &Node) -> Step {
-        let text = "Route all clients away from this node and make it read-only, because its data differs from that \
+        let text = "Route all clients away from this node and make it read-only, because its data may differ from that \
                     of other nodes.";
         let role = if node.unique.is_some() { role_of(node) } else { NodeRole::Member };
         let step = Step::new(Isolate, Action::StopWrites, text).on_node(role, node);
@@ -355,6 +359,7 @@ impl<'a> Steps<'a> {
         let step = step.performing(&shell, Operation::Stop, Risk::Restart);
         let step = Step { check: "the server is not running".to_owned(), postcondition: shell.is_stopped(), ..step };
         let step = match node.condition {
+            Condition::Down if shell.supports(Operation::Ban) => step.outlined("Keep {nodes} stopped (pcs resource ban)."),
             Condition::Down => step.outlined("Keep {nodes} from being restarted."),
             _ if node.may_be_frozen() => step.outlined("Stop {nodes}. If that hangs, resume the frozen server (kill -CONT).").unless(
                 "If the command hangs, resume the frozen server with kill -CONT in another shell, so that it shuts down cleanly.",
@@ -392,7 +397,11 @@ impl<'a> Steps<'a> {
         let mut text = "Kill the server. It has accepted no writes since it started, so no data is lost.".to_owned();
         let voters = self.state.nodes.iter().chain(&self.state.arbitrators);
         if let [only] = Vec::from_iter(voters.filter(|other| other.condition.is_member()))[..]
-            && self.state.nodes.iter().any(|other| other.name == only.name)
+            && self
+                .state
+                .nodes
+                .iter()
+                .any(|other| other.name == only.name && (other.host.is_some() || other.condition == Condition::Member))
         {
             text += &format!(
                 " First wait until wsrep_cluster_size is 1 on {}, which would lose its quorum if its only peer died.",
@@ -509,23 +518,15 @@ impl<'a> Steps<'a> {
         self.offer_single_node(step)
     }
 
-    /// Checks the only node that may still be Primary, and says what to do in each of its other states. `if_down` prepares
-    /// a bootstrap.
-    pub(crate) fn check_doubtful_primary(self, node: &Node, if_down: Vec<Step>) -> Step {
+    /// Checks a node that may still be Primary, although the evidence suggests that none is.
+    pub(crate) fn check_doubtful_primary(self, node: &Node) -> Step {
         let name = &node.name;
         let resume = if node.may_be_frozen() { " If it is frozen, first resume it (kill -CONT)." } else { "" };
-        let check = Step { branches: Vec::new(), ..self.check_primary(Some(node)) };
-        let check = Step { text: format!("{}{resume}", check.text), ..check }.summarized(format!(
-            "Check that {name} is Primary.{resume} If not, start no other node, because {name} may have the newest data. It then \
-             needs pc.bootstrap or a comparison of seqnos; see galera-rca runbook."
-        ));
-        let otherwise = "If it is non-Primary, leave it running and start no other node. The next plan compares the \
-                         positions, and restores the quorum, if necessary with pc.bootstrap:";
-        let check = check.or_else(otherwise, vec![self.collect()]);
-        offer_to_give_up(
-            check.unless("If its server is down or still starting, the cluster needs a bootstrap:", if_down),
-            node,
-        )
+        let check = self.check_primary(Some(node));
+        Step { text: format!("{}{resume}", check.text), ..check }.summarized(format!(
+            "Check whether {name} is Primary.{resume} If no node is, stop all servers, recover their positions, and \
+             bootstrap the one with the highest seqno, as described by galera-rca runbook."
+        ))
     }
 
     /// Says in brief how to check that the cluster is running on `node`, and what it means if it is not.
@@ -565,7 +566,7 @@ impl<'a> Steps<'a> {
         };
         let step = step.or_else("If it is Primary, do not stop it:", vec![self.collect()]);
         // Nothing else in FIX says that the stop of such a node has a condition.
-        if node.was_dropped || node.was_seen_without_quorum {
+        if node.was_dropped || node.was_seen_without_quorum || node.is_unseen_and_out() {
             step.outlined("Check that {nodes} is not Primary. If it is, do not continue.")
         } else {
             step
@@ -830,6 +831,32 @@ impl<'a> Steps<'a> {
         Step { text, ..choice }.summarized(summary)
     }
 
+    /// Adds to a `choice` between `sides` that `usual` is the one to keep, unless the comparison shows otherwise.
+    pub(crate) fn suggest(self, choice: Step, usual: &Node, sides: &[Node]) -> Step {
+        let (name, recommended) = (&usual.name, Some(usual.name.clone()));
+        if usual.reason() == Some(Reason::NoPosition) {
+            let advice = "If the rows are equal, keep any node.";
+            let summary = format!("{} {advice}", self.summarize_choice(sides, ""));
+            return Step { text: format!("{} {advice}", choice.text), recommended, ..choice }.summarized(summary);
+        }
+        let others = Vec::from_iter(self.state.nodes.iter().filter(|node| node.is_contested()).map(|node| &node.name));
+        let advice = format!("Keep the data of {name}, whose side stayed Primary, unless you know it to be wrong.");
+        let summary = format!(
+            "Do not start or restart {} yet, because an SST would replace data that may exist nowhere else. {advice} \
+             `galera-rca runbook --keep {}` prints that plan.",
+            list(&others),
+            node_argument(name)
+        );
+        Step { text: format!("{} {advice}", choice.text), recommended, ..choice }.summarized(summary)
+    }
+
+    /// Says that the following steps are those for the decision to keep the data of the node `name`.
+    pub(crate) fn introduce_kept_data(name: &str) -> Step {
+        let condition = format!("Continue only if you have decided to keep the data of {name}.");
+        let text = format!("{condition} The remaining steps are the plan for `--keep {}`.", node_argument(name));
+        Step::new(Rejoin, Action::Protect, text).summarized(condition)
+    }
+
     /// Asks for the comparison that shows whether an inconsistency has left anything behind.
     pub(crate) fn compare_nodes(difference: &DataDifference) -> Step {
         let option = difference.rows_to_compare.as_ref().map(|rows| format!(" --rows {}", node_argument(rows)));
@@ -894,6 +921,7 @@ impl<'a> Steps<'a> {
         let mut keep = "If one node has the right data, run `galera-rca runbook` again with `--keep NODE`.".to_owned();
         if let Some(Node { name, .. }) = best {
             let argument = node_argument(name);
+            step.recommended = Some(name.clone());
             keep = format!(
                 "With `--keep {argument}`, the plan bootstraps {name}, which has the highest known position. {keep}"
             );
@@ -932,6 +960,7 @@ impl<'a> Steps<'a> {
         );
         let mut step = Step::new(Rejoin, Action::Decide, text);
         if let Some(Node { name: best, .. }) = best {
+            step.recommended = Some(best.clone());
             let option = format!(
                 "With `--keep {}`, the plan bootstraps {best}, which has the highest remaining position, and rebuilds \
                  the other nodes from it.",
@@ -955,7 +984,7 @@ impl<'a> Steps<'a> {
             "run `galera-rca runbook --keep {}`, which bootstraps {name}, saves the other data, and rebuilds {names} by SST.",
             node_argument(name)
         );
-        Step::new(Rejoin, Action::Decide, text)
+        Step { recommended: Some(name.clone()), ..Step::new(Rejoin, Action::Decide, text) }
             .summarized(format!("Unless you can put back the files of {names}, which may have later commits, {keep}"))
             .unless(format!("If you cannot, {keep}"), Vec::new())
             .unless("If you have put them back:", vec![self.collect()])
@@ -986,25 +1015,17 @@ impl<'a> Steps<'a> {
         let (names, lost) =
             (list(hosts), format!("If {} cannot be brought back, {}", list(hosts), rerun_without(hosts)));
         let nodes = &self.state.nodes;
-        let were_dropped = nodes.iter().all(|node| node.was_dropped || !hosts.contains(&node.name));
-        let (text, when_back) = if were_dropped && !nodes.iter().any(Node::is_waiting) {
-            let text = format!(
-                "Restore access to {names}, and let galera-rca runbook find the node to bootstrap. {}",
-                self.describe_next_plan()
-            );
-            let is_held = nodes.iter().any(|node| !node.holds.is_empty());
-            let release = match nodes.iter().any(|node| node.holds.contains(&Hold::Disabled)) {
-                true => " The plan also enables the resource (pcs resource enable).",
-                false if is_held => " The plan also lets Pacemaker manage and start the servers again.",
-                false => "",
-            };
-            (text + release, "Otherwise, wait until the host is back:")
+        let text = if nodes.iter().all(|node| node.was_dropped || !hosts.contains(&node.name)) {
+            format!("Restore access to {names}, whose position is unknown.")
         } else {
-            let text = format!(
+            format!(
                 "Bring back {names}, which could not be reached and may have the newest data. Leave the other servers as \
                  they are until then."
-            );
-            (text, "When the host is back, start its server, and then do the following:")
+            )
+        };
+        let when_back = match nodes.iter().any(Node::is_waiting) {
+            true => "When the host is back, start its server:",
+            false => "Otherwise, wait until the host is back:",
         };
         let step = Step::new(Rejoin, Action::Decide, text.clone()).summarized(format!("{text} {lost}"));
         step.unless(lost, Vec::new()).unless(when_back, vec![self.collect_with(recovered)])
@@ -1170,18 +1191,10 @@ impl<'a> Steps<'a> {
     /// Describes the next plan, which will have the positions of all nodes, and names the node that it will probably choose.
     fn describe_next_plan(self) -> String {
         let nodes = &self.state.nodes;
-        let is_exact = |node: &Node| !matches!(node.position, Position::AtLeast(_) | Position::Unknown);
-        let highest = nodes.iter().max_by_key(|node| (node.seqno(), is_exact(node))).filter(|node| is_exact(node));
-        let favorite = match (&self.state.last_member, highest.and_then(|node| Some((&node.name, node.seqno()?)))) {
-            (Some(last), _) => format!(" {last} was the last member, so it probably has the newest data."),
-            (None, Some((name, seqno @ 1..))) if nodes.iter().all(|node| node.seqno().is_some()) => {
-                format!(" So far, {name} has the highest known seqno, {seqno}.")
-            }
-            _ => String::new(),
-        };
+        let favorite = self.describe_favorite();
         let damaged = Vec::from_iter(nodes.iter().filter(|node| node.is_damaged()).map(|node| &node.name));
         let rebuild = if damaged.is_empty() { String::new() } else { format!(", with an SST for {}", list(&damaged)) };
-        format!("That plan bootstraps the one with the highest seqno, and starts the others{rebuild}.{favorite}")
+        format!("That plan bootstraps the one with the highest seqno.{favorite} It then starts the others{rebuild}.")
     }
 
     /// Warns of a stopped node that `galera_new_cluster` would accept, although another node has newer data.
@@ -1194,13 +1207,18 @@ impl<'a> Steps<'a> {
     /// Waits on `survivor` for the quorum, which may depend on the `absent` node. `can_force` says whether the plan falls
     /// back to `pc.bootstrap`.
     pub(crate) fn wait_for_quorum(self, survivor: &Node, absent: Option<&Node>, can_force: bool) -> Step {
-        let step = self.wait(survivor, "Wait for the primary component to recover.");
+        let mut step = self.wait(survivor, "Wait for the primary component to recover.");
         let mut summary = format!("Wait until {} is Primary.", survivor.name);
         if can_force {
             summary.push_str(" If it stays non-Primary, use pc.bootstrap as described by galera-rca runbook.");
         } else if let Some(Node { name, .. }) = absent {
             let is_only_one =
                 self.state.nodes.iter().all(|node| node.name == *name || node.condition == Condition::NonPrimary);
+            let exclusion = format!(
+                "If a node is permanently lost, run `galera-rca runbook` again and exclude it, as in `--without {}`.",
+                node_argument(name)
+            );
+            step = step.unless(exclusion, Vec::new());
             let outcome = if is_only_one { " for pc.bootstrap" } else { "" };
             summary = format!(
                 "{summary} If {name} is lost, run `galera-rca runbook --without {}`{outcome}.",
@@ -1208,6 +1226,16 @@ impl<'a> Steps<'a> {
             );
         }
         step.summarized(summary)
+    }
+
+    /// Makes FIX say what follows if a `wait` for the quorum fails.
+    pub(crate) fn mention_full_stop(wait: Step) -> Step {
+        let summary = format!(
+            "Wait until {} is Primary. If no node is after two minutes, stop all servers, and bootstrap the one with the \
+             highest seqno, as described by galera-rca runbook.",
+            wait.on
+        );
+        wait.summarized(summary)
     }
 
     pub(crate) fn check_stopped(self, node: &Node, role: NodeRole) -> Step {

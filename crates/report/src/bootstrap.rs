@@ -53,8 +53,8 @@ pub fn write(out: &mut dyn Write, answer: &BootstrapAnswer, options: TextOptions
     for (index, node) in answer.nodes.iter().enumerate() {
         page.write_field(if index == 0 { "EVIDENCE" } else { "" }, &escape(&describe_node(node)))?;
     }
-    page.write_steps("COMPARE", &StepList::new(compare), RiskWarnings::DataLoss)?;
-    page.write_steps("STEPS", &StepList::new(steps), RiskWarnings::DataLoss)
+    page.write_steps("COMPARE", &StepList::new(compare, &[]), RiskWarnings::DataLoss)?;
+    page.write_steps("STEPS", &StepList::new(steps, &[]), RiskWarnings::DataLoss)
 }
 
 fn describe_running(nodes: &[String]) -> String {

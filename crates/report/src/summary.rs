@@ -48,7 +48,13 @@ pub(crate) fn describe_node_groups(nodes: &[NodeStatus], logs_end: Option<Report
     let mut nodes: Vec<&NodeStatus> = nodes.iter().collect();
     let group_key = |node: &NodeStatus| {
         let is_unseen = !node.own_log && node.state == OperationalState::Unknown;
-        (is_unseen, node.displayed_state(), node.awaits_primary, node.last_state.filter(|_| is_unseen))
+        (
+            is_unseen,
+            node.displayed_state(),
+            node.awaits_primary,
+            node.missed_loss.is_none(),
+            node.last_state.filter(|_| is_unseen),
+        )
     };
     nodes.sort_by_key(|node| group_key(node));
     let is_same_group = |left: &&NodeStatus, right: &&NodeStatus| {
@@ -56,7 +62,8 @@ pub(crate) fn describe_node_groups(nodes: &[NodeStatus], logs_end: Option<Report
         let failed_differently = apart > Some(SAME_TIME_WINDOW) || left.qualifier() != right.qualifier();
         group_key(left) == group_key(right) && !(left.state.has_failed() && failed_differently)
     };
-    let is_watched = nodes.iter().any(|node| node.own_log && node.displayed_state().is_available());
+    let is_watched =
+        nodes.iter().any(|node| node.own_log && node.displayed_state().is_available() && node.missed_loss.is_none());
     let mut descriptions = Vec::new();
     for (index, group) in nodes.chunk_by(is_same_group).enumerate() {
         let state = match group[0].describe_last_sighting(logs_end).filter(|_| !is_watched) {
@@ -124,7 +131,9 @@ pub(crate) fn describe_outage(document: &Document) -> Option<String> {
                 let end = to.format_relative_to(from);
                 format!("The whole cluster was unavailable {count} times, most recently until {end}.")
             }
-            None => format!("The whole cluster is unavailable. It went down {count} times, most recently at {start}."),
+            None => format!(
+                "The whole cluster is unavailable. It went down at least {count} times, most recently at {start}."
+            ),
         });
     }
     if let Some(uncertain) = uncertain_seconds {

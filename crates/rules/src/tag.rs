@@ -63,6 +63,8 @@ pub enum Tag {
     UnansweredStart,
     /// It reports a start whose connections all peers refuse, as the host of a stopped server does.
     FoundNoPeer,
+    /// It reports that a peer has stopped responding.
+    PeerLost,
     /// It reports a server that has started, and has reached no primary component.
     FoundNoPrimary,
     /// The server finds this mistake only after its state transfer, so a start that fails earlier does not rule it out.

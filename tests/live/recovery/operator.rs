@@ -1,6 +1,7 @@
 //! Follows the printed plans literally, and supplies only what a person must.
 
 use std::collections::BTreeSet;
+use std::env;
 use std::fs::File;
 use std::io::Write;
 use std::path::Path;
@@ -47,6 +48,9 @@ pub(super) struct Scenario {
     /// The hosts that never return.
     #[serde(default)]
     lost: Vec<String>,
+    /// Whether the operator takes the manual bootstrap where a plan ends with the offer of one.
+    #[serde(default)]
+    bootstraps_manually: bool,
     /// Whether the repaired cluster is unfit for further scenarios.
     #[serde(default)]
     pub(super) discards_cluster: bool,
@@ -87,6 +91,8 @@ pub(super) struct Operator<'a> {
     pub(super) options: String,
     /// The `collect` and `runbook` commands that the last plan printed, if they pass on recovered positions.
     next_commands: Option<[String; 2]>,
+    /// The highest seqno that a manual bootstrap has printed so far, with its node and its whole position.
+    highest: Option<(i64, String, String)>,
     /// The number of the current plan, from 1.
     pub(super) rounds: usize,
     steps: usize,
@@ -105,6 +111,7 @@ impl<'a> Operator<'a> {
             provided: BTreeSet::new(),
             options: String::new(),
             next_commands: None,
+            highest: None,
             rounds: 0,
             steps: 0,
             commands: 0,
@@ -187,7 +194,12 @@ impl<'a> Operator<'a> {
         let options = if runbook.contains(&self.options) { "" } else { &self.options };
         let json = self.lab.run_as_admin("desk", &format!("{runbook} --format json {options} 2>/dev/null"))?;
         let plans: Vec<Plan> = serde_json::from_str(&json).map_err(|error| format!("{error}: {json}"))?;
-        Ok(plans.into_iter().next())
+        let Some(mut plan) = plans.into_iter().next() else { return Ok(None) };
+        let is_manual = self.scenario.bootstraps_manually || env::var_os("GALERA_RCA_MANUAL_BOOTSTRAP").is_some();
+        if plan.steps.pop_if(|last| is_manual && last.offers_continuation && !last.text.contains("Decide")).is_some() {
+            plan.steps.append(&mut plan.continuation);
+        }
+        Ok(Some(plan))
     }
 
     pub(super) fn follow(&mut self, steps: &[Step]) -> Result<Progress, String> {
@@ -221,7 +233,7 @@ impl<'a> Operator<'a> {
     }
 
     fn execute(&mut self, step: &Step) -> Result<(), String> {
-        let step = &Self::with_datadir(step);
+        let step = &self.with_values(step);
         self.provide(step)?;
         let runs_once = step.role == NodeRole::Operator;
         for host in step.nodes.iter().take(if runs_once { 1 } else { usize::MAX }) {
@@ -237,6 +249,7 @@ impl<'a> Operator<'a> {
                         self.broken_checks += usize::from(signs.iter().any(|sign| output.contains(sign)));
                     }
                     Err(_) => return Err(format!("`{command}` failed on {host}")),
+                    Ok(output) if step.action == Action::RecoverPosition => self.note_position(host, &output),
                     Ok(_) => {}
                 }
             }
@@ -261,10 +274,28 @@ impl<'a> Operator<'a> {
             && self.lab.run(&script, &[host]).is_ok()
     }
 
-    /// Inserts the data directory where the evidence has not shown it. It is the same in all labs.
-    fn with_datadir(step: &Step) -> Step {
-        let json = serde_json::to_string(step).expect("JSON").replace("<datadir>", "/var/lib/mysql");
-        serde_json::from_str(&json).expect("a step")
+    /// Remembers the position in the `output` of a command on `host`, if it is the highest so far.
+    fn note_position(&mut self, host: &str, output: &str) {
+        let pattern = Regex::new(r"Recovered position: ([0-9a-f-]{36}:(\d+))").expect("a regex");
+        let Some(found) = pattern.captures(output) else { return };
+        let printed = (found[2].parse().expect("a seqno"), host.to_owned(), found[1].to_owned());
+        self.highest = self.highest.take().max(Some(printed));
+    }
+
+    /// Inserts the data directory, which is the same in all labs, and the node that a manual bootstrap has found.
+    fn with_values(&self, step: &Step) -> Step {
+        let mut json = serde_json::to_string(step).expect("JSON").replace("<datadir>", "/var/lib/mysql");
+        let mut nodes = step.nodes.clone();
+        if let Some((_, node, position)) = &self.highest
+            && (step.role, nodes.is_empty()) == (NodeRole::MostAdvanced, true)
+        {
+            json = json.replace("<position>", position).replace("<node>", node);
+            nodes.push(node.clone());
+        }
+        if let [node] = &nodes[..] {
+            json = json.replace("<container>", &format!("shop-{node}-1"));
+        }
+        Step { nodes, ..serde_json::from_str(&json).expect("a step") }
     }
 
     /// Runs a script of the lab for each node of `step`, whose name precedes the `arguments`.

@@ -12,6 +12,9 @@ use galera_rca_text::prose::format_name_list;
 
 use super::CheckFinding;
 
+/// A start with an SST takes at least this long, even without any data.
+const MIN_SST_SECONDS: u64 = 10;
+
 /// A node whose host has a Pacemaker resource.
 #[derive(Clone, Copy)]
 struct Member<'a> {
@@ -25,7 +28,10 @@ pub(super) fn findings(model: &ClusterModel<'_>) -> Vec<CheckFinding> {
     let mut groups: BTreeMap<(&'static str, Hold), Vec<Member<'_>>> = BTreeMap::new();
     let mut findings = Vec::new();
     for node in model.nodes() {
-        let Some(supervision) = node.live.supervision else { continue };
+        let Some(supervision) = node.live.supervision else {
+            findings.extend(failed_start_elsewhere(model, node));
+            continue;
+        };
         let Some(resource) = &supervision.pacemaker else { continue };
         let member = Member { node, supervision, resource };
         for hold in &resource.holds {
@@ -51,9 +57,30 @@ pub(super) fn findings(model: &ClusterModel<'_>) -> Vec<CheckFinding> {
     findings
 }
 
-/// Reports that the last failure of a node is a promotion that took too long, and that its timeout has not been raised.
+/// Reports that Pacemaker fails to start a node which was not collected, according to its records on another host.
+fn failed_start_elsewhere(model: &ClusterModel<'_>, node: &NodeHistory<'_>) -> Option<CheckFinding> {
+    let (supervision, record) = model.pacemaker_record(node).filter(|_| node.log.is_none())?;
+    let (member, failure) =
+        (Member { node, supervision, resource: supervision.pacemaker.as_ref()? }, record.failed_start()?);
+    timed_out_promotion(model, member).or_else(|| {
+        let reason = if failure.reason.is_empty() { &failure.status } else { &failure.reason };
+        let finding = finding_for("pacemaker-start-failed", model, &[member], |_| supervision.cite(reason));
+        Some(CheckFinding { prevents_start: true, ..finding.with_text("reason", reason) })
+    })
+}
+
+/// Reports that the promotion of a node fails, and takes too long or has too little time for the SST that it needs.
+/// Pacemaker keeps only the last failure, which is often a collision with the joiner of the attempt before.
 fn timed_out_promotion(model: &ClusterModel<'_>, member: Member<'_>) -> Option<CheckFinding> {
-    let failure = member.resource.failed_promotion().filter(|failure| failure.has_timed_out())?;
+    let record = member.resource.nodes.iter().find(|record| record.name == member.node.name);
+    let failure =
+        record.or(member.resource.own_state())?.failed_start().filter(|failure| failure.operation == "promote")?;
+    let seconds = member.resource.timeout("promote")?.trim_end_matches('s').parse::<u64>();
+    let is_too_short = seconds.is_ok_and(|seconds| seconds < MIN_SST_SECONDS)
+        && model.transfers().iter().any(|transfer| transfer.joiner == member.node.name);
+    if !failure.has_timed_out() && !is_too_short {
+        return None;
+    }
     let finding =
         finding_for("pacemaker-promotion-timed-out", model, &[member], |_| member.supervision.cite(&failure.status));
     let finding = finding.with_text("limit", member.resource.timeout("promote")?);
@@ -73,7 +100,8 @@ fn finding_for(
         let line = evidence(*member);
         finding = finding.with_evidence(&line.input, line.line, &line.text);
         finding = finding.with_value("resource", &member.resource.name, CaptureType::Host);
-        finding.platform = model.log_of(member.node).map(detect_platform).unwrap_or_default();
+        let of_peer = || Some(detect_platform(model.logs().first()?).without_target());
+        finding.platform = model.log_of(member.node).map(detect_platform).or_else(of_peer).unwrap_or_default();
     }
     finding
 }

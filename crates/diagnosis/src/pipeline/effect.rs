@@ -95,7 +95,14 @@ impl<'a> ClusterEffects<'a> {
             let Finding { scope, observed, .. } = &fault.root;
             let is_about_membership = matches!(scope.resolved_by, Some(ResolvedBy::Rejoin | ResolvedBy::Reconnect));
             let is_at_fault = |node: &str| observed.node.as_ref().is_some_and(|nodes| nodes.contains(node));
-            if is_about_membership && scope.nodes_out.iter().any(|node| is_at_fault(node) && needs_cause(node)) {
+            // A wrong setting that only a state transfer needs is in the way of a node that another fault keeps out.
+            let hinders_return = fault.root.source == Source::Log
+                && scope.fails.is_some()
+                && scope.resolved_by == Some(ResolvedBy::Setting)
+                && explained.iter().any(|node| is_at_fault(node));
+            if hinders_return
+                || (is_about_membership && scope.nodes_out.iter().any(|node| is_at_fault(node) && needs_cause(node)))
+            {
                 fault.effect = Some(self.outage_effect(&fault.root));
                 fault.root.severity = Severity::Error;
             }

@@ -13,7 +13,7 @@ use galera_rca_document::{CheckOutcome, CheckResult, ClusterInfo, DiagnosisCheck
 use galera_rca_model::thresholds::{MAX_CAUSE_TO_STALL_GAP, SAME_EVENT_WINDOW};
 use galera_rca_readiness::{MissingFact, Obstacle, Readiness, Stage, Status};
 use galera_rca_rules::schema::{ResolvedBy, Role, Severity};
-use galera_rca_rules::tables::{Handshake, Proof};
+use galera_rca_rules::tables::{Handshake, Prerequisite, Proof};
 use galera_rca_rules::tag::Tag;
 
 use crate::diagnose::matching::finding::Finding;
@@ -201,7 +201,9 @@ pub(super) fn fold<'a>(
     }
     fold_other_ends(&mut faults);
     fold_reactions(&mut faults);
+    fold_loops(&mut faults);
     fold_waits(&mut faults);
+    fold_partitions(&mut faults);
     faults
 }
 
@@ -238,11 +240,40 @@ fn fold_waits(faults: &mut Vec<Fault<'_>>) {
         finding.scope.tags.iter().any(|tag| matches!(tag, Tag::WaitsForSavedView | Tag::WaitsForPrimary))
     };
     fold_consequences(faults, is_wait, |cause, wait| {
-        let failed = cause.scope.fails.as_ref().map(|failed| failed.prerequisite());
+        let failed = failed_prerequisite(cause);
         let is_about_group = failed.is_some_and(|failed| failed.is_mutual && !failed.is_for_transfer);
         let is_blamed = |node: &str| cause.observed.node.as_ref().is_some_and(|nodes| nodes.contains(node));
-        cause.is_open_error() && is_about_group && wait.nodes().all(is_blamed)
+        let is_kept_out =
+            |node: &str| wait.nodes().any(is_blamed) && cause.scope.nodes_out.iter().any(|out| out == node);
+        cause.is_open_error() && is_about_group && wait.nodes().all(|node| is_blamed(node) || is_kept_out(node))
     });
+}
+
+/// Folds both sides of a partition under the unanswered start of one of them, which shows whose network is at fault.
+fn fold_partitions(faults: &mut Vec<Fault<'_>>) {
+    let is_partition = |finding: &Finding<'_>| {
+        finding.scope.tags.contains(&Tag::Departure) && finding.scope.resolved_by == Some(ResolvedBy::Reconnect)
+    };
+    fold_consequences(faults, is_partition, |start, partition| {
+        let is_side = |node: &str| partition.involves(node) || partition.observed.peers.iter().any(|peer| peer == node);
+        start.is_open_error() && start.scope.tags.contains(&Tag::UnansweredStart) && start.nodes().all(is_side)
+    });
+}
+
+/// Folds the repeated crashes of nodes whose TLS handshakes are refused. That fault has a repair, which must come first.
+fn fold_loops(faults: &mut Vec<Fault<'_>>) {
+    let is_loop = |failure: &Finding<'_>| failure.observed.count > 1 && failure.scope.tags.contains(&Tag::Crash);
+    fold_consequences(faults, is_loop, |refusal, failure| {
+        let handshake = failed_prerequisite(refusal).and_then(|failed| failed.handshake);
+        let is_related = failure.scope.tags.contains(&Tag::Tls) || failure.nodes().all(|node| refusal.involves(node));
+        refusal.is_open_error() && handshake == Some(Handshake::Group) && is_related
+    });
+}
+
+/// Returns the prerequisite that a finding shows to have failed, whether it comes from a log or from the files.
+fn failed_prerequisite(finding: &Finding<'_>) -> Option<&'static Prerequisite> {
+    let of_files = finding.scope.obstacle.as_ref().map(|obstacle| &obstacle.fails);
+    Some(finding.scope.fails.as_ref().or(of_files)?.prerequisite())
 }
 
 /// Folds each open fault that `is_consequence` selects under the most current other fault that `explains` it.

@@ -8,6 +8,7 @@ use galera_rca_rules::tables::{TakesEffect, procedures_against};
 use galera_rca_rules::tag::Tag;
 
 use super::fold::Fault;
+use super::rank::has_ended_observers;
 use crate::diagnose::matching::finding::Finding;
 use crate::recovery::OpenFaults;
 
@@ -75,7 +76,10 @@ fn independent_faults<'f, 'a>(faults: &'f [Fault<'a>], min_severity: Severity) -
             && unanswered.contains(&fault.nodes())
             && observed.observed_by.iter().all(|observer| !fault.nodes().contains(observer));
         let is_explained = is_consequence && fault.nodes().iter().all(has_cause);
-        !(is_guess_of_peers || is_explained)
+        // Whatever these servers have seen, their own deaths are what the plan must repair.
+        let is_outdated =
+            faults.iter().any(|death| death.root.is_open() && has_ended_observers(&death.root, &fault.root));
+        !(is_guess_of_peers || is_explained || is_outdated)
     });
     open
 }

@@ -23,7 +23,7 @@ pub(super) struct RankKey {
     effect: Reverse<Option<Effect>>,
     /// The number of later incidents that have a fault of the same urgency and effect.
     newer_incidents: usize,
-    /// Another open fault of the same incident began long after the last line of this one.
+    /// Another open fault of the same incident began long after the last line of this one, or ended its servers.
     is_superseded: bool,
     role: RoleOrder,
     /// The files show that the cause has been removed.
@@ -174,6 +174,15 @@ fn first_sign_of(finding: &Finding<'_>) -> Option<NaiveDateTime> {
     Some(finding.observed.first_lost_contact.map_or(began, |lost| lost.min(began)))
 }
 
+/// Returns whether `death` has ended all servers that had logged `symptom` about a peer.
+pub(super) fn has_ended_observers(death: &Finding<'_>, symptom: &Finding<'_>) -> bool {
+    death.scope.tags.contains(&Tag::ServerDeath)
+        && symptom.role == Some(Role::Symptom)
+        && symptom.scope.tags.contains(&Tag::PeerLost)
+        && symptom.observed.began < death.observed.began
+        && symptom.nodes().all(|node| death.involves(node))
+}
+
 /// Returns the key of a fault that ranks by `effect`. `all` has the root and the ranked effect of every fault.
 fn rank_key(
     fault: &Fault<'_>,
@@ -207,7 +216,7 @@ fn rank_key(
             if other.scope.incident != root.scope.incident {
                 continue;
             }
-            is_superseded |= root.is_open() && other_began - end > INCIDENT_GAP;
+            is_superseded |= root.is_open() && (other_began - end > INCIDENT_GAP || has_ended_observers(other, root));
             // The loss of contact with a node is often only the first sign of a fault that a later finding names,
             // and several losses of contact are stages of one network fault.
             let is_lost_contact = other.scope.resolved_by == Some(ResolvedBy::Reconnect);

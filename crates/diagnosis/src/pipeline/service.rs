@@ -4,6 +4,7 @@ use chrono::NaiveDateTime;
 use galera_rca_document::node_status::NodeStatus;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{Diagnosis, Document, Effect, Source, Verdict};
+use galera_rca_model::cluster::waiting::Absence;
 use galera_rca_model::cluster::{ClusterModel, NodeHistory};
 use galera_rca_model::ids::ClusterId;
 use galera_rca_model::log::Log;
@@ -109,9 +110,9 @@ pub(super) fn service(model: &ClusterModel<'_>, document: &Document) -> Option<S
     };
     let has_found_no_peer =
         document.diagnoses.iter().any(|found| found.effect.is_some() && found.tags.contains(&Tag::FoundNoPeer));
-    let missed_restarts: Option<Vec<_>> =
-        serving.iter().map(|(node, _)| model.missed_restart(model.log_of(node)?)).collect();
-    if let Some([restarted, ..]) = missed_restarts.as_deref().filter(|_| !is_proven) {
+    let missed_losses: Option<Vec<_>> =
+        serving.iter().map(|(node, _)| model.missed_loss(model.log_of(node)?)).collect();
+    if let Some([restarted, ..]) = missed_losses.as_deref().filter(|_| !is_proven) {
         return Some(format!(
             "Clients probably cannot write: {names} never logged the loss of {}, and so may have died with it.",
             sanitize(restarted.name)
@@ -141,7 +142,16 @@ pub(super) fn service(model: &ClusterModel<'_>, document: &Document) -> Option<S
         ref names => format!(" Writes on {} are not replicated.", format_name_list(names)),
     };
     let restarts = if restarted.is_empty() { String::new() } else { format!(" {restarts}") };
-    Some(format!("Clients {can} write on {names}{risk}.{unreplicated}{restarts}"))
+    let is_about_tls = document.diagnoses.iter().any(|found| !found.is_resolved() && found.tags.contains(&Tag::Tls));
+    let relay = if is_reduced || !is_about_tls { None } else { describe_relay(model) }.unwrap_or_default();
+    Some(format!("Clients {can} write on {names}{risk}.{unreplicated}{restarts}{relay}"))
+}
+
+/// Returns a sentence, after a space, about the members that reach each other only through a third one.
+fn describe_relay(model: &ClusterModel<'_>) -> Option<String> {
+    let names = Vec::from_iter(model.nodes().filter(|node| model.needs_relay(node)).map(|node| node.name));
+    let names = sanitize(&format_name_list(Some(&names[..]).filter(|names| names.len() > 1)?));
+    Some(format!(" {names} lack a direct link, so the loss of the member that relays for them can stop writes."))
 }
 
 /// Returns the nodes that serve only until Pacemaker stops them again: it has rejected their last starts, or an open
@@ -207,6 +217,17 @@ fn describe_without_synced_node(model: &ClusterModel<'_>, nodes: &[(&NodeHistory
                 names(&promoted)
             ),
         });
+    }
+    let waits = model.recovery_waits();
+    let is_awaited = |status: &&NodeStatus| {
+        let mut missing = waits.iter().flat_map(|wait| &wait.missing);
+        missing.any(|member| sanitize(member.name) == status.node && member.absence == Absence::Down)
+    };
+    if unseen.iter().all(is_awaited) {
+        return Some(format!(
+            "Clients cannot write: {} (no log) refuses the connections of its peers.",
+            names(&unseen)
+        ));
     }
     let (last_members, departed): (Vec<_>, Vec<_>) =
         unseen.iter().partition(|status| status.last_state.is_some_and(OperationalState::is_available));

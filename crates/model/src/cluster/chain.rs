@@ -30,6 +30,8 @@ pub struct ChainEvent<'a> {
     pub until: Option<NaiveDateTime>,
     /// The position of the node's own data at that moment, or the write-set of a vote.
     pub seqno: Option<i64>,
+    /// For a node that left in order, the sequence number of its last primary view. It orders the departures of one second.
+    pub last_view: Option<u64>,
     pub mechanism: Option<Mechanism<'a>>,
     /// How often the event happened. It includes the repetitions directly before it that are not kept.
     pub count: usize,
@@ -174,7 +176,7 @@ pub struct ClusterEvents<'a> {
 
 impl<'a> ChainEvent<'a> {
     fn new(nodes: Vec<&'a str>, change: Change<'a>, line: Moment) -> Self {
-        Self { nodes, change, line, until: None, seqno: None, mechanism: None, count: 1 }
+        Self { nodes, change, line, until: None, seqno: None, last_view: None, mechanism: None, count: 1 }
     }
 }
 
@@ -204,6 +206,13 @@ impl<'a> ClusterEvents<'a> {
     pub fn of_outage(&self, node: &'a NodeHistory<'a>, outage: &Outage) -> Vec<ChainEvent<'a>> {
         let mut events: Vec<ChainEvent<'a>> = Vec::new();
         let intervals = node.intervals_of(outage);
+        // A rotated log has lost the death, but the next server finds its traces, and no peer has seen a shutdown.
+        if let Some(first) = intervals.first().filter(|first| outage.not_before.is_some() && self.is_start(first))
+            && self.model.process_of(first).is_some_and(|process| process.follows_unclean_end)
+        {
+            let death = Change::Killed { is_time_unknown: false, is_with_host: false };
+            events.push(ChainEvent::new(vec![node.name], death, first.start));
+        }
         // The index of the start of a server that has not served yet.
         let mut start: Option<usize> = None;
         for (index, interval) in intervals.iter().enumerate() {
@@ -249,6 +258,9 @@ impl<'a> ClusterEvents<'a> {
                 }
             }
             event.seqno = self.own_seqno(interval);
+            if matches!(event.change, Change::Stopped | Change::Left) {
+                event.last_view = self.last_view_before(interval);
+            }
             if matches!(event.change, Change::Started | Change::Killed { .. }) {
                 event.count += self.model.process_of(interval).map_or(0, |process| process.omitted_failed_starts);
             }
@@ -267,6 +279,8 @@ impl<'a> ClusterEvents<'a> {
             {
                 return None;
             }
+            // Pacemaker's record does not show how the server ended.
+            OperationalState::Down if is_live && node.log.is_none() && node.live.present.is_none() => return None,
             OperationalState::Killed | OperationalState::Down => {
                 let is_reported = self.model.process_of(interval).is_some_and(ServerProcess::has_reported_exit);
                 let is_time_unknown = is_live || (interval.basis == Basis::OwnLog && !is_reported);
@@ -340,6 +354,15 @@ impl<'a> ClusterEvents<'a> {
             _ => None,
         };
         departure?.seqno
+    }
+
+    /// Returns the sequence number of the last primary view of a node that has left with `departure`.
+    fn last_view_before(&self, departure: &StateInterval) -> Option<u64> {
+        let mut views = self.model.logs[departure.start.log].membership.views().filter(|(_, view)| view.is_primary);
+        match departure.process {
+            Some(process) => Some(views.rfind(|(record, _)| record.process == process)?.1.id?.1),
+            None => views.rfind(|(record, _)| record.position == departure.start.position)?.1.id?.1.checked_sub(1),
+        }
     }
 
     /// Returns the members whose failure took the quorum from the node that logged `line`.
@@ -478,9 +501,14 @@ impl<'a> ClusterModel<'a> {
             let is_serving = |time| node.interval_at(time).is_some_and(|interval| interval.state.is_available());
             // A server that has died unnoticed looks like an idle one, so something must show that it lived on.
             let has_lived_on = self.log_of(node).is_some_and(|log| log.end_time() >= Some(at))
-                || (node.live.status().is_some() && node.is_serving())
-                || history.sides.iter().flatten().any(|name| name == node.name);
+                || (node.live.status().is_some() && node.is_serving());
             let is_founder = point.founders.iter().any(|founder| founder == node.name);
+            // A log that begins later may be that of another server process.
+            let begins_later = self.log_of(node).is_none_or(|log| {
+                log.cluster_time(log.files.iter().find_map(|file| file.first_time)).is_none_or(|begins| begins > at)
+            });
+            let has_lived_on = history.sides.iter().flatten().any(|name| name == node.name)
+                || (has_lived_on && !(begins_later && history.node(node.name).is_some_and(|data| data.is_member)));
             if !is_founder && has_lived_on && is_serving(at - CLOCK_SKEW) && is_serving(at + CLOCK_SKEW) {
                 names.push(node.name);
             }

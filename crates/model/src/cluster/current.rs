@@ -23,6 +23,12 @@ impl<'a> ClusterModel<'a> {
         })
     }
 
+    /// Returns whether the node is in a view with a member that it reaches only through another one.
+    pub fn needs_relay(&self, node: &NodeHistory<'_>) -> bool {
+        let lacks_link = self.log_of(node).is_some_and(|log| log.membership.lacks_direct_link);
+        lacks_link && self.current_view(node).is_some_and(|view| view.departures.is_empty() && view.members.len() > 2)
+    }
+
     /// Returns whether a peer in service is failing to reach the node, but has not yet removed it from its view.
     pub fn is_suspected(&self, node: &NodeHistory<'_>) -> bool {
         let last_change = node.current().and_then(|current| current.start.at);

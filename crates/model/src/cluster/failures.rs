@@ -51,6 +51,7 @@ impl<'a> ClusterModel<'a> {
     /// that data. Anybody can set `safe_to_bootstrap`, so that flag counts only for a log without views.
     pub fn last_member(&self, cluster: ClusterId) -> Option<&NodeHistory<'a>> {
         let was_alone = |node: &NodeHistory<'_>| match self.log_of(node) {
+            _ if self.data_nodes_after_departure(node) == Some(0) => true,
             Some(log) if log.membership.views().all(|(_, view)| !view.is_primary) => self.was_last_member(node),
             _ => self.was_last_data_node(node.log.as_slice()),
         };
@@ -65,16 +66,20 @@ impl<'a> ClusterModel<'a> {
     /// Returns whether a node has no log, and was last seen when a primary component continued without it. It can only
     /// have become Primary again by a bootstrap, or by joining a node that was still Primary.
     pub fn was_dropped_without_log(&self, node: &NodeHistory<'_>) -> bool {
-        let has_departed = |state| matches!(state, OperationalState::Disconnected | OperationalState::Unreachable);
-        let Some(last) = node.current().filter(|last| node.log.is_none() && has_departed(last.state)) else {
-            return false;
-        };
-        let log = &self.logs[last.start.log];
         // If only an arbitrator has continued, the node has the newest data.
-        let has_data = |id| !self.is_arbitrator(log.cluster, self.member_name(log, id));
-        log.membership.views().any(|(record, view)| {
-            record.position == last.start.position && view.is_primary && view.members.iter().any(has_data)
-        })
+        node.log.is_none() && node.live.present.is_none() && self.data_nodes_after_departure(node) > Some(0)
+    }
+
+    /// Returns how many data nodes continued in a primary component when a peer logged the node's last departure. Returns
+    /// `None` if that is not the last that the logs show of the node.
+    fn data_nodes_after_departure(&self, node: &NodeHistory<'_>) -> Option<usize> {
+        let has_departed = |state| matches!(state, OperationalState::Disconnected | OperationalState::Unreachable);
+        let last = node.intervals.iter().rfind(|interval| interval.basis != Basis::Live)?;
+        let log =
+            Some(&self.logs[last.start.log]).filter(|_| last.basis == Basis::PeerLog && has_departed(last.state))?;
+        let (_, view) =
+            log.membership.views().rfind(|(record, view)| record.position == last.start.position && view.is_primary)?;
+        Some(view.members.iter().filter(|id| !self.is_arbitrator(log.cluster, self.member_name(log, id))).count())
     }
 
     /// Returns whether a snapshot shows a primary component that has no room for a node, because the nodes that are

@@ -8,7 +8,7 @@
 use galera_rca_log::parse::timestamp::Timestamp;
 use galera_rca_node::container::{Container, ContainerState};
 use galera_rca_node::storage::Storage;
-use galera_rca_node::supervision::Supervision;
+use galera_rca_node::supervision::{PacemakerNode, Supervision};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -224,7 +224,7 @@ pub fn host_evidence(observations: &[LiveObservation]) -> HostEvidence<'_> {
 impl<'a> ClusterModel<'a> {
     /// Adds observations of hosts and servers. A node that no log mentions becomes a node of the first cluster.
     pub fn observe(&mut self, observations: &'a [LiveObservation]) {
-        self.observe_boots();
+        self.mark_down(Self::precedes_boot);
         // What a failed query means depends on the unit and on the other nodes, so it is applied last.
         let (failed_queries, others): (Vec<_>, Vec<_>) = observations
             .iter()
@@ -270,6 +270,21 @@ impl<'a> ClusterModel<'a> {
             self.nodes.insert(key, node);
             self.forget_answers();
         }
+        self.mark_down(|model, node| {
+            let record = model.pacemaker_record(node).filter(|_| node.log.is_none() && node.live.present.is_none());
+            // Beside a running cluster, a node whose departure no log shows may run outside Pacemaker, or have newer data.
+            let has_serving_peer = model.nodes().any(|peer| peer.log.is_some() && peer.is_serving());
+            record.is_some_and(|(_, record)| record.has_no_member()) && !(node.is_serving() && has_serving_peer)
+        });
+    }
+
+    /// Returns what Pacemaker knows about a node according to any collected host, and the file of that host. Returns `None`
+    /// unless Pacemaker has quorum and monitors the resource, because its records are then out of date.
+    pub fn pacemaker_record(&self, node: &NodeHistory<'_>) -> Option<(&'a Supervision, &'a PacemakerNode)> {
+        self.nodes_of(node.cluster).filter_map(|peer| peer.live.supervision).find_map(|supervision| {
+            let resource = supervision.pacemaker.as_ref().filter(|resource| resource.is_monitored())?;
+            Some((supervision, resource.nodes.iter().find(|record| record.name == node.name)?))
+        })
     }
 
     /// Returns whether the observations show a member called `name`, even if no log mentions it.
@@ -365,16 +380,17 @@ impl<'a> ClusterModel<'a> {
         }
     }
 
-    /// Records that a server is down if its last state precedes a boot of its host. Like a process list, the boot shows
-    /// that the server is gone, but not since when.
-    fn observe_boots(&mut self) {
-        let has_died = |node: &NodeHistory<'_>| {
-            let Some((log, current)) = self.log_of(node).zip(node.current()) else { return false };
-            let process = log.processes.last().filter(|last| last.is_running() && last.is_followed_by_boot());
-            let boot = process.and_then(|process| log.cluster_time(process.absence.as_ref()?.line.position.time));
-            !log.is_reversed() && !current.state.has_ended() && current.start.at < boot
-        };
-        for key in Vec::from_iter(self.nodes.iter().filter(|(_, node)| has_died(node)).map(|(key, _)| *key)) {
+    /// Returns whether the last state of a running server precedes a boot of its host.
+    fn precedes_boot(&self, node: &NodeHistory<'_>) -> bool {
+        let Some((log, current)) = self.log_of(node).zip(node.current()) else { return false };
+        let process = log.processes.last().filter(|last| last.is_running() && last.is_followed_by_boot());
+        let boot = process.and_then(|process| log.cluster_time(process.absence.as_ref()?.line.position.time));
+        !log.is_reversed() && !current.state.has_ended() && current.start.at < boot
+    }
+
+    /// Records that the selected servers are gone. As with a process list, it is not known since when.
+    fn mark_down(&mut self, is_down: impl Fn(&Self, &NodeHistory<'_>) -> bool) {
+        for key in Vec::from_iter(self.nodes.iter().filter(|(_, node)| is_down(self, node)).map(|(key, _)| *key)) {
             let Some(mut node) = self.nodes.remove(&key) else { continue };
             self.push_live_state(&mut node, OperationalState::Down);
             self.nodes.insert(key, node);

@@ -51,17 +51,22 @@ impl<'a> ClusterModel<'a> {
     /// may then have died at the same time.
     pub fn has_missed_death(&self, log: &Log) -> bool {
         let view_id = last_view(log).and_then(|(_, view)| view.id);
-        view_id.is_some_and(|id| self.view_index.last_before_kill.contains(&id)) || self.missed_restart(log).is_some()
+        view_id.is_some_and(|id| self.view_index.last_before_kill.contains(&id)) || self.missed_loss(log).is_some()
     }
 
-    /// Returns a member of the last view of a log whose server was started again after that log ends, and has not joined
-    /// since. A running server would have logged the loss of that member, unless its log is an old copy.
-    pub fn missed_restart(&self, log: &Log) -> Option<&NodeHistory<'_>> {
+    /// Returns a member of the last view of a log whose server is gone, or was started again after that log ends and has not
+    /// joined since. A running server would have logged the loss of that member, unless its log is an old copy.
+    pub fn missed_loss(&self, log: &Log) -> Option<&NodeHistory<'_>> {
         let (_, view) = last_view(log).filter(|(_, view)| view.is_primary && !log.is_growing)?;
         let noticed_by = log.end_time()? + EvsTimeouts::of(log).suspect;
         let mut members = view.members.iter().filter_map(|id| self.node(log.cluster, self.name_of_id(log, id)?));
         members.find(|member| {
             let Some((own, outage)) = self.log_of(member).zip(member.open_outage()) else { return false };
+            let is_gone = member.departure() == Some(OperationalState::Down) && !std::ptr::eq(own, log);
+            let is_last_view = last_view(own).is_some_and(|(_, last)| last.id == view.id);
+            if is_gone && is_last_view && log.membership.failing_peers().next().is_none() {
+                return true;
+            }
             // A rotated log may have lost the start line of a server that is still starting.
             let waiting = member.current().filter(|_| self.awaits_primary(member)).and_then(|current| current.start.at);
             let started = own.last_start().and_then(|start| own.cluster_time(start.time)).or(waiting);

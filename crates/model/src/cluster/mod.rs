@@ -26,6 +26,7 @@ mod failures;
 pub mod history;
 pub mod incidents;
 mod installation;
+pub mod last_view;
 pub mod live;
 mod liveness;
 pub mod local_changes;

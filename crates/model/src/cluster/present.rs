@@ -6,7 +6,7 @@
 use galera_rca_log::keyword_enum;
 
 use super::live::ProcessProbe;
-use super::waiting::RecoveryWait;
+use super::waiting::{Absence, MissingMember, RecoveryWait};
 use super::{Basis, ClusterModel, NodeHistory, StateInterval};
 use crate::log::Log;
 use crate::state::OperationalState;
@@ -77,7 +77,7 @@ impl<'a> ClusterModel<'a> {
                 (None, Some(status)) => {
                     Some(PresentState { alive: Some(Liveness::Status), ..PresentState::new(status.state) })
                 }
-                (None, None) if node.live.is_not_running() => {
+                (None, None) if node.live.is_not_running() || node.present_state() == Some(OperationalState::Down) => {
                     Some(PresentState { has_own_evidence: false, ..PresentState::new(OperationalState::Down) })
                 }
                 (None, None) => None,
@@ -96,6 +96,12 @@ impl<'a> ClusterModel<'a> {
             let lacks_node =
                 |log: &Log| log.end_time() > current.start.at && self.is_in_last_view(log, node.name) == Some(false);
             let is_left_behind = !witnesses.is_empty() && witnesses.iter().all(|log| log.is_some_and(lacks_node));
+            let refuses = |member: &MissingMember<'_>| member.name == node.name && member.absence == Absence::Down;
+            if !is_watched && !has_departed && self.recovery_waits().iter().any(|wait| wait.missing.iter().any(refuses))
+            {
+                *state = Some(PresentState { state: OperationalState::Unreachable, ..seen });
+                continue;
+            }
             *state = Some(if has_departed || (is_watched && !is_left_behind) {
                 seen
             } else {

@@ -166,7 +166,7 @@ pub(crate) fn ongoing_splits(logs: &[&Log], lineages: &[DataLineage<'_>]) -> Vec
             let met_since =
                 lineages[younger].all_spans().any(|span| span.from > old_view.to && includes(span, old_log));
             // A running server logs a new view when a member restarts, so this one has died with that member.
-            let has_missed_restart = logs.iter().any(|log| {
+            let has_missed_loss = logs.iter().any(|log| {
                 let started = log.processes.last().and_then(|process| log.cluster_time(process.started?.time));
                 includes(old_view, log) && started > Some(old_view.to + CLOCK_SKEW)
             });
@@ -177,7 +177,7 @@ pub(crate) fn ongoing_splits(logs: &[&Log], lineages: &[DataLineage<'_>]) -> Vec
                     names.any(|(_, name)| old_log.identity.own_name() == Some(name.value.as_str()))
                         && !logs.iter().any(|log| log.identity.is_own_id(&member.uuid))
                 });
-            if covers_old_view && !met_since && !has_missed_restart && !has_rejoined {
+            if covers_old_view && !met_since && !has_missed_loss && !has_rejoined {
                 found.push(OngoingSplit { older, younger, since: formed_at(younger, new_view) });
             }
         }

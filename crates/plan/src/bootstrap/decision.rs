@@ -3,6 +3,8 @@
 //! Takes the evidence about all nodes and returns a [`BootstrapDecision`]: either a node, or
 //! every reason why no node can be recommended.
 
+use std::collections::BTreeSet;
+
 use galera_rca_node::state_file::NIL_STATE_UUID;
 use galera_rca_rules::tables::platform::Operation;
 use galera_rca_text::printable::printable;
@@ -43,6 +45,9 @@ pub struct BootstrapDecision {
     /// Whether the inputs may not cover all nodes. Not serialized.
     #[serde(skip)]
     pub may_lack_nodes: bool,
+    /// Whether the nodes may have different histories, so that their seqnos cannot be compared. Not serialized.
+    #[serde(skip)]
+    pub may_have_split: bool,
 }
 
 impl BootstrapDecision {
@@ -89,6 +94,9 @@ impl BootstrapDecision {
 pub fn decide(evidence: BootstrapEvidence) -> BootstrapDecision {
     let mut refusals: Vec<Refusal> = split_brain_refusal(&evidence).into_iter().collect();
     refusals.extend(evidence.divergence_refusals.iter().cloned());
+    let positions = evidence.nodes.iter().filter_map(|node| node.position.as_ref());
+    let uuids = BTreeSet::from_iter(positions.map(|position| &position.uuid).filter(|uuid| *uuid != NIL_STATE_UUID));
+    let may_have_split = !refusals.is_empty() || uuids.len() > 1;
     let missing_nodes = missing_node_refusals(&evidence);
     let may_lack_nodes = !missing_nodes.is_empty();
     refusals.extend(missing_nodes);
@@ -115,6 +123,7 @@ pub fn decide(evidence: BootstrapEvidence) -> BootstrapDecision {
         sides,
         arbitrators: arbitrators.into_iter().collect(),
         may_lack_nodes,
+        may_have_split,
     }
 }
 

@@ -73,6 +73,8 @@ fn is_in_the_way(obstacle: &Obstacle, step: &Step, is_on_member: bool) -> bool {
         // A member does not use an option that was changed after its start, so that does not keep a joiner out.
         Action::Start | Action::Restart => is_own || (is_on_member && (is_kept_out || (is_mutual && !needs_restart))),
         Action::Wait => !needs_restart && !is_mutual && (is_kept_out || (is_own && !obstacle.is_latent)),
+        // A person chooses the node, so it can be any.
+        Action::Bootstrap if step.nodes.is_empty() => obstacle.blocks == Stage::Start || needs_restart,
         // The first member cannot be restarted until another has joined, so it must be able to accept one.
         Action::Bootstrap => {
             is_own

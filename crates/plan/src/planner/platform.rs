@@ -47,7 +47,7 @@ impl Planner<'_> {
         }
     }
 
-    fn is_restarted_by_manager(&self, node: &Node) -> bool {
+    pub(super) fn is_restarted_by_manager(&self, node: &Node) -> bool {
         self.steps.shell(&node.name).host.platform.restarts_servers()
             && !node.holds.contains(&Hold::PacemakerStopped)
             && !node.is_host_unreachable
@@ -259,11 +259,15 @@ impl Planner<'_> {
         let Some(node) = self.nodes.iter().find(|node| is_start && step.nodes == [node.name.as_str()]) else {
             return step;
         };
-        let is_change_by_hand = |earlier: &Step| {
+        if self.has_unapplied_changes(node) { self.steps.applying_changes(step, node) } else { step }
+    }
+
+    /// Returns whether a person may have changed the definition of the node's container.
+    pub(super) fn has_unapplied_changes(&self, node: &Node) -> bool {
+        self.planned.iter().any(|earlier| {
             let is_on_node = earlier.nodes.is_empty() || earlier.nodes.contains(&node.name);
             earlier.action == Action::Fix && earlier.run.is_empty() && is_on_node
-        };
-        if self.planned.iter().any(is_change_by_hand) { self.steps.applying_changes(step, node) } else { step }
+        })
     }
 
     /// Names the manager at the beginning of the plan, and suspends it for as long as the plan starts and stops servers.

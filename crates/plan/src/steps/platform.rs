@@ -277,6 +277,13 @@ impl Steps<'_> {
             .then(|| step.performing_while_stopped(&shell, Operation::RemoveSstPidFile))
     }
 
+    /// Recreates the node's container without starting it. Returns `None` on other platforms.
+    pub(crate) fn apply_changes(self, node: &Node) -> Option<Step> {
+        let step = Step::new(Rejoin, Action::Fix, "Apply the changes to the container.").omitted_from_outline();
+        let step = step.on_node(role_of(node), node);
+        Some(self.applying_changes(step.clone(), node)).filter(|applying| *applying != step)
+    }
+
     /// Makes a step recreate the node's container before it starts it. On other platforms, every start applies changes.
     pub(crate) fn applying_changes(self, step: Step, node: &Node) -> Step {
         let shell = self.shell(&node.name);
@@ -378,7 +385,8 @@ impl Steps<'_> {
                      `{end_maintenance}`."
                 );
                 let outline = "Start {nodes}. End any forgotten ban or maintenance mode.";
-                let step = if node.may_be_frozen() { step } else { step.outlined(outline) };
+                let is_state_known = self.state.nodes.iter().any(|other| other.are_holds_known);
+                let step = if node.may_be_frozen() || is_state_known { step } else { step.outlined(outline) };
                 step.unless(text, Vec::new())
             }
             _ => step,
@@ -388,31 +396,44 @@ impl Steps<'_> {
     /// Lets Pacemaker act on the resource again, after a ban of each server that only a later step may start. Returns
     /// `None` if nothing keeps it from acting.
     pub(crate) fn release_resource(self) -> Option<Step> {
-        const RELEASES: [(Hold, Operation); 4] = [
-            (Hold::ClusterMaintenance, Operation::EndClusterMaintenance),
-            (Hold::NodeMaintenance, Operation::EndNodeMaintenance),
-            (Hold::Unmanaged, Operation::ManageResource),
-            (Hold::Disabled, Operation::EnableResource),
+        const RELEASES: [(Hold, Operation, &str); 4] = [
+            (
+                Hold::ClusterMaintenance,
+                Operation::EndClusterMaintenance,
+                "end maintenance mode (maintenance-mode=false)",
+            ),
+            (Hold::NodeMaintenance, Operation::EndNodeMaintenance, "end maintenance mode (pcs node unmaintenance)"),
+            (Hold::Unmanaged, Operation::ManageResource, "manage the resource (pcs resource manage)"),
+            (Hold::Disabled, Operation::EnableResource, "enable the resource (pcs resource enable)"),
         ];
         let nodes = &self.state.nodes;
-        let is_down = nodes.iter().all(|node| node.condition == Condition::Down);
-        let (mut releases, mut held) = (Vec::new(), None);
-        for (hold, operation) in RELEASES {
-            // The logs do not show why Pacemaker has stopped all servers, and enabling the resource again does no harm.
-            let is_assumed = hold == Hold::Disabled && is_down && self.platform().restarts_servers();
-            for node in nodes.iter().filter(|node| node.holds.contains(&hold) || (is_assumed && !node.are_holds_known))
-            {
+        // The logs do not show why Pacemaker runs no server, and ending a state that does not exist does no harm.
+        let is_unexplained = self.platform().restarts_servers()
+            && nodes
+                .iter()
+                .all(|node| !node.are_holds_known && (node.condition == Condition::Down || node.was_dropped));
+        let (mut releases, mut changes, mut held) = (Vec::new(), Vec::new(), None);
+        for (hold, operation, change) in RELEASES {
+            let is_assumed = is_unexplained && matches!(hold, Hold::Disabled | Hold::ClusterMaintenance);
+            for node in nodes.iter().filter(|node| node.holds.contains(&hold) || (is_assumed && node.host.is_some())) {
                 held.get_or_insert(node);
                 releases.extend(self.shell(&node.name).commands(operation));
+                changes.push(change);
             }
         }
+        changes.dedup();
+        let changes = if is_unexplained {
+            "undo any maintenance mode or pcs resource disable".to_owned()
+        } else {
+            changes.join(" and ")
+        };
         releases.dedup();
         let outside = nodes.iter().filter(|node| !node.condition.is_member() && node.condition != Condition::Unknown);
         let bans = outside.flat_map(|node| self.shell(&node.name).commands(Operation::Ban));
         let text = "Let Pacemaker manage the resource again, unless somebody is still working on the cluster. The servers \
                     that are out of service stay stopped until their own steps.";
         let step = Step::new(Isolate, Action::Fix, text)
-            .outlined("Ban the servers that are out of service, and only then let Pacemaker manage and start the resource again.")
+            .summarized(format!("Ban the stopped servers, and then {changes}."))
             .on_node(NodeRole::Member, held?);
         Some(step.running(bans.chain(releases), Risk::Low).chained())
     }

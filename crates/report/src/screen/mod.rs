@@ -186,7 +186,7 @@ impl<'a> FirstScreen<'a> {
         let stalls = document.diagnoses.iter().filter(|diagnosis| diagnosis.stall.is_some());
         let as_of = match (stalls.filter_map(|diagnosis| diagnosis.last_seen).next(), logs_end) {
             (Some(sampled_at), _) => format!("The nodes were sampled at {}.", sampled_at.format_date_time()),
-            (None, Some(end)) => format!("The last server log entry is from {}.", end.format_date_time()),
+            (None, Some(end)) => format!("The last relevant log entry is from {}.", end.format_date_time()),
             (None, None) => String::new(),
         };
         self.layout.add_text("STATUS", Stock, as_of);
@@ -418,7 +418,14 @@ impl<'a> FirstScreen<'a> {
                     continue;
                 }
                 // FIX says how to remove the doubt.
-                self.layout.add_text("DATA", Fact, "No sign of a loss so far, but the evidence cannot rule one out.");
+                let mut events = document.headline_incident().into_iter().flat_map(|incident| &incident.events);
+                let has_survivor =
+                    document.now.iter().any(|node| node.alive.is_some() || node.state == OperationalState::NonPrimary);
+                let text = match events.any(|event| event.kind == EventKind::Kill) && !has_survivor {
+                    true => "No loss is proven, but a crash can lose the last commits.",
+                    false => "No loss is proven, but the evidence cannot rule one out.",
+                };
+                self.layout.add_text("DATA", Fact, text);
                 self.layout.add_text("DATA", Fact, self.describe_last_positions().unwrap_or_default());
             } else {
                 self.layout.add_text("DATA", Fact, &statement.text);

@@ -54,16 +54,23 @@ pub(crate) struct ListedBranch<'a> {
 }
 
 impl<'a> StepList<'a> {
-    pub(crate) fn new(steps: &'a [Step]) -> Self {
-        let default = default_branch(steps);
-        let groups = Vec::from_iter(steps.chunk_by(is_same_check));
+    /// Lists `steps`, and then those of a `continuation`.
+    pub(crate) fn new(steps: &'a [Step], continuation: &'a [Step]) -> Self {
+        let default = default_branch(steps).or(default_branch(continuation));
+        let mut groups = Vec::from_iter(steps.chunk_by(is_same_check));
+        let offer = format!("To continue without a new plan, go to step {}.", groups.len() + 1);
+        groups.extend(continuation.chunk_by(is_same_check));
         let numbers = (1..).zip(&groups).flat_map(|(number, group)| std::iter::repeat_n(number, group.len())).collect();
         let mut lister = Lister { numbers, index: 0, printed: BTreeMap::new(), collect: None };
         let on_failure = default.map(|branch| lister.branch(branch));
         lister.collect = default.and_then(|branch| branch.steps.last());
         let mut listed = Vec::new();
         for group in groups {
-            listed.push(lister.group(group));
+            let mut step = lister.group(group);
+            if !continuation.is_empty() && group.iter().any(|step| step.offers_continuation) {
+                step.branches.push(ListedBranch { text: offer.clone(), steps: Vec::new() });
+            }
+            listed.push(step);
             lister.index += group.len();
         }
         Self { steps: listed, on_failure }
@@ -214,6 +221,10 @@ fn placeholder_field(placeholders: &[Placeholder]) -> Block<'static> {
     for group in placeholders.chunk_by(|first, second| first.run == second.run) {
         let sentences =
             group.iter().map(|Placeholder { name, meaning, .. }| format!("Replace <{name}> with {meaning}."));
+        if group[0].run.is_empty() {
+            items.extend(sentences.map(Item::Text));
+            continue;
+        }
         let pronoun = if group.len() == 1 { "it" } else { "them" };
         items.push(Item::Lead(format!("{} To find {pronoun}, run:", Vec::from_iter(sentences).join(" "))));
         items.push(Item::Command(group[0].run.clone()));
@@ -223,7 +234,7 @@ fn placeholder_field(placeholders: &[Placeholder]) -> Block<'static> {
 
 /// Returns the situation, the assumption, the obstacles, the steps and the advice of a plan.
 pub(crate) fn plan_blocks(plan: &Plan) -> Vec<Block<'_>> {
-    let steps = StepList::new(&plan.steps);
+    let steps = StepList::new(&plan.steps, &plan.continuation);
     let mut blocks = vec![
         text_field("STATUS", Some(&describe_situation(plan))),
         field("NOTE", plan.assumption.iter().chain(&plan.workplace).cloned().map(Item::Text)),

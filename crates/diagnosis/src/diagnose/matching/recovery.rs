@@ -218,7 +218,9 @@ impl<'a> FaultScope<'a> {
         faults: &[FaultScope<'_>],
     ) -> Option<(Moment, Resolution)> {
         if let Some(end) = tied.outage.end {
-            return (!self.is_refused_after(model, end)).then_some((end, Resolution::Rejoin));
+            let persists =
+                self.is_refusal() && (self.is_refused_after(model, end) || self.has_only_outlasted_joiner(model, tied));
+            return (!persists).then_some((end, Resolution::Rejoin));
         }
         match self.rule.resolved_by {
             Some(ResolvedBy::Reconnect) => {
@@ -240,10 +242,23 @@ impl<'a> FaultScope<'a> {
         let (Some(last), Some(rejoin), Some(until)) = (self.last.at, rejoin.at, model.observed_until(self.last)) else {
             return false;
         };
-        let is_refusal = self.rule.known_tags().any(|tag| tag == Tag::Tls)
-            && self.rule.resolved_by == Some(ResolvedBy::Setting)
-            && !self.rule.transfer;
-        is_refusal && last - rejoin > EvsTimeouts::DEFAULT.suspect && until - last < MAX_RETRY_TIME
+        last - rejoin > EvsTimeouts::DEFAULT.suspect && until - last < MAX_RETRY_TIME
+    }
+
+    /// Returns whether the fault is a refused TLS handshake of group communication.
+    fn is_refusal(&self) -> bool {
+        self.rule.has_tag(Tag::Tls) && self.rule.resolved_by == Some(ResolvedBy::Setting) && !self.rule.transfer
+    }
+
+    /// Returns whether a running server has regained its quorum, but a node that was starting meanwhile has never joined.
+    fn has_only_outlasted_joiner(&self, model: &ClusterModel<'_>, tied: NodeOutage<'_>) -> bool {
+        let has_given_up = |other: &NodeOutage<'_>| {
+            other.outage.end.is_none() && other.node.log.is_some_and(|log| model.failed_starts(log) > 0)
+        };
+        let first = tied.node.intervals_of(tied.outage).first();
+        first.is_some_and(|first| {
+            first.state == OperationalState::NonPrimary && first.process == tied.outage.end_process
+        }) && outages_at(model, model.nodes_of(self.cluster), self.last).iter().any(has_given_up)
     }
 
     /// Returns the first view in which the observer of a lost peer, after its own restart, is connected to that peer again.

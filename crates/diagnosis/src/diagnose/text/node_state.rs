@@ -145,7 +145,12 @@ pub(crate) fn node_states(model: &ClusterModel<'_>, exits: &ExitsByNode<'_>) -> 
             (None, _) => status_from_observation(node, present.state),
         };
         let PresentState { state, last_state, alive, has_own_evidence: own_log, suppressed_lines, .. } = present;
-        states.push(NodeStatus { state, last_state, alive, own_log, suppressed_lines, ..status });
+        // The last line about a node does not date a loss that only its absence from a later view shows.
+        let since = status.since.filter(|_| state != OperationalState::Unreachable || status.state == state);
+        let is_unproven = state == OperationalState::Unknown && alive.is_none();
+        let missed = model.log_of(node).filter(|_| is_unproven).and_then(|log| model.missed_loss(log));
+        let missed_loss = missed.map(|member| sanitize(member.name));
+        states.push(NodeStatus { state, since, last_state, alive, own_log, suppressed_lines, missed_loss, ..status });
     }
     states.sort_by(|left, right| left.node.cmp(&right.node));
     states

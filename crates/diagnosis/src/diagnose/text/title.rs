@@ -47,6 +47,8 @@ impl DiagnosisNodes<'_> {
             format!("{cause} This affects {}.", self.all_names())
         } else if self.also_on.is_empty() {
             cause
+        } else if !template.contains("{node") {
+            format!("{cause} This was also logged on {}.", format_name_list(&self.also_on))
         } else {
             format!("{cause} This also happened on {}.", format_name_list(&self.also_on))
         }

@@ -108,8 +108,9 @@ fn add_chain<'a>(
     diagnoses: &[&'a Diagnosis],
 ) {
     // Within one second, the lines of the logs have no order, but a shutdown precedes the bootstrap that follows it.
-    events
-        .sort_by_key(|event| (event.line.at.map(|at| at.and_utc().timestamp()), stage_of(&event.change), event.seqno));
+    events.sort_by_key(|event| {
+        (event.line.at.map(|at| at.and_utc().timestamp()), stage_of(&event.change), event.last_view, event.seqno)
+    });
     let mut links = explain(events, diagnoses);
     let explaining = Vec::from_iter(links.iter().filter_map(|link| Some(link.diagnosis?.rank)));
     links = fold_repetitions(drop_implied_starts(links));
@@ -207,6 +208,8 @@ fn find_explanation<'a>(event: &ChainEvent<'_>, diagnoses: &[&'a Diagnosis]) -> 
     let (lead, lag) = match event.change {
         Change::StartFailed | Change::TransferFailed(_) | Change::Standalone => (TimeDelta::zero(), CLOCK_SKEW),
         Change::Formed(_) | Change::Discarded(_) => (CLOCK_SKEW, SAME_EVENT_WINDOW),
+        // What fails after an orderly departure belongs to the next start.
+        Change::Left => (EvsTimeouts::DEFAULT.impact_window(), CLOCK_SKEW),
         _ => (EvsTimeouts::DEFAULT.impact_window(), EvsTimeouts::DEFAULT.inactive),
     };
     let (from, to) = (at - lead, event.until.unwrap_or(at) + lag);

@@ -81,7 +81,7 @@ pub(super) fn title_of_formation(event: &ChainEvent<'_>, component: &NewComponen
 fn describe_formation(component: &NewComponent<'_>, names: &str, was: &str, position: &str) -> String {
     match component.point.formation {
         Formation::Bootstrap if component.has_lost_position => {
-            format!("{names} {was} bootstrapped after a crash without its position, as a new history")
+            format!("{names} {was} bootstrapped without its position (seqno -1), as a new history")
         }
         Formation::Bootstrap => format!("{names} {was} bootstrapped{position}"),
         Formation::Forced => format!("{names} {was} made primary with pc.bootstrap{position}"),

@@ -18,9 +18,10 @@ use crate::platform::detect_platform;
 pub(super) fn derive_events(model: &ClusterModel<'_>) -> Vec<DerivedEvent> {
     let mut events = wrong_cluster_addresses(model);
     events.extend(copied_names(model));
-    // The files that `collect` gathers with the state files show the TLS settings exactly.
+    // The files that `collect` gathers with the state files show these settings exactly.
     if model.saved_positions.is_empty() {
         events.extend(members_beside_tls(model));
+        events.extend(copied_addresses(model));
     }
     events
 }
@@ -40,6 +41,32 @@ fn members_beside_tls(model: &ClusterModel<'_>) -> Vec<DerivedEvent> {
         let Some(line) = log.last_primary_view.clone() else { continue };
         let event = Event::PeerRequiresTls { peer: strict.name.into() };
         events.push(DerivedEvent { log: id, phase: log.current_phase(), line, event, occurrence: Occurrence::AtLine });
+    }
+    events
+}
+
+/// Returns an event for each host that has changed its address to that of another node, and has not requested a state
+/// transfer since. Containers exchange their addresses all the time.
+fn copied_addresses(model: &ClusterModel<'_>) -> Vec<DerivedEvent> {
+    let mut events = Vec::new();
+    for node in model.nodes().filter(|node| !node.is_serving()) {
+        let Some((id, log)) = node.log.zip(model.log_of(node)) else { continue };
+        let [.., _, latest] = Vec::from_iter(log.identity.addresses.facts_for(address_source::BASE_HOST))[..] else {
+            continue;
+        };
+        let is_owner = |other: &&Log| {
+            let has_kept_it = other.identity.addresses.facts_for(address_source::BASE_HOST).count() == 1;
+            has_kept_it
+                && node_address(other) == Some(&latest.value)
+                && other.end_time() >= latest.first_seen_at(&log.clock)
+        };
+        let owner = model.nodes_of(node.cluster).filter_map(|other| model.log_of(other)).find(is_owner);
+        let is_reported = log.advertised_hosts.iter().any(|(address, _)| *address == latest.value);
+        if let Some(owner) = owner.filter(|_| !is_reported && detect_platform(log).is_host()) {
+            let event = Event::DuplicateAddress { address: latest.value.as_str().into(), peer: owner.name().into() };
+            let (phase, line) = (log.current_phase(), latest.first_line.clone());
+            events.push(DerivedEvent { log: id, phase, line, event, occurrence: Occurrence::AtLine });
+        }
     }
     events
 }

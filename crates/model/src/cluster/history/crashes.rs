@@ -225,7 +225,11 @@ impl<'a> Replay<'_, 'a> {
         let noticed = deaths.into_iter().min_by_key(|line| line.at)?;
         // A member whose end no log shows may have survived, unless pc.recovery has found all members restarted.
         let is_recovered = restart.as_ref().is_some_and(|point| point.formation == Formation::Recovery);
-        if !are_all_ends_known && !is_recovered {
+        // If the cluster has continued from a member that died, it lacks what that member has lost.
+        let is_continued = restart.as_ref().is_some_and(|point| {
+            members.iter().any(|(name, durability)| *name == point.node && durability.is_relaxed())
+        });
+        if !are_all_ends_known && !is_recovered && !is_continued {
             return None;
         }
         members.sort();

@@ -1,0 +1,117 @@
+//! Plans a bootstrap for which a person compares the positions, because the evidence does not have all of them.
+//!
+//! A new plan from new evidence checks more, and stays the first choice. These steps are for a reader who cannot get one, as
+//! with a plan in a ticket, and they let FIX show the whole way to a running cluster.
+
+use galera_rca_model::cluster::history::Reason;
+use galera_rca_rules::tables::RunbookStage::Rejoin;
+use galera_rca_rules::tables::platform::Operation;
+
+use super::{Planner, Situation, is_trusted};
+use crate::state::{Condition, LastService, Node};
+use crate::steps::Steps;
+use crate::{Action, NodeRole, Step};
+
+impl Planner<'_> {
+    /// Returns whether the highest seqno is all that decides: the nodes are known, and nothing suggests a second history.
+    pub(super) fn can_bootstrap_manually(&self) -> bool {
+        let (state, platform) = (self.state, self.steps.platform());
+        let is_comparable = |node: &Node| {
+            let is_outvoted = node.reason() == Some(Reason::LostVote { is_disputed: false }) && !node.is_contested();
+            let may_be_only_copy = node.is_damaged() && node.last_service == LastService::LastMember;
+            (node.unique.is_none() || is_outvoted) && node.last_service != LastService::Standalone && !may_be_only_copy
+        };
+        self.nodes.len() > 1
+            && self.nodes.iter().all(is_comparable)
+            && self.nodes.iter().any(is_trusted)
+            && state.can_rule_out_second_cluster()
+            && !(state.has_unseen_members || state.may_have_split)
+            && !(self.steps.has_stateful_set() || platform.supports(Operation::RecoverCluster))
+    }
+
+    /// Plans the manual bootstrap as an alternative to `step`, which is the next one. Returns `step` unchanged if there is no
+    /// such alternative.
+    pub(super) fn offer_manual_bootstrap(&mut self, step: Step) -> Step {
+        if !self.can_bootstrap_manually() {
+            return step;
+        }
+        if self.manual_bootstrap.is_empty() {
+            let is_fallback = !matches!(step.action, Action::Collect | Action::Decide);
+            self.manual_bootstrap = self.clone().bootstrap_manually(is_fallback);
+        }
+        Step { offers_continuation: true, ..step }
+    }
+
+    /// Returns the steps so far, a collection as a separator, and the steps of the manual bootstrap.
+    fn bootstrap_manually(mut self, is_fallback: bool) -> Vec<Step> {
+        let steps = self.steps;
+        self.situation = Situation::Stopped;
+        self.planned.extend([steps.collect(), Steps::introduce_manual_bootstrap(is_fallback)]);
+        self.nodes.iter_mut().for_each(|node| node.is_host_unreachable = false);
+        self.stop_all_servers();
+        // The repairs that are already planned are not repeated.
+        (self.online_fixes, self.arbitrator_fixes, self.fixes_after_saving, self.offline_fixes) = Default::default();
+        self.fix(&Vec::from_iter(self.faults.iter().filter(|fault| !fault.is_corrected)), |_| true);
+        let candidates = self.select(is_trusted);
+        for node in self.select(|_| true) {
+            self.remove_bootstrap_flag(&node, Rejoin);
+            if self.has_unapplied_changes(&node) {
+                self.planned.extend(steps.apply_changes(&node));
+            }
+        }
+        candidates.iter().for_each(|node| self.examine_if_unexplained(node));
+        for node in candidates.iter().filter(|node| node.may_have_run_alone()) {
+            self.push(steps.check_never_bootstrapped(node));
+        }
+        for node in &candidates {
+            self.push(steps.show_position(node, self.has_planned(Action::RecoverPosition, node)));
+        }
+        for arbitrator in self.arbitrators.clone().iter().filter(|node| node.condition != Condition::Down) {
+            self.push(steps.stop_arbitrator(arbitrator));
+        }
+        self.clean_up_after_transfers();
+        self.planned.extend(steps.bootstrap_highest(&candidates));
+        for fix in std::mem::take(&mut self.online_fixes) {
+            self.planned.push(fix.on(NodeRole::MostAdvanced, &[]));
+        }
+        let are_all = candidates.len() == self.nodes.len();
+        for node in &candidates {
+            let start = self.with_holds_released(steps.start(node, None).joining(2));
+            self.record(Steps::unless_bootstrapped(start, are_all));
+        }
+        if self.rejoin().is_continue() {
+            self.start_arbitrators();
+            self.verify();
+        }
+        self.planned
+    }
+
+    /// Stops every server that runs, or that a manager may start, after a check that none is Primary.
+    fn stop_all_servers(&mut self) {
+        let steps = self.steps;
+        let is_managed = steps.platform().restarts_servers();
+        let may_run = self.select(|node| {
+            node.condition != Condition::Down
+                || (self.is_restarted_by_manager(node) && !self.has_planned(Action::Stop, node))
+        });
+        may_run.iter().for_each(|node| self.push(steps.check_not_primary(node)));
+        self.planned.extend(steps.release_resource());
+        for node in &may_run {
+            let node = self.state.nodes.iter().find(|observed| observed.name == node.name).unwrap_or(node);
+            let stop = if node.condition.accepts_connections() { Steps::stop } else { Steps::stop_starting };
+            self.push(stop(steps, node, Rejoin, ", so that its position is final"));
+        }
+        for node in self.select(|node| !is_managed && !self.has_planned(Action::Stop, node)) {
+            self.push(steps.check_stopped(&node, NodeRole::Joiner));
+        }
+    }
+}
+
+/// Returns the steps of the manual bootstrap among `all`, which is the result of [`Planner::bootstrap_manually`] with the
+/// repairs of obstacles. `main` are the steps of the plan.
+pub(super) fn own_steps(all: Vec<Step>, main: &[Step]) -> Vec<Step> {
+    let earlier = Vec::from_iter(main.iter().take_while(|step| !step.offers_continuation));
+    let own = all.into_iter().skip_while(|step| step.action != Action::Collect).skip(1);
+    let remaining = own.filter(|step| step.action != Action::Fix || !earlier.contains(&step));
+    remaining.map(|step| Step { stage: step.stage.max(Rejoin), ..step }).collect()
+}

@@ -1,0 +1,165 @@
+//! Builds the steps that compare positions which the evidence does not have, and the bootstrap of the node that a person
+//! finds in that way.
+
+use galera_rca_model::cluster::last_view::LastView;
+use galera_rca_node::supervision::Hold;
+use galera_rca_rules::schema::{CaptureType, Risk};
+use galera_rca_rules::tables::RunbookStage::Rejoin;
+use galera_rca_rules::tables::platform::Operation;
+use galera_rca_text::quote::shell_word;
+
+use super::{Steps, list};
+use crate::bootstrap::decision::RECOVERY_FILE_SUFFIX;
+use crate::shell::Shell;
+use crate::state::{Node, Position};
+use crate::{Action, NodeRole, Postcondition, Precondition, Step};
+
+impl Step {
+    /// Requires that `run` prints `word`, which shows that the stopped node has no data that the other nodes lack.
+    fn ruling_out_newer_data(self, run: String, word: &str) -> Self {
+        let postcondition = Postcondition { run, expected_words: vec![word.to_owned()], forbidden_words: Vec::new() };
+        let (check, postcondition) = (format!("this prints '{word}'"), Some(postcondition));
+        Self { check, postcondition, compares_position: true, ..self }.requiring(Precondition::NodeStopped)
+    }
+}
+
+impl Steps<'_> {
+    /// Checks that the data of a stopped node is from the history of `best`, and ends at its seqno or before.
+    pub(crate) fn check_not_ahead(self, node: &Node, best: &Node) -> Step {
+        let uuid = self.state.state_uuid.as_deref().and_then(|uuid| shell_word(uuid, CaptureType::Uuid));
+        let (uuid, seqno, name) = (uuid.unwrap_or_default(), best.seqno().unwrap_or(-1), &best.name);
+        let recover = self.shell(&node.name).commands(Operation::PrintRecoveredPosition).concat();
+        let compare = format!(r#"awk -F': ?' '{{ print }} $2 == "{uuid}" && $3 <= {seqno} {{ print "included" }}'"#);
+        let text = format!("Check that the data is not ahead of {name}, which is at seqno {seqno}.");
+        let step = Step::new(Rejoin, Action::Inspect, text).outlined("Check that no newer data is on {nodes}.");
+        let step = Step { runs_recovery: true, ..step.on_node(NodeRole::Joiner, node) };
+        step.ruling_out_newer_data(format!("{recover} | {compare}"), "included")
+    }
+
+    /// Checks that a stopped node without a log has not been a primary component of its own since it left the cluster.
+    pub(crate) fn check_never_bootstrapped(self, node: &Node) -> Step {
+        let text = "Check that grastate.dat does not have safe_to_bootstrap: 1. That would suggest that the node has run \
+                    alone since it left, and has other data.";
+        let test = self.shell(&node.name).commands(Operation::RequireNotLastMember).concat();
+        let step = Step::new(Rejoin, Action::Inspect, text).on_node(NodeRole::Joiner, node);
+        let step = step.outlined("Check that {nodes} has not run alone: it must have safe_to_bootstrap: 0.");
+        step.ruling_out_newer_data(format!("{test} && echo unmarked"), "unmarked")
+    }
+
+    /// Says when the steps of a manual bootstrap apply. `is_fallback` means that the steps before them can repair the cluster.
+    pub(crate) fn introduce_manual_bootstrap(is_fallback: bool) -> Step {
+        let text = match is_fallback {
+            true => {
+                "Stop here if the cluster is running. The remaining steps are a manual bootstrap, for the case that no \
+                     node is Primary."
+            }
+            false => {
+                "Stop here if you have a new plan. The remaining steps are a manual bootstrap, which replaces that plan."
+            }
+        };
+        Step::new(Rejoin, Action::Protect, format!("{text} They need access to every node."))
+    }
+
+    /// Prints the position of a stopped node. `is_recovered` means that an earlier step has recovered it.
+    pub(crate) fn show_position(self, node: &Node, is_recovered: bool) -> Step {
+        let shell = self.shell(&node.name);
+        let run = match is_recovered && !shell.is_host() {
+            true => vec![format!("grep 'Recovered position' {}", shell.file_name(RECOVERY_FILE_SUFFIX))],
+            false => shell.commands(Operation::PrintRecoveredPosition),
+        };
+        let step =
+            Step::new(Rejoin, Action::RecoverPosition, "Print the position of the data, and note its UUID and seqno.");
+        let step = step.on_node(NodeRole::Joiner, node).running(run, Risk::Low).requiring(Precondition::NodeStopped);
+        Step { compares_position: true, ..step }.or_else(
+            "If it prints none, the server cannot start. Repair what its log reports, and repeat this step.",
+            Vec::new(),
+        )
+    }
+
+    /// Returns the steps with which a person chooses among the `candidates`, and bootstraps that node.
+    pub(crate) fn bootstrap_highest(self, candidates: &[Node]) -> Vec<Step> {
+        let shell = Shell::for_any_of(candidates, self.state);
+        let on_highest = |action, text: &str| Step::new(Rejoin, action, text).on(NodeRole::MostAdvanced, &[]);
+        let mark = on_highest(Action::MarkSafe, "Set safe_to_bootstrap: 1 in grastate.dat, on this node only.")
+            .performing_while_stopped(&shell, Operation::MarkSafe)
+            .unless("If it has no grastate.dat, continue with the next step.", Vec::new());
+        let favorite = self.describe_favorite();
+        let summary = format!(
+            "If their UUIDs are equal, bootstrap the node with the highest seqno, as described by galera-rca runbook.{favorite}"
+        );
+        let mut bootstrap = on_highest(Action::Bootstrap, "Start a new primary component.")
+            .summarized(summary)
+            .performing(&shell, Operation::Bootstrap, Risk::Restart)
+            .requiring(Precondition::AllStopped)
+            .until_synced(&shell);
+        let releases = [
+            (Hold::PacemakerStopped, Operation::StartManager, "Pacemaker is stopped there"),
+            (Hold::Standby, Operation::EndStandby, "the node is in standby"),
+        ];
+        for (hold, operation, condition) in releases.into_iter().filter(|(_, operation, _)| shell.supports(*operation))
+        {
+            if candidates.iter().any(|node| !node.are_holds_known || node.holds.contains(&hold)) {
+                let text = format!("If {condition}, run `{}` first.", shell.commands(operation).concat());
+                bootstrap = bootstrap.unless(text, Vec::new());
+            }
+        }
+        let mut steps = vec![self.compare_positions(candidates), mark, bootstrap];
+        if shell.supports(Operation::EndBootstrap) {
+            let text = "Remove the bootstrap setting, even if the start has failed. A later start would form a second cluster.";
+            let end = on_highest(Action::Fix, text).omitted_from_outline();
+            steps.push(end.performing(&shell, Operation::EndBootstrap, Risk::Low));
+        }
+        steps
+    }
+
+    fn compare_positions(self, candidates: &[Node]) -> Step {
+        let mut text =
+            format!("Choose the node with the highest seqno. Among equals, any will do.{}", self.describe_favorite());
+        let damaged =
+            self.state.nodes.iter().filter(|node| node.is_damaged() && node.last_view != LastView::LeftEarlier);
+        if let names @ [_, ..] = &Vec::from_iter(damaged.map(|node| &node.name))[..] {
+            text +=
+                &format!(" Any later commits in the damaged files of {} will be only in a saved copy.", list(names));
+        }
+        let mut doubts =
+            vec!["the UUIDs differ".to_owned(), "wsrep_cluster_address lists a further data node".to_owned()];
+        let earlier = candidates.iter().filter(|node| node.last_view == LastView::LeftEarlier);
+        if let names @ [_, ..] = &Vec::from_iter(earlier.map(|node| node.name.as_str()))[..] {
+            doubts.push(format!("only a node that had left earlier ({}) has the highest seqno", names.join(", ")));
+        }
+        let step = Step::new(Rejoin, Action::Compare, text);
+        step.unless(format!("If {}, do not continue:", doubts.join(", or ")), vec![self.collect()])
+    }
+
+    /// Returns a sentence, after a space, that names the node which probably has the highest seqno. May be empty.
+    pub(super) fn describe_favorite(self) -> String {
+        let nodes = &self.state.nodes;
+        let is_exact = |node: &Node| !matches!(node.position, Position::AtLeast(_) | Position::Unknown);
+        let highest = nodes.iter().max_by_key(|node| (node.seqno(), is_exact(node))).filter(|node| is_exact(node));
+        let last = nodes.iter().find(|node| Some(&node.name) == self.state.last_member.as_ref());
+        match (last, highest.and_then(|node| Some((&node.name, node.seqno()?)))) {
+            (Some(last), _) => {
+                let seqno = last.position.at_stop().map(|gtid| format!(" (seqno {})", gtid.seqno)).unwrap_or_default();
+                format!(" That is probably {}{seqno}, the last member.", last.name)
+            }
+            (None, Some((name, seqno @ 1..))) if nodes.iter().all(|node| node.seqno().is_some()) => {
+                format!(" So far, {name} has the highest known seqno, {seqno}.")
+            }
+            _ => String::new(),
+        }
+    }
+
+    /// Turns the `start` of a candidate into one that is skipped on the node that a person has bootstrapped. `are_all`
+    /// means that every data node is a candidate.
+    pub(crate) fn unless_bootstrapped(start: Step, are_all: bool) -> Step {
+        let text =
+            "Start the server, unless it is the one that you have bootstrapped. If it has ever run without Galera, \
+                    save its data first."
+                .to_owned();
+        Step { text, ..start }.outlined(if are_all {
+            "Start the other nodes, one at a time."
+        } else {
+            "Unless it is that node, start {nodes}."
+        })
+    }
+}
