@@ -214,7 +214,11 @@ fn runbook_bootstraps_only_if_all_nodes_are_down() {
     assert!(position("are down") < position("issue a new certificate"));
     assert!(position("issue a new certificate") < position("--wsrep-recover"));
     assert!(position("--wsrep-recover") < position("galera-rca collect"));
-    assert!(!all_nodes.contains("systemctl start"), "no node can join before the bootstrap: {all_nodes}");
+    assert!(position("Choose the node with the highest seqno") < position("galera_new_cluster"));
+    assert!(
+        position("galera_new_cluster") < position("systemctl start"),
+        "no node can join before the bootstrap: {all_nodes}"
+    );
     assert!(steps("samples/nobody-bootstrapped").contains("sudo galera_new_cluster"));
     assert!(!all_nodes.contains("Do not restart"), "{all_nodes}");
     let single_node = steps("samples/tls-untrusted-ca/node3.log");

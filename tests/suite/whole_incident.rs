@@ -503,7 +503,7 @@ fn damaged_node_is_not_asked_for_its_position() {
 
 #[test]
 fn server_does_not_outlive_a_boot_of_its_host() {
-    let expected = ["db2: down", "with an SST for db3"];
+    let expected = ["db2: down", "clear the data of db3 for an SST"];
     assert_screen("boot-after-the-last-line", &expected, &["could still write"]);
 }
 
@@ -587,7 +587,7 @@ fn restored_backup_is_no_fork() {
 
 #[test]
 fn empty_arbitrator_makes_no_data_contested() {
-    let expected = ["find the node to bootstrap"];
+    let expected = ["bootstrap the highest seqno", "db5 was the last member"];
     assert_screen("arbitrator-outlives-an-outvoted-node", &expected, &["--keep db4", "crashed"]);
 }
 
@@ -663,6 +663,70 @@ fn node_that_has_joined_the_new_history_is_no_other_side() {
 
 #[test]
 fn starting_server_with_a_stale_log_has_no_quorum_to_wait_for() {
-    let expected = ["db3: joining", "find the node to bootstrap"];
+    let expected = ["db3: joining", "bootstrap the highest seqno"];
     assert_screen("stale-log-of-a-starting-server", &expected, &["to restore the quorum"]);
+}
+
+#[test]
+fn quorum_is_forced_if_members_have_lost_their_uuids() {
+    let expected = ["no newer data is on db2 and db3", "Make db1 primary with pc.bootstrap"];
+    assert_screen("members-have-lost-their-uuids", &expected, &["to restore the quorum"]);
+}
+
+#[test]
+fn both_sides_of_a_partition_are_one_fault() {
+    let expected = ["db1 is getting no response", "Make db3 primary"];
+    assert_screen("partition-and-an-unanswered-start", &expected, &["db3 lost network", "to restore the quorum"]);
+}
+
+#[test]
+fn records_of_pacemaker_show_an_uncollected_node() {
+    let expected = ["db1: down", "Unable to detect last known write sequence number", "bootstrap the highest seqno"];
+    assert_screen("failed-start-in-the-records-of-pacemaker", &expected, &["state unknown"]);
+}
+
+#[test]
+fn short_promote_timeout_explains_a_collision_of_transfers() {
+    let expected = ["Raise the promote timeout"];
+    assert_screen("promote-timeout-in-a-rotated-log", &expected, &["cpat"]);
+}
+
+#[test]
+fn kill_outranks_an_earlier_suspicion() {
+    let expected = ["was killed", "db3 has not run alone", "Start the other nodes"];
+    assert_screen("containers-killed-after-a-peer", &expected, &["Fix the network path"]);
+}
+
+#[test]
+fn plan_continues_with_the_winner_of_a_tied_vote() {
+    let expected = [
+        "Continue only if you have decided to keep the data of db2",
+        "Bootstrap db2",
+        "Save and clear the data of db1",
+    ];
+    assert_screen("tied-vote-in-a-stopped-cluster", &expected, &["Bootstrap db1"]);
+}
+
+#[test]
+fn stale_log_of_a_member_does_not_hold_up_a_repair() {
+    let expected = ["Start db1"];
+    assert_screen("stale-log-of-an-uninvolved-member", &expected, &["Next plan"]);
+}
+
+#[test]
+fn member_that_has_missed_a_death_is_not_called_synced() {
+    let expected = ["garb: probably down", "db1: state unknown", "Start garbd"];
+    assert_screen("arbitrator-misses-a-power-cut", &expected, &["seen by a peer"]);
+}
+
+#[test]
+fn second_cluster_is_traced_to_the_unit() {
+    let expected = ["db1, db2 and db3, which are not all in the same cluster", "systemd passes --wsrep-new-cluster"];
+    assert_screen("unit-bootstraps-an-empty-node", &expected, &["decide which history"]);
+}
+
+#[test]
+fn member_that_a_rotation_has_skipped_is_repaired() {
+    let expected = ["Reload the TLS files on db2"];
+    assert_screen("running-member-skipped-by-a-rotation", &expected, &[]);
 }

@@ -188,7 +188,10 @@ fn place_check(check: &DiagnosisCheck, cluster: &ClusterState) -> Check {
 /// Returns what keeps a resolved fault from recurring. No step that restores service is needed any more.
 fn prevention_fix(diagnosis: &Diagnosis) -> FixOutline {
     let of_kind = |kind| diagnosis.remedy.iter().find(|remedy| remedy.kind == kind && remedy.risk != Risk::DataLoss);
-    if let Some(remedy) = of_kind(RemedyKind::Prevention).or_else(|| of_kind(RemedyKind::Investigate)) {
+    // What was missing for a start needs no search after one has succeeded.
+    let investigation = of_kind(RemedyKind::Investigate)
+        .filter(|_| diagnosis.remedy.iter().all(|remedy| remedy.kind != RemedyKind::Rebuild));
+    if let Some(remedy) = of_kind(RemedyKind::Prevention).or(investigation) {
         let lines = remedy.paste.lines().map(str::to_owned).collect();
         // After a death, the advice would read as a step that is needed now.
         let is_death = diagnosis.is_resolved() && diagnosis.tags.contains(&Tag::ServerDeath);

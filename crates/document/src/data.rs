@@ -62,7 +62,11 @@ impl DataReport {
         let is_cited = diagnosis.evidence.iter().any(|cited| cited.input == line.input && cited.line == line.line);
         let note = if loss.answer == DataAnswer::Lost { "transactions were lost" } else { "transactions may be lost" };
         // An open warning can be about anything, and is no part of the incident.
-        (!is_cited && diagnosis.severity >= Severity::Error).then_some(note)
+        // A doubt about the overwritten data of another node would read as a consequence of this fault.
+        let is_elsewhere = !loss.nodes.is_empty() && loss.nodes.iter().all(|node| !diagnosis.node.contains(node));
+        let is_unrelated =
+            loss.answer == DataAnswer::MayBeLost && is_elsewhere && diagnosis.source == crate::Source::Check;
+        (!is_cited && !is_unrelated && diagnosis.severity >= Severity::Error).then_some(note)
     }
 }
 

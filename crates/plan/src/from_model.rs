@@ -88,9 +88,24 @@ impl ClusterState {
     fn add_gaps(&mut self, model: &ClusterModel<'_>, sources: &Sources<'_>) {
         let is_planned = |name: &str| !self.choices.without.contains(&sanitize(name));
         let outdated = model.coverage().iter().filter(|coverage| coverage.is_outdated);
-        for name in BTreeSet::from_iter(outdated.map(|coverage| model.logs()[coverage.log].name())) {
-            if is_planned(name) && !sources.attempted_hosts.contains(&name) {
-                self.gaps.push(EvidenceGap::StaleLog { node: sanitize(name) });
+        let names = outdated.map(|coverage| model.logs()[coverage.log].name());
+        let stale = BTreeSet::from_iter(
+            names.filter(|name| is_planned(name) && !sources.attempted_hosts.contains(name)).map(sanitize),
+        );
+        // Beside a member with a current log, an old log is no worse than none, unless it suggests other data.
+        let has_current_member = self
+            .nodes
+            .iter()
+            .any(|node| node.condition.is_member() && node.host.is_some() && !stale.contains(&node.name));
+        let may_differ = |node: &Node| node.is_contested() || (node.unique.is_some() && stale.contains(&node.name));
+        if !has_current_member || self.nodes.iter().any(may_differ) || self.choices.keep.is_some() {
+            self.gaps.extend(stale.iter().map(|node| EvidenceGap::StaleLog { node: node.clone() }));
+        }
+        for node in self.nodes.iter_mut().filter(|node| stale.contains(&node.name) && !node.condition.is_member()) {
+            node.host = None;
+            // The peers have seen it leave, which does not show whether its server still runs.
+            if node.condition == Condition::Detached {
+                node.condition = Condition::Unreachable;
             }
         }
         self.gaps.extend(sources.has_time_window.then_some(EvidenceGap::TimeWindow));
@@ -242,7 +257,8 @@ impl NodeReader<'_> {
             last_transfer: self.last_transfer(history.name),
             was_dropped: self.model.was_dropped_without_log(history),
             was_seen_without_quorum: !present.has_own_evidence
-                && present.last_state == Some(OperationalState::NonPrimary),
+                && (present.last_state == Some(OperationalState::NonPrimary)
+                    || (present.state == OperationalState::Unreachable && history.is_serving())),
             last_view: if self.has_serving_node { LastView::default() } else { self.model.last_view_of(history) },
             is_missing_from_cluster: !present.has_own_evidence
                 && (present.state, present.last_state) == (OperationalState::Unknown, None),

@@ -58,6 +58,11 @@ fn continue_with_recommendation(first: &mut Plan, observed: &ClusterState, repai
     let Some(kept) = decision.recommended.clone() else { return };
     let (mut observed, mut repairs) = (observed.clone(), repairs.clone());
     (observed.choices.keep, repairs.state.choices.keep) = (Some(kept.clone()), Some(kept.clone()));
+    for node in observed.nodes.iter_mut().chain(&mut repairs.state.nodes) {
+        if earlier.iter().any(|step| step.action == Action::Stop && step.nodes.contains(&node.name)) {
+            node.condition = Condition::Down;
+        }
+    }
     let Some(next) = plan(&observed, &repairs).filter(|next| next.obstacles.is_empty()) else { return };
     let is_done = |step: &Step| {
         let is_same = |done: &Step| (done.action, &done.nodes, &done.run) == (step.action, &step.nodes, &step.run);
@@ -272,8 +277,11 @@ impl Situation {
         let may_have_other_nodes =
             nodes.len() <= 1 && state.choices.without.is_empty() && state.choices.size != Some(1);
         // A node whose own log shows that it has failed is not the primary component.
-        let is_out_of_sight =
-            |node: &Node| node.condition == Condition::Unreachable && !(node.needs.restart && node.host.is_some());
+        let is_out_of_sight = |node: &Node| {
+            node.condition == Condition::Unreachable
+                && !node.was_seen_without_quorum
+                && !(node.needs.restart && node.host.is_some())
+        };
         // A start that shows no problem may have reached a member whose log is missing.
         let mut remedies = faults.iter().flat_map(|fault| &fault.remedies);
         let is_seen =
@@ -1248,6 +1256,11 @@ impl Planner<'_> {
         for node in self.select(|node| node.condition.is_member()) {
             let fixes = Vec::from_iter(self.offline_fixes.extract_if(.., |fix| fix.nodes.contains(&node.name)));
             if fixes.is_empty() && !node.needs.has_pending_change {
+                // The flag becomes a danger once other nodes have joined.
+                let has_flag = steps.shell(&node.name).host.platform.has_bootstrap_flag == Some(true);
+                if has_flag && node.last_service == LastService::LastMember && !steps.has_stateful_set() {
+                    self.remove_bootstrap_flag(&node, RunbookStage::Rejoin);
+                }
                 continue;
             }
             if self.nodes.iter().all(|other| other.name == node.name || other.condition != Condition::Member) {

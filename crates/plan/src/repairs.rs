@@ -83,6 +83,14 @@ impl Repairs {
     fn add(&mut self, mut fault: Fault) {
         let is_lost = |name: &String| self.state.choices.without.contains(name);
         fault.remedies.retain(|remedy| remedy.nodes.is_empty() || !remedy.nodes.iter().all(is_lost));
+        if let Some(kept) = &self.state.choices.keep {
+            let asks_for_choice = |remedy: &RemedyStep| {
+                (remedy.kind, remedy.risk) == (RemedyKind::Fix, Risk::DataLoss)
+                    && remedy.nodes.len() > 1
+                    && remedy.nodes.contains(kept)
+            };
+            fault.remedies.retain(|remedy| !asks_for_choice(remedy));
+        }
         // The files of the hosts show which setting, if any, has caused the second bootstrap, so no guess is needed.
         let is_second_bootstrap =
             self.state.is_keep_inferred && fault.remedies.iter().any(|remedy| remedy.kind == RemedyKind::Discard);

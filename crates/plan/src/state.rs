@@ -124,7 +124,7 @@ pub struct Node {
     pub awaits_primary: bool,
     /// Whether it has no log, and was last seen when the primary component continued without it.
     pub was_dropped: bool,
-    /// Whether it has no log, and a peer has last seen it in a component without quorum.
+    /// Whether it has no log, and a peer has last seen it in a component without quorum, or finds its port closed.
     pub was_seen_without_quorum: bool,
     /// Whether it has no log, and no serving node has it in its view or has logged its loss.
     pub is_missing_from_cluster: bool,
@@ -415,7 +415,8 @@ impl Node {
 
     /// Returns whether the node had left the last primary component, and no log shows that it has not been bootstrapped since.
     pub(crate) fn may_have_run_alone(&self) -> bool {
-        self.was_dropped || (self.last_view == LastView::LeftEarlier && (self.host.is_none() || self.has_partial_log))
+        let lacks_log = self.host.is_none() || (self.has_partial_log && !self.is_waiting());
+        self.was_dropped || (self.last_view == LastView::LeftEarlier && lacks_log)
     }
 
     /// Returns whether the node is out of the cluster, and no input is from it.

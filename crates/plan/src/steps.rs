@@ -359,7 +359,7 @@ impl<'a> Steps<'a> {
         let step = step.performing(&shell, Operation::Stop, Risk::Restart);
         let step = Step { check: "the server is not running".to_owned(), postcondition: shell.is_stopped(), ..step };
         let step = match node.condition {
-            Condition::Down if shell.supports(Operation::Ban) => step.outlined("Keep {nodes} stopped (pcs resource ban)."),
+            Condition::Down | Condition::Joining if shell.supports(Operation::Ban) => step.outlined("Ban {nodes} (pcs resource ban)."),
             Condition::Down => step.outlined("Keep {nodes} from being restarted."),
             _ if node.may_be_frozen() => step.outlined("Stop {nodes}. If that hangs, resume the frozen server (kill -CONT).").unless(
                 "If the command hangs, resume the frozen server with kill -CONT in another shell, so that it shuts down cleanly.",
@@ -524,8 +524,9 @@ impl<'a> Steps<'a> {
         let resume = if node.may_be_frozen() { " If it is frozen, first resume it (kill -CONT)." } else { "" };
         let check = self.check_primary(Some(node));
         Step { text: format!("{}{resume}", check.text), ..check }.summarized(format!(
-            "Check whether {name} is Primary.{resume} If no node is, stop all servers, recover their positions, and \
-             bootstrap the one with the highest seqno, as described by galera-rca runbook."
+            "Check that {name} is Primary.{resume} If no node is, start none, because {name} may have the newest data. Stop and \
+             repair all servers, recover their positions, and bootstrap the one with the highest seqno, as described by \
+             galera-rca runbook."
         ))
     }
 

@@ -1,7 +1,7 @@
 //! Says whether clients can write, and what the next failure would cost.
 
 use chrono::NaiveDateTime;
-use galera_rca_document::node_status::NodeStatus;
+use galera_rca_document::node_status::{Liveness, NodeStatus};
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{Diagnosis, Document, Effect, Source, Verdict};
 use galera_rca_model::cluster::waiting::Absence;
@@ -69,9 +69,9 @@ pub(super) fn service(model: &ClusterModel<'_>, document: &Document) -> Option<S
     let serving = Vec::from_iter(
         nodes.iter().filter(|(_, status)| status.displayed_state() == OperationalState::Synced && is_stable(status)),
     );
+    let donors = nodes.iter().filter(|(_, status)| status.displayed_state() == OperationalState::Donor);
+    let donors = Vec::from_iter(donors.map(|(_, status)| status.node.as_str()));
     if serving.is_empty() {
-        let donors = nodes.iter().filter(|(_, status)| status.displayed_state() == OperationalState::Donor);
-        let donors = Vec::from_iter(donors.map(|(_, status)| status.node.as_str()));
         if !donors.is_empty() && nodes.iter().all(|(_, status)| status.displayed_state() != OperationalState::Running) {
             return Some(format!(
                 "Clients can write at most on the donor {}, which an SST can block.",
@@ -81,7 +81,10 @@ pub(super) fn service(model: &ClusterModel<'_>, document: &Document) -> Option<S
         return describe_without_synced_node(model, &nodes);
     }
     let is_proven = serving.iter().all(|(_, status)| status.state == OperationalState::Synced);
-    let can = if is_proven { "can" } else { "could still" };
+    // Without a failure, nothing else says that all servers may have died after their last lines.
+    let is_only_logged =
+        !document.is_open_failure() && serving.iter().all(|(_, status)| status.alive == Some(Liveness::Peer));
+    let can = if is_proven && !is_only_logged { "can" } else { "could still" };
     let names = Vec::from_iter(serving.iter().map(|(_, status)| status.node.as_str()));
     let names = if names.len() > MAX_NAMED_NODES { format!("{} nodes", names.len()) } else { format_name_list(&names) };
     let mut sides = Vec::from_iter(model.data_histories().iter().flat_map(|(_, history)| &history.sides));
@@ -95,7 +98,12 @@ pub(super) fn service(model: &ClusterModel<'_>, document: &Document) -> Option<S
         let sides = sanitize(&Vec::from_iter(sides).join("; "));
         return Some(format!("Clients {can} write on separate sides ({sides}), which do not replicate to each other."));
     }
-    if is_split && serving.len() > 1 {
+    // Logs that share no view are those of different clusters in the model.
+    let synced = model.nodes().filter(|node| !node.is_arbitrator).filter_map(status_of);
+    let synced = synced.filter(|status| status.displayed_state() == OperationalState::Synced);
+    let synced = Vec::from_iter(synced.map(|status| status.node.as_str()));
+    if is_split && synced.len() > 1 {
+        let names = format_name_list(&synced);
         return Some(format!("Clients {can} write on {names}, which are not all in the same cluster."));
     }
     if document.diagnoses.iter().any(|diagnosis| diagnosis.effect == Some(Effect::DataAtRisk)) {
@@ -144,6 +152,10 @@ pub(super) fn service(model: &ClusterModel<'_>, document: &Document) -> Option<S
     let restarts = if restarted.is_empty() { String::new() } else { format!(" {restarts}") };
     let is_about_tls = document.diagnoses.iter().any(|found| !found.is_resolved() && found.tags.contains(&Tag::Tls));
     let relay = if is_reduced || !is_about_tls { None } else { describe_relay(model) }.unwrap_or_default();
+    let names = match donors[..] {
+        [donor] => format!("{names}, and on {donor} unless an SST or a backup blocks it"),
+        _ => names,
+    };
     Some(format!("Clients {can} write on {names}{risk}.{unreplicated}{restarts}{relay}"))
 }
 

@@ -331,18 +331,19 @@ fn write_fault(fault: Fault<'_>) -> Diagnosis {
     let is_proof = |check: &Finding<'_>| check.source == Source::Check && effect.is_some();
     let is_confirmed_on = |node: &str| fault.confirmations.iter().any(|check| check.nodes().any(|own| own == node));
     let are_all_obstacles = fault.confirmations.iter().all(|check| is_proof(check) && check.scope.obstacle.is_some());
-    let has_one_obstacle_per_node = are_all_obstacles
-        && fault.confirmations.len() == diagnosis.nodes().count()
-        && (fault.confirmations.len() == 1 || diagnosis.nodes().all(is_confirmed_on));
+    let is_only_one = fault.confirmations.len() == 1 && diagnosis.nodes().count() == 1;
+    let has_obstacle_on_each_node = are_all_obstacles && (is_only_one || diagnosis.nodes().all(is_confirmed_on));
     let setting = fault.confirmations.iter().position(|check| is_proof(check) && effect == Some(Effect::DataAtRisk));
     let mut checks = Vec::from_iter(fault.confirmations.into_iter().map(write_finding));
     if let Some(nodes) = adopted_nodes {
         adopt_cause(&mut diagnosis, &mut checks, nodes);
     } else if let Some(index) = setting {
         diagnosis.cause_in_files = Some(checks[index].cause.clone());
-    } else if has_one_obstacle_per_node && !checks.is_empty() {
+    } else if has_obstacle_on_each_node && !checks.is_empty() {
         // The rule lists what may be wrong, whereas the check has seen what is.
-        diagnosis.cause = Vec::from_iter(checks.iter().map(|check| check.cause.as_str())).join(" ");
+        let mut causes = Vec::from_iter(checks.iter().map(|check| check.cause.as_str()));
+        causes.dedup();
+        diagnosis.cause = causes.join(" ");
     }
     for check in checks {
         add_supporting_lines(&mut diagnosis, check.evidence);

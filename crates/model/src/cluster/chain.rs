@@ -227,6 +227,12 @@ impl<'a> ClusterEvents<'a> {
                     (started.change, start) = (Change::Standalone, None);
                     continue;
                 }
+                // A rotated log has lost the start, whose first view is never primary.
+                (OperationalState::NonPrimary, _)
+                    if index > 0 && intervals[index - 1].state == OperationalState::Disconnected =>
+                {
+                    continue;
+                }
                 _ if is_step_toward_exit(interval, &intervals[index + 1..]) => continue,
                 _ => match self.change_to(node, outage, interval) {
                     Some(change) => change,

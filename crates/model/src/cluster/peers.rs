@@ -275,6 +275,14 @@ fn apply_presence(node: &mut NodeHistory<'_>, observation: &Observation<'_>) {
         _ if before.is_none() || node.is_arbitrator => (OperationalState::Running, "member of a primary view"),
         _ => (OperationalState::Joining, "member of a primary view with joiners"),
     };
+    // Within one second, the lines of one peer about a whole join can precede those of another.
+    if let [.., joining, synced] = &node.intervals[..]
+        && (joining.state, synced.state, synced.basis) == (state, OperationalState::Synced, Basis::PeerLog)
+        && synced.start.log != observation.moment.log
+        && synced.start.at == Some(observation.at)
+    {
+        return;
+    }
     // The request shows that this member was the joiner of the view before it.
     if before == Some(OperationalState::Running) && state == OperationalState::Joining {
         node.intervals.pop_if(|interval| interval.basis == Basis::PeerLog);

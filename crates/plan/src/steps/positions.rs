@@ -8,7 +8,7 @@ use galera_rca_rules::tables::RunbookStage::Rejoin;
 use galera_rca_rules::tables::platform::Operation;
 use galera_rca_text::quote::shell_word;
 
-use super::{Steps, list};
+use super::{Steps, list, rerun_without};
 use crate::bootstrap::decision::RECOVERY_FILE_SUFFIX;
 use crate::shell::Shell;
 use crate::state::{Node, Position};
@@ -42,7 +42,11 @@ impl Steps<'_> {
                     alone since it left, and has other data.";
         let test = self.shell(&node.name).commands(Operation::RequireNotLastMember).concat();
         let step = Step::new(Rejoin, Action::Inspect, text).on_node(NodeRole::Joiner, node);
-        let step = step.outlined("Check that {nodes} has not run alone: it must have safe_to_bootstrap: 0.");
+        let mut summary = format!("Check that {} has not run alone: it must have safe_to_bootstrap: 0.", node.name);
+        if node.host.is_none() && !self.state.nodes.iter().any(|other| other.is_host_unreachable) {
+            summary += &format!(" If its files are lost, {}", rerun_without(&step.nodes));
+        }
+        let step = step.summarized(summary);
         step.ruling_out_newer_data(format!("{test} && echo unmarked"), "unmarked")
     }
 
@@ -84,9 +88,7 @@ impl Steps<'_> {
             .performing_while_stopped(&shell, Operation::MarkSafe)
             .unless("If it has no grastate.dat, continue with the next step.", Vec::new());
         let favorite = self.describe_favorite();
-        let summary = format!(
-            "If their UUIDs are equal, bootstrap the node with the highest seqno, as described by galera-rca runbook.{favorite}"
-        );
+        let summary = format!("If all UUIDs match, bootstrap the highest seqno.{favorite}");
         let mut bootstrap = on_highest(Action::Bootstrap, "Start a new primary component.")
             .summarized(summary)
             .performing(&shell, Operation::Bootstrap, Risk::Restart)
@@ -121,8 +123,10 @@ impl Steps<'_> {
             text +=
                 &format!(" Any later commits in the damaged files of {} will be only in a saved copy.", list(names));
         }
-        let mut doubts =
-            vec!["the UUIDs differ".to_owned(), "wsrep_cluster_address lists a further data node".to_owned()];
+        let mut doubts = vec![
+            "the UUIDs differ, apart from the all-zero one of an empty node".to_owned(),
+            "wsrep_cluster_address lists a further data node".to_owned(),
+        ];
         let earlier = candidates.iter().filter(|node| node.last_view == LastView::LeftEarlier);
         if let names @ [_, ..] = &Vec::from_iter(earlier.map(|node| node.name.as_str()))[..] {
             doubts.push(format!("only a node that had left earlier ({}) has the highest seqno", names.join(", ")));
@@ -135,12 +139,15 @@ impl Steps<'_> {
     pub(super) fn describe_favorite(self) -> String {
         let nodes = &self.state.nodes;
         let is_exact = |node: &Node| !matches!(node.position, Position::AtLeast(_) | Position::Unknown);
-        let highest = nodes.iter().max_by_key(|node| (node.seqno(), is_exact(node))).filter(|node| is_exact(node));
+        let highest = nodes
+            .iter()
+            .max_by_key(|node| (node.seqno(), is_exact(node)))
+            .filter(|node| is_exact(node) && node.last_view != LastView::LeftEarlier);
         let last = nodes.iter().find(|node| Some(&node.name) == self.state.last_member.as_ref());
         match (last, highest.and_then(|node| Some((&node.name, node.seqno()?)))) {
             (Some(last), _) => {
                 let seqno = last.position.at_stop().map(|gtid| format!(" (seqno {})", gtid.seqno)).unwrap_or_default();
-                format!(" That is probably {}{seqno}, the last member.", last.name)
+                format!(" {} was the last member{seqno}, so it probably has the newest data.", last.name)
             }
             (None, Some((name, seqno @ 1..))) if nodes.iter().all(|node| node.seqno().is_some()) => {
                 format!(" So far, {name} has the highest known seqno, {seqno}.")

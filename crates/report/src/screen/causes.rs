@@ -118,7 +118,11 @@ pub(super) fn describe_idle_pacemaker(document: &Document) -> Option<String> {
 
 /// Returns whether a diagnosis is no failure yet, but is in the way of a node that has to join.
 fn hinders_joiner(document: &Document, diagnosis: &Diagnosis) -> bool {
-    let mut obstacles = document.repairs.obstacles.iter().filter(|obstacle| !obstacle.keeps_out.is_empty());
+    let is_rebuilt =
+        |name: &str| document.repairs.state.nodes.iter().any(|node| node.name == name && node.unique.is_some());
+    let is_on_joiner = diagnosis.nodes().all(is_rebuilt);
+    let mut obstacles =
+        document.repairs.obstacles.iter().filter(|obstacle| is_on_joiner || !obstacle.keeps_out.is_empty());
     diagnosis.effect.is_none()
         && !diagnosis.is_resolved()
         && obstacles

@@ -337,7 +337,7 @@ impl<'a> FirstScreen<'a> {
             && self.document.now.iter().all(|node| node.displayed_state() == OperationalState::Synced);
         let is_advice = diagnosis.source == Source::Check && diagnosis.severity < Severity::Error && is_in_service;
         self.add_fix(if is_advice {
-            "Nothing is broken now. Change one node at a time, and wait for Synced."
+            "All nodes are in service. Change one node at a time, and wait for Synced."
         } else {
             ""
         });
@@ -419,9 +419,12 @@ impl<'a> FirstScreen<'a> {
                 }
                 // FIX says how to remove the doubt.
                 let mut events = document.headline_incident().into_iter().flat_map(|incident| &incident.events);
+                let last_end = events.rfind(|event| {
+                    event.kind == EventKind::Kill || (event.kind == EventKind::Stop && event.seqno.is_some())
+                });
                 let has_survivor =
                     document.now.iter().any(|node| node.alive.is_some() || node.state == OperationalState::NonPrimary);
-                let text = match events.any(|event| event.kind == EventKind::Kill) && !has_survivor {
+                let text = match last_end.is_some_and(|event| event.kind == EventKind::Kill) && !has_survivor {
                     true => "No loss is proven, but a crash can lose the last commits.",
                     false => "No loss is proven, but the evidence cannot rule one out.",
                 };
@@ -457,16 +460,18 @@ impl<'a> FirstScreen<'a> {
         }
     }
 
-    /// Lists the seqno of each node, if the whole cluster is down and its nodes share one history.
+    /// Lists the seqno of each node, if the whole cluster is down.
     fn describe_last_positions(&self) -> Option<String> {
         let positions = &self.document.data.as_ref()?.positions;
         let is_down = self.document.cluster_outage.is_some_and(|outage| outage.to.is_none());
-        let has_one_history = positions.iter().all(|position| position.uuid == positions[0].uuid);
+        let highest = positions.iter().max_by_key(|position| position.seqno)?;
         let mut seqnos = Vec::new();
-        for DataPosition { node, seqno, is_exact, .. } in positions.iter().take(MAX_FAULTS) {
-            seqnos.extend(seqno.map(|seqno| format!("{node} {seqno}{}", if *is_exact { "" } else { " or later" })));
+        for DataPosition { node, seqno, is_exact, uuid, .. } in positions.iter().take(MAX_FAULTS) {
+            let bound = if *is_exact { "" } else { " or later" };
+            let history = if *uuid == highest.uuid { "" } else { " (another state UUID)" };
+            seqnos.extend(seqno.map(|seqno| format!("{node} {seqno}{bound}{history}")));
         }
-        (is_down && has_one_history && !seqnos.is_empty()).then(|| format!("Last seqnos: {}.", seqnos.join(", ")))
+        (is_down && !seqnos.is_empty()).then(|| format!("Last known seqnos: {}.", seqnos.join(", ")))
     }
 
     /// Adds a read-only command, how to fill in its missing values, and how to interpret its output.

@@ -60,7 +60,13 @@ fn values_differ<'a>(nodes: &[&'a StatusSnapshot], name: &str) -> bool {
 /// rejoining.
 fn check_same_history(members: &[&StatusSnapshot]) -> Option<CheckFinding> {
     let name = "wsrep_cluster_state_uuid";
-    values_differ(members, name).then(|| joint_finding("status-two-clusters", members, name))
+    let mut by_uuid: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+    for (snapshot, uuid) in members.iter().filter_map(|snapshot| Some((snapshot, snapshot.text(name)?))) {
+        by_uuid.entry(uuid).or_default().push(&snapshot.node);
+    }
+    let clusters = Vec::from_iter(by_uuid.values().map(|nodes| galera_rca_text::prose::format_name_list(nodes)));
+    let finding = joint_finding("status-two-clusters", members, name);
+    (clusters.len() > 1).then(|| finding.with_text("clusters", clusters.join(", and another has ")))
 }
 
 /// Reports members of a primary component with the all-zero state UUID, which they formed without comparing positions.

@@ -313,8 +313,10 @@ impl RuleEvaluator<'_> {
         for node in self.model.nodes_of(self.logs[own_log].cluster) {
             let Some(log) = node.log.filter(|log| self.nodes.are_peers(*log, own_log)) else { continue };
             let interval = candidate.first.instant().and_then(|time| node.interval_at(time));
-            let was_in_service =
-                interval.is_some_and(|interval| interval.state.is_available() && interval.start.log == log);
+            let was_in_service = interval
+                .is_some_and(|interval| interval.state.is_available() && interval.start.log == log)
+                && (!self.model.coverage()[log.index()].is_outdated
+                    || self.logs[log].end_time() >= candidate.first.instant());
             let mut bursts = subjects.iter().filter_map(|subject| self.model.bursts(log, *subject));
             if was_in_service
                 && !self.logs[log].is_arbitrator()

@@ -12,6 +12,7 @@ use super::{BootstrapPoint, DataAnswer, Formation, Writes};
 use crate::cluster::{Basis, Moment, StateInterval};
 use crate::process::ServerProcess;
 use crate::state::OperationalState;
+use crate::thresholds::CLOCK_SKEW;
 
 /// Whether a server has a commit on disk when it acknowledges it. The worst value comes first.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -207,6 +208,7 @@ impl<'a> Replay<'_, 'a> {
         let restart = self.branches.get(index + 1).and_then(|next| next.point.clone());
         let ends = self.member_ends.range((branch.last_view, 0)..(branch.last_view + 1, 0));
         let are_all_ends_known = ends.clone().count() >= branch.last_members.len();
+        let is_recovered = restart.as_ref().is_some_and(|point| point.formation == Formation::Recovery);
         let (mut members, mut deaths) = (Vec::new(), Vec::new());
         for (&(_, node), end) in ends {
             match *end {
@@ -215,7 +217,10 @@ impl<'a> Replay<'_, 'a> {
                 MemberEnd::Died { line, has_host_survived } => {
                     let settings = self.history_of(node).map(|history| history.live.durability).unwrap_or_default();
                     // A member whose end no log shows may have lost power, and with it commits that only it had applied.
-                    let is_kept = has_host_survived && are_all_ends_known;
+                    // It has not if it was back sooner than a host boots.
+                    let downtime = restart.as_ref().and_then(|point| Some(point.line.at? - line.at?));
+                    let is_back_at_once = is_recovered && downtime.is_some_and(|time| time <= CLOCK_SKEW);
+                    let is_kept = has_host_survived && (are_all_ends_known || is_back_at_once);
                     let durability = if is_kept { settings.on_surviving_host() } else { settings };
                     members.push((self.nodes[node].name.clone(), durability));
                     deaths.push(line);
@@ -224,7 +229,6 @@ impl<'a> Replay<'_, 'a> {
         }
         let noticed = deaths.into_iter().min_by_key(|line| line.at)?;
         // A member whose end no log shows may have survived, unless pc.recovery has found all members restarted.
-        let is_recovered = restart.as_ref().is_some_and(|point| point.formation == Formation::Recovery);
         // If the cluster has continued from a member that died, it lacks what that member has lost.
         let is_continued = restart.as_ref().is_some_and(|point| {
             members.iter().any(|(name, durability)| *name == point.node && durability.is_relaxed())
