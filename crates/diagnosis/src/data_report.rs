@@ -157,7 +157,13 @@ impl ReportWriter<'_> {
         let writes = describe_writes(most.map_or(divergence.writes, |most| most.writes));
         let with_seqnos: Vec<String> = nodes.iter().map(|node| name_with_seqno(node)).collect();
         let with_seqnos = format_name_list(&Vec::from_iter(with_seqnos.iter().map(String::as_str)));
+        let is_empty = |data: &&NodeData| {
+            self.model.node(self.cluster, &data.name).is_some_and(|node| node.has_user_databases() == Some(false))
+        };
         match (divergence.reason, &divergence.point) {
+            (Reason::OtherComponent | Reason::OtherUuid, _) if nodes.iter().all(is_empty) => {
+                format!("{names} {has} another cluster history, but no database of a user so far.")
+            }
             (Reason::NoPosition, _) => format!(
                 "{names} joined without a position, so the cluster got the all-zero state UUID and no state was \
                  transferred."

@@ -11,8 +11,17 @@ pub const NIL_STATE_UUID: &str = "00000000-0000-0000-0000-000000000000";
 pub enum StateFile {
     /// The contents of `grastate.dat`.
     Saved(SavedState),
-    /// The member UUIDs of the last primary view, from `gvwstate.dat`.
-    View(Vec<String>),
+    /// The contents of `gvwstate.dat`.
+    View(SavedView),
+}
+
+/// The last primary view of a node, from `gvwstate.dat`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct SavedView {
+    /// The sequence number of the view, or `None` if it is missing or invalid.
+    pub sequence: Option<u64>,
+    /// The UUIDs of the members.
+    pub members: Vec<String>,
 }
 
 /// The contents of `grastate.dat`.
@@ -29,7 +38,10 @@ pub struct SavedState {
 pub fn parse(text: &str) -> Option<StateFile> {
     if text.trim_start().starts_with("my_uuid:") {
         let members = text.lines().filter_map(|line| line.strip_prefix("member:")?.split_whitespace().next());
-        return text.contains("#vwend").then(|| StateFile::View(members.map(str::to_owned).collect()));
+        let sequence =
+            text.lines().find_map(|line| line.strip_prefix("view_id:")?.split_whitespace().nth(2)?.parse().ok());
+        let view = SavedView { sequence, members: members.map(str::to_owned).collect() };
+        return text.contains("#vwend").then_some(StateFile::View(view));
     }
     if !text.trim_start().starts_with("# GALERA saved state") {
         return None;
@@ -96,7 +108,10 @@ mod tests {
     #[test]
     fn gvwstate_members_are_parsed() {
         let view = "my_uuid: a\n#vwbeg\nview_id: 3 a 4\nbootstrap: 0\nmember: a 0\nmember: b 0\n#vwend\n";
-        assert_eq!(parse(view), Some(StateFile::View(vec!["a".into(), "b".into()])));
+        assert_eq!(
+            parse(view),
+            Some(StateFile::View(SavedView { sequence: Some(4), members: vec!["a".into(), "b".into()] }))
+        );
         assert_eq!(parse("my_uuid: a\n#vwbeg\nmember: a 0\n"), None, "a truncated file is rejected");
     }
 

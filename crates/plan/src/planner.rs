@@ -38,9 +38,11 @@ pub fn plan(observed: &ClusterState, repairs: &Repairs) -> Option<Plan> {
         tracing::debug!("plan: the manual bootstrap is not safe: {}", violation.missing);
         plan.continuation.clear();
     }
-    continue_with_recommendation(&mut plan, observed, repairs);
     if plan.continuation.is_empty() {
         plan.steps.iter_mut().for_each(|step| step.offers_continuation = false);
+        continue_with_recommendation(&mut plan, observed, repairs);
+    }
+    if plan.continuation.is_empty() {
         plan.postponed = obstacles::postponed_repairs(repairs, &plan.steps);
     }
     let collect = steps.collect();

@@ -151,6 +151,9 @@ pub(crate) fn describe_outage(document: &Document) -> Option<String> {
         None if document.now.iter().any(is_start) => {
             format!("The whole cluster has been unavailable since {start} or earlier.")
         }
+        Some(to) if count > 1 => {
+            format!("The whole cluster was unavailable twice, last from {start} to {}.", to.format_relative_to(from))
+        }
         Some(_) if seconds == 0 => format!("The whole cluster was briefly unavailable at {start}."),
         Some(to) => {
             format!("The whole cluster was unavailable for {duration} ({start} to {}).", to.format_relative_to(from))

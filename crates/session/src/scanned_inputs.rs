@@ -161,7 +161,8 @@ impl ScannedInputs {
         let mut positions = Vec::from_iter(files.map(NodeStateFile::saved_position));
         for position in &mut positions {
             let view = self.node_files.saved_views.iter().find(|(node, _)| *node == position.node);
-            position.view = view.map(|(_, members)| members.iter().map(|id| id.as_str().into()).collect());
+            position.view_sequence = view.and_then(|(_, view)| view.sequence);
+            position.view = view.map(|(_, view)| view.members.iter().map(|id| id.as_str().into()).collect());
         }
         positions
     }
@@ -394,7 +395,7 @@ impl ScannedInputs {
         let files = paths.filter_map(|path| Some((path.clone(), file_id(path)?))).collect();
         let inputs = evidence::BootstrapInputs {
             state_files: saved,
-            cluster_size: size.max(self.node_files.saved_views.iter().map(|(_, members)| members.len()).max()),
+            cluster_size: size.max(self.node_files.saved_views.iter().map(|(_, view)| view.members.len()).max()),
             excluded_nodes: without,
             file_ids: files,
             containers: &Vec::from_iter(self.node_files.containers()),

@@ -96,10 +96,10 @@ impl TextFiles {
                         let name = node.unwrap_or_else(|| state_file::node_name_from_path(path));
                         node_files.state_files.push(NodeStateFile { node_name: name, path: source.clone(), state });
                     }
-                    Some(StateFile::View(members)) => {
+                    Some(StateFile::View(view)) => {
                         node_files
                             .saved_views
-                            .push((node.unwrap_or_else(|| state_file::node_name_from_path(path)), members));
+                            .push((node.unwrap_or_else(|| state_file::node_name_from_path(path)), view));
                     }
                     None => unread.push((source.clone(), "the file is corrupt; copy it again from the node")),
                 },

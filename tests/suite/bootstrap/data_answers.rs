@@ -46,6 +46,7 @@ fn histories_with(
             gtid: Gtid { uuid: CLUSTER_UUID.into(), seqno: server.state.seqno },
             is_marked_safe: false,
             view: None,
+            view_sequence: None,
         });
     }
     let logs = scan_logs(&texts);

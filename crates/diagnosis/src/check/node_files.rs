@@ -120,8 +120,8 @@ pub struct NodeFiles {
     pub state_files: Vec<NodeStateFile>,
     /// The catalogs that `collect` has saved, each with the name of its node.
     pub catalogs: Vec<(String, Arc<Catalog>)>,
-    /// The member UUIDs in each `gvwstate.dat`, with the name of its node.
-    pub saved_views: Vec<(String, Vec<String>)>,
+    /// The view in each `gvwstate.dat`, with the name of its node.
+    pub saved_views: Vec<(String, galera_rca_node::state_file::SavedView)>,
     /// TLS files that were given directly instead of through an option file.
     pub tls: Vec<TlsFileSet>,
     /// What `collect` has recorded about TLS on each host.

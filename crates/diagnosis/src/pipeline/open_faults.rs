@@ -35,8 +35,13 @@ pub(super) fn choose_parts(ranked: &[Fault<'_>], obstacles: &[Obstacle]) -> Vec<
     if selected.is_empty() {
         selected = independent_faults(ranked, Severity::Warning);
         selected.retain(|(_, Fault { root, .. })| {
-            matches!(root.source, Source::Log | Source::Stall) || root.role == Some(Role::Cause)
+            let is_latent_fault = root.scope.obstacle.as_ref().is_some_and(|obstacle| obstacle.is_certain);
+            matches!(root.source, Source::Log | Source::Stall) || root.role == Some(Role::Cause) || is_latent_fault
         });
+    }
+    if selected.is_empty() {
+        let is_unfinished = |(_, first): &(usize, &Fault<'_>)| first.root.scope.tags.contains(&Tag::UnfinishedChange);
+        selected.extend(ranked.iter().enumerate().take(1).filter(is_unfinished));
     }
     let has_cause = selected.iter().any(|(_, fault)| is_cause(fault));
     let is_kept_out = |node: &str| obstacles.iter().flat_map(|obstacle| &obstacle.keeps_out).any(|name| name == node);

@@ -8,7 +8,7 @@ use galera_rca_model::cluster::incidents::IncidentId;
 use galera_rca_model::cluster::replaced_data::OlderData;
 use galera_rca_model::cluster::retries::RetriedTransfer;
 use galera_rca_model::cluster::transfers::TransferFacts;
-use galera_rca_model::cluster::{Basis, ClusterModel, NodeHistory};
+use galera_rca_model::cluster::{Basis, ClusterModel, Moment, NodeHistory};
 use galera_rca_model::state::OperationalState;
 use galera_rca_plan::describe_progress;
 use galera_rca_rules::schema::Role;
@@ -113,16 +113,28 @@ pub(super) fn faults<'a>(effects: &ClusterEffects<'a>, faults: &[Fault<'_>], doc
     result
 }
 
-/// Returns a fault if the data of a member is older than its last shutdown. No server logs an error for that.
+/// Returns a fault if the data of a member is older than its last shutdown or view. No server logs an error for that.
 fn replaced_data<'a>(member: FailingMember<'_>, effects: &ClusterEffects<'a>) -> Option<Fault<'a>> {
-    let OlderData { shutdown, seqno } = effects.model.older_data(member.node)?;
-    let place = log_position(&effects.model.logs()[shutdown.line.log], shutdown.line.position);
-    let mut check = CheckFinding::new("data-older-than-shutdown", member.node.name)
-        .with_text("shutdown", shutdown.gtid.seqno)
-        .with_evidence(&place.input, place.line, "state CLOSED");
-    if let Some(seqno) = seqno {
-        check = check.with_text("position", format!("at seqno {seqno}"));
-    }
+    let (model, name) = (effects.model, member.node.name);
+    let cite = |check: CheckFinding, line: Moment, text| {
+        let place = log_position(&model.logs()[line.log], line.position);
+        check.with_evidence(&place.input, place.line, text)
+    };
+    let check = match model.older_data(member.node) {
+        Some(OlderData { shutdown, seqno }) => {
+            let mut check =
+                CheckFinding::new("data-older-than-shutdown", name).with_text("shutdown", shutdown.gtid.seqno);
+            if let Some(seqno) = seqno {
+                check = check.with_text("position", format!("at seqno {seqno}"));
+            }
+            cite(check, shutdown.line, "state CLOSED")
+        }
+        None => cite(
+            CheckFinding::new("saved-view-outdated", name),
+            model.view_after_saved_one(member.node)?,
+            "later primary view",
+        ),
+    };
     let mut fault = to_fault(check, Effect::MemberOut, &[member], effects)?;
     fault.root.role = Some(Role::Cause);
     Some(fault)

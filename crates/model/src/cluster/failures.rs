@@ -60,7 +60,7 @@ impl<'a> ClusterModel<'a> {
             departures.push((node.open_outage()?.start.at, was_alone(node), node));
         }
         let (_, was_alone, node) = departures.into_iter().max_by_key(|(at, was_alone, _)| (*at, *was_alone))?;
-        (was_alone && self.older_data(node).is_none()).then_some(node)
+        (was_alone && self.older_data(node).is_none() && self.view_after_saved_one(node).is_none()).then_some(node)
     }
 
     /// Returns whether a node has no log, and was last seen when a primary component continued without it. It can only

@@ -39,6 +39,8 @@ pub struct SavedPosition {
     pub is_marked_safe: bool,
     /// The member UUIDs in the node's `gvwstate.dat`, if it has one.
     pub view: Option<Vec<GaleraId>>,
+    /// The sequence number of the view in that file.
+    pub view_sequence: Option<u64>,
 }
 
 /// What happened to the data of one cluster. Node names are display names and are not escaped.

@@ -366,12 +366,14 @@ impl<'a> ClusterModel<'a> {
     /// shows in service may only use another socket, unless its unit is still starting.
     fn observe_closed_socket(&self, node: &mut NodeHistory<'a>) {
         let Some(current) = node.current().filter(|_| node.log.is_some()) else { return };
+        let has_left = (current.state, current.basis) == (OperationalState::Disconnected, Basis::PeerLog);
         let is_new_start = match (node.live.unit, node.live.container) {
             (_, Some(container)) if current.basis == Basis::PeerLog => {
                 container.state == ContainerState::Running && current.state.has_ended()
             }
             (Some((unit, _)), _) => {
-                unit.is_active && (current.state.has_ended() || (unit.is_starting && current.state.is_available()))
+                unit.is_active
+                    && (current.state.has_ended() || (unit.is_starting && (current.state.is_available() || has_left)))
             }
             (None, _) => false,
         };

@@ -8,7 +8,9 @@ use chrono::{DateTime, TimeDelta};
 use galera_rca_log::parse::event::Gtid;
 
 use super::positions::LoggedPosition;
-use super::{ClusterModel, Moment, NodeHistory};
+use super::{Basis, ClusterModel, Moment, NodeHistory};
+use crate::ids::logs_with_ids;
+use crate::quorum_log::contains_id;
 use crate::thresholds::CLOCK_SKEW;
 
 /// Data that is older than the last clean shutdown of its node.
@@ -43,6 +45,30 @@ impl ClusterModel<'_> {
         let is_older =
             ((saved.is_some() || position.has_moved_back) && seqno.is_some()) || (has_older_files && !has_advanced);
         is_older.then_some(OlderData { shutdown, seqno })
+    }
+
+    /// Returns the line of a primary view that has a node as a member, and is later than the view in its collected
+    /// `gvwstate.dat`. The provider rewrites that file at each primary view, so the file is then from an older copy.
+    pub fn view_after_saved_one(&self, node: &NodeHistory<'_>) -> Option<Moment> {
+        let saved = self.saved_positions.iter().find(|saved| saved.node == node.name)?;
+        let (members, sequence) = saved.view.as_ref().zip(saved.view_sequence)?;
+        // A server that joins rewrites the file while `collect` reads the logs.
+        let is_outside =
+            node.live.is_not_running() || self.awaits_primary(node) || node.current()?.basis == Basis::Live;
+        if node.is_serving() || !is_outside || node.live.collection.is_none() {
+            return None;
+        }
+        logs_with_ids(self.logs).find_map(|(id, log)| {
+            let mut views = log.membership.views().filter(|(_, view)| view.is_primary);
+            views.find(|(_, view)| {
+                view.id.is_some_and(|(_, own)| own == sequence)
+                    && members.iter().all(|member| contains_id(&view.members, member))
+            })?;
+            let is_own = |member| contains_id(members, member) && self.member_name(log, member) == node.name;
+            let (record, _) = views
+                .rfind(|(_, view)| view.id.is_some_and(|(_, own)| own > sequence) && view.members.iter().any(is_own))?;
+            Some(Moment::new(self.logs, id, record.position))
+        })
     }
 }
 

@@ -62,6 +62,7 @@ impl NodeStateFile {
             gtid,
             is_marked_safe: self.state.safe_to_bootstrap == Some(true),
             view: None,
+            view_sequence: None,
         }
     }
 }
@@ -208,7 +209,13 @@ pub fn gather_evidence(model: &ClusterModel<'_>, inputs: &BootstrapInputs<'_>) -
         let Some(position) = &node.position else { continue };
         let last_log = by_name.get(&node.name).and_then(|own_logs| own_logs.last());
         let name = last_log.map_or(node.name.as_str(), |&id| logs[id].name());
-        saved.push(SavedPosition { node: name.to_owned(), gtid: position.gtid(), is_marked_safe: false, view: None });
+        saved.push(SavedPosition {
+            node: name.to_owned(),
+            gtid: position.gtid(),
+            is_marked_safe: false,
+            view: None,
+            view_sequence: None,
+        });
     }
     let histories = model.data_histories_with(&saved);
     let mut candidates = Vec::new();

@@ -31,9 +31,6 @@ struct Blocked<'a> {
 }
 
 pub(super) fn findings<'a>(member: &Member<'a>, members: &[Member<'a>]) -> Vec<CheckFinding> {
-    if let Some(partition) = check_partition(member, members) {
-        return vec![partition];
-    }
     let mut all: BTreeMap<(Direction, PacketFilter), Blocked<'_>> = BTreeMap::new();
     for peer in member.peers(members).filter(|peer| peer.own_address != member.own_address) {
         let Some(address) = ip_address(peer) else { continue };
@@ -71,7 +68,11 @@ pub(super) fn findings<'a>(member: &Member<'a>, members: &[Member<'a>]) -> Vec<C
             }
         }
     }
-    all.into_iter().map(|((direction, filter), blocked)| describe(member, direction, filter, &blocked)).collect()
+    let partition = check_partition(member, members);
+    // The repair of a partition leaves the chains that block only state transfers.
+    all.retain(|_, blocked| partition.is_none() || !blocked.ports.contains(&member.ports()[0]));
+    let others = all.into_iter().map(|((direction, filter), blocked)| describe(member, direction, filter, &blocked));
+    partition.into_iter().chain(others).collect()
 }
 
 /// Returns the entries of the member's `wsrep_cluster_address` whose hosts were not collected, with their addresses.

@@ -71,7 +71,9 @@ pub(crate) fn collect_exit_evidence<'a>(
         if log.process(burst.process).is_some_and(|process| process.ending != ProcessEnding::Killed) {
             let evidence = exits.entry((log.cluster, log.name())).or_default();
             // A supervisor repeats its line while the server is down, and the first one is closest to the death.
-            if cause == ExitCause::Kill && burst.count > 1 {
+            let is_refused_start =
+                parse_line_prefix(&burst.first.text).is_some_and(|prefix| prefix.producer == Producer::Entrypoint);
+            if (cause == ExitCause::Kill || is_refused_start) && burst.count > 1 {
                 evidence.push(ExitEvidence { cause, log: id, hit: burst.first.clone() });
             }
             evidence.push(ExitEvidence { cause, log: id, hit: burst.last().clone() });
@@ -176,7 +178,10 @@ fn status_from_interval(model: &ClusterModel<'_>, node: &NodeHistory<'_>, interv
     let log = &model.logs()[interval.start.log];
     let place = log_position(log, interval.start.position);
     let proof = QuotedLine { node: node_name(log), place, text: interval.reason.to_string() };
-    let may_have_begun_earlier = interval.state == OperationalState::Killed && interval.basis == Basis::PeerLog;
+    // Pacemaker's agent finds a server gone only at its next operation.
+    let is_noticed_later = interval.basis == Basis::PeerLog
+        || (interval.basis == Basis::Host && detect_platform(log).manager == Some(Manager::Pacemaker));
+    let may_have_begun_earlier = interval.state == OperationalState::Killed && is_noticed_later;
     NodeStatus { may_have_begun_earlier, ..NodeStatus::new(sanitize(node.name), interval.state, Some(proof)) }
 }
 
@@ -210,7 +215,8 @@ fn status_with_log(model: &ClusterModel<'_>, node: &NodeHistory<'_>, log: &Log, 
             let first = model.down_since(node).unwrap_or(current);
             let startup_failed = log.last_process().is_some_and(is_start) || first.state == OperationalState::Killed;
             let NodeStatus { since, may_have_begun_earlier, .. } = status_from_interval(model, node, first);
-            let may_have_begun_earlier = may_have_begun_earlier || model.is_of_failed_start(first);
+            let may_have_begun_earlier =
+                may_have_begun_earlier || model.is_of_failed_start(first) || first.basis == Basis::Host;
             NodeStatus { startup_failed, since, may_have_begun_earlier, ..status }
         }
         // This line shows how far the node got, whereas the first line of the state shows only that it began to join.

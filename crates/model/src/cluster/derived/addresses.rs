@@ -60,10 +60,18 @@ fn copied_addresses(model: &ClusterModel<'_>) -> Vec<DerivedEvent> {
                 && node_address(other) == Some(&latest.value)
                 && other.end_time() >= latest.first_seen_at(&log.clock)
         };
-        let owner = model.nodes_of(node.cluster).filter_map(|other| model.log_of(other)).find(is_owner);
+        let owner = model.nodes_of(node.cluster).filter_map(|other| model.log_of(other)).find(is_owner).map(Log::name);
+        let mut peers =
+            log.identity.peers.facts_for(&latest.value).filter_map(|peer| model.name_of_id(log, &peer.value));
+        // The node itself may have met a peer there, whose log shows no other address.
+        let owner = owner.or(peers.rfind(|peer| {
+            let known =
+                model.node(node.cluster, peer).filter(|other| other.name != node.name && !model.was_removed(other));
+            known.is_some_and(|other| model.log_of(other).and_then(node_address).is_none_or(|own| own == latest.value))
+        }));
         let is_reported = log.advertised_hosts.iter().any(|(address, _)| *address == latest.value);
         if let Some(owner) = owner.filter(|_| !is_reported && detect_platform(log).is_host()) {
-            let event = Event::DuplicateAddress { address: latest.value.as_str().into(), peer: owner.name().into() };
+            let event = Event::DuplicateAddress { address: latest.value.as_str().into(), peer: owner.into() };
             let (phase, line) = (log.current_phase(), latest.first_line.clone());
             events.push(DerivedEvent { log: id, phase, line, event, occurrence: Occurrence::AtLine });
         }
