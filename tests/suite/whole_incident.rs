@@ -730,3 +730,33 @@ fn member_that_a_rotation_has_skipped_is_repaired() {
     let expected = ["Reload the TLS files on db2"];
     assert_screen("running-member-skipped-by-a-rotation", &expected, &[]);
 }
+
+#[test]
+fn failed_start_does_not_clear_a_lost_vote() {
+    let expected = ["Save and clear the data of db3"];
+    assert_screen("lost-vote-before-a-refused-bootstrap", &expected, &[]);
+}
+
+#[test]
+fn server_that_hangs_is_no_sign_of_tls() {
+    let expected = ["db3: unreachable", "kill -CONT"];
+    assert_screen("last-member-hangs-under-pacemaker", &expected, &["peers use TLS", "db1: Synced"]);
+}
+
+#[test]
+fn saved_view_shows_a_restored_copy() {
+    let expected = ["gvwstate.dat of db1 has an earlier view"];
+    assert_screen("saved-view-of-an-older-copy", &expected, &["db1 was the last member"]);
+}
+
+#[test]
+fn partition_does_not_hide_another_firewall_rule() {
+    let expected = ["Allow TCP port 4444", "Remove the firewall rules"];
+    assert_screen("sst-port-behind-a-partition", &expected, &[]);
+}
+
+#[test]
+fn earlier_failure_of_a_start_does_not_clear_a_later_one() {
+    let expected = ["gcache.sise", "permission denied"];
+    assert_screen("provider-option-behind-a-wrong-owner", &expected, &[]);
+}

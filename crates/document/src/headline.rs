@@ -194,6 +194,13 @@ impl Document {
         self.diagnoses.iter().find(|diagnosis| Some(diagnosis.rank) == self.headline.diagnosis)
     }
 
+    /// Returns the members without a log that have left in order, and have not returned.
+    pub fn departed_members(&self) -> Vec<&NodeStatus> {
+        let has_left =
+            |node: &&NodeStatus| !node.own_log && !node.excluded && node.state == OperationalState::Disconnected;
+        self.now.iter().filter(has_left).collect()
+    }
+
     /// Returns the node whose state the headline reports.
     pub fn headline_node(&self) -> Option<&NodeStatus> {
         self.now.iter().find(|status| Some(&status.node) == self.headline.node.as_ref())
@@ -390,7 +397,9 @@ fn no_problems_headline(document: &Document) -> String {
     }
     let is_synced = |node: &&NodeStatus| node.own_log && node.displayed_state() == OperationalState::Synced;
     let synced: Vec<&NodeStatus> = document.now.iter().filter(is_synced).collect();
+    let departed = document.departed_members();
     match synced.len() {
+        1.. if !departed.is_empty() => format!("No errors found, but {} left the cluster", join_as_prose(&departed)),
         0 => "No problems found in these logs".to_owned(),
         1 => format!("No problems found; {} was Synced at the end of the log", join_as_prose(&synced)),
         _ => format!("No problems found; {} were Synced at the end of the logs", join_as_prose(&synced)),

@@ -345,7 +345,7 @@ impl ClusterState {
     /// Returns whether a check of `grastate.dat` can rule out that the nodes which left earlier have formed a cluster. A
     /// single node marks its file when it does, but several that crash together leave no trace.
     pub(crate) fn can_rule_out_second_cluster(&self) -> bool {
-        match Vec::from_iter(self.nodes.iter().filter(|node| node.may_have_run_alone()))[..] {
+        match Vec::from_iter(self.nodes.iter().filter(|node| node.may_have_run_alone() && node.unique.is_none()))[..] {
             [] => true,
             [only] => !only.is_marked_safe,
             _ => false,
@@ -415,7 +415,9 @@ impl Node {
 
     /// Returns whether the node had left the last primary component, and no log shows that it has not been bootstrapped since.
     pub(crate) fn may_have_run_alone(&self) -> bool {
-        let lacks_log = self.host.is_none() || (self.has_partial_log && !self.is_waiting());
+        // The model has compared a known position with the history of the cluster.
+        let is_explained = !self.is_marked_safe && (self.is_waiting() || self.position.at_stop().is_some());
+        let lacks_log = self.host.is_none() || (self.has_partial_log && !is_explained);
         self.was_dropped || (self.last_view == LastView::LeftEarlier && lacks_log)
     }
 
@@ -472,6 +474,7 @@ impl Node {
             && !self.are_holds_known
             && self.condition == Condition::Down
             && self.runs.failed_starts == 0
+            && self.last_transfer == LastTransfer::Complete
             && !self.needs.restart
     }
 

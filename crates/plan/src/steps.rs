@@ -1350,7 +1350,10 @@ impl<'a> Steps<'a> {
                 .iter()
                 .any(|other| other.condition == Condition::Member && !other.is_refused_by_supervisor)
         {
-            step = step.outlined("Start {nodes}. Do not bootstrap: the cluster is running.");
+            step = step.outlined(match self.state.nodes.iter().any(|other| other.is_observed) {
+                true => "Start {nodes}. Do not bootstrap: the cluster is running.",
+                false => "Start {nodes} if a peer is still Primary. Do not bootstrap.",
+            });
         }
         let mut step = offer_to_resume(step, node).on_node(role_of(node), node).performing(
             &shell,

@@ -523,6 +523,8 @@ pub enum ExitCause {
     Systemd,
     /// The platform requested the shutdown because a health check failed.
     Probe,
+    /// The server still exists, but has stopped responding.
+    Hang,
 }
 
 /// Another possible cause of the same lines, with a command that distinguishes it.

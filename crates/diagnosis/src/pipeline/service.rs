@@ -26,6 +26,22 @@ const MAX_NAMED_NODES: usize = 4;
 /// Returns the sentences for a document that has its verdict and its node states. Returns `None` if the evidence shows no
 /// answer, or if the outage of the whole cluster or its health already gives it.
 pub(super) fn service(model: &ClusterModel<'_>, document: &Document) -> Option<String> {
+    let sentences = Vec::from_iter(describe_writes(model, document).into_iter().chain(describe_absent_hosts(model)));
+    (!sentences.is_empty()).then(|| sentences.join(" "))
+}
+
+/// Says that the cluster address lists more hosts than have ever joined, if the logs go back to the first bootstrap.
+fn describe_absent_hosts(model: &ClusterModel<'_>) -> Option<String> {
+    let [(_, history)] = model.data_histories() else { return None };
+    let first = history.bootstraps.first().filter(|point| point.seqno <= Some(0) && history.is_running)?;
+    let known = model.nodes().count().max(model.logs()[first.line.log].largest_primary_view()?);
+    let listed = model.logs().iter().filter_map(Log::configured_member_count).max().filter(|listed| *listed > known)?;
+    Some(format!(
+        "wsrep_cluster_address lists {listed} hosts, but only {known} have joined or have a log. Run galera-rca collect on all of them."
+    ))
+}
+
+fn describe_writes(model: &ClusterModel<'_>, document: &Document) -> Option<String> {
     let is_down = document.cluster_outage.is_some_and(|outage| outage.to.is_none());
     if is_down || !(document.is_open_failure() || raises_doubt_about_service(document)) {
         return None;
@@ -66,9 +82,12 @@ pub(super) fn service(model: &ClusterModel<'_>, document: &Document) -> Option<S
     }
     let status_of = |node: &NodeHistory<'_>| document.now.iter().find(|status| status.node == sanitize(node.name));
     let nodes = Vec::from_iter(model.data_nodes_of(ClusterId::MAIN).filter_map(|node| Some((node, status_of(node)?))));
-    let serving = Vec::from_iter(
+    let mut serving = Vec::from_iter(
         nodes.iter().filter(|(_, status)| status.displayed_state() == OperationalState::Synced && is_stable(status)),
     );
+    if serving.iter().any(|(_, status)| status.missed_loss.is_none()) {
+        serving.retain(|(_, status)| status.missed_loss.is_none());
+    }
     let donors = nodes.iter().filter(|(_, status)| status.displayed_state() == OperationalState::Donor);
     let donors = Vec::from_iter(donors.map(|(_, status)| status.node.as_str()));
     if serving.is_empty() {
@@ -81,10 +100,13 @@ pub(super) fn service(model: &ClusterModel<'_>, document: &Document) -> Option<S
         return describe_without_synced_node(model, &nodes);
     }
     let is_proven = serving.iter().all(|(_, status)| status.state == OperationalState::Synced);
-    // Without a failure, nothing else says that all servers may have died after their last lines.
-    let is_only_logged =
-        !document.is_open_failure() && serving.iter().all(|(_, status)| status.alive == Some(Liveness::Peer));
-    let can = if is_proven && !is_only_logged { "can" } else { "could still" };
+    // Servers that confirm only each other may have died together after their last lines.
+    let is_observed = document.now.iter().any(|status| status.alive.is_some_and(|sign| sign != Liveness::Peer));
+    let can = match (is_proven, is_observed) {
+        (true, true) => "can",
+        (true, false) => "could",
+        (false, _) => "could still",
+    };
     let names = Vec::from_iter(serving.iter().map(|(_, status)| status.node.as_str()));
     let names = if names.len() > MAX_NAMED_NODES { format!("{} nodes", names.len()) } else { format_name_list(&names) };
     let mut sides = Vec::from_iter(model.data_histories().iter().flat_map(|(_, history)| &history.sides));

@@ -17,7 +17,7 @@ impl Planner<'_> {
     pub(super) fn can_bootstrap_manually(&self) -> bool {
         let (state, platform) = (self.state, self.steps.platform());
         let is_comparable = |node: &Node| {
-            let is_outvoted = node.reason() == Some(Reason::LostVote { is_disputed: false }) && !node.is_contested();
+            let is_outvoted = matches!(node.reason(), Some(Reason::LostVote { .. })) && !node.is_contested();
             let may_be_only_copy = node.is_damaged() && node.last_service == LastService::LastMember;
             (node.unique.is_none() || is_outvoted) && node.last_service != LastService::Standalone && !may_be_only_copy
         };

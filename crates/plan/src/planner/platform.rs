@@ -193,7 +193,9 @@ impl Planner<'_> {
         if self.has_planned(Action::Stop, node) || self.stops_all_pods() {
             return;
         }
-        self.push(match self.steps.has_stateful_set() || self.is_restarted_by_manager(node) {
+        // The next step needs access to the host anyway.
+        let reached = Node { is_host_unreachable: false, ..node.clone() };
+        self.push(match self.steps.has_stateful_set() || self.is_restarted_by_manager(&reached) {
             true => self.steps.stop(node, stage, ", so that it is not restarted automatically"),
             false => Step { stage, ..self.steps.check_stopped(node, NodeRole::Joiner) },
         });

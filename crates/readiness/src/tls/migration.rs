@@ -46,8 +46,17 @@ pub(super) fn group_findings(members: &[Member<'_>]) -> Vec<CheckFinding> {
                 names(&dynamic)
             ),
         };
+        let model = dynamic.iter().find_map(|member| member.configuration);
+        let with_options = |member: &&Member<'_>| {
+            let finding = finding("tls-half-way", member).with_text("next", &next);
+            let Some(node) = member.configuration.filter(|_| member.configured == Some(Encryption::Off)) else {
+                return finding;
+            };
+            let options = [tls_options(member, model), vec![("socket.dynamic", Some("true"))]].concat();
+            finding.with_fix(node.provider.render_with_changes(&options))
+        };
         let unfinished = if plain.is_empty() || dynamic.is_empty() { dynamic } else { plain };
-        return unfinished.iter().map(|member| finding("tls-half-way", member).with_text("next", &next)).collect();
+        return unfinished.iter().map(with_options).collect();
     }
     // Enabling TLS takes a restart, so the running members keep what they have until the others have joined them.
     let is_in_use = |wanted| members.iter().any(|member| member.is_running() && member.encryption() == Some(wanted));
@@ -76,13 +85,19 @@ fn accept_plaintext(node: &NodeConfig, peers: &str) -> Option<Change> {
     Some(Change::AcceptPlaintext { edit, peers: peers.to_owned() })
 }
 
-/// Returns the instruction to give a member TLS files of its own, at the paths that `model` uses.
-fn enable_tls(member: &Member<'_>, model: Option<&NodeConfig>) -> Change {
+/// Returns the provider options that enable TLS on a member, with its own paths or else those of `model`.
+fn tls_options<'a>(member: &Member<'a>, model: Option<&'a NodeConfig>) -> Vec<(&'static str, Option<&'a str>)> {
     let mut options = vec![("socket.ssl", Some("yes"))];
     for key in ["socket.ssl_cert", "socket.ssl_key", "socket.ssl_ca"] {
         let own = member.configuration.and_then(|node| node.provider.get(key));
         options.push((key, own.or(model.and_then(|node| node.provider.get(key)))));
     }
+    options
+}
+
+/// Returns the instruction to give a member TLS files of its own, at the paths that `model` uses.
+fn enable_tls(member: &Member<'_>, model: Option<&NodeConfig>) -> Change {
+    let options = tls_options(member, model);
     let (place, paste) = match member.configuration {
         Some(node) => ("replace wsrep_provider_options with this line", node.provider.render_with_changes(&options)),
         None => {

@@ -396,6 +396,9 @@ impl<'a> FirstScreen<'a> {
             self.add_unknown_error(error);
         } else if let Some(node) = self.document.node_to_check() {
             self.add_state_evidence(node);
+            if let Some(departed) = self.document.departed_members().first() {
+                self.add_fix(&format!("If {} was removed on purpose, it needs no repair.", departed.node));
+            }
         }
     }
 
@@ -426,7 +429,7 @@ impl<'a> FirstScreen<'a> {
                     document.now.iter().any(|node| node.alive.is_some() || node.state == OperationalState::NonPrimary);
                 let text = match last_end.is_some_and(|event| event.kind == EventKind::Kill) && !has_survivor {
                     true => "No loss is proven, but a crash can lose the last commits.",
-                    false => "No loss is proven, but the evidence cannot rule one out.",
+                    false => "No loss is proven, but the evidence is incomplete.",
                 };
                 self.layout.add_text("DATA", Fact, text);
                 self.layout.add_text("DATA", Fact, self.describe_last_positions().unwrap_or_default());

@@ -382,12 +382,14 @@ impl<'a> FaultScope<'a> {
             let Some(start) = started.map(|position| Moment::new(model.logs(), log_id, position)) else { continue };
             let is_later =
                 if log_id == self.last.log { process.number > self.process } else { start.at > self.last.at };
+            let ends_before_provider =
+                failed_stage.is_some_and(|(had_provider, _)| had_provider) && process.provider_loaded.is_none();
             if !is_later {
                 failed_stage = Some(stage(process));
             } else if self.rule.has_tag(Tag::CheckedAfterJoin) && !process.synced {
                 continue;
             } else if failed_stage.is_some_and(|failed| stage(process) > failed)
-                || (could_recur(process) && has_other_cause(start))
+                || (could_recur(process) && !ends_before_provider && has_other_cause(start))
             {
                 return Some(start);
             }

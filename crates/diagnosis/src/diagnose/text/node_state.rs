@@ -117,7 +117,10 @@ pub(crate) fn record_exits<'a>(model: &mut ClusterModel<'a>, exits: &ExitsByNode
                 ExitCause::Abort => OperationalState::Aborted,
                 ExitCause::Stop if log.has_arbitrator_failed() => OperationalState::Aborted,
                 ExitCause::Stop => OperationalState::Stopped,
-                ExitCause::Systemd | ExitCause::Probe => continue,
+                ExitCause::Hang if model.node(cluster, name).is_some_and(NodeHistory::is_serving) => {
+                    OperationalState::Unreachable
+                }
+                ExitCause::Systemd | ExitCause::Probe | ExitCause::Hang => continue,
             };
             // The entrypoint of a container runs only when no server does.
             let is_of_entrypoint =

@@ -193,7 +193,8 @@ impl<'a> Replay<'_, 'a> {
             // The log may end before a departure that the peers have seen.
             let has_left = history.departure() == Some(OperationalState::Disconnected)
                 && self.model.saved_positions().iter().any(|saved| saved.node == history.name && saved.gtid.seqno >= 0);
-            if has_left {
+            // A server whose files were restored has been stopped for that.
+            if has_left || self.model.view_after_saved_one(history).is_some() {
                 self.end_membership(index, MemberEnd::Left);
             } else if let Some(current) = current.filter(has_died) {
                 self.end_membership(index, MemberEnd::death(current.start, self.nodes[index].process));

@@ -200,9 +200,9 @@ fn vote_lost_according_to_peers<'b>(node: &NodeHistory<'_>, ballots: &'b [Ballot
     let ballot = ballots.iter().rfind(is_loser)?;
     // A peer that is behind logs the loser's earlier states after the vote.
     let settled_at = ballot.at.map(|at| at + VOTE_TRIGGER_WINDOW);
-    let has_joined = node.intervals.iter().any(|interval| {
-        (interval.state.is_available() || interval.state == OperationalState::Joining) && interval.start.at > settled_at
-    });
+    // A start that has reached no primary component has left the data as it was.
+    let has_joined = node.primary_entries.iter().any(|entry| entry.at > settled_at)
+        || node.intervals.iter().any(|interval| interval.state.is_available() && interval.start.at > settled_at);
     if has_joined || ballot.expelled.contains(&node.name) {
         return None;
     }
