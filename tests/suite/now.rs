@@ -68,7 +68,8 @@ fn log_without_shutdown_is_healthy_only_if_a_peer_confirms_it() {
         // With both logs truncated, node1 may outlive every peer that could confirm it is alive. Node2 never does.
         assert_eq!(analyze_json(&truncated)["now"][1]["alive"], "peer", "{directory:?}");
         let text = run(&[truncated[0]], "--brief").text();
-        assert!(text.starts_with("INFO      No problems found; node1 was Synced at the end of the log\n"), "{text}");
+        assert!(text.starts_with("INFO      No errors found, but node2 and node3 left the cluster\n"), "{text}");
+        assert!(text.contains(" node1: Synced at the end of the log\n"), "{text}");
         assert!(text.contains("\nNOTE      The logs cannot confirm that node1 is still running."), "{text}");
         assert!(!text.contains("killed") && !text.contains("HEALTHY"), "{text}");
     }
@@ -362,7 +363,7 @@ fn brief_output_describes_each_node_correctly() {
         ),
         (vec![killed_log("11-24 07:00:00"), killed_log("11-24 07:00:01")], "On db1, db2: sudo journalctl --list-boots"),
         (vec![lines_at("11-24 08:00:00", &[START])], "db1 was still joining"),
-        (vec![lines_at("11-24 08:00:00", &[START, failed])], "db1: down since 08:00:00 (startup failed)"),
+        (vec![lines_at("11-24 08:00:00", &[START, failed])], "db1: down since 08:00:00 or earlier (startup failed)"),
         (vec![lines_at("11-24 08:00:00", &[START, SYNCED, ABORT])], "db1: down since 08:00:00 (aborted)"),
         (vec!["2026-11-24 08:14:19.100  INFO: Shifting JOINED -> SYNCED (TO: 5)\n".to_owned()], "pgrep -a garbd"),
     ] {

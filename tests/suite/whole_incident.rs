@@ -381,11 +381,7 @@ fn plan_says_how_to_continue_without_a_node_that_left_early() {
 #[test]
 fn node_that_accepts_one_peer_has_a_working_ca_file() {
     let expected = ["db1"];
-    assert_screen(
-        "one-certificate-of-the-old-ca",
-        &expected,
-        &["does not contain the cluster's CA", "option is not set"],
-    );
+    assert_screen("one-certificate-of-the-old-ca", &expected, &["does not contain its peers' CA", "option is not set"]);
 }
 
 #[test]
@@ -759,4 +755,16 @@ fn partition_does_not_hide_another_firewall_rule() {
 fn earlier_failure_of_a_start_does_not_clear_a_later_one() {
     let expected = ["gcache.sise", "permission denied"];
     assert_screen("provider-option-behind-a-wrong-owner", &expected, &[]);
+}
+
+#[test]
+fn second_server_that_aborts_does_not_end_the_member() {
+    let expected = ["db2: Synced", "promote timeout"];
+    assert_screen("second-server-beside-a-member", &expected, &["aborted)", "only for seconds", "Stop and repair"]);
+}
+
+#[test]
+fn same_mistake_on_members_is_named_before_it_is_repaired() {
+    let expected = ["is also on db3 and db4"];
+    assert_screen("option-file-pushed-to-all-members", &expected, &[]);
 }

@@ -5,8 +5,8 @@ use galera_rca_rules::schema::Severity;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::Diagnosis;
 use crate::history::LogPosition;
+use crate::{Diagnosis, Source};
 
 /// Whether data was lost or is at risk.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
@@ -64,8 +64,7 @@ impl DataReport {
         // An open warning can be about anything, and is no part of the incident.
         // A doubt about the overwritten data of another node would read as a consequence of this fault.
         let is_elsewhere = !loss.nodes.is_empty() && loss.nodes.iter().all(|node| !diagnosis.node.contains(node));
-        let is_unrelated =
-            loss.answer == DataAnswer::MayBeLost && is_elsewhere && diagnosis.source == crate::Source::Check;
+        let is_unrelated = loss.answer == DataAnswer::MayBeLost && is_elsewhere && diagnosis.source == Source::Check;
         (!is_cited && !is_unrelated && diagnosis.severity >= Severity::Error).then_some(note)
     }
 }

@@ -351,6 +351,7 @@ impl<'a> Collector<'a> {
         if let Some(sign) = AbsenceSign::of(event) {
             lifecycle::record_absence(&mut self.log, sign, EvidenceLine::new(position, text), self.times.previous_time);
         }
+        lifecycle::resume_earlier_server(&mut self.log, event);
         if matches!(event, Event::ServerStart { .. }) {
             self.start_process(file, line, event, time, record, in_window);
         } else if matches!(event, Event::ArbitratorStart { .. }) {

@@ -294,7 +294,8 @@ impl Situation {
             let mut others = nodes.iter().filter(|other| other.name != starting.name);
             !state.has_unseen_members
                 && others.all(|other| {
-                    other.condition == Condition::Down && (other.is_observed || other.runs.last == LastRun::Stopped)
+                    let has_logged_end = other.runs.last == LastRun::Stopped || other.runs.failed_starts > 0;
+                    other.condition == Condition::Down && (other.is_observed || has_logged_end)
                 })
         };
         let is_starting = |node: &Node| {

@@ -57,7 +57,7 @@ fn one_plan_repairs_all_nodes_and_channels_before_it_starts_a_joiner() {
         ("arbitrator-left-without-tls", "Fix garb, Restart garb"),
         ("expired-after-the-last-log-line", "server-cert.pem db1 db2 db3, ReloadTls db1 db2 db3"),
         ("files-replaced-without-reload", "ReloadTls db2 db3, Start db1"),
-        ("ok-tls-being-enabled", ""),
+        ("ok-tls-being-enabled", "Fix db2 db3"),
         ("one-node-of-another-ca", "Bootstrap db1, ca.pem db2, server-cert.pem db2, Start db2, Start db3"),
         ("reload-on-the-wrong-node", "ca.pem db3, ReloadTls db3"),
         ("sst-certificates-expired-on-all", "Stop db3, sst-cert.pem db1 db2 db3, Start db3"),

@@ -22,7 +22,7 @@ use galera_rca_node::catalog::Catalog;
 use galera_rca_node::configuration::Configuration;
 use galera_rca_node::container::{Container, DescriptionLine};
 use galera_rca_node::host_facts::HostFacts;
-use galera_rca_node::state_file::NIL_STATE_UUID;
+use galera_rca_node::state_file::{NIL_STATE_UUID, SavedView};
 use galera_rca_node::status::{StatusSnapshot, parse_snapshots};
 use galera_rca_rules::command::platform::Platform;
 use galera_rca_rules::tables::stall::StallRuleSet;
@@ -121,7 +121,7 @@ pub struct NodeFiles {
     /// The catalogs that `collect` has saved, each with the name of its node.
     pub catalogs: Vec<(String, Arc<Catalog>)>,
     /// The view in each `gvwstate.dat`, with the name of its node.
-    pub saved_views: Vec<(String, galera_rca_node::state_file::SavedView)>,
+    pub saved_views: Vec<(String, SavedView)>,
     /// TLS files that were given directly instead of through an option file.
     pub tls: Vec<TlsFileSet>,
     /// What `collect` has recorded about TLS on each host.

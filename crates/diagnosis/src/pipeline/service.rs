@@ -189,7 +189,7 @@ fn describe_relay(model: &ClusterModel<'_>) -> Option<String> {
 }
 
 /// Returns the nodes that serve only until Pacemaker stops them again: it has rejected their last starts, or an open
-/// failure of its agent is on a node that is in service at this moment.
+/// failure of its agent has recurred on a node that is in service at this moment.
 fn nodes_restarted_by_pacemaker<'d>(model: &ClusterModel<'_>, document: &'d Document) -> Vec<&'d str> {
     let is_in_loop = |node: &&NodeHistory<'_>| {
         let Some(end) = model.end_time().filter(|_| node.live.is_refused_by_supervisor()) else { return false };
@@ -202,7 +202,9 @@ fn nodes_restarted_by_pacemaker<'d>(model: &ClusterModel<'_>, document: &'d Docu
         |found: &&Diagnosis| found.effect.is_some() && found.tags.contains(&Tag::PacemakerAgent) && !found.is_symptom();
     let mut names = Vec::new();
     for status in &document.now {
-        let is_at_fault = document.diagnoses.iter().filter(is_of_agent).any(|found| found.node.contains(&status.node));
+        let mut failures = document.diagnoses.iter().filter(is_of_agent);
+        let is_at_fault =
+            failures.any(|found| found.node.contains(&status.node) && (found.count > 1 || found.source != Source::Log));
         if looping.contains(&status.node) || (is_at_fault && status.displayed_state().is_available()) {
             names.push(status.node.as_str());
         }

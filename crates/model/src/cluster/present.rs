@@ -165,7 +165,8 @@ impl<'a> ClusterModel<'a> {
             return unproven;
         }
         // `collect` does not ask an arbitrator for its state, but a running one would have met the waiting nodes.
-        let is_awaited = |wait: &RecoveryWait<'_>| wait.missing.iter().any(|member| member.name == node.name);
+        let is_gone = |member: &MissingMember<'_>| member.name == node.name && member.absence != Absence::Unreachable;
+        let is_awaited = |wait: &RecoveryWait<'_>| wait.missing.iter().any(is_gone);
         if node.is_arbitrator && self.recovery_waits().iter().any(is_awaited) {
             return PresentState { state: OperationalState::Unreachable, ..unproven };
         }

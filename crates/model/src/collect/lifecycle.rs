@@ -5,7 +5,7 @@ use galera_rca_log::parse::event::Event;
 use galera_rca_log::parse::line_prefix::{Level, Producer, parse_line_prefix};
 use galera_rca_log::parse::server;
 use galera_rca_log::parse::timestamp::Timestamp;
-use galera_rca_log::parse::vocabulary::ProcessEnding;
+use galera_rca_log::parse::vocabulary::{MemberState, ProcessEnding};
 use galera_rca_log::quotation::Quotations;
 
 use crate::facts::LogFact;
@@ -108,6 +108,17 @@ pub(crate) fn restart_without_start_line(log: &mut Log, event: &Event, position:
     process.availability.awaits_first_primary = true;
     process.observe(event, position);
     add_process(log, process);
+}
+
+/// Continues with the earlier server if `event` shows that it still runs. A second server on the same data directory writes
+/// to the same log and aborts before it connects, so a later state change of a member cannot be its own.
+pub(crate) fn resume_earlier_server(log: &mut Log, event: &Event) {
+    let is_of_member = matches!(event, Event::Shift { from: MemberState::Synced | MemberState::Donor, .. });
+    let is_second_server =
+        |last: &ServerProcess| last.start_seen && last.ending == ProcessEnding::Abort && last.provider_loaded.is_none();
+    if is_of_member && log.processes.last().is_some_and(is_second_server) {
+        add_process(log, ServerProcess::before_log());
+    }
 }
 
 fn add_process(log: &mut Log, process: ServerProcess) {

@@ -77,7 +77,7 @@ impl Planner<'_> {
         let are_all = candidates.len() == self.nodes.len();
         for node in &candidates {
             let start = self.with_holds_released(steps.start(node, None).joining(2));
-            self.record(Steps::unless_bootstrapped(start, are_all));
+            self.record(Steps::unless_bootstrapped(start, node, are_all));
         }
         if self.rejoin().is_continue() {
             self.start_arbitrators();

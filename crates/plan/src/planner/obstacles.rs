@@ -1,6 +1,5 @@
 //! Removes whatever would stop a start before that start, whether or not a log has reported it yet.
 
-use galera_rca_readiness::repair::Change;
 use galera_rca_readiness::{Obstacle, Stage};
 use galera_rca_rules::schema::{RemedyKind, Risk};
 use galera_rca_rules::tables::{RunbookStage, TakesEffect};
@@ -74,7 +73,9 @@ fn is_in_the_way(obstacle: &Obstacle, step: &Step, is_on_member: bool) -> bool {
         Action::Start | Action::Restart => is_own || (is_on_member && (is_kept_out || (is_mutual && !needs_restart))),
         Action::Wait => !needs_restart && !is_mutual && (is_kept_out || (is_own && !obstacle.is_latent)),
         // A person chooses the node, so it can be any.
-        Action::Bootstrap if step.nodes.is_empty() => obstacle.blocks == Stage::Start || needs_restart,
+        Action::Bootstrap if step.nodes.is_empty() => {
+            obstacle.blocks == Stage::Start || needs_restart || obstacle.fails.prerequisite().needs_network
+        }
         // The first member cannot be restarted until another has joined, so it must be able to accept one.
         Action::Bootstrap => {
             is_own
@@ -91,8 +92,7 @@ fn repeats_fault(obstacle: &Obstacle, repairs: &Repairs) -> bool {
         !other.is_latent
             || repairs.state.nodes.iter().any(|node| other.is_on(&node.name) && node.condition == Condition::Down)
     };
-    obstacle.is_latent
-        && matches!(obstacle.repair.change, Change::SetOption(_))
+    obstacle.is_latent_option()
         && repairs.obstacles.iter().any(|other| other.check_id == obstacle.check_id && is_repaired(other))
 }
 

@@ -158,12 +158,14 @@ impl Steps<'_> {
 
     /// Turns the `start` of a candidate into one that is skipped on the node that a person has bootstrapped. `are_all`
     /// means that every data node is a candidate.
-    pub(crate) fn unless_bootstrapped(start: Step, are_all: bool) -> Step {
+    pub(crate) fn unless_bootstrapped(start: Step, node: &Node, are_all: bool) -> Step {
         let text =
             "Start the server, unless it is the one that you have bootstrapped. If it has ever run without Galera, \
                     save its data first."
                 .to_owned();
-        Step { text, ..start }.outlined(if are_all {
+        Step { text, ..start }.outlined(if node.holds.contains(&Hold::PacemakerStopped) {
+            "Start Pacemaker on {nodes} (pcs cluster start), which starts the server."
+        } else if are_all {
             "Start the other nodes, one at a time."
         } else {
             "Unless it is that node, start {nodes}."

@@ -95,6 +95,23 @@ impl<'a> Causes<'a> {
         let later = trigger.split_off(trigger.iter().take_while(|event| is_earlier(event)).count());
         Self { trigger, faults, later }
     }
+
+    /// Names the members whose option files have the mistake of the headline too, which explains why FIX edits them.
+    pub(super) fn describe_repeated_mistakes(&self, document: &Document) -> Option<String> {
+        let headline = document.headline_diagnosis().filter(|headline| headline.effect.is_some())?;
+        let mut names = Vec::new();
+        for node in document.repairs.state.nodes.iter().filter(|node| node.condition.accepts_connections()) {
+            let has_mistake = document.repairs.obstacles.iter().any(|obstacle| {
+                obstacle.check_id == headline.rule && obstacle.is_latent_option() && obstacle.is_on(&node.name)
+            });
+            if has_mistake && !self.faults.iter().any(|fault| fault.node.contains(&node.name)) {
+                names.push(node.name.as_str());
+            }
+        }
+        let list = format_name_list(&names);
+        (!names.is_empty())
+            .then(|| format!("The mistake in the headline is also on {list}, and takes effect at the next start."))
+    }
 }
 
 /// Says that Pacemaker has not tried to start the servers that are down, unless a diagnosis or its own state says why.
@@ -109,8 +126,8 @@ pub(super) fn describe_idle_pacemaker(document: &Document) -> Option<String> {
     let names = Vec::from_iter(nodes.iter().filter(|node| node.may_be_held()).map(|node| node.name.as_str()));
     (!names.is_empty()).then(|| {
         format!(
-            "Pacemaker has not started the server on {} again. It may be stopped or in maintenance mode, or the resource may be \
-             disabled or banned; pcs status shows which.",
+            "Pacemaker has not started the server on {} again. Pacemaker may be stopped or in maintenance mode, or the \
+             resource may be disabled or banned; pcs status shows which.",
             format_name_list(&names)
         )
     })
@@ -118,9 +135,9 @@ pub(super) fn describe_idle_pacemaker(document: &Document) -> Option<String> {
 
 /// Returns whether a diagnosis is no failure yet, but is in the way of a node that has to join.
 fn hinders_joiner(document: &Document, diagnosis: &Diagnosis) -> bool {
-    let is_rebuilt =
-        |name: &str| document.repairs.state.nodes.iter().any(|node| node.name == name && node.unique.is_some());
-    let is_on_joiner = diagnosis.nodes().all(is_rebuilt);
+    let nodes = document.repairs.state.nodes.iter();
+    let joiners = Vec::from_iter(nodes.filter(|node| node.unique.is_some() || !node.condition.accepts_connections()));
+    let is_on_joiner = diagnosis.nodes().all(|name| joiners.iter().any(|node| node.name == name));
     let mut obstacles =
         document.repairs.obstacles.iter().filter(|obstacle| is_on_joiner || !obstacle.keeps_out.is_empty());
     diagnosis.effect.is_none()

@@ -220,6 +220,7 @@ impl<'a> FirstScreen<'a> {
         }
         entries.extend(causes.faults.iter().take(MAX_FAULTS).map(|fault| self.describe_fault(fault)));
         entries.extend(causes::describe_idle_pacemaker(self.document).map(|text| vec![Paragraph::prose(text)]));
+        entries.extend(causes.describe_repeated_mistakes(self.document).map(|text| vec![Paragraph::prose(text)]));
         self.has_several_causes = entries.len() > 1;
         for (number, mut paragraphs) in (1..).zip(entries) {
             let number = if self.has_several_causes { format!("{number}. ") } else { String::new() };

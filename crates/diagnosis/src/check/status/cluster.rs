@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use galera_rca_node::state_file::NIL_STATE_UUID;
 use galera_rca_node::status::StatusSnapshot;
 use galera_rca_rules::schema::CaptureType;
+use galera_rca_text::prose::format_name_list;
 
 use crate::check::CheckFinding;
 
@@ -64,7 +65,7 @@ fn check_same_history(members: &[&StatusSnapshot]) -> Option<CheckFinding> {
     for (snapshot, uuid) in members.iter().filter_map(|snapshot| Some((snapshot, snapshot.text(name)?))) {
         by_uuid.entry(uuid).or_default().push(&snapshot.node);
     }
-    let clusters = Vec::from_iter(by_uuid.values().map(|nodes| galera_rca_text::prose::format_name_list(nodes)));
+    let clusters = Vec::from_iter(by_uuid.values().map(|nodes| format_name_list(nodes)));
     let finding = joint_finding("status-two-clusters", members, name);
     (clusters.len() > 1).then(|| finding.with_text("clusters", clusters.join(", and another has ")))
 }
