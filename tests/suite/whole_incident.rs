@@ -765,6 +765,30 @@ fn second_server_that_aborts_does_not_end_the_member() {
 
 #[test]
 fn same_mistake_on_members_is_named_before_it_is_repaired() {
-    let expected = ["is also on db3 and db4"];
+    let expected = ["The option files of db3 set wsrep_node_address", "The option files of db4 call it db2"];
     assert_screen("option-file-pushed-to-all-members", &expected, &[]);
+}
+
+#[test]
+fn refused_handshake_is_not_blamed_on_a_member_that_dies_later() {
+    let expected = ["db3 is trying to join"];
+    assert_screen("wrong-cluster-name-before-two-kills", &expected, &["db1 is trying to join", "On db1, set"]);
+}
+
+#[test]
+fn ban_is_read_from_the_records_of_another_host() {
+    let expected = ["The server on db1 is not running", "CN=other-ca"];
+    assert_screen("ban-of-a-host-that-was-not-collected", &expected, &["Check the host, firewall"]);
+}
+
+#[test]
+fn journal_shows_the_time_zone_of_a_rotated_log() {
+    let expected = ["health check cannot log in"];
+    assert_screen("rotated-log-in-another-time-zone", &expected, &["while db2 was Primary"]);
+}
+
+#[test]
+fn frozen_member_of_a_saved_view_is_not_called_down() {
+    let expected = ["journal.log:334"];
+    assert_screen("frozen-member-of-a-saved-view", &expected, &["db3, which are down"]);
 }

@@ -26,6 +26,8 @@ pub struct Block {
     pub origins: Vec<LineOrigin>,
     /// The server that wrote these lines. `None` stands for the first or only server of the input.
     pub server: Option<SourceServer>,
+    /// The UTC offset of the host in seconds, if it was removed from the times in `origins`.
+    pub host_offset: Option<i32>,
 }
 
 impl Block {
@@ -41,7 +43,7 @@ impl Block {
         let rest = DecodedLines { text: pending.text.split_off(cut), origins: lines };
         let complete = std::mem::replace(pending, rest);
         let first_line = complete.origins.first().map_or(1, |line| line.raw_line);
-        Some(Self { text: complete.text, first_line, origins: complete.origins, server: None })
+        Some(Self { text: complete.text, first_line, origins: complete.origins, ..Self::default() })
     }
 
     /// Splits the block at byte offset `start`, which must be the start of a line, and returns the second part.
@@ -49,6 +51,7 @@ impl Block {
         let lines_before = memchr::memchr_iter(b'\n', &self.text[..start]).count();
         let inner = self.origins.split_off(lines_before.min(self.origins.len()));
         Self {
+            host_offset: None,
             text: self.text.split_off(start),
             first_line: self.first_line + lines_before as u64,
             origins: inner,

@@ -239,7 +239,9 @@ impl<'a> Collector<'a> {
         if !has_only_boots {
             self.log.last_time = in_server_zone(scanned.last_timestamp).or(self.times.last_hit).or(self.log.last_time);
         }
-        self.log.local_offset = self.times.local_offset;
+        // A journal in UTC may have been converted, so it says nothing about the zone of the server.
+        let host_offset = scanned.block.host_offset.filter(|offset| *offset != 0);
+        self.log.local_offset = self.times.local_offset.or(host_offset).or(self.log.local_offset);
         if let Some(log_file) = self.log.files.get_mut(file) {
             (log_file.first_time, log_file.last_time) =
                 (in_server_zone(log_file.first_time), in_server_zone(log_file.last_time));

@@ -261,15 +261,14 @@ impl ServerProcess {
     }
 
     /// Returns whether `event` repeats the shutdown message just seen. Percona's server logs it twice within
-    /// milliseconds.
+    /// milliseconds. A server can also log it in the middle of its crash report, when it is no shutdown.
     pub(crate) fn is_duplicate_shutdown(&self, event: &Event, now: Option<Timestamp>) -> bool {
         if !matches!(event, Event::ShutdownStart { .. }) {
             return false;
         }
-        let began = self
-            .ended
-            .and_then(|position| position.time)
-            .filter(|_| self.stopping && self.ending == ProcessEnding::Running);
+        let began = self.ended.and_then(|position| position.time).filter(|_| {
+            (self.stopping && self.ending == ProcessEnding::Running) || self.ending == ProcessEnding::Crash
+        });
         let seconds = began.zip(now).map(|(began, now)| (now.utc_or_local() - began.utc_or_local()).num_seconds());
         seconds.is_some_and(|seconds| (0..=DUPLICATE_SHUTDOWN_SECONDS).contains(&seconds))
     }

@@ -169,6 +169,11 @@ impl FailedOperation {
 }
 
 impl PacemakerResource {
+    /// Returns the location constraint that keeps the resource off the node that Pacemaker calls `node`.
+    pub fn ban_of(&self, node: &str) -> Option<&String> {
+        self.constraints.iter().find(|constraint| constraint.split(' ').eq(["rsc_location", node, "-INFINITY"]))
+    }
+
     /// Returns whether Pacemaker has quorum and keeps checking the servers, so that `nodes` is up to date.
     pub fn is_monitored(&self) -> bool {
         let is_paused =

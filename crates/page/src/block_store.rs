@@ -131,6 +131,6 @@ impl BlockRef for CompressedBlockRef {
             .ok_or(io::Error::other("this log was analyzed but is too large to display; use galera-rca open"))?;
         let mut text = lz4_flex::block::decompress_size_prepended(&bytes).or(Err(io::ErrorKind::InvalidData))?;
         let inner = deserialize_origins(&text.split_off(self.text_length))?;
-        Ok(Block { text, origins: inner, first_line: self.first_line, server: None })
+        Ok(Block { text, origins: inner, first_line: self.first_line, ..Block::default() })
     }
 }

@@ -3,6 +3,7 @@
 //! The outline decides nothing. It lists the steps of the plan in order, each as its [`Outline`] says.
 
 use galera_rca_model::cluster::history::Reason;
+use galera_rca_readiness::Obstacle;
 use galera_rca_readiness::repair::Change;
 use galera_rca_rules::schema::{RemedyKind, Risk};
 use galera_rca_rules::tables::RunbookStage;
@@ -48,12 +49,23 @@ pub struct OutlineItem {
     /// How many of the first `lines` are known to be shell commands.
     #[serde(default)]
     pub command_count: usize,
+    /// What its steps change, if they are repairs.
+    #[serde(skip)]
+    pub changes: Vec<Change>,
 }
 
 impl FixOutline {
     /// Creates an outline that has one piece of advice.
     pub fn advice(text: String, risk: Risk, lines: Vec<String>) -> Self {
-        Self::new(vec![OutlineItem { action: Action::Fix, text, nodes: Vec::new(), risk, lines, command_count: 0 }])
+        Self::new(vec![OutlineItem {
+            action: Action::Fix,
+            text,
+            nodes: Vec::new(),
+            risk,
+            lines,
+            command_count: 0,
+            changes: Vec::new(),
+        }])
     }
 
     fn new(items: Vec<OutlineItem>) -> Self {
@@ -74,6 +86,12 @@ impl FixOutline {
     pub fn first_repair(&self) -> Option<&OutlineItem> {
         use Action::{Inspect, Protect, Stop, StopWrites};
         self.items.iter().find(|item| !matches!(item.action, Protect | Inspect | Stop | StopWrites))
+    }
+
+    /// Returns whether an item makes the change that removes `obstacle`.
+    pub fn repairs(&self, obstacle: &Obstacle) -> bool {
+        let mut items = self.items.iter().filter(|item| item.changes.contains(&obstacle.repair.change));
+        items.any(|item| item.nodes.iter().any(|node| obstacle.is_on(node)))
     }
 
     /// Outlines a plan. Returns `None` if it only examines and protects the cluster.
@@ -154,7 +172,8 @@ fn outline(steps: &[Step]) -> Vec<OutlineItem> {
         // The words of these items say what they risk.
         let risk = if step.risk == Risk::Restart && step.action != Action::Fix { Risk::Low } else { step.risk };
         let (text, nodes) = (describe(step, &nodes), nodes.into_iter().cloned().collect());
-        items.push(OutlineItem { action: step.action, text, nodes, risk, lines, command_count });
+        let changes = group.iter().filter_map(|(_, step)| step.change().cloned()).collect();
+        items.push(OutlineItem { action: step.action, text, nodes, risk, lines, command_count, changes });
     }
     items
 }

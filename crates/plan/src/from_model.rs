@@ -21,6 +21,7 @@ use galera_rca_node::configuration::ServerSettings;
 use galera_rca_node::container::DEFAULT_DATADIRS;
 use galera_rca_node::state_file::NIL_STATE_UUID;
 use galera_rca_node::storage::Storage;
+use galera_rca_node::supervision::Hold;
 use galera_rca_text::printable::sanitize;
 use galera_rca_text::timestamp::ReportTimestamp;
 
@@ -311,6 +312,9 @@ impl NodeReader<'_> {
             node.has_unused_rsync_sst = self.model.has_unused_rsync_sst(history);
             node.has_placeholder_name = !log.is_named_after_host();
             node.is_data_in_cluster = self.data_history(history).is_some_and(|data| data.is_contained(history.name));
+        } else if let Some((supervision, record)) = self.model.pacemaker_record(history) {
+            let ban = supervision.pacemaker.as_ref().and_then(|resource| resource.ban_of(&record.name));
+            node.holds.extend(ban.map(|_| Hold::Banned));
         }
         let is_standalone = history.present_state() == Some(OperationalState::Standalone);
         if (!is_standalone || node.unique.is_some()) && history.log.is_some() && self.model.was_last_member(history) {

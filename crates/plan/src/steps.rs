@@ -993,7 +993,7 @@ impl<'a> Steps<'a> {
 
     /// Asks why a node is out of the cluster, because no input is from it.
     pub(crate) fn examine_unseen(node: &Node) -> Step {
-        let text = "Find out why this node is out, because its log is missing. Check that the host is up and that no firewall \
+        let text = "Find out why this node is out, which the input does not show. Check that the host is up and that no firewall \
                     blocks TCP ports 4567, 4568 and 4444. Run `galera-rca` on its error log, and repair what that reports.";
         Step::new(Rejoin, Action::Inspect, text)
             .outlined("Check the host, firewall and log of {nodes}, and repair them.")

@@ -98,11 +98,6 @@ pub struct Obstacle {
 }
 
 impl Obstacle {
-    /// Returns whether it is a wrong option that has an exact correction and has not caused a failure yet.
-    pub fn is_latent_option(&self) -> bool {
-        self.is_latent && matches!(self.repair.change, Change::SetOption(_))
-    }
-
     /// Returns whether the obstacle is on the node with this escaped name.
     pub fn is_on(&self, node: &str) -> bool {
         self.repair.nodes.iter().any(|own| own == node)

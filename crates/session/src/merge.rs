@@ -352,6 +352,7 @@ impl<'a> LogMerger<'a> {
                     && !matches!(line, MergeLineKind::Server(Some(_)))
                     && self.last_server_time.is_none_or(|latest| latest.offset.is_none())
                 {
+                    out.host_offset = origin.envelope_time.and_then(|timestamp| timestamp.offset);
                     origin.envelope_time = origin.envelope_time.map(|timestamp| Timestamp::local(timestamp.time));
                 }
                 out.text.extend_from_slice(source.current_line());

@@ -29,7 +29,7 @@ pub(super) fn findings(model: &ClusterModel<'_>) -> Vec<CheckFinding> {
     let mut findings = Vec::new();
     for node in model.nodes() {
         let Some(supervision) = node.live.supervision else {
-            findings.extend(failed_start_elsewhere(model, node));
+            findings.extend(failed_start_elsewhere(model, node).or_else(|| ban_elsewhere(model, node)));
             continue;
         };
         let Some(resource) = &supervision.pacemaker else { continue };
@@ -55,6 +55,16 @@ pub(super) fn findings(model: &ClusterModel<'_>) -> Vec<CheckFinding> {
         findings.push(finding.with_text("reason", describe(hold)));
     }
     findings
+}
+
+/// Reports the ban of a node which was not collected, according to the records on another host.
+fn ban_elsewhere(model: &ClusterModel<'_>, node: &NodeHistory<'_>) -> Option<CheckFinding> {
+    let (supervision, record) = model.pacemaker_record(node).filter(|(_, record)| record.role.is_none())?;
+    let resource = supervision.pacemaker.as_ref()?;
+    let ban = resource.ban_of(&record.name)?;
+    let members = [Member { node, supervision, resource }];
+    let finding = finding_for("pacemaker-keeps-server-stopped", model, &members, |_| supervision.cite(ban));
+    Some(CheckFinding { prevents_start: true, ..finding.with_text("reason", describe(Hold::Banned)) })
 }
 
 /// Reports that Pacemaker fails to start a node which was not collected, according to its records on another host.

@@ -340,7 +340,14 @@ impl<'a> ClusterEvents<'a> {
                 log.processes.last().filter(|last| last.is_followed_by_boot()).and_then(|last| last.absence.as_ref());
             boot.map_or(log.end_time(), |boot| log.cluster_time(boot.last_alive))
         });
-        Some(Moment { at: last.at.max(log_end).max(node.final_lost_tail().map(|tail| tail.last_seen)), ..last })
+        let own_log = self.model.log_of(node).filter(|_| node.log == Some(last.log));
+        let position =
+            own_log.and_then(|log| log.processes.last()?.last_output()).map_or(last.position, |line| line.position);
+        Some(Moment {
+            at: last.at.max(log_end).max(node.final_lost_tail().map(|tail| tail.last_seen)),
+            position,
+            ..last
+        })
     }
 
     /// Returns the seqno with which the server of an interval left the primary component, as its own log shows it.

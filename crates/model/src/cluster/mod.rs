@@ -324,10 +324,14 @@ impl<'a> ClusterModel<'a> {
         let at = line.at?;
         let mut candidates = Vec::new();
         for node in self.nodes_of(self.logs[line.log].cluster) {
-            let left = node.outages_from(line).next().and_then(|outage| outage.start.at).filter(|left| *left <= at);
+            // The peers can log the departure of a restarted node just after its first new connection.
+            let latest = if node.log.is_none() { at + thresholds::CLOCK_SKEW } else { at };
+            let left = node.outages_from(line).next().and_then(|outage| outage.start.at).filter(|left| *left <= latest);
             // A server that its own log shows to be stopped connects to nobody.
-            let is_stopped =
-                node.log.is_some() && node.interval_at(at).is_some_and(|own| own.state == OperationalState::Stopped);
+            let is_stopped = self.log_of(node).zip(node.interval_at(at)).is_some_and(|(log, own)| {
+                let has_stayed_down = node.live.is_not_running() && log.end_time() <= left;
+                own.state == OperationalState::Stopped || has_stayed_down
+            });
             if (left.is_some() && !is_stopped) || node.log.is_none() {
                 candidates.push((node, left));
             }

@@ -260,7 +260,8 @@ impl<'a> ClusterModel<'a> {
         let Some((current, own_log)) = node.and_then(|node| node.current().zip(self.log_of(node))) else {
             return if record.was_refused && !has_timeouts { Absence::Down } else { Absence::Unknown };
         };
-        if current.state == OperationalState::Unreachable && !record.was_refused {
+        let has_process = node.is_some_and(|node| node.live.present.is_some() && !node.live.is_not_running());
+        if current.state == OperationalState::Unreachable && (has_process || !record.was_refused) {
             return Absence::Unknown;
         }
         if current.state.has_ended() || current.state == OperationalState::Stopping {

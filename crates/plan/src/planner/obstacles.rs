@@ -1,5 +1,6 @@
 //! Removes whatever would stop a start before that start, whether or not a log has reported it yet.
 
+use galera_rca_readiness::repair::Change;
 use galera_rca_readiness::{Obstacle, Stage};
 use galera_rca_rules::schema::{RemedyKind, Risk};
 use galera_rca_rules::tables::{RunbookStage, TakesEffect};
@@ -41,7 +42,7 @@ fn insert_repairs(repairs: &Repairs, earlier: &[Step], planned: Vec<Step>) -> Ve
                 obstacle.is_on(&node.name) && !step.nodes.contains(&node.name) && is_member(node, &result)
             };
             let members = Vec::from_iter(repairs.state.nodes.iter().filter(is_serving));
-            let is_last_chance = step.action == Action::Verify && repeats_fault(obstacle, repairs);
+            let is_last_chance = step.action == Action::Verify && repeats_fault(obstacle, repairs, &result);
             if !is_last_chance && !is_in_the_way(obstacle, &step, !members.is_empty()) {
                 continue;
             }
@@ -87,12 +88,13 @@ fn is_in_the_way(obstacle: &Obstacle, step: &Step, is_on_member: bool) -> bool {
 }
 
 /// Returns whether a member has the same mistake that keeps another node out, with an exact edit for its next start.
-fn repeats_fault(obstacle: &Obstacle, repairs: &Repairs) -> bool {
+fn repeats_fault(obstacle: &Obstacle, repairs: &Repairs, earlier: &[Step]) -> bool {
     let is_repaired = |other: &Obstacle| {
-        !other.is_latent
-            || repairs.state.nodes.iter().any(|node| other.is_on(&node.name) && node.condition == Condition::Down)
+        (obstacle.is_latent && !other.is_latent)
+            || earlier.iter().any(|step| step.change() == Some(&other.repair.change))
     };
-    obstacle.is_latent_option()
+    repairs.state.nodes.iter().any(|node| obstacle.is_on(&node.name) && node.condition.accepts_connections())
+        && matches!(obstacle.repair.change, Change::SetOption(_))
         && repairs.obstacles.iter().any(|other| other.check_id == obstacle.check_id && is_repaired(other))
 }
 

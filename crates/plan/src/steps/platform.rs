@@ -364,8 +364,8 @@ impl Steps<'_> {
         let mut step = Step { run: [run, step.run.clone()].concat(), ..step };
         let outlines = [
             (Hold::PacemakerStopped, "Start Pacemaker on {nodes} (pcs cluster start), which starts the server."),
-            (Hold::Standby, "Start {nodes} by ending the standby (pcs node unstandby)."),
-            (Hold::Banned, "Start {nodes} by clearing the ban (pcs resource clear)."),
+            (Hold::Standby, "End the standby (pcs node unstandby) to start {nodes}."),
+            (Hold::Banned, "Clear the ban (pcs resource clear) to start {nodes}."),
         ];
         if let Some((_, outline)) =
             outlines.iter().find(|(hold, _)| step.action == Action::Start && node.holds.contains(hold))

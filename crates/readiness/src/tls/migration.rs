@@ -48,11 +48,19 @@ pub(super) fn group_findings(members: &[Member<'_>]) -> Vec<CheckFinding> {
         };
         let model = dynamic.iter().find_map(|member| member.configuration);
         let with_options = |member: &&Member<'_>| {
+            let options = [tls_options(member, model), vec![("socket.dynamic", Some("true"))]].concat();
+            if member.configuration.is_none() && member.configured == Some(Encryption::Off) {
+                let next = format!(
+                    "On {}, install the CA file, a certificate and its key, add these options to GALERA_OPTIONS \
+                     (/etc/default/garb), and restart garbd. Only then remove socket.dynamic, with a rolling restart.",
+                    member.name
+                );
+                return finding("tls-half-way", member).with_text("next", &next).with_fix(join_options(&options));
+            }
             let finding = finding("tls-half-way", member).with_text("next", &next);
             let Some(node) = member.configuration.filter(|_| member.configured == Some(Encryption::Off)) else {
                 return finding;
             };
-            let options = [tls_options(member, model), vec![("socket.dynamic", Some("true"))]].concat();
             finding.with_fix(node.provider.render_with_changes(&options))
         };
         let unfinished = if plain.is_empty() || dynamic.is_empty() { dynamic } else { plain };
@@ -95,15 +103,18 @@ fn tls_options<'a>(member: &Member<'a>, model: Option<&'a NodeConfig>) -> Vec<(&
     options
 }
 
+/// Returns the options that have a value, in the syntax of garbd.
+fn join_options(options: &[(&str, Option<&str>)]) -> String {
+    let pairs = options.iter().filter_map(|(key, value)| Some(format!("{key}={}", (*value)?)));
+    Vec::from_iter(pairs).join(";")
+}
+
 /// Returns the instruction to give a member TLS files of its own, at the paths that `model` uses.
 fn enable_tls(member: &Member<'_>, model: Option<&NodeConfig>) -> Change {
     let options = tls_options(member, model);
     let (place, paste) = match member.configuration {
         Some(node) => ("replace wsrep_provider_options with this line", node.provider.render_with_changes(&options)),
-        None => {
-            let pairs = options.iter().filter_map(|(key, value)| Some(format!("{key}={}", (*value)?)));
-            ("add these options to GALERA_OPTIONS", Vec::from_iter(pairs).join(";"))
-        }
+        None => ("add these options to GALERA_OPTIONS", join_options(&options)),
     };
     let text =
         format!("Enable TLS. Install the cluster's CA file and the node's own certificate and key, and {place}.");

@@ -40,7 +40,7 @@ impl<'a> Causes<'a> {
         let mut faults = Vec::from_iter(headline);
         if headline.is_some_and(|first| first.effect.is_some()) {
             faults.extend(document.further_faults().filter(|fault| !is_told_by_event(fault)));
-            faults.extend(document.diagnoses.iter().filter(|warning| hinders_joiner(document, warning)));
+            faults.extend(document.diagnoses.iter().filter(|warning| hinders_recovery(document, warning)));
         }
         let began = |fault: &Diagnosis| document.start_of(fault).map(ReportTimestamp::instant);
         faults.sort_by_key(|fault| (began(fault).is_none(), began(fault)));
@@ -95,23 +95,6 @@ impl<'a> Causes<'a> {
         let later = trigger.split_off(trigger.iter().take_while(|event| is_earlier(event)).count());
         Self { trigger, faults, later }
     }
-
-    /// Names the members whose option files have the mistake of the headline too, which explains why FIX edits them.
-    pub(super) fn describe_repeated_mistakes(&self, document: &Document) -> Option<String> {
-        let headline = document.headline_diagnosis().filter(|headline| headline.effect.is_some())?;
-        let mut names = Vec::new();
-        for node in document.repairs.state.nodes.iter().filter(|node| node.condition.accepts_connections()) {
-            let has_mistake = document.repairs.obstacles.iter().any(|obstacle| {
-                obstacle.check_id == headline.rule && obstacle.is_latent_option() && obstacle.is_on(&node.name)
-            });
-            if has_mistake && !self.faults.iter().any(|fault| fault.node.contains(&node.name)) {
-                names.push(node.name.as_str());
-            }
-        }
-        let list = format_name_list(&names);
-        (!names.is_empty())
-            .then(|| format!("The mistake in the headline is also on {list}, and takes effect at the next start."))
-    }
 }
 
 /// Says that Pacemaker has not tried to start the servers that are down, unless a diagnosis or its own state says why.
@@ -133,17 +116,22 @@ pub(super) fn describe_idle_pacemaker(document: &Document) -> Option<String> {
     })
 }
 
-/// Returns whether a diagnosis is no failure yet, but is in the way of a node that has to join.
-fn hinders_joiner(document: &Document, diagnosis: &Diagnosis) -> bool {
-    let nodes = document.repairs.state.nodes.iter();
-    let joiners = Vec::from_iter(nodes.filter(|node| node.unique.is_some() || !node.condition.accepts_connections()));
-    let is_on_joiner = diagnosis.nodes().all(|name| joiners.iter().any(|node| node.name == name));
+/// Returns whether a diagnosis is no failure yet, but FIX repairs it, or it is in the way of a node that has to join.
+fn hinders_recovery(document: &Document, diagnosis: &Diagnosis) -> bool {
+    if diagnosis.effect.is_some() || diagnosis.is_resolved() {
+        return false;
+    }
+    let is_rebuilt =
+        |name: &str| document.repairs.state.nodes.iter().any(|node| node.name == name && node.unique.is_some());
     let mut obstacles =
-        document.repairs.obstacles.iter().filter(|obstacle| is_on_joiner || !obstacle.keeps_out.is_empty());
-    diagnosis.effect.is_none()
-        && !diagnosis.is_resolved()
-        && obstacles
-            .any(|obstacle| obstacle.check_id == diagnosis.rule && diagnosis.nodes().all(|node| obstacle.is_on(node)))
+        document.repairs.obstacles.iter().filter(|obstacle| {
+            obstacle.check_id == diagnosis.rule && diagnosis.nodes().all(|node| obstacle.is_on(node))
+        });
+    obstacles.any(|obstacle| {
+        document.fix.as_ref().is_some_and(|fix| fix.repairs(obstacle))
+            || !obstacle.keeps_out.is_empty()
+            || diagnosis.nodes().all(is_rebuilt)
+    })
 }
 
 /// Returns the number of events up to the bootstrap that created the cluster. They are the usual steps of an installation.

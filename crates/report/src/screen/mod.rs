@@ -220,7 +220,6 @@ impl<'a> FirstScreen<'a> {
         }
         entries.extend(causes.faults.iter().take(MAX_FAULTS).map(|fault| self.describe_fault(fault)));
         entries.extend(causes::describe_idle_pacemaker(self.document).map(|text| vec![Paragraph::prose(text)]));
-        entries.extend(causes.describe_repeated_mistakes(self.document).map(|text| vec![Paragraph::prose(text)]));
         self.has_several_causes = entries.len() > 1;
         for (number, mut paragraphs) in (1..).zip(entries) {
             let number = if self.has_several_causes { format!("{number}. ") } else { String::new() };
@@ -426,8 +425,9 @@ impl<'a> FirstScreen<'a> {
                 let last_end = events.rfind(|event| {
                     event.kind == EventKind::Kill || (event.kind == EventKind::Stop && event.seqno.is_some())
                 });
-                let has_survivor =
-                    document.now.iter().any(|node| node.alive.is_some() || node.state == OperationalState::NonPrimary);
+                let has_survivor = document.now.iter().any(|node| {
+                    (node.alive.is_some() && !node.awaits_primary) || node.state == OperationalState::NonPrimary
+                });
                 let text = match last_end.is_some_and(|event| event.kind == EventKind::Kill) && !has_survivor {
                     true => "No loss is proven, but a crash can lose the last commits.",
                     false => "No loss is proven, but the evidence is incomplete.",

@@ -63,9 +63,12 @@ fn peer_at_fault(model: &ClusterModel<'_>, table: &RuleTable, rule_match: &RuleM
     let only_lost = lost.first().filter(|_| lost.len() == 1).map(|name| (*name).to_owned());
     let only_absent = || Some(model.only_absent_member(rule_match.span(model)?.first)?.to_owned());
     // Members that are connected make no handshakes, so a refused one is not that of a member that is lost afterward.
-    let is_handshake =
-        table.rule(rule_match.rule).is_some_and(|compiled| compiled.rule.known_tags().any(|tag| tag == Tag::Tls));
-    let by_membership = || if is_handshake { only_absent().or(only_lost) } else { only_lost.or_else(only_absent) };
+    let rule = table.rule(rule_match.rule).map(|compiled| &compiled.rule);
+    let by_membership = || match rule {
+        Some(rule) if rule.known_tags().any(|tag| tag == Tag::Tls) => only_absent().or(only_lost),
+        Some(rule) if rule.fails.is_some() => only_absent(),
+        _ => only_lost.or_else(only_absent),
+    };
     let name = captured.or_else(|| transfer_counterpart(table, model, rule_match)).or_else(by_membership);
     name.map(|name| BlamedNode::named(model, &name)).unwrap_or_default()
 }
