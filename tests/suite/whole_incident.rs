@@ -66,7 +66,10 @@ fn copied_address_names_the_donor() {
     assert_screen(
         "donor-has-the-same-address",
         &["db1 has the same address"],
-        &["db2 has the same", "db3 has the same"],
+        &[
+            "On db3, wsrep_node_address is not set, so the server takes the address of its first interface. db2",
+            "db3 has the same",
+        ],
     );
 }
 

@@ -10,7 +10,7 @@ use chrono::{NaiveDateTime, TimeDelta};
 use galera_rca_log::parse::event::{Event, GaleraId};
 use galera_rca_log::parse::vocabulary::ProcessEnding;
 
-use super::{ClusterModel, Moment, NodeHistory, Span};
+use super::{Basis, ClusterModel, Moment, NodeHistory, Span};
 use crate::identity::id::first_group;
 use crate::ids::{ClusterId, LogId, logs_with_ids};
 use crate::log::Log;
@@ -260,7 +260,8 @@ impl<'a> ClusterModel<'a> {
         let Some((current, own_log)) = node.and_then(|node| node.current().zip(self.log_of(node))) else {
             return if record.was_refused && !has_timeouts { Absence::Down } else { Absence::Unknown };
         };
-        let has_process = node.is_some_and(|node| node.live.present.is_some() && !node.live.is_not_running());
+        // `collect` has found a process that does not answer, so the refusals are those of another member.
+        let has_process = current.basis == Basis::Live;
         if current.state == OperationalState::Unreachable && (has_process || !record.was_refused) {
             return Absence::Unknown;
         }
