@@ -323,9 +323,9 @@ fn data_statement(trace: &Trace<'_>) -> Option<DataStatement> {
         let nodes: Vec<&str> = trace.change.as_ref().map_or_else(failing, |change| change.affected_now.clone());
         let names = format_name_list(&nodes);
         let text = if may_have_wrong_rows(trace) {
-            format!("Data may differ: the rows on {names} may be missing or wrong, although all nodes are Synced.")
+            format!("Data may differ: the rows on {names} may be missing or wrong, even on a Synced node.")
         } else {
-            format!("Data may differ: the definitions or accounts on {names} differ, although all nodes are Synced.")
+            format!("Data may differ: the definitions or accounts on {names} differ, even on a Synced node.")
         };
         (DataAnswer::MayDiffer, nodes, text)
     } else {
