@@ -15,6 +15,10 @@ use crate::support::{Sandbox, read_sample, repo_root, run_command};
 /// The incidents whose bundle has another diagnosis, by name, each with the reason.
 const EXCEPTIONS: &[(&str, &str)] = &[
     ("seed-1202", NO_CERTIFICATES),
+    ("seed-2002", NO_CERTIFICATES),
+    ("members-have-lost-their-uuids", NO_CERTIFICATES),
+    ("new-certificate-for-a-waiting-server", NO_CERTIFICATES),
+    ("sst-port-behind-a-partition", NO_ADDRESSES),
     ("arbitrator-left-without-tls", NO_CERTIFICATES),
     ("backup-restored-behind-a-firewall", NO_ADDRESSES),
     ("faults-behind-missing-wsrep-on", NO_ADDRESSES),
