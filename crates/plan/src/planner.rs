@@ -60,6 +60,7 @@ fn continue_with_recommendation(first: &mut Plan, observed: &ClusterState, repai
     let Some(kept) = decision.recommended.clone() else { return };
     let (mut observed, mut repairs) = (observed.clone(), repairs.clone());
     (observed.choices.keep, repairs.state.choices.keep) = (Some(kept.clone()), Some(kept.clone()));
+    let before_steps = observed.clone();
     for node in observed.nodes.iter_mut().chain(&mut repairs.state.nodes) {
         if earlier.iter().any(|step| step.action == Action::Stop && step.nodes.contains(&node.name)) {
             node.condition = Condition::Down;
@@ -77,11 +78,14 @@ fn continue_with_recommendation(first: &mut Plan, observed: &ClusterState, repai
             _ => earlier.iter().any(is_same),
         }
     };
-    decision.offers_continuation = true;
-    first.continuation.push(Steps::introduce_kept_data(&kept));
+    let mut continuation = vec![Steps::introduce_kept_data(&kept)];
     for mut step in next.steps.into_iter().filter(|step| !is_done(step)) {
         step.branches.retain(|branch| !branch.is_default);
-        first.continuation.push(Step { stage: step.stage.max(RunbookStage::Rejoin), ..step });
+        continuation.push(Step { stage: step.stage.max(RunbookStage::Rejoin), ..step });
+    }
+    match safety::check(&before_steps, &[earlier, &continuation[..]].concat()) {
+        Ok(()) => (decision.offers_continuation, first.continuation) = (true, continuation),
+        Err(violation) => tracing::debug!("plan: the continuation for {kept} is not safe: {}", violation.missing),
     }
 }
 

@@ -29,7 +29,7 @@ impl Steps<'_> {
         let uuid = self.state.state_uuid.as_deref().and_then(|uuid| shell_word(uuid, CaptureType::Uuid));
         let (uuid, seqno, name) = (uuid.unwrap_or_default(), best.seqno().unwrap_or(-1), &best.name);
         let recover = self.shell(&node.name).commands(Operation::PrintRecoveredPosition).concat();
-        let compare = format!(r#"awk -F': ?' '{{ print }} $2 == "{uuid}" && $3 <= {seqno} {{ print "included" }}'"#);
+        let compare = format!(r#"awk -F': ?' '{{ print }} $2 == "{uuid}" && $3 >= 0 && $3 <= {seqno} {{ print "included" }}'"#);
         let text = format!("Check that the data is not ahead of {name}, which is at seqno {seqno}.");
         let step = Step::new(Rejoin, Action::Inspect, text).outlined("Check that no newer data is on {nodes}.");
         let step = Step { runs_recovery: true, ..step.on_node(NodeRole::Joiner, node) };
