@@ -115,7 +115,7 @@ impl Log {
 
     /// Returns whether the server has not been Synced since it last started an SST script. The script creates its PID
     /// file before the transfer is requested.
-    pub(crate) fn has_interrupted_sst_script(&self) -> bool {
+    pub fn has_interrupted_sst_script(&self) -> bool {
         let last = self.event_log.events.iter().rfind(|timed| matches!(timed.event, Event::SstRun { .. }));
         last.is_some_and(|script| !self.was_synced_from(script.process))
     }

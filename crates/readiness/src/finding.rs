@@ -42,6 +42,8 @@ pub struct CheckFinding {
     pub endangers_data: bool,
     /// The typed change that repairs the problem, if the check knows it.
     pub change: Option<Change>,
+    /// The changes that must precede the fix, in order, if the repair has several stages.
+    pub preparations: Vec<crate::repair::Repair>,
     /// The other nodes that cannot join because of the problem.
     pub keeps_out: Vec<String>,
     /// What the TLS files are used for, if the finding is about such files.

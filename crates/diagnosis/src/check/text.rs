@@ -75,6 +75,11 @@ impl FindingText for CheckText {
                 fix.set_repair(obstacle.repair.clone());
             }
         }
+        for (index, repair) in self.values.preparations.iter().enumerate() {
+            let Some(mut step) = diagnosis.remedy.last().cloned() else { break };
+            step.set_repair(repair.clone());
+            diagnosis.remedy.insert(index, step);
+        }
         diagnosis
     }
 }

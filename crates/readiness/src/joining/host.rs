@@ -87,17 +87,22 @@ fn check_sandbox(member: &Member<'_>) -> Option<CheckFinding> {
     Some(finding.with_repair(Change::AllowHomeDirectories { unit: unit.clone() }))
 }
 
-/// Reports a redo log that has disappeared since the server last ran. After a failed start, its log says so itself.
+/// Reports a redo log that has disappeared from the data directory of a former member.
 fn check_redo_log(member: &Member<'_>) -> Option<CheckFinding> {
-    let (host, log) = (&member.config.host, member.log?);
-    // Earlier releases create the file again after a clean shutdown.
-    let needs_file = latest_server_version(log)?.series() >= "10.8".parse().ok()?;
+    let (host, history) = (&member.config.host, member.history?);
+    // Earlier releases create the file again after a clean shutdown. A rotated log may have lost the release.
+    let logged = member.log.and_then(latest_server_version).map(|version| version.series());
+    let needs_file = logged.or(member.config.series())? >= "10.8".parse().ok()?;
+    // An SST deletes the file before it sends another.
+    if member.log.is_some_and(|log| log.has_interrupted_sst_script()) {
+        return None;
+    }
+    let was_member = history.intervals.iter().any(|interval| interval.state.is_available());
     let has_data = ["ibdata1", "grastate.dat"].iter().all(|name| host.data_file(name).is_some());
     let is_missing =
         host.data_file("ib_logfile0").is_none() && member.config.server.get("innodb_log_group_home_dir").is_none();
     let finding = member.finding("redo-log-not-in-datadir").with_line(&host.data_entries.as_ref()?.line);
-    (needs_file && has_data && is_missing && log.last_process()?.synced && member.history?.live.is_not_running())
-        .then_some(finding)
+    (needs_file && has_data && is_missing && was_member && history.live.is_not_running()).then_some(finding)
 }
 
 fn check_owner(member: &Member<'_>) -> Option<CheckFinding> {

@@ -8,6 +8,7 @@ use std::cmp::Reverse;
 use chrono::{DateTime, Utc};
 use galera_rca_node::certificate::{CertError, Certificate, build_path, validate_chain};
 use galera_rca_rules::schema::CaptureType;
+use galera_rca_rules::tables::TakesEffect;
 use galera_rca_text::node_names::NodeNames;
 use galera_rca_text::printable::sanitize;
 use galera_rca_text::prose::format_name_list;
@@ -17,7 +18,7 @@ use super::single_node::{chain_findings, check_expires_soon};
 use super::table::Acceptance;
 use super::{ParsedTlsFiles, TlsPurpose, ValidityWindow};
 use crate::finding::CheckFinding;
-use crate::repair::Change;
+use crate::repair::{Change, Repair};
 
 /// The files of one purpose on all members that verify their peers. Members are identified by their index.
 pub(super) struct Trust<'a> {
@@ -210,16 +211,31 @@ fn check_ca_rotation(nodes: &[&ParsedTlsFiles], window: ValidityWindow) -> Optio
     let has_new = |node: &ParsedTlsFiles| node.ca_certificates.contains(newest);
     let uses_new = |node: &ParsedTlsFiles| root(node).as_ref() == Some(newest);
     let holder = nodes.iter().find(|node| has_new(node))?;
-    let next = if nodes.iter().all(|node| has_new(node)) {
-        format!("Give {} a certificate from the new CA.", names_where(false, &uses_new))
-    } else {
-        format!(
-            "Add the new CA to the CA file on {}. Only then replace the certificates.",
-            names_where(false, &has_new)
-        )
-    };
-    let finding = holder.files.finding("certificate-authority-change").with_text("next", next);
-    let finding = CheckFinding { node: node_names(nodes.iter().copied()), ..finding }
+    let mut preparations = Vec::new();
+    let untrusting = Vec::from_iter(nodes.iter().copied().filter(|node| !has_new(node)));
+    for node in &untrusting {
+        let (path, source) = (&node.files.effective_ca_file().path, &holder.files.effective_ca_file().path);
+        let text = format!(
+            "Append '{}' to {path}, and keep the old CA. It is in {source} on {}.",
+            newest.subject, holder.files.node
+        );
+        preparations.push(manual_repair(&[node], &text));
+    }
+    preparations.push(manual_repair(nodes, "Run FLUSH SSL to load both CAs. Restart any garbd."));
+    let unchanged = Vec::from_iter(nodes.iter().copied().filter(|node| !uses_new(node)));
+    for node in &unchanged {
+        let change = Change::ReplaceCertificate {
+            certificate: sanitize(&node.files.certificate.path),
+            key: sanitize(&node.files.key.as_ref().unwrap_or(&node.files.certificate).path),
+            ca_file: sanitize(&node.files.effective_ca_file().path),
+            issuer: sanitize(&newest.subject),
+            untrusted_issuer: None,
+        };
+        preparations.push(repair_on(&[node], change));
+    }
+    preparations.push(manual_repair(nodes, "Run FLUSH SSL again, to load the certificates."));
+    let finding = holder.files.finding("certificate-authority-change");
+    let finding = CheckFinding { node: node_names(nodes.iter().copied()), preparations, ..finding }
         .with_value("old", &oldest.subject, CaptureType::Text)
         .with_value("new", &newest.subject, CaptureType::Text)
         .with_value("with", names_where(true, &has_new), CaptureType::Text)
@@ -228,6 +244,15 @@ fn check_ca_rotation(nodes: &[&ParsedTlsFiles], window: ValidityWindow) -> Optio
         .with_value("unchanged", names_where(false, &uses_new), CaptureType::Text);
     let (file, line) = holder.locate(|certificate| certificate == newest);
     Some(file.cite(finding, line, &format!("{}, valid from {}", newest.subject, newest.not_before)))
+}
+
+fn repair_on(nodes: &[&ParsedTlsFiles], change: Change) -> Repair {
+    let nodes = nodes.iter().map(|node| sanitize(&node.files.node)).collect();
+    Repair { nodes, change, takes_effect: TakesEffect::AtOnce }
+}
+
+fn manual_repair(nodes: &[&ParsedTlsFiles], instruction: &str) -> Repair {
+    repair_on(nodes, Change::Manual { text: sanitize(instruction), paste: String::new() })
 }
 
 fn node_names<'a>(nodes: impl Iterator<Item = &'a ParsedTlsFiles<'a>>) -> NodeNames {
