@@ -720,7 +720,7 @@ fn member_that_has_missed_a_death_is_not_called_synced() {
 
 #[test]
 fn second_cluster_is_traced_to_the_unit() {
-    let expected = ["db1, db2 and db3, which are not all in the same cluster", "systemd passes --wsrep-new-cluster"];
+    let expected = ["separate sides (db1 and db2; db3)", "systemd passes --wsrep-new-cluster"];
     assert_screen("unit-bootstraps-an-empty-node", &expected, &["decide which history"]);
 }
 
@@ -794,4 +794,78 @@ fn journal_shows_the_time_zone_of_a_rotated_log() {
 fn frozen_member_of_a_saved_view_is_not_called_down() {
     let expected = ["journal.log:334"];
     assert_screen("frozen-member-of-a-saved-view", &expected, &["db3, which are down"]);
+}
+
+#[test]
+fn bootstrap_loop_is_a_state_of_its_own() {
+    let expected =
+        ["db3: started and stopped by Pacemaker in a loop", "exist only on db3", "bootstrap the highest seqno"];
+    assert_screen("bootstrap-loop-beside-a-missing-log", &expected, &["shut down cleanly"]);
+}
+
+#[test]
+fn records_of_pacemaker_show_a_bootstrap_loop() {
+    let expected = ["db3: started and stopped by Pacemaker in a loop", "check_passwd", "by 22:45:53"];
+    assert_screen("bootstrap-loop-of-an-uncollected-node", &expected, &["Check that db3 is not Primary"]);
+}
+
+#[test]
+fn flag_of_one_node_does_not_rebuild_another() {
+    let expected = ["Save and clear the data of db2"];
+    assert_screen("safe-flag-beside-an-unseen-member", &expected, &["data of db1"]);
+}
+
+#[test]
+fn failed_collection_is_no_cause_of_a_departure() {
+    let expected = ["orderly departure", "Start db1"];
+    assert_screen("orderly-departure-of-an-unreachable-host", &expected, &["No data could be collected"]);
+}
+
+#[test]
+fn accepted_connections_tell_a_freeze_from_a_death() {
+    let expected = ["db2 appears to be frozen"];
+    assert_screen("frozen-peer-accepts-connections", &expected, &["OOM killer"]);
+}
+
+#[test]
+fn old_gcache_is_repaired_beside_the_loss() {
+    let expected = ["Move galera.cache on db3 aside"];
+    assert_screen("old-gcache-after-a-fork", &expected, &["Restart db3"]);
+}
+
+#[test]
+fn listing_shows_a_missing_redo_log() {
+    let expected = ["db1 has ibdata1 but no ib_logfile0"];
+    assert_screen("redo-log-missing-with-a-rotated-log", &expected, &[]);
+}
+
+#[test]
+fn logs_show_the_second_cluster_of_a_listed_node() {
+    let expected = ["separate sides (db1 and db2; db3)", "decided to keep the data of db1"];
+    assert_screen("listed-node-founds-a-second-cluster", &expected, &["No problems found"]);
+}
+
+#[test]
+fn shared_address_is_found_behind_another_fault() {
+    let expected = ["10.0.2.15, but db1 has that address"];
+    assert_screen("same-first-interface-before-any-transfer", &expected, &[]);
+}
+
+#[test]
+fn members_of_the_old_component_are_checked_and_rejoined() {
+    let expected = ["no server on db1 and db2 is Primary", "Save and clear the data of db1 and db2"];
+    assert_screen("bootstrap-without-two-dead-members", &expected, &[]);
+}
+
+#[test]
+fn refused_handshakes_are_no_partition() {
+    let expected = ["not trusted by db2"];
+    assert_screen("refused-arbitrator-costs-the-quorum", &expected, &["The network is partitioned"]);
+}
+
+#[test]
+fn rotation_is_finished_in_stages() {
+    let expected =
+        ["1. On db2 and db3: Append 'CN=ca-91400'", "3. On db1, db2 and db3: Replace /etc/mysql/tls/cert.pem"];
+    assert_screen("rotation-in-its-first-stage", &expected, &[]);
 }

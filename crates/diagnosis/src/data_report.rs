@@ -189,6 +189,11 @@ impl ReportWriter<'_> {
             (Reason::OtherComponent, _) if !self.history.sides.is_empty() && !self.have_closed_providers(nodes) => {
                 format!("{names} {is} in a second primary component, with {writes}.")
             }
+            (Reason::OtherComponent, _) if !most.is_some_and(|most| matches!(most.writes, Writes::Proven { .. })) => {
+                format!(
+                    "{with_seqnos} ran in another primary component. The logs show no write there, but any would be missing from the cluster."
+                )
+            }
             (Reason::OtherComponent, _) => {
                 format!("{with_seqnos} ran in another primary component, and {has} {writes}.")
             }
@@ -291,7 +296,7 @@ impl ReportWriter<'_> {
         names.dedup();
         let may_be_ahead = doubts.iter().any(|doubt| matches!(doubt, Doubt::UnknownPosition(_)));
         let text = format!(
-            "the logs do not show whether transactions were lost. {request}{}",
+            "the logs show no loss, but cannot rule one out. {request}{}",
             crash.map_or("", |_| crashes::LAST_SECOND)
         );
         self.statement(DataAnswer::Unknown, &names, &text, std::iter::empty(), may_be_ahead || self.is_after_outage())
@@ -351,7 +356,9 @@ impl ReportWriter<'_> {
         let outages = || self.model.nodes_of(self.cluster).flat_map(|node| &node.outages);
         let ends = outages().filter(|outage| outage.start.at <= line.at).filter_map(|outage| outage.end?.at);
         let end = ends.max().max(line.at);
-        outages().all(|outage| !outage.has_failure || outage.start.at <= end)
+        // The deaths of members can be recorded after their last lines, so no incident is over until a node has returned.
+        let has_no_return = outages().filter_map(|outage| outage.end).all(|end| end.at < line.at);
+        has_no_return || outages().all(|outage| !outage.has_failure || outage.start.at <= end)
     }
 
     fn statement(

@@ -39,6 +39,9 @@ pub struct NodeStatus {
     /// For `joining`: true if the server has found only nodes without quorum, or none at all.
     #[serde(skip)]
     pub awaits_primary: bool,
+    /// True if Pacemaker keeps starting and stopping the server, so that `state` is only that of one moment.
+    #[serde(skip)]
+    pub is_in_restart_loop: bool,
     /// For `unknown`: a member whose loss the node would have logged if it were still running.
     #[serde(skip)]
     pub missed_loss: Option<String>,
@@ -85,6 +88,7 @@ impl NodeStatus {
             since,
             may_have_begun_earlier: false,
             awaits_primary: false,
+            is_in_restart_loop: false,
             missed_loss: None,
             proof,
             own_log: true,
@@ -136,6 +140,9 @@ impl NodeStatus {
     /// Describes the state, its start time and a qualifier, as in `down since 07:49:14 (crashed)`. The date is included
     /// unless it is that of `end`, the end of the logs.
     pub fn describe(&self, end: Option<ReportTimestamp>) -> String {
+        if self.is_in_restart_loop {
+            return self.describe_briefly();
+        }
         let is_unknown = self.state == OperationalState::Unknown;
         if let Some((last, at)) = self.state_seen_by_peer().zip(self.since) {
             return format!(
@@ -167,6 +174,9 @@ impl NodeStatus {
 
     /// Describes the state without the time.
     pub fn describe_briefly(&self) -> String {
+        if self.is_in_restart_loop {
+            return "started and stopped by Pacemaker in a loop".to_owned();
+        }
         if let Some(last) = self.available_state_at_log_end() {
             return match &self.missed_loss {
                 Some(member) => format!("probably down (the log ends without the loss of {member})"),

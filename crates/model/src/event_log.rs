@@ -352,7 +352,12 @@ mod tests {
     }
 
     fn timeout(peer: usize) -> Event {
-        Event::PeerTimeout { peer: format!("peer{peer}").as_str().into(), address: "".into(), period: "PT3S".into() }
+        Event::PeerTimeout {
+            peer: format!("peer{peer}").as_str().into(),
+            address: "".into(),
+            period: "PT3S".into(),
+            is_connected: false,
+        }
     }
 
     fn record(track: &mut EventLog, mut event: Event, line: u64, second: i64) {

@@ -57,4 +57,5 @@ pub mod template;
 pub mod thresholds;
 pub mod time_zone;
 pub mod transfer_peers;
+mod unanswered_links;
 pub mod versions;

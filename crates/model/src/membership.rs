@@ -12,6 +12,7 @@ use super::copy_on_write::PagedQueue;
 use super::identity::id::{is_known_name, is_nil_uuid, is_same_id};
 use super::process::{LinePosition, ServerProcess};
 use crate::retention::{Omissions, StepNumber};
+use crate::unanswered_links::UnansweredLinks;
 
 /// Number of the latest members whose departure is kept, however old it is.
 const MAX_REMEMBERED_MEMBERS: usize = 64;
@@ -86,6 +87,7 @@ pub struct Membership {
     backup_client: Option<CompactString>,
     /// The peers to which the link has failed and not recovered, with how they would depart.
     failing_links: Vec<Departure>,
+    pub(crate) unanswered_links: UnansweredLinks,
     /// The node has noticed that a peer is missing. It logs this about a second before it names the peer.
     is_relaying: bool,
     /// The running server still asks for relaying, even if it has installed views since it began to.
@@ -99,6 +101,7 @@ pub struct Membership {
 impl Membership {
     /// Updates the records from an event of `process`.
     pub(crate) fn observe(&mut self, event: &Event, position: LinePosition, process: &ServerProcess, step: StepNumber) {
+        self.unanswered_links.observe(event, position);
         let change = match event {
             Event::GcommView {
                 status: status @ (ViewStatus::Primary | ViewStatus::NonPrimary),

@@ -155,6 +155,16 @@ impl PacemakerNode {
         self.failures.iter().find(is_start).filter(|_| !self.is_promoted())
     }
 
+    /// Returns whether the server keeps starting, and the agent's first health check keeps failing.
+    pub fn keeps_failing_first_check(&self) -> bool {
+        self.role.is_some() && self.fail_count > 1 && self.failed_start().is_some_and(FailedOperation::is_first_check)
+    }
+
+    /// Returns whether the agents have chosen this node for the bootstrap.
+    pub fn is_bootstrap_node(&self) -> bool {
+        value_of(&self.attributes, "bootstrap") == Some("true")
+    }
+
     /// Returns whether Pacemaker last found the server there in a primary component.
     pub fn is_promoted(&self) -> bool {
         self.role.as_deref() == Some("Promoted")
@@ -162,6 +172,11 @@ impl PacemakerNode {
 }
 
 impl FailedOperation {
+    /// Returns whether the server has started, and the agent has then not found it in a primary component.
+    pub fn is_first_check(&self) -> bool {
+        self.reason == "Failed initial monitor action"
+    }
+
     /// Returns whether the operation took too long. Pacemaker 2.1 writes `Timed Out`, and 3.0 writes `Timed out`.
     pub fn has_timed_out(&self) -> bool {
         self.status.eq_ignore_ascii_case("timed out")

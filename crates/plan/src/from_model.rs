@@ -56,7 +56,7 @@ impl ClusterState {
         let groups = model.related_nodes(is_excluded);
         let mut unique = unique_data(model, &groups);
         if groups.len() > 1 {
-            state.add_other_clusters(model, &groups, &mut unique);
+            state.add_other_clusters(model, &groups);
         }
         contest_first_data(model, &mut unique);
         state.add_platforms(model);
@@ -67,6 +67,9 @@ impl ClusterState {
         let position = model.data_histories().first().and_then(|(_, history)| history.position.as_ref());
         state.state_uuid = position.map(|gtid| gtid.uuid.to_string());
         state.parted_at = parting_time(model, &unique);
+        if let Some(kept) = state.kept_node().map(|node| node.name.clone()) {
+            state.keep(&kept);
+        }
 
         state.add_gaps(model, sources);
         if let Some(decision) = sources.decision {
@@ -127,12 +130,7 @@ impl ClusterState {
 
     /// Records that the logs are from several clusters. If they may be meant to be one, `--keep`
     /// says which of them the others must join.
-    fn add_other_clusters(
-        &mut self,
-        model: &ClusterModel<'_>,
-        groups: &[RelatedNodes<'_>],
-        unique: &mut BTreeMap<String, UniqueData>,
-    ) {
+    fn add_other_clusters(&mut self, model: &ClusterModel<'_>, groups: &[RelatedNodes<'_>]) {
         let mut clusters: Vec<Vec<String>> = Vec::new();
         for group in groups {
             let nodes = model.nodes_of(group.id).filter(|node| group.members.contains(node.name));
@@ -143,16 +141,19 @@ impl ClusterState {
             self.choices.keep = model.only_side_with_data(groups).map(|node| sanitize(node.name));
             self.is_keep_inferred = self.choices.keep.is_some();
         }
-        let (Some(keep), true) = (&self.choices.keep, may_be_one) else {
-            self.gaps.push(EvidenceGap::SeveralClusters { clusters, may_be_one });
-            return;
+        let serving = |group: &RelatedNodes<'_>| {
+            let nodes =
+                model.data_nodes_of(group.id).filter(|node| group.members.contains(node.name) && node.is_serving());
+            Vec::from_iter(nodes.map(|node| sanitize(node.name)))
         };
-        let origin = Origin::History { reason: Reason::OtherUuid, is_likely: true };
-        for (index, nodes) in clusters.iter().enumerate().filter(|(_, nodes)| !nodes.contains(keep)) {
-            for node in nodes {
-                unique.entry(node.clone()).or_insert(UniqueData::contested(origin, Side::Group(index)));
-            }
-        }
+        let mut sides = Vec::from_iter(groups.iter().map(serving));
+        sides.sort_by_key(Vec::len);
+        let are_related = may_be_one && groups.iter().all(|group| group.id == groups[0].id);
+        let recommended = match &sides[..] {
+            [.., second, largest] if are_related && largest.len() > second.len() => largest.first().cloned(),
+            _ => None,
+        };
+        self.gaps.push(EvidenceGap::SeveralClusters { clusters, may_be_one, recommended });
     }
 
     fn add_platforms(&mut self, model: &ClusterModel<'_>) {
@@ -263,6 +264,7 @@ impl NodeReader<'_> {
             last_view: if self.has_serving_node { LastView::default() } else { self.model.last_view_of(history) },
             is_missing_from_cluster: !present.has_own_evidence
                 && (present.state, present.last_state) == (OperationalState::Unknown, None),
+            is_in_bootstrap_loop: self.model.is_in_bootstrap_loop(history),
             is_host_unreachable: self.sources.unreachable_hosts.contains(&history.name),
             ..Node::default()
         };

@@ -59,7 +59,8 @@ fn continue_with_recommendation(first: &mut Plan, observed: &ClusterState, repai
     };
     let Some(kept) = decision.recommended.clone() else { return };
     let (mut observed, mut repairs) = (observed.clone(), repairs.clone());
-    (observed.choices.keep, repairs.state.choices.keep) = (Some(kept.clone()), Some(kept.clone()));
+    observed.keep(&kept);
+    repairs.state.keep(&kept);
     let before_steps = observed.clone();
     for node in observed.nodes.iter_mut().chain(&mut repairs.state.nodes) {
         if earlier.iter().any(|step| step.action == Action::Stop && step.nodes.contains(&node.name)) {
@@ -327,7 +328,7 @@ impl Situation {
             Self::Undecided
         } else if has(Condition::NonPrimary) && !is_restarted {
             if quorum::needs_full_stop(state, nodes) { Self::Stopped } else { Self::QuorumLost }
-        } else if has_stopped_after_unseen_nodes(state, nodes) {
+        } else if has_stopped_after_unseen_nodes(state, nodes) || nodes.iter().any(|node| node.is_in_bootstrap_loop) {
             Self::Stopped
         } else if nodes.iter().any(|node| node.is_host_unreachable) {
             Self::HostsMissing
@@ -462,6 +463,7 @@ impl Planner<'_> {
     /// Stops further damage: a restart of the last member, a restart loop, and writes to data that will be replaced.
     fn isolate(&mut self) {
         let (state, steps) = (self.state, self.steps);
+        self.rule_out_old_component();
         if let [last] = self.select(|node| node.condition.is_member()).as_slice()
             && last.condition == Condition::Member
             && !last.is_refused_by_supervisor
@@ -526,6 +528,30 @@ impl Planner<'_> {
         };
         for node in self.select(must_stop_writes) {
             self.push(steps.stop_writes(&node));
+        }
+    }
+
+    /// Checks that the nodes whose logs end in an earlier primary component are no longer in it, and then stops them.
+    fn rule_out_old_component(&mut self) {
+        let is_left_behind = |node: &Node| {
+            node.condition == Condition::PresumedMember
+                && node.has_missed_death
+                && node.unique.is_some()
+                && !node.is_contested()
+        };
+        let nodes = self.select(is_left_behind);
+        for node in &nodes {
+            let check =
+                self.steps.check_not_primary(node).outlined("Continue only if no server on {nodes} is Primary.");
+            self.push(Step { stage: RunbookStage::Isolate, ..check });
+        }
+        for node in nodes {
+            let absent = Node { condition: Condition::Unreachable, ..node };
+            self.push(self.steps.stop(
+                &absent,
+                RunbookStage::Isolate,
+                ", so that it cannot rejoin before its data is saved",
+            ));
         }
     }
 
@@ -1014,8 +1040,10 @@ impl Planner<'_> {
             self.push(steps.stop_arbitrator(arbitrator));
         }
         // Each attempt of a manager to bootstrap the chosen node moves it further ahead, which does not change the choice.
-        let is_in_bootstrap_loop =
-            |node: &Node| node.name == chosen.name && node.runs.has_tried_bootstrap && node.is_refused_by_supervisor;
+        let is_in_bootstrap_loop = |node: &Node| {
+            node.name == chosen.name
+                && (node.is_in_bootstrap_loop || (node.runs.has_tried_bootstrap && node.is_refused_by_supervisor))
+        };
         for node in state.nodes.iter().filter(|node| !is_in_bootstrap_loop(node)) {
             steps.check_position(node).into_iter().for_each(|step| self.push(step));
         }

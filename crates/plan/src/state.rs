@@ -75,7 +75,12 @@ pub struct OperatorChoices {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum EvidenceGap {
     /// The logs are from clusters that have never shared a view or a history. Each has a list of its nodes.
-    SeveralClusters { clusters: Vec<Vec<String>>, may_be_one: bool },
+    SeveralClusters {
+        clusters: Vec<Vec<String>>,
+        may_be_one: bool,
+        /// A node of the cluster with the most members in service, if the others look like bootstraps by mistake.
+        recommended: Option<String>,
+    },
     /// Peers saw the node as a member after its log ends.
     StaleLog { node: String },
     /// A node stayed primary without quorum, and no log of this node of the other side covers that time.
@@ -150,6 +155,8 @@ pub struct Node {
     pub are_holds_known: bool,
     /// Whether Pacemaker has rejected its last start. It then keeps starting and stopping the server.
     pub is_refused_by_supervisor: bool,
+    /// Whether Pacemaker keeps bootstrapping and stopping it, which shows that no other node is Primary.
+    pub is_in_bootstrap_loop: bool,
     /// Whether `collect` could not reach its host.
     pub is_host_unreachable: bool,
     /// What the faults demand. It has its default value in the state that the safety check reads.
@@ -328,6 +335,22 @@ impl UniqueData {
 }
 
 impl ClusterState {
+    /// Records the decision to keep the data of the node `name`. The nodes of other clusters must then join its cluster.
+    pub(crate) fn keep(&mut self, name: &String) {
+        self.choices.keep = Some(name.clone());
+        let is_decided = |gap: &mut EvidenceGap| matches!(gap, EvidenceGap::SeveralClusters { may_be_one: true, .. });
+        let Some(EvidenceGap::SeveralClusters { clusters, .. }) = self.gaps.extract_if(.., is_decided).next() else {
+            return;
+        };
+        let origin = Origin::History { reason: Reason::OtherUuid, is_likely: true };
+        for (index, names) in clusters.iter().enumerate().filter(|(_, names)| !names.contains(name)) {
+            for node in self.nodes.iter_mut().filter(|node| names.contains(&node.name)) {
+                node.unique.get_or_insert(UniqueData::contested(origin, Side::Group(index)));
+            }
+        }
+        self.parted_at = None;
+    }
+
     /// Returns the node that `--keep` names.
     pub fn kept_node(&self) -> Option<&Node> {
         self.nodes.iter().find(|node| Some(&node.name) == self.choices.keep.as_ref())

@@ -150,7 +150,7 @@ impl Step {
     }
 
     /// Sets the sentence for FIX, in which `{nodes}` stands for the nodes.
-    fn outlined(self, phrase: &'static str) -> Self {
+    pub(crate) fn outlined(self, phrase: &'static str) -> Self {
         Self { outline: Outline::Phrase(phrase), ..self }
     }
 
@@ -993,7 +993,7 @@ impl<'a> Steps<'a> {
 
     /// Asks why a node is out of the cluster, because no input is from it.
     pub(crate) fn examine_unseen(node: &Node) -> Step {
-        let text = "Find out why this node is out, which the input does not show. Check that the host is up and that no firewall \
+        let text = "Find out what keeps this node out. Check that the host is up and that no firewall \
                     blocks TCP ports 4567, 4568 and 4444. Run `galera-rca` on its error log, and repair what that reports.";
         Step::new(Rejoin, Action::Inspect, text)
             .outlined("Check the host, firewall and log of {nodes}, and repair them.")
@@ -1016,8 +1016,10 @@ impl<'a> Steps<'a> {
         let (names, lost) =
             (list(hosts), format!("If {} cannot be brought back, {}", list(hosts), rerun_without(hosts)));
         let nodes = &self.state.nodes;
-        let text = if nodes.iter().all(|node| node.was_dropped || !hosts.contains(&node.name)) {
-            format!("Restore access to {names}, whose position is unknown.")
+        let has_other_last_member = self.state.last_member.as_ref().is_some_and(|last| !hosts.contains(last));
+        let text = if has_other_last_member || nodes.iter().all(|node| node.was_dropped || !hosts.contains(&node.name))
+        {
+            format!("Restore access to {names}, whose files were not collected.")
         } else {
             format!(
                 "Bring back {names}, which could not be reached and may have the newest data. Leave the other servers as \
@@ -1066,7 +1068,18 @@ impl<'a> Steps<'a> {
     /// Returns the step that ends a plan whose next step is not safe.
     pub(crate) fn close_gap(self) -> Step {
         match self.state.gaps.first() {
-            Some(EvidenceGap::SeveralClusters { clusters, may_be_one }) => {
+            Some(EvidenceGap::SeveralClusters { recommended: Some(name), .. }) => {
+                let text = format!(
+                    "Decide whether these nodes are meant to be one cluster. If so, keep the data of {name}, whose side has \
+                     the most members in service, unless you know it to be wrong. For another side, run `galera-rca runbook \
+                     --keep NODE`."
+                );
+                Step {
+                    recommended: Some(name.clone()),
+                    ..Step::new(Rejoin, Action::Decide, text.clone()).summarized(text)
+                }
+            }
+            Some(EvidenceGap::SeveralClusters { clusters, may_be_one, .. }) => {
                 let text = "Collect the logs of one cluster at a time, and run `galera-rca runbook` on them.";
                 let step = Step::new(Rejoin, Action::Collect, text);
                 let merge = "If these nodes are meant to be one cluster, run the command with `--keep NODE` for the \
@@ -1192,10 +1205,10 @@ impl<'a> Steps<'a> {
     /// Describes the next plan, which will have the positions of all nodes, and names the node that it will probably choose.
     fn describe_next_plan(self) -> String {
         let nodes = &self.state.nodes;
-        let favorite = self.describe_favorite();
+        let likely_node = self.describe_likely_bootstrap_node();
         let damaged = Vec::from_iter(nodes.iter().filter(|node| node.is_damaged()).map(|node| &node.name));
         let rebuild = if damaged.is_empty() { String::new() } else { format!(", with an SST for {}", list(&damaged)) };
-        format!("That plan bootstraps the one with the highest seqno.{favorite} It then starts the others{rebuild}.")
+        format!("That plan bootstraps the one with the highest seqno.{likely_node} It then starts the others{rebuild}.")
     }
 
     /// Warns of a stopped node that `galera_new_cluster` would accept, although another node has newer data.

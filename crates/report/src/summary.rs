@@ -52,6 +52,7 @@ pub(crate) fn describe_node_groups(nodes: &[NodeStatus], logs_end: Option<Report
             is_unseen,
             node.displayed_state(),
             node.awaits_primary,
+            node.is_in_restart_loop,
             node.missed_loss.is_none(),
             node.last_state.filter(|_| is_unseen),
         )
@@ -107,7 +108,7 @@ pub(crate) fn describe_each_node(document: &Document) -> impl Iterator<Item = St
 pub(crate) fn is_cluster_shut_down(document: &Document) -> bool {
     document.cluster_outage.is_some_and(|outage| outage.to.is_none())
         && !document.now.is_empty()
-        && document.now.iter().all(|node| node.state == OperationalState::Stopped)
+        && document.now.iter().all(|node| node.state == OperationalState::Stopped && !node.is_in_restart_loop)
 }
 
 /// States when and for how long no node served clients, or returns `None` if that never happened.
@@ -119,11 +120,15 @@ pub(crate) fn describe_outage(document: &Document) -> Option<String> {
     // Next to the diagnosis of a later or earlier incident, a past outage would seem to be its effect.
     let shown = document.headline_incident().or(document.incidents.last());
     let with_outage = document.incidents.iter().rfind(|incident| !incident.cluster_outages.is_empty());
-    if to.is_some() && shown.zip(with_outage).is_some_and(|(shown, other)| shown.number != other.number) {
-        return None;
-    }
     let start = document.end_time().map_or_else(|| from.format_date_time(), |end| from.format_relative_to(end));
     let duration = format_duration_range(seconds, uncertain_seconds);
+    if let Some((shown, other)) = shown.zip(with_outage).filter(|(shown, other)| shown.number != other.number)
+        && to.is_some()
+    {
+        let is_later =
+            other.number > shown.number && !document.is_open_failure() && document.selected_incident().is_none();
+        return is_later.then(|| format!("Later, from {start}, the whole cluster was unavailable for {duration}."));
+    }
     let count = with_outage.map_or(0, |incident| incident.cluster_outages.len());
     if count >= MIN_OUTAGES_IN_LOOP {
         return Some(match to {

@@ -6,6 +6,7 @@ use galera_rca_model::cluster::live::{Citation, LiveFact, LiveObservation};
 use galera_rca_model::state::OperationalState;
 
 use super::CheckFinding;
+use crate::diagnose::text::history::log_position;
 
 /// Prefix of the line that says that the node could not be reached at all.
 pub const UNREACHABLE_PREFIX: &str = "not reached: ";
@@ -75,6 +76,22 @@ pub struct CollectionGap {
     pub text: String,
 }
 
+/// Returns a finding for each unreachable server that has accepted a connection of `collect` or of a peer, and has not
+/// answered it. A server that is starting does not greet clients either, but its peers are in contact with it.
+pub(super) fn frozen_servers(gaps: &[CollectionGap], model: &ClusterModel<'_>) -> Vec<CheckFinding> {
+    let mut findings = Vec::new();
+    for node in model.nodes().filter(|node| node.present_state() == Some(OperationalState::Unreachable)) {
+        if let Some(gap) = gaps.iter().find(|gap| gap.kind == GapKind::GreetingTimeout && gap.node == node.name) {
+            findings.push(CheckFinding::new("server-frozen", node.name).with_evidence(&gap.input, gap.line, &gap.text));
+        } else if let Some(line) = model.sign_of_freeze(node).filter(|_| node.live.container.is_none()) {
+            let place = log_position(&model.logs()[line.log], line.position);
+            let finding = CheckFinding::new("server-probably-frozen", node.name);
+            findings.push(finding.with_evidence(&place.input, place.line, "timed out, no messages seen"));
+        }
+    }
+    findings
+}
+
 impl CollectionGap {
     /// Returns one gap for each of the first 20 lines of `text`, the content of the file `input`.
     pub fn parse_all(node: &str, input: &str, text: &str) -> Vec<Self> {
@@ -104,14 +121,6 @@ impl CollectionGap {
         };
         let citation = Citation { input: self.input.clone(), line: self.line, text: self.text.clone() };
         Some(LiveObservation { node: self.node.clone(), fact, citation: Some(citation) })
-    }
-
-    /// Returns a finding if the node's server did not greet the client, and no peer is in contact with it. A server that
-    /// is starting does not greet clients either.
-    pub(crate) fn frozen_server(&self, model: &ClusterModel<'_>) -> Option<CheckFinding> {
-        let node = model.nodes().find(|node| self.kind == GapKind::GreetingTimeout && node.name == self.node)?;
-        let finding = CheckFinding::new("server-frozen", &self.node).with_evidence(&self.input, self.line, &self.text);
-        (node.present_state() == Some(OperationalState::Unreachable)).then_some(finding)
     }
 
     /// Returns a finding if the node was unreachable or its log is missing. Other gaps return `None` and are reported

@@ -29,7 +29,8 @@ pub(super) fn findings(model: &ClusterModel<'_>) -> Vec<CheckFinding> {
     let mut findings = Vec::new();
     for node in model.nodes() {
         let Some(supervision) = node.live.supervision else {
-            findings.extend(failed_start_elsewhere(model, node).or_else(|| ban_elsewhere(model, node)));
+            findings
+                .extend(failed_start_of_uncollected_node(model, node).or_else(|| ban_of_uncollected_node(model, node)));
             continue;
         };
         let Some(resource) = &supervision.pacemaker else { continue };
@@ -58,7 +59,7 @@ pub(super) fn findings(model: &ClusterModel<'_>) -> Vec<CheckFinding> {
 }
 
 /// Reports the ban of a node which was not collected, according to the records on another host.
-fn ban_elsewhere(model: &ClusterModel<'_>, node: &NodeHistory<'_>) -> Option<CheckFinding> {
+fn ban_of_uncollected_node(model: &ClusterModel<'_>, node: &NodeHistory<'_>) -> Option<CheckFinding> {
     let (supervision, record) = model.pacemaker_record(node).filter(|(_, record)| record.role.is_none())?;
     let resource = supervision.pacemaker.as_ref()?;
     let ban = resource.ban_of(&record.name)?;
@@ -68,14 +69,17 @@ fn ban_elsewhere(model: &ClusterModel<'_>, node: &NodeHistory<'_>) -> Option<Che
 }
 
 /// Reports that Pacemaker fails to start a node which was not collected, according to its records on another host.
-fn failed_start_elsewhere(model: &ClusterModel<'_>, node: &NodeHistory<'_>) -> Option<CheckFinding> {
+fn failed_start_of_uncollected_node(model: &ClusterModel<'_>, node: &NodeHistory<'_>) -> Option<CheckFinding> {
     let (supervision, record) = model.pacemaker_record(node).filter(|_| node.log.is_none())?;
     let (member, failure) =
         (Member { node, supervision, resource: supervision.pacemaker.as_ref()? }, record.failed_start()?);
     timed_out_promotion(model, member).or_else(|| {
+        let check_id =
+            if failure.is_first_check() { "pacemaker-health-check-failed" } else { "pacemaker-start-failed" };
         let reason = if failure.reason.is_empty() { &failure.status } else { &failure.reason };
-        let finding = finding_for("pacemaker-start-failed", model, &[member], |_| supervision.cite(reason));
-        Some(CheckFinding { prevents_start: true, ..finding.with_text("reason", reason) })
+        let finding = finding_for(check_id, model, &[member], |_| supervision.cite(reason));
+        let example = failure.is_first_check().then_some("sudo pcs resource update {resource} check_passwd=PASSWORD");
+        Some(CheckFinding { prevents_start: true, example, ..finding.with_text("reason", reason) })
     })
 }
 

@@ -52,10 +52,7 @@ impl ReportWriter<'_> {
         let restart = crash.restart.as_ref().map(|point| point.line);
         let line = crash.lost.map(|lost| lost.line).or(restart).unwrap_or(crash.view);
         let text = format!("{text} {CHECK_RECORDS}");
-        // The deaths of the members can be recorded after their last lines, and are then no later incident.
-        let mut ends = self.model.nodes_of(self.cluster).flat_map(|node| &node.outages).filter_map(|outage| outage.end);
-        let is_current = self.is_recent(crash.noticed) || ends.all(|end| end.at <= crash.noticed.at);
-        Some(self.statement(crash.answer(), &[], &text, std::iter::once(line), is_current))
+        Some(self.statement(crash.answer(), &[], &text, std::iter::once(line), self.is_recent(crash.noticed)))
     }
 
     /// Returns what is known about a crash without the settings of its members.

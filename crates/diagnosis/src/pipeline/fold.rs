@@ -249,7 +249,8 @@ fn fold_waits(faults: &mut Vec<Fault<'_>>) {
     });
 }
 
-/// Folds both sides of a partition under the unanswered start of one of them, which shows whose network is at fault.
+/// Folds both sides of a partition under the unanswered start of one of them, which shows whose network is at fault, and
+/// a loss of quorum under the refused handshakes that preceded it.
 fn fold_partitions(faults: &mut Vec<Fault<'_>>) {
     let is_partition = |finding: &Finding<'_>| {
         finding.scope.tags.contains(&Tag::Departure) && finding.scope.resolved_by == Some(ResolvedBy::Reconnect)
@@ -257,6 +258,11 @@ fn fold_partitions(faults: &mut Vec<Fault<'_>>) {
     fold_consequences(faults, is_partition, |start, partition| {
         let is_side = |node: &str| partition.involves(node) || partition.observed.peers.iter().any(|peer| peer == node);
         start.is_open_error() && start.scope.tags.contains(&Tag::UnansweredStart) && start.nodes().all(is_side)
+    });
+    let is_quorum_loss = |finding: &Finding<'_>| finding.scope.tags.contains(&Tag::QuorumArithmetic);
+    fold_consequences(faults, is_quorum_loss, |refusal, loss| {
+        let is_earlier = refusal.observed.began.is_some() && refusal.observed.began <= loss.observed.began;
+        refusal.is_open_error() && refusal.observed.node.is_some() && is_earlier && is_split_by(loss, refusal)
     });
 }
 
@@ -308,15 +314,16 @@ fn may_blame_stranger(logged: &Finding<'_>, readiness: &Readiness) -> bool {
     logged.observed.node.is_none() && !is_among_members
 }
 
-/// Folds a node's complaint about an unknown peer under the fault that the files have placed on that node itself. Both
-/// ends of a connection log the same mismatch.
+/// Folds a node's complaint about an unknown peer under the fault that the files or several peers have placed on that
+/// node itself. Both ends of a connection log the same mismatch.
 fn fold_other_ends(faults: &mut Vec<Fault<'_>>) {
     let is_other_end = |complaint: &Fault<'_>, decided: &Fault<'_>| {
         let (Some(failed), Some(known)) = (&complaint.root.scope.fails, &decided.root.scope.fails) else {
             return false;
         };
         let (None, Some(at_fault)) = (&complaint.root.observed.node, &decided.root.observed.node) else { return false };
-        let is_decided = decided.is_corrected || !decided.confirmations.is_empty();
+        let is_blamed_by_several = decided.root.is_open() && decided.root.observed.observed_by.len() > 1;
+        let is_decided = decided.is_corrected || !decided.confirmations.is_empty() || is_blamed_by_several;
         let is_same = failed.prerequisite().is_mutual && failed.overlaps(known) && complaint.confirmations.is_empty();
         is_decided && is_same && complaint.root.is_open() && complaint.root.nodes().all(|node| at_fault.contains(node))
     };

@@ -4,21 +4,17 @@ use chrono::NaiveDateTime;
 use galera_rca_document::node_status::{Liveness, NodeStatus};
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{Diagnosis, Document, Effect, Source, Verdict};
-use galera_rca_model::cluster::waiting::Absence;
 use galera_rca_model::cluster::{ClusterModel, NodeHistory};
 use galera_rca_model::ids::ClusterId;
 use galera_rca_model::log::Log;
 use galera_rca_model::state::OperationalState;
-use galera_rca_model::thresholds::{CLOCK_SKEW, SAME_EVENT_WINDOW};
+use galera_rca_model::thresholds::CLOCK_SKEW;
 use galera_rca_rules::tag::Tag;
 use galera_rca_text::printable::sanitize;
 use galera_rca_text::prose::format_name_list;
 
 /// With this many members or fewer, the failure of one can leave the others without quorum.
 const MAX_MEMBERS_WITHOUT_RESERVE: usize = 2;
-
-/// A node that has left service this often just before the end of the evidence is in a restart loop.
-const MIN_STOPS_IN_LOOP: usize = 3;
 
 /// More nodes than this are counted instead of named.
 const MAX_NAMED_NODES: usize = 4;
@@ -55,11 +51,11 @@ fn describe_writes(model: &ClusterModel<'_>, document: &Document) -> Option<Stri
     if document.incidents.iter().flat_map(|incident| &incident.blocked_commits).any(|period| period.to.is_none()) {
         return Some("Clients cannot write, because commits are blocked.".to_owned());
     }
-    let restarted = nodes_restarted_by_pacemaker(model, document);
+    let restarted = nodes_restarted_by_pacemaker(document);
     let restarts = format!("Pacemaker keeps stopping and restarting {}.", format_name_list(&restarted));
     let is_stable = |status: &NodeStatus| !restarted.contains(&status.node.as_str());
-    let available = Vec::from_iter(document.now.iter().filter(|status| status.displayed_state().is_available()));
-    if !available.is_empty() && !available.into_iter().any(is_stable) {
+    let mut available = document.now.iter().filter(|status| status.displayed_state().is_available());
+    if !restarted.is_empty() && !available.any(is_stable) {
         return Some(format!("Clients can write only for seconds at a time: {restarts}"));
     }
     let has_left = |diagnosis: &Diagnosis| {
@@ -140,12 +136,9 @@ fn describe_writes(model: &ClusterModel<'_>, document: &Document) -> Option<Stri
     };
     let has_found_no_peer =
         document.diagnoses.iter().any(|found| found.effect.is_some() && found.tags.contains(&Tag::FoundNoPeer));
-    let missed_losses: Option<Vec<_>> =
-        serving.iter().map(|(node, _)| model.missed_loss(model.log_of(node)?)).collect();
-    if let Some([restarted, ..]) = missed_losses.as_deref().filter(|_| !is_proven) {
+    if let Some(lost) = serving.iter().find_map(|(_, status)| status.missed_loss.as_ref()) {
         return Some(format!(
-            "Clients probably cannot write: {names} never logged the loss of {}, and so may have died with it.",
-            sanitize(restarted.name)
+            "Clients probably cannot write: {names} never logged the loss of {lost}, and so may have died with it."
         ));
     }
     if let Some(since) = last_line.into_iter().flatten().max().filter(|_| !is_proven)
@@ -190,14 +183,7 @@ fn describe_relay(model: &ClusterModel<'_>) -> Option<String> {
 
 /// Returns the nodes that serve only until Pacemaker stops them again: it has rejected their last starts, or an open
 /// failure of its agent has recurred on a node that is in service at this moment.
-fn nodes_restarted_by_pacemaker<'d>(model: &ClusterModel<'_>, document: &'d Document) -> Vec<&'d str> {
-    let is_in_loop = |node: &&NodeHistory<'_>| {
-        let Some(end) = model.end_time().filter(|_| node.live.is_refused_by_supervisor()) else { return false };
-        let recent =
-            node.outages.iter().filter(|outage| outage.start.at.is_some_and(|at| end - at <= SAME_EVENT_WINDOW));
-        recent.count() >= MIN_STOPS_IN_LOOP
-    };
-    let looping = Vec::from_iter(model.nodes().filter(is_in_loop).map(|node| sanitize(node.name)));
+fn nodes_restarted_by_pacemaker(document: &Document) -> Vec<&str> {
     let is_of_agent =
         |found: &&Diagnosis| found.effect.is_some() && found.tags.contains(&Tag::PacemakerAgent) && !found.is_symptom();
     let mut names = Vec::new();
@@ -205,7 +191,7 @@ fn nodes_restarted_by_pacemaker<'d>(model: &ClusterModel<'_>, document: &'d Docu
         let mut failures = document.diagnoses.iter().filter(is_of_agent);
         let is_at_fault =
             failures.any(|found| found.node.contains(&status.node) && (found.count > 1 || found.source != Source::Log));
-        if looping.contains(&status.node) || (is_at_fault && status.displayed_state().is_available()) {
+        if status.is_in_restart_loop || (is_at_fault && status.displayed_state().is_available()) {
             names.push(status.node.as_str());
         }
     }
@@ -254,12 +240,8 @@ fn describe_without_synced_node(model: &ClusterModel<'_>, nodes: &[(&NodeHistory
             ),
         });
     }
-    let waits = model.recovery_waits();
-    let is_awaited = |status: &&NodeStatus| {
-        let mut missing = waits.iter().flat_map(|wait| &wait.missing);
-        missing.any(|member| sanitize(member.name) == status.node && member.absence == Absence::Down)
-    };
-    if unseen.iter().all(is_awaited) {
+    let refusing = model.awaited_members_that_refuse_connections();
+    if unseen.iter().all(|status| refusing.iter().any(|name| sanitize(name) == status.node)) {
         return Some(format!(
             "Clients cannot write: {} (no log) refuses the connections of its peers.",
             names(&unseen)

@@ -289,8 +289,11 @@ fn describe_state(group: &[FailingMember<'_>], logs_end: Option<ReportTimestamp>
 
 /// Returns a sentence that says why there is no cause to report.
 fn describe_missing_cause(group: &[FailingMember<'_>]) -> &'static str {
-    if group.iter().all(|member| member.node.log.is_none()) {
-        "The logs of the other members do not show why."
+    let lacks_logs = group.iter().all(|member| member.node.log.is_none());
+    if lacks_logs && group[0].status.state == OperationalState::Disconnected {
+        "The other members saw an orderly departure, as in a shutdown, and no return."
+    } else if lacks_logs {
+        "Only the logs of other members were given, so the cause is uncertain."
     } else if group[0].status.state == OperationalState::Stopped {
         "The logs show no later start."
     } else if group.iter().all(|member| has_died_unnoticed(member.node)) {

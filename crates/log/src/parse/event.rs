@@ -591,6 +591,8 @@ events! {
         peer: GaleraId,
         address: CompactString,
         period: CompactString,
+        /// The socket statistics have a round-trip time and no lost packet, so the peer's host has accepted the connection.
+        is_connected: bool,
     },
     /// `(…) reconnecting to bf24f34d-bcef (tcp://10.0.0.2:4567), attempt 30` (`gcomm/src/gmcast.cpp`).
     "reconnecting" => Reconnecting { peer: GaleraId, address: CompactString, attempt: u32 },

@@ -104,7 +104,10 @@ fn timeout_details(input: &[u8]) -> FieldResult<'_, (GaleraId, Event)> {
     let (input, timeout) =
         preceded(tag(" timed out, no messages seen in "), recognize(duration_seconds)).parse(input)?;
     let address = address.unwrap_or_default();
-    Ok((input, (peer, Event::PeerTimeout { peer, address, period: lossy_text(timeout) })))
+    let (input, statistics) =
+        opt((preceded(skip_past(" rtt: "), number64), preceded(skip_past(" lost: "), number64))).parse(input)?;
+    let is_connected = matches!(statistics, Some((1.., 0)));
+    Ok((input, (peer, Event::PeerTimeout { peer, address, period: lossy_text(timeout), is_connected })))
 }
 
 /// Reads `(…) reconnecting to P (A), attempt 30` (`gcomm/src/gmcast.cpp`).

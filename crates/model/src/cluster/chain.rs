@@ -15,6 +15,7 @@ use super::{Basis, ClusterModel, Moment, NodeHistory, Outage, StateInterval};
 use crate::hash::HashMap;
 use crate::ids::{ClusterId, LogId, logs_with_ids};
 use crate::log::Log;
+use crate::membership::DepartureKind;
 use crate::process::{LinePosition, ServerProcess};
 use crate::state::OperationalState;
 use crate::thresholds::{CLOCK_SKEW, MAX_LEAVE_AFTER_VOTE};
@@ -46,8 +47,7 @@ pub enum Change<'a> {
     Killed {
         /// No peer and no host noticed the death, so it happened at some time after the cited line.
         is_time_unknown: bool,
-        /// The journal continues with a new boot, so the whole host went down.
-        is_with_host: bool,
+        manner: Death,
     },
     Crashed,
     Aborted,
@@ -77,14 +77,24 @@ pub enum Change<'a> {
     Returned(Option<Transfer<'a>>),
 }
 
+/// What is known about how a server ended without logging it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Death {
+    Unspecified,
+    /// The journal continues with a new boot, so the whole host went down.
+    WithHost,
+    /// Its connections had timed out, so it may have been frozen for some time before it ended.
+    AfterSilence,
+}
+
 impl Change<'_> {
     /// Returns whether the same thing happened in both changes, whatever their nodes and positions are.
     pub fn is_like(&self, other: &Self) -> bool {
         match (self, other) {
             (
-                Self::Killed { is_time_unknown, is_with_host },
-                Self::Killed { is_time_unknown: is_other_unknown, is_with_host: is_other_with_host },
-            ) => (is_time_unknown, is_with_host) == (is_other_unknown, is_other_with_host),
+                Self::Killed { is_time_unknown, manner },
+                Self::Killed { is_time_unknown: is_other_unknown, manner: other_manner },
+            ) => (is_time_unknown, manner) == (is_other_unknown, other_manner),
             (Self::TransferFailed(own), Self::TransferFailed(other)) => own.donor.is_some() == other.donor.is_some(),
             (Self::Returned(own), Self::Returned(other)) => own == other,
             (Self::Formed(own), Self::Formed(other)) => own.point.formation == other.point.formation,
@@ -210,7 +220,7 @@ impl<'a> ClusterEvents<'a> {
         if let Some(first) = intervals.first().filter(|first| outage.not_before.is_some() && self.is_start(first))
             && self.model.process_of(first).is_some_and(|process| process.follows_unclean_end)
         {
-            let death = Change::Killed { is_time_unknown: false, is_with_host: false };
+            let death = Change::Killed { is_time_unknown: false, manner: Death::Unspecified };
             events.push(ChainEvent::new(vec![node.name], death, first.start));
         }
         // The index of the start of a server that has not served yet.
@@ -230,6 +240,12 @@ impl<'a> ClusterEvents<'a> {
                 // A rotated log has lost the start, whose first view is never primary.
                 (OperationalState::NonPrimary, _)
                     if index > 0 && intervals[index - 1].state == OperationalState::Disconnected =>
+                {
+                    continue;
+                }
+                // garbd closes its connection after a failed start too.
+                (OperationalState::Disconnected, _)
+                    if index > 0 && node.log.is_some() && is_exit(&intervals[index - 1]) =>
                 {
                     continue;
                 }
@@ -290,7 +306,7 @@ impl<'a> ClusterEvents<'a> {
             OperationalState::Killed | OperationalState::Down => {
                 let is_reported = self.model.process_of(interval).is_some_and(ServerProcess::has_reported_exit);
                 let is_time_unknown = is_live || (interval.basis == Basis::OwnLog && !is_reported);
-                Change::Killed { is_time_unknown, is_with_host: self.has_died_with_host(node, interval) }
+                Change::Killed { is_time_unknown, manner: self.manner_of_death(node, interval) }
             }
             _ if is_live => return None,
             OperationalState::Stopped | OperationalState::Stopping => Change::Stopped,
@@ -313,11 +329,21 @@ impl<'a> ClusterEvents<'a> {
         })
     }
 
-    /// Returns whether a new boot follows the server process that ran last before the interval `death`.
-    fn has_died_with_host(&self, node: &NodeHistory<'_>, death: &StateInterval) -> bool {
+    /// Returns how the server process ended that ran last before the interval `death`.
+    fn manner_of_death(&self, node: &NodeHistory<'_>, death: &StateInterval) -> Death {
         let earlier = node.intervals.iter().take_while(|interval| !std::ptr::eq(*interval, death));
         let last_own = earlier.filter(|interval| interval.basis == Basis::OwnLog).last();
-        last_own.and_then(|interval| self.model.process_of(interval)).is_some_and(ServerProcess::is_followed_by_boot)
+        if last_own.and_then(|interval| self.model.process_of(interval)).is_some_and(ServerProcess::is_followed_by_boot)
+        {
+            return Death::WithHost;
+        }
+        let log = &self.model.logs[death.start.log];
+        let view = log.membership.views().rfind(|(record, _)| record.position == death.start.position);
+        let mut departures = view.into_iter().flat_map(|(_, view)| &view.departures);
+        match departures.find(|departure| self.model.name_of_id(log, &departure.id) == Some(node.name)) {
+            Some(departure) if departure.kind == DepartureKind::TimedOut => Death::AfterSilence,
+            _ => Death::Unspecified,
+        }
     }
 
     /// Returns whether an interval is the first of a server process whose start is in the log.

@@ -21,6 +21,9 @@ impl<'a> ClusterModel<'a> {
             _ if node.live.is_not_running() => is_member,
             _ if state.has_failed() => true,
             OperationalState::Disconnected if node.live.status().is_some() => true,
+            OperationalState::Disconnected => {
+                !node.is_arbitrator && node.log.is_none() && self.is_missing_from_snapshot(node)
+            }
             OperationalState::Stopped => is_member && self.is_missing_from_snapshot(node),
             // Nothing shows that a start which is missing from the log makes progress.
             OperationalState::Joining if is_unlogged && node.live.status().is_none() => true,
@@ -50,6 +53,9 @@ impl<'a> ClusterModel<'a> {
     /// Returns the data node that left service last, if it was then the only one in its primary component and still has
     /// that data. Anybody can set `safe_to_bootstrap`, so that flag counts only for a log without views.
     pub fn last_member(&self, cluster: ClusterId) -> Option<&NodeHistory<'a>> {
+        if let Some(node) = self.data_nodes_of(cluster).find(|node| self.is_in_bootstrap_loop(node)) {
+            return Some(node);
+        }
         let was_alone = |node: &NodeHistory<'_>| match self.log_of(node) {
             _ if self.data_nodes_after_departure(node) == Some(0) => true,
             Some(log) if log.membership.views().all(|(_, view)| !view.is_primary) => self.was_last_member(node),

@@ -55,13 +55,17 @@ impl<'a> ClusterModel<'a> {
     }
 
     /// Returns a member of the last view of a log whose server is gone, or was started again after that log ends and has not
-    /// joined since. A running server would have logged the loss of that member, unless its log is an old copy.
+    /// joined its node since. A running server would have logged the loss of that member, unless its log is an old copy.
     pub fn missed_loss(&self, log: &Log) -> Option<&NodeHistory<'_>> {
         let (_, view) = last_view(log).filter(|(_, view)| view.is_primary && !log.is_growing)?;
         let noticed_by = log.end_time()? + EvsTimeouts::of(log).suspect;
         let mut members = view.members.iter().filter_map(|id| self.node(log.cluster, self.name_of_id(log, id)?));
         members.find(|member| {
-            let Some((own, outage)) = self.log_of(member).zip(member.open_outage()) else { return false };
+            let Some(own) = self.log_of(member) else { return false };
+            let Some(outage) = member.open_outage() else {
+                let started = own.last_start().and_then(|start| own.cluster_time(start.time));
+                return started > Some(noticed_by) && self.is_in_last_view(own, log.name()) == Some(false);
+            };
             let is_gone = member.departure() == Some(OperationalState::Down) && !std::ptr::eq(own, log);
             let is_last_view = last_view(own).is_some_and(|(_, last)| last.id == view.id);
             if is_gone && is_last_view && log.membership.failing_peers().next().is_none() {

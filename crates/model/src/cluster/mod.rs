@@ -42,6 +42,7 @@ pub mod present;
 pub mod quorum;
 mod removals;
 pub mod replaced_data;
+mod restart_loops;
 pub mod retries;
 pub mod runs;
 pub mod separate;
@@ -457,6 +458,13 @@ impl<'a> ClusterModel<'a> {
     pub fn record_exit(&mut self, node: NodeKey<'a>, state: OperationalState, line: Moment, reason: String) {
         self.forget_answers();
         let Some(node) = self.nodes.get_mut(&node) else { return };
+        // After a reboot, a supervisor may report the absence of the server much later.
+        let process = self.logs[line.log].last_process().filter(|last| last.is_followed_by_boot());
+        let boot =
+            process.and_then(|last| Some(Moment::new(self.logs, line.log, last.absence.as_ref()?.line.position)));
+        let line = boot
+            .filter(|boot| state == OperationalState::Killed && boot.at.is_some() && boot.at < line.at)
+            .unwrap_or(line);
         // The peers only noticed what this line explains.
         let noticed = node.intervals.pop_if(|current| current.basis == Basis::PeerLog && !current.state.is_available());
         let not_before = noticed.as_ref().and_then(|interval| interval.not_before).or(line.at).min(line.at);

@@ -180,6 +180,8 @@ pub(super) fn merge(
                 if is_known && was_in_service && is_outside_own_log(logs, node, observation, next_own) {
                     let reason = "member of a non-primary view";
                     node.push(observed_interval(observation, OperationalState::NonPrimary, reason));
+                } else if next_own.is_none() && has_reconnected_unlogged(logs, node, observation) {
+                    node.push(observed_interval(observation, OperationalState::Joining, "back in a non-primary view"));
                 }
             }
             _ if is_in_tail || is_outside_own_log(logs, node, observation, next_own) => {
@@ -189,6 +191,16 @@ pub(super) fn merge(
         }
     }
     own.for_each(|interval| node.push(interval));
+}
+
+/// Returns whether a lost node is in the view of `observation` again, and keeps writing a log that has none of its states.
+fn has_reconnected_unlogged(logs: &[Log], node: &NodeHistory<'_>, observation: &Observation<'_>) -> bool {
+    let is_lost = |current: &StateInterval| {
+        current.state == OperationalState::Unreachable && current.start.at < Some(observation.at - CLOCK_SKEW)
+    };
+    node.current().is_some_and(is_lost)
+        && node.intervals.iter().all(|interval| interval.basis == Basis::PeerLog)
+        && node.log.is_some_and(|log| logs[log].end_time() > Some(observation.at))
 }
 
 /// Iterates over the observations that say whether the node is a member of a primary component.

@@ -68,6 +68,12 @@ impl<'a> ClusterModel<'a> {
         self.nodes().zip(states).filter_map(|(node, state)| Some((node, (*state)?)))
     }
 
+    /// Returns the names of the members for which `pc.recovery` waits, and whose servers are down.
+    pub fn awaited_members_that_refuse_connections(&self) -> Vec<&str> {
+        let missing = self.recovery_waits().into_iter().flat_map(|wait| wait.missing);
+        missing.filter(|member| member.absence == Absence::Down).map(|member| member.name).collect()
+    }
+
     fn decide_present_states(&self) -> Vec<Option<PresentState>> {
         let confirmed = self.confirmed_by_peers();
         let mut states = Vec::new();
@@ -85,6 +91,7 @@ impl<'a> ClusterModel<'a> {
         }
         // The state in which the peers last saw a node holds only if one of them would have logged a change.
         let is_watched = states.iter().flatten().any(|known| known.state.is_available());
+        let refusing = if is_watched { Vec::new() } else { self.awaited_members_that_refuse_connections() };
         let was_serving = |known: PresentState| known.last_state.unwrap_or(known.state).is_available();
         let serving = self.nodes().zip(&states).filter(|(_, known)| known.is_some_and(was_serving));
         let witnesses = Vec::from_iter(serving.map(|(node, _)| self.log_of(node)));
@@ -96,9 +103,7 @@ impl<'a> ClusterModel<'a> {
             let lacks_node =
                 |log: &Log| log.end_time() > current.start.at && self.is_in_last_view(log, node.name) == Some(false);
             let is_left_behind = !witnesses.is_empty() && witnesses.iter().all(|log| log.is_some_and(lacks_node));
-            let refuses = |member: &MissingMember<'_>| member.name == node.name && member.absence == Absence::Down;
-            if !is_watched && !has_departed && self.recovery_waits().iter().any(|wait| wait.missing.iter().any(refuses))
-            {
+            if !has_departed && refusing.contains(&node.name) {
                 *state = Some(PresentState { state: OperationalState::Unreachable, ..seen });
                 continue;
             }

@@ -6,7 +6,7 @@ use chrono::NaiveDateTime;
 use galera_rca_log::parse::line_prefix::{Level, parse_line_prefix};
 use galera_rca_log::parse::vocabulary::ProcessEnding;
 
-use super::ClusterModel;
+use super::{ClusterModel, Moment, NodeHistory};
 use crate::ids::{ClusterId, LogId};
 use crate::log::Log;
 use crate::process::LinePosition;
@@ -35,6 +35,21 @@ impl ClusterModel<'_> {
     /// Returns the end of a log if its last process has no recorded end while the logs of its peers continue.
     pub fn silent_end(&self, log: LogId) -> Option<SilentEnd> {
         self.silent_ends.get(&log).copied()
+    }
+
+    /// Returns the line of a peer which shows that an unreachable node accepts connections without answering them, as a
+    /// frozen server does.
+    pub fn sign_of_freeze(&self, node: &NodeHistory<'_>) -> Option<Moment> {
+        let lost = node.current().filter(|current| current.state == OperationalState::Unreachable)?;
+        let host = self.address_seen_by_peers(node)?;
+        let mut peers = self.nodes_of(node.cluster).filter(|peer| peer.name != node.name);
+        // Servers on one host differ only in their ports.
+        if peers.any(|peer| self.address_seen_by_peers(peer) == Some(host)) {
+            return None;
+        }
+        let witness = lost.start.log;
+        let position = self.logs[witness].membership.unanswered_links.accepted_without_reply(host)?;
+        Some(Moment::new(self.logs, witness, position))
     }
 
     /// Returns how a server process ended, and the line that shows it. `index` is its position in [`Log::processes`].

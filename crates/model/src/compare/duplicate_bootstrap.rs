@@ -1,5 +1,5 @@
-//! Detects nodes that each bootstrapped a cluster of the same name and remained its only member. Startup scripts cause
-//! this when they find no peer.
+//! Detects nodes that bootstrapped a second cluster of the same name and remained its only member. Startup scripts
+//! cause this when they find no peer.
 //!
 //! Such logs share nothing but the cluster name, and need not overlap in time, because an idle server logs nothing.
 
@@ -8,6 +8,9 @@ use std::collections::HashMap;
 use chrono::NaiveDateTime;
 use galera_rca_log::parse::event::{Event, GaleraId};
 
+use crate::facts::LogFact;
+use crate::identity::id::{host_of, is_specific_host};
+use crate::ids::ClusterId;
 use crate::log::Log;
 use crate::process::EvidenceLine;
 
@@ -23,11 +26,13 @@ pub(crate) struct DuplicateBootstrap {
     pub proof: EvidenceLine,
 }
 
-/// The last server process of a log, if it bootstrapped a cluster that never had a second member.
+/// The last server process of a log, if it bootstrapped a cluster.
 #[derive(Clone, Copy)]
-struct SoloBootstrap<'a> {
+struct LastBootstrap<'a> {
     log: usize,
     group: &'a str,
+    /// The cluster has had a second member.
+    has_peers: bool,
     state_uuid: GaleraId,
     from: NaiveDateTime,
     to: NaiveDateTime,
@@ -37,14 +42,17 @@ struct SoloBootstrap<'a> {
 /// longest.
 pub(crate) fn find_duplicate_bootstraps(logs: &[&Log]) -> Vec<DuplicateBootstrap> {
     let mut bootstraps: Vec<_> =
-        logs.iter().enumerate().filter_map(|(index, log)| solo_bootstrap(index, log)).collect();
+        logs.iter().enumerate().filter_map(|(index, log)| last_bootstrap(index, log)).collect();
     bootstraps.sort_by_key(|bootstrap| bootstrap.from);
-    let mut running: HashMap<&str, SoloBootstrap<'_>> = HashMap::new();
+    let mut running: HashMap<&str, LastBootstrap<'_>> = HashMap::new();
     let mut duplicates = Vec::new();
     for bootstrap in bootstraps {
         let first = running.entry(bootstrap.group).or_insert(bootstrap);
+        let is_related = !first.has_peers || is_listed_outside(logs, logs[bootstrap.log], logs[first.log].cluster);
         let (log, peer) = (logs[bootstrap.log], logs[first.log].name());
         if first.to > bootstrap.from
+            && is_related
+            && !bootstrap.has_peers
             && first.state_uuid != bootstrap.state_uuid
             && peer != log.name()
             && let Some(group_fact) = log.identity.cluster_names().last()
@@ -59,20 +67,29 @@ pub(crate) fn find_duplicate_bootstraps(logs: &[&Log]) -> Vec<DuplicateBootstrap
                 proof: group_fact.first_line.clone(),
             });
         }
-        if bootstrap.to > first.to {
+        if !bootstrap.has_peers && (bootstrap.to > first.to || !is_related) {
             *first = bootstrap;
         }
     }
     duplicates
 }
 
-/// Returns the bootstrap of the log's last process, or `None` if that process did not bootstrap or ever had a peer.
-fn solo_bootstrap(index: usize, log: &Log) -> Option<SoloBootstrap<'_>> {
+/// Returns whether the node of `log` has never been in `cluster`, although a member has it in its cluster address.
+fn is_listed_outside(logs: &[&Log], log: &Log, cluster: ClusterId) -> bool {
+    let members = logs.iter().filter(|member| member.cluster == cluster);
+    let addresses = members.filter_map(|member| member.facts.get(LogFact::ClusterAddress));
+    let mut hosts = addresses.flat_map(|address| address.split(',')).map(host_of).filter(|host| is_specific_host(host));
+    let is_own = |host| host == log.name() || log.identity.addresses.iter().any(|(_, own)| own.value == host);
+    log.cluster != cluster && hosts.any(is_own)
+}
+
+/// Returns the bootstrap of the log's last process, or `None` if that process did not bootstrap.
+fn last_bootstrap(index: usize, log: &Log) -> Option<LastBootstrap<'_>> {
     let process = log.processes.last()?;
-    let (mut bootstrapped, mut state_uuid) = (None, None);
+    let (mut bootstrapped, mut state_uuid, mut has_peers) = (None, None, false);
     for timed in log.last_process_events() {
         match &timed.event {
-            Event::Component { members: 2.., .. } => return None,
+            Event::Component { members: 2.., .. } => has_peers = true,
             Event::Bootstrapping { group } => bootstrapped = Some((group, timed.time)),
             Event::Connecting { group, peers } if peers.is_empty() => bootstrapped = Some((group, timed.time)),
             Event::ServerConnected { position, .. } => state_uuid = state_uuid.or(Some(position.uuid)),
@@ -84,5 +101,5 @@ fn solo_bootstrap(index: usize, log: &Log) -> Option<SoloBootstrap<'_>> {
     // A log without a node name may be an older log of the other node, so do not assume that its process still runs.
     let is_still_running = process.is_running() && log.identity.own_name().is_some();
     let to = if is_still_running { NaiveDateTime::MAX } else { log.end_time()? };
-    Some(SoloBootstrap { log: index, group, state_uuid: state_uuid?, from: log.cluster_time(time)?, to })
+    Some(LastBootstrap { log: index, group, has_peers, state_uuid: state_uuid?, from: log.cluster_time(time)?, to })
 }

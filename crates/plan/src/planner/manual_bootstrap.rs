@@ -4,6 +4,7 @@
 //! with a plan in a ticket, and they let FIX show the whole way to a running cluster.
 
 use galera_rca_model::cluster::history::Reason;
+use galera_rca_model::cluster::last_view::LastView;
 use galera_rca_rules::tables::RunbookStage::Rejoin;
 use galera_rca_rules::tables::platform::Operation;
 
@@ -17,9 +18,17 @@ impl Planner<'_> {
     pub(super) fn can_bootstrap_manually(&self) -> bool {
         let (state, platform) = (self.state, self.steps.platform());
         let is_comparable = |node: &Node| {
-            let is_outvoted = matches!(node.reason(), Some(Reason::LostVote { .. })) && !node.is_contested();
+            // The cluster has continued without such a node, so it is no candidate, and its data is saved.
+            let is_superseded = !node.is_contested()
+                && match node.reason() {
+                    Some(Reason::LostVote { .. } | Reason::AheadOfBootstrap) => true,
+                    Some(Reason::AheadOfCluster) => node.last_view == LastView::LeftEarlier,
+                    _ => false,
+                };
             let may_be_only_copy = node.is_damaged() && node.last_service == LastService::LastMember;
-            (node.unique.is_none() || is_outvoted) && node.last_service != LastService::Standalone && !may_be_only_copy
+            (node.unique.is_none() || is_superseded)
+                && node.last_service != LastService::Standalone
+                && !may_be_only_copy
         };
         self.nodes.len() > 1
             && self.nodes.iter().all(is_comparable)
@@ -74,10 +83,10 @@ impl Planner<'_> {
         for fix in std::mem::take(&mut self.online_fixes) {
             self.planned.push(fix.on(NodeRole::MostAdvanced, &[]));
         }
-        let are_all = candidates.len() == self.nodes.len();
+        let are_all_candidates = candidates.len() == self.nodes.len();
         for node in &candidates {
             let start = self.with_holds_released(steps.start(node, None).joining(2));
-            self.record(Steps::unless_bootstrapped(start, node, are_all));
+            self.record(Steps::unless_bootstrapped(start, node, are_all_candidates));
         }
         if self.rejoin().is_continue() {
             self.start_arbitrators();

@@ -38,7 +38,10 @@ impl Planner<'_> {
 
     /// Stops the servers that a manager would restart, although their data must be saved first.
     pub(super) fn stop_before_manager_restarts(&mut self) {
-        let is_at_risk = |node: &Node| node.unique.is_some() && !node.condition.is_member();
+        // Without a running cluster there is no donor, and all nodes are banned after a check that none is Primary.
+        let is_at_risk = |node: &Node| {
+            node.unique.is_some() && !node.condition.is_member() && !(self.bans_all_nodes() && node.host.is_none())
+        };
         for node in self.select(|node| is_at_risk(node) && !self.has_planned(Action::Stop, node)) {
             if self.is_restarted_by_manager(&node) {
                 let reason = " at once, before Pacemaker restarts it and an SST replaces its data";
@@ -86,10 +89,10 @@ impl Planner<'_> {
         }
         let reason = ", because the cluster must be bootstrapped";
         if self.bans_all_nodes() {
-            // Pacemaker may have restored the cluster since the evidence was gathered.
-            for node in self.select(|_| self.state.choices.keep.is_none()) {
+            // Pacemaker may have restored the cluster since the evidence was gathered. A node in a loop is Primary at times.
+            for node in self.select(|node| self.state.choices.keep.is_none() && !node.is_in_bootstrap_loop) {
                 let mut check = Step { stage: RunbookStage::Confirm, ..steps.check_not_primary(&node) };
-                if self.nodes.iter().all(|node| !node.is_observed) {
+                if self.nodes.iter().all(|node| !node.is_observed && !node.is_in_bootstrap_loop) {
                     check.outline = Outline::Phrase("Check that no node is Primary.");
                 }
                 self.push(check);

@@ -409,9 +409,10 @@ impl Steps<'_> {
         let nodes = &self.state.nodes;
         // The logs do not show why Pacemaker runs no server, and ending a state that does not exist does no harm.
         let is_unexplained = self.platform().restarts_servers()
-            && nodes
-                .iter()
-                .all(|node| !node.are_holds_known && (node.condition == Condition::Down || node.was_dropped));
+            && nodes.iter().all(|node| {
+                let is_out = matches!(node.condition, Condition::Down | Condition::NonPrimary) || node.was_dropped;
+                is_out && !node.are_holds_known && !node.is_in_bootstrap_loop
+            });
         let (mut releases, mut changes, mut held) = (Vec::new(), Vec::new(), None);
         for (hold, operation, change) in RELEASES {
             let is_assumed = is_unexplained && matches!(hold, Hold::Disabled | Hold::ClusterMaintenance);

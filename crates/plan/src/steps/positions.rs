@@ -29,7 +29,8 @@ impl Steps<'_> {
         let uuid = self.state.state_uuid.as_deref().and_then(|uuid| shell_word(uuid, CaptureType::Uuid));
         let (uuid, seqno, name) = (uuid.unwrap_or_default(), best.seqno().unwrap_or(-1), &best.name);
         let recover = self.shell(&node.name).commands(Operation::PrintRecoveredPosition).concat();
-        let compare = format!(r#"awk -F': ?' '{{ print }} $2 == "{uuid}" && $3 >= 0 && $3 <= {seqno} {{ print "included" }}'"#);
+        let compare =
+            format!(r#"awk -F': ?' '{{ print }} $2 == "{uuid}" && $3 >= 0 && $3 <= {seqno} {{ print "included" }}'"#);
         let text = format!("Check that the data is not ahead of {name}, which is at seqno {seqno}.");
         let step = Step::new(Rejoin, Action::Inspect, text).outlined("Check that no newer data is on {nodes}.");
         let step = Step { runs_recovery: true, ..step.on_node(NodeRole::Joiner, node) };
@@ -87,8 +88,8 @@ impl Steps<'_> {
         let mark = on_highest(Action::MarkSafe, "Set safe_to_bootstrap: 1 in grastate.dat, on this node only.")
             .performing_while_stopped(&shell, Operation::MarkSafe)
             .unless("If it has no grastate.dat, continue with the next step.", Vec::new());
-        let favorite = self.describe_favorite();
-        let summary = format!("If all UUIDs match, bootstrap the highest seqno.{favorite}");
+        let likely_node = self.describe_likely_bootstrap_node();
+        let summary = format!("If all UUIDs match, bootstrap the highest seqno.{likely_node}");
         let mut bootstrap = on_highest(Action::Bootstrap, "Start a new primary component.")
             .summarized(summary)
             .performing(&shell, Operation::Bootstrap, Risk::Restart)
@@ -115,8 +116,10 @@ impl Steps<'_> {
     }
 
     fn compare_positions(self, candidates: &[Node]) -> Step {
-        let mut text =
-            format!("Choose the node with the highest seqno. Among equals, any will do.{}", self.describe_favorite());
+        let mut text = format!(
+            "Choose the node with the highest seqno. Among equals, any will do.{}",
+            self.describe_likely_bootstrap_node()
+        );
         let damaged =
             self.state.nodes.iter().filter(|node| node.is_damaged() && node.last_view != LastView::LeftEarlier);
         if let names @ [_, ..] = &Vec::from_iter(damaged.map(|node| &node.name))[..] {
@@ -136,7 +139,7 @@ impl Steps<'_> {
     }
 
     /// Returns a sentence, after a space, that names the node which probably has the highest seqno. May be empty.
-    pub(super) fn describe_favorite(self) -> String {
+    pub(super) fn describe_likely_bootstrap_node(self) -> String {
         let nodes = &self.state.nodes;
         let is_exact = |node: &Node| !matches!(node.position, Position::AtLeast(_) | Position::Unknown);
         let highest = nodes
@@ -156,16 +159,16 @@ impl Steps<'_> {
         }
     }
 
-    /// Turns the `start` of a candidate into one that is skipped on the node that a person has bootstrapped. `are_all`
+    /// Turns the `start` of a candidate into one that is skipped on the node that a person has bootstrapped. `are_all_candidates`
     /// means that every data node is a candidate.
-    pub(crate) fn unless_bootstrapped(start: Step, node: &Node, are_all: bool) -> Step {
+    pub(crate) fn unless_bootstrapped(start: Step, node: &Node, are_all_candidates: bool) -> Step {
         let text =
             "Start the server, unless it is the one that you have bootstrapped. If it has ever run without Galera, \
                     save its data first."
                 .to_owned();
         Step { text, ..start }.outlined(if node.holds.contains(&Hold::PacemakerStopped) {
             "Start Pacemaker on {nodes} (pcs cluster start), which starts the server."
-        } else if are_all {
+        } else if are_all_candidates {
             "Start the other nodes, one at a time."
         } else {
             "Unless it is that node, start {nodes}."

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use chrono::TimeDelta;
 use galera_rca_document::incident::{EventKind, KeyEvent, select_events};
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{Diagnosis, Document};
@@ -90,8 +91,13 @@ impl<'a> Causes<'a> {
         let mut trigger =
             Vec::from_iter(select_events(&events, MAX_EVENTS).into_iter().map(|index| events[index].clone()));
         let first_fault = faults.first().and_then(|fault| began(fault));
-        let is_earlier =
-            |event: &KeyEvent| first_fault.is_none() || event.at.map(ReportTimestamp::instant) <= first_fault;
+        let is_earlier = |event: &KeyEvent| {
+            // The deaths in one power failure are noticed at different times.
+            let is_further_death =
+                event.is_noticed_death && chain.first().is_some_and(|first| first.kind == EventKind::Kill);
+            let delay = if is_further_death { SAME_EVENT_WINDOW } else { TimeDelta::zero() };
+            first_fault.is_none() || event.at.map(|at| at.instant() - delay) <= first_fault
+        };
         let later = trigger.split_off(trigger.iter().take_while(|event| is_earlier(event)).count());
         Self { trigger, faults, later }
     }
@@ -102,7 +108,9 @@ pub(super) fn describe_idle_pacemaker(document: &Document) -> Option<String> {
     let nodes = &document.repairs.state.nodes;
     let is_of_agent = |found: &Diagnosis| !found.is_resolved() && found.tags.contains(&Tag::PacemakerAgent);
     // The agent starts no server of a stopped cluster until all nodes have reported their positions.
-    let may_wait = nodes.iter().all(|node| !node.condition.accepts_connections()) && !document.is_cluster_stopped();
+    let have_all_stopped =
+        document.is_cluster_stopped() || (nodes.len() > 1 && document.headline_diagnosis().is_none());
+    let may_wait = nodes.iter().all(|node| !node.condition.accepts_connections()) && !have_all_stopped;
     if may_wait || document.diagnoses.iter().any(is_of_agent) {
         return None;
     }

@@ -200,8 +200,10 @@ impl<'a> FirstScreen<'a> {
         let Some(restarts) = open.find(|other| other.tags.contains(&Tag::RestartLoop)) else { return };
         let nodes = document.now.iter().filter(|status| restarts.node.contains(&status.node));
         // After some kinds of failure, systemd does not try again.
-        if nodes.filter_map(|status| status.unit.as_ref()).all(|unit| unit.is_active) {
-            self.layout.add_text("STATUS", Fact, format!("systemd restarts {} automatically.", restarts.node));
+        let units = Vec::from_iter(nodes.filter_map(|status| status.unit.as_ref()));
+        if units.iter().all(|unit| unit.is_active) {
+            let verb = if units.is_empty() { "has restarted" } else { "restarts" };
+            self.layout.add_text("STATUS", Fact, format!("systemd {verb} {} automatically.", restarts.node));
         }
     }
 
@@ -241,7 +243,7 @@ impl<'a> FirstScreen<'a> {
     fn describe_event(&self, event: &KeyEvent) -> Paragraph {
         let bound = match event.kind {
             EventKind::Kill if event.is_noticed_death => "by ",
-            EventKind::Kill if event.nodes.len() > 1 => "after ",
+            EventKind::Kill => "after ",
             _ => "",
         };
         let is_one_failure =
@@ -312,7 +314,7 @@ impl<'a> FirstScreen<'a> {
         let lists_causes = diagnosis.alternatives.iter().any(|alternative| !alternative.repair.is_empty())
             && !diagnosis.is_resolved()
             && diagnosis.verified.is_none();
-        if diagnosis.is_symptom() && !lists_causes {
+        if diagnosis.is_symptom() && !lists_causes && !diagnosis.is_resolved() {
             self.add_possible_causes(diagnosis);
         }
         if let Some(answer) = &diagnosis.verified {
@@ -414,6 +416,9 @@ impl<'a> FirstScreen<'a> {
         {
             statements = vec![loss];
         }
+        if let Some(node) = document.repairs.state.nodes.iter().find(|node| node.is_in_bootstrap_loop) {
+            self.layout.add_text("DATA", Fact, format!("Any writes during the loop exist only on {}.", node.name));
+        }
         for statement in &statements {
             if statement.answer == DataAnswer::Unknown && (document.is_open_failure() || document.is_cluster_stopped())
             {
@@ -441,14 +446,20 @@ impl<'a> FirstScreen<'a> {
         let has_obstacle =
             document.headline_diagnosis().is_some_and(Diagnosis::is_obstacle) && !document.now.is_empty();
         let is_urgent = document.is_open_failure() || has_obstacle || self.has_several_causes;
-        if !statements.is_empty() || !(is_urgent || document.service.is_some()) {
+        let is_answered = statements.iter().any(|statement| statement.answer != DataAnswer::Unknown);
+        if is_answered || !(is_urgent || document.service.is_some()) {
             return;
         }
         let items = || document.fix.iter().flat_map(|fix| &fix.items);
         if let Some(merge) = items().find(|item| item.action == Action::Merge) {
             let names = format_name_list(&Vec::from_iter(merge.nodes.iter().map(String::as_str)));
-            let text = format!("No sign of a loss so far, but an SST would delete any rows that are only on {names}.");
-            return self.layout.add_text("DATA", Fact, text);
+            let lead_in = if statements.is_empty() { "No sign of a loss so far, but an" } else { "An" };
+            let text = format!("{lead_in} SST would delete any rows that are only on {names}.");
+            let priority = if statements.is_empty() || self.has_several_causes { Fact } else { Explanation };
+            return self.layout.add_text("DATA", priority, text);
+        }
+        if !statements.is_empty() {
+            return;
         }
         if is_urgent && items().any(|item| matches!(item.action, Action::Decide | Action::StopWrites)) {
             return self.layout.add_text(
@@ -467,7 +478,8 @@ impl<'a> FirstScreen<'a> {
     /// Lists the seqno of each node, if the whole cluster is down.
     fn describe_last_positions(&self) -> Option<String> {
         let positions = &self.document.data.as_ref()?.positions;
-        let is_down = self.document.cluster_outage.is_some_and(|outage| outage.to.is_none());
+        let is_down = self.document.cluster_outage.is_some_and(|outage| outage.to.is_none())
+            || self.document.repairs.state.last_member.is_some();
         let highest = positions.iter().max_by_key(|position| position.seqno)?;
         let mut seqnos = Vec::new();
         for DataPosition { node, seqno, is_exact, uuid, .. } in positions.iter().take(MAX_FAULTS) {
@@ -532,7 +544,8 @@ impl<'a> FirstScreen<'a> {
             self.layout.add_text("CHECK", Explanation, meaning);
         }
         if node.state.has_ended() || node.state == OperationalState::Disconnected {
-            self.add_fix(&if self.document.is_cluster_stopped() {
+            let is_down = self.document.cluster_outage.is_some_and(|outage| outage.to.is_none());
+            self.add_fix(&if self.document.is_cluster_stopped() || (is_down && self.document.now.len() > 1) {
                 "To start the cluster again, do the following.".to_owned()
             } else {
                 format!("If {name} was removed on purpose, it needs no repair.")

@@ -198,7 +198,7 @@ fn connection_label(event: &Event, names: &MemberNameResolver<'_>) -> Option<(Ro
     let text = match event {
         Event::ConnectionEstablished { peer, address } => format!("connected to {} at {address}", names.resolve(peer)),
         Event::ConnectFailed { reason, .. } => format!("cannot connect: {reason}"),
-        Event::PeerTimeout { peer, address, period } => {
+        Event::PeerTimeout { peer, address, period, .. } => {
             format!("no response from {} at {address} for {period}", names.resolve(peer))
         }
         Event::Reconnecting { peer, address, .. } => format!("reconnects to {} at {address}", names.resolve(peer)),

@@ -155,6 +155,7 @@ pub(crate) fn node_states(model: &ClusterModel<'_>, exits: &ExitsByNode<'_>) -> 
         let is_unproven = state == OperationalState::Unknown && alive.is_none();
         let missed = model.log_of(node).filter(|_| is_unproven).and_then(|log| model.missed_loss(log));
         let missed_loss = missed.map(|member| sanitize(member.name));
+        let status = NodeStatus { is_in_restart_loop: model.is_in_restart_loop(node), ..status };
         states.push(NodeStatus { state, since, last_state, alive, own_log, suppressed_lines, missed_loss, ..status });
     }
     states.sort_by(|left, right| left.node.cmp(&right.node));
@@ -184,7 +185,11 @@ fn status_from_interval(model: &ClusterModel<'_>, node: &NodeHistory<'_>, interv
     // Pacemaker's agent finds a server gone only at its next operation.
     let is_noticed_later = interval.basis == Basis::PeerLog
         || (interval.basis == Basis::Host && detect_platform(log).manager == Some(Manager::Pacemaker));
-    let may_have_begun_earlier = interval.state == OperationalState::Killed && is_noticed_later;
+    let may_have_begun_earlier = match interval.state {
+        OperationalState::Killed => is_noticed_later,
+        OperationalState::Unreachable => interval.basis == Basis::Host,
+        _ => false,
+    };
     NodeStatus { may_have_begun_earlier, ..NodeStatus::new(sanitize(node.name), interval.state, Some(proof)) }
 }
 

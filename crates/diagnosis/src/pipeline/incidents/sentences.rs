@@ -2,7 +2,7 @@
 
 use galera_rca_document::incident::EventKind;
 use galera_rca_log::parse::vocabulary::TransferKind;
-use galera_rca_model::cluster::chain::{ChainEvent, Change, NewComponent, Transfer};
+use galera_rca_model::cluster::chain::{ChainEvent, Change, Death, NewComponent, Transfer};
 use galera_rca_model::cluster::history::{Formation, Loss, LossCause, Writes};
 use galera_rca_text::prose::format_name_list;
 
@@ -39,11 +39,12 @@ pub(super) fn describe(event: &ChainEvent<'_>) -> String {
     let position = event.seqno.map(|seqno| format!(" at seqno {seqno}")).unwrap_or_default();
     match &event.change {
         Change::Stopped => format!("{names} {was} shut down{position}"),
-        Change::Killed { is_time_unknown, is_with_host: true } => {
+        Change::Killed { is_time_unknown, manner: Death::WithHost } => {
             let hosts = if event.nodes.len() == 1 { "host" } else { "hosts" };
             let time = if *is_time_unknown { format!(" some time after {its} last line") } else { String::new() };
             format!("The {hosts} of {names} went down{time} (power loss or reset)")
         }
+        Change::Killed { manner: Death::AfterSilence, .. } => format!("{names} froze or died, and logged no shutdown"),
         Change::Killed { is_time_unknown: false, .. } => format!("{names} died without a shutdown"),
         Change::Killed { is_time_unknown: true, .. } => format!("{names} died some time after {its} last line"),
         Change::Crashed => format!("{names} crashed"),

@@ -71,12 +71,13 @@ fn connection_messages_are_parsed() {
     assert_eq!(
         peer_timeout(
             b"(9dac0409-b0b9, 'tcp://10.0.0.1:4567') connection to peer 00000000-0000 with addr tcp://10.0.0.2:4567 \
-            timed out, no messages seen in PT3S, socket stats: rtt: 30 rttvar: 15"
+            timed out, no messages seen in PT3S, socket stats: rtt: 30 rttvar: 15 rto: 200000 lost: 0"
         ),
         Some(Event::PeerTimeout {
             peer: "00000000-0000".into(),
             address: "tcp://10.0.0.2:4567".into(),
-            period: "PT3S".into()
+            period: "PT3S".into(),
+            is_connected: true
         })
     );
     let to_itself =

@@ -22,6 +22,7 @@ pub(super) fn derive_events(model: &ClusterModel<'_>) -> Vec<DerivedEvent> {
     if model.saved_positions.is_empty() {
         events.extend(members_beside_tls(model));
         events.extend(copied_addresses(model));
+        events.extend(shared_addresses(model));
     }
     events
 }
@@ -73,6 +74,31 @@ fn copied_addresses(model: &ClusterModel<'_>) -> Vec<DerivedEvent> {
         if let Some(owner) = owner.filter(|_| !is_reported && detect_platform(log).is_host()) {
             let event = Event::DuplicateAddress { address: latest.value.as_str().into(), peer: owner.into() };
             let (phase, line) = (log.current_phase(), latest.first_line.clone());
+            events.push(DerivedEvent { log: id, phase, line, event, occurrence: Occurrence::AtLine });
+        }
+    }
+    events
+}
+
+/// Returns an event for each host that has always had the same address as a member, although it connects from another one,
+/// and has not requested a state transfer yet. Virtual machines often have the same address on their first interface.
+fn shared_addresses(model: &ClusterModel<'_>) -> Vec<DerivedEvent> {
+    let mut events = Vec::new();
+    for node in model.nodes().filter(|node| !node.is_serving()) {
+        let Some((id, log)) = node.log.zip(model.log_of(node)) else { continue };
+        let [own] = Vec::from_iter(log.identity.addresses.facts_for(address_source::BASE_HOST))[..] else { continue };
+        let is_on_other_interface =
+            |node: &NodeHistory<'_>| model.address_seen_by_peers(node).is_some_and(|seen| seen != own.value);
+        let has_same_address = |member: &&NodeHistory<'_>| {
+            member.is_serving()
+                && model.log_of(member).and_then(node_address) == Some(&own.value)
+                && is_on_other_interface(member)
+        };
+        let Some(member) = model.nodes_of(node.cluster).find(has_same_address) else { continue };
+        let was_member = node.intervals.iter().any(|interval| interval.state.is_available());
+        if !was_member && log.advertised_hosts.is_empty() && detect_platform(log).is_host() {
+            let event = Event::DuplicateAddress { address: own.value.as_str().into(), peer: member.name.into() };
+            let (phase, line) = (log.current_phase(), own.first_line.clone());
             events.push(DerivedEvent { log: id, phase, line, event, occurrence: Occurrence::AtLine });
         }
     }

@@ -1,0 +1,37 @@
+//! Finds the servers that Pacemaker keeps starting and stopping. Their last state shows only where the loop was at that moment.
+
+use galera_rca_rules::tables::platform::Manager;
+
+use super::{ClusterModel, NodeHistory};
+use crate::platform::detect_platform;
+use crate::thresholds::SAME_EVENT_WINDOW;
+
+/// A node that has left service this often just before the end of the evidence is in a restart loop.
+const MIN_STOPS_IN_LOOP: usize = 3;
+
+impl ClusterModel<'_> {
+    /// Returns whether the node's server keeps reaching service, and Pacemaker keeps stopping it again.
+    pub fn is_in_restart_loop(&self, node: &NodeHistory<'_>) -> bool {
+        let Some((log, end)) = self.log_of(node).zip(self.end_time()) else {
+            return self.pacemaker_record(node).is_some_and(|(_, record)| record.keeps_failing_first_check());
+        };
+        let stops = node.outages.iter().rev().filter_map(|outage| outage.start.at);
+        if stops.take_while(|at| end - *at <= SAME_EVENT_WINDOW).count() < MIN_STOPS_IN_LOOP {
+            return false;
+        }
+        match node.live.supervision {
+            Some(_) => node.live.is_refused_by_supervisor(),
+            None => detect_platform(log).manager == Some(Manager::Pacemaker),
+        }
+    }
+
+    /// Returns whether each start in the node's restart loop is a bootstrap. The agent does that only while it finds no
+    /// node in a primary component, and the node accepts writes each time.
+    pub fn is_in_bootstrap_loop(&self, node: &NodeHistory<'_>) -> bool {
+        self.is_in_restart_loop(node)
+            && match node.log {
+                Some(log) => self.was_last_data_node(&[log]),
+                None => self.pacemaker_record(node).is_some_and(|(_, record)| record.is_bootstrap_node()),
+            }
+    }
+}
