@@ -869,3 +869,27 @@ fn rotation_is_finished_in_stages() {
         ["1. On db2 and db3: Append 'CN=ca-91400'", "3. On db1, db2 and db3: Replace /etc/mysql/tls/cert.pem"];
     assert_screen("rotation-in-its-first-stage", &expected, &[]);
 }
+
+#[test]
+fn option_files_supply_the_weights() {
+    let expected = ["2 out of 5", "db1, with weight 3"];
+    assert_screen("heaviest-member-killed", &expected, &[]);
+}
+
+#[test]
+fn former_member_does_not_call_for_a_forced_bootstrap() {
+    let expected = ["Wait until db2 is Primary"];
+    assert_screen("partition-beside-a-damaged-former-member", &expected, &["Make db2 primary"]);
+}
+
+#[test]
+fn saved_view_disproves_the_safe_flag() {
+    let expected = ["Save and clear the data of db5"];
+    assert_screen("safe-flag-beside-a-saved-view", &expected, &["data of db1"]);
+}
+
+#[test]
+fn unseen_member_may_have_a_higher_weight() {
+    let expected = ["higher pc.weight"];
+    assert_screen("unseen-member-keeps-quorum-by-weight", &expected, &["Clients cannot write, unless"]);
+}

@@ -659,7 +659,9 @@ impl Planner<'_> {
             return;
         }
         let check = match self.doubtful_primary() {
-            Some(node) => self.offer_manual_bootstrap(self.steps.check_doubtful_primary(node)),
+            Some(node) => {
+                self.offer_manual_bootstrap(self.steps.check_doubtful_primary(node, self.can_bootstrap_manually()))
+            }
             None => self.steps.check_primary(self.presumed_primary()),
         };
         self.push(Step { stage, ..check });
@@ -696,7 +698,8 @@ impl Planner<'_> {
                 };
                 let is_settled = fault.is_inconsistency && !remedy.is_online && remedy.nodes.iter().any(has_lost_vote);
                 // Without a member there is nowhere to run an online step, and the plan does not wait for its result.
-                if is_repeated || is_settled || (remedy.is_online && !self.has_primary_component()) {
+                let lacks_member = !self.has_primary_component() || self.doubtful_primary().is_some();
+                if is_repeated || is_settled || (remedy.is_online && lacks_member) {
                     continue;
                 }
                 investigated.extend(&remedy.nodes);

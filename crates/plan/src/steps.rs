@@ -518,15 +518,16 @@ impl<'a> Steps<'a> {
         self.offer_single_node(step)
     }
 
-    /// Checks a node that may still be Primary, although the evidence suggests that none is.
-    pub(crate) fn check_doubtful_primary(self, node: &Node) -> Step {
+    /// Checks a node that may still be Primary, although the evidence suggests that none is. `has_bootstrap` means that the
+    /// plan has the steps for that case.
+    pub(crate) fn check_doubtful_primary(self, node: &Node, has_bootstrap: bool) -> Step {
         let name = &node.name;
         let resume = if node.may_be_frozen() { " If it is frozen, first resume it (kill -CONT)." } else { "" };
         let check = self.check_primary(Some(node));
         Step { text: format!("{}{resume}", check.text), ..check }.summarized(format!(
             "Check that {name} is Primary.{resume} If no node is, start none, because {name} may have the newest data. Stop and \
-             repair all servers, recover their positions, and bootstrap the one with the highest seqno, as described by \
-             galera-rca runbook."
+             repair all servers, recover their positions, and bootstrap the one with the highest seqno{}.",
+            refer_to_bootstrap(has_bootstrap)
         ))
     }
 
@@ -1243,11 +1244,12 @@ impl<'a> Steps<'a> {
     }
 
     /// Makes FIX say what follows if a `wait` for the quorum fails.
-    pub(crate) fn mention_full_stop(wait: Step) -> Step {
+    pub(crate) fn mention_full_stop(wait: Step, has_bootstrap: bool) -> Step {
         let summary = format!(
             "Wait until {} is Primary. If no node is after two minutes, stop all servers, and bootstrap the one with the \
-             highest seqno, as described by galera-rca runbook.",
-            wait.on
+             highest seqno{}.",
+            wait.on,
+            refer_to_bootstrap(has_bootstrap)
         );
         wait.summarized(summary)
     }
@@ -1311,7 +1313,10 @@ impl<'a> Steps<'a> {
         let text = "Start the server, but do not wait for the startup to finish. The primary component recovers when \
                     its members reconnect.";
         let step = Step::new(Rejoin, Action::Start, text)
-            .outlined("Start {nodes} to restore the quorum.")
+            .outlined(match node.host {
+                Some(_) => "Start {nodes} to restore the quorum.",
+                None => "Start {nodes}, unless the server is running.",
+            })
             .on_node(NodeRole::Joiner, node);
         let step = offer_to_resume(step, node).performing(
             &self.shell(&node.name),
@@ -1455,4 +1460,9 @@ fn describe_sst(donors: Option<&[String]>) -> String {
         Some([donor]) => format!(" An SST replaces its data. The donor is {donor}."),
         Some(_) => " An SST replaces its data.".to_owned(),
     }
+}
+
+/// Returns the end of a sentence that says where the steps of a bootstrap are.
+fn refer_to_bootstrap(is_in_plan: bool) -> &'static str {
+    if is_in_plan { ", as described by galera-rca runbook" } else { ", with a new plan from the files of all nodes" }
 }

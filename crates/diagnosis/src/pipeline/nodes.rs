@@ -37,7 +37,10 @@ impl<'a> NodeEvidence<'a> {
         for node in configurations.iter().filter(|node| !node.cluster.members.is_empty()) {
             let fact =
                 LiveFact::ClusterAddress(node.cluster.members.iter().map(|member| member.host.clone()).collect());
-            observations.push(LiveObservation { node: node.name.clone(), fact, citation: None });
+            let weight = node.provider.get("pc.weight").and_then(|weight| weight.parse().ok());
+            for fact in [fact].into_iter().chain(weight.map(LiveFact::Weight)) {
+                observations.push(LiveObservation { node: node.name.clone(), fact, citation: None });
+            }
         }
         observations.extend(durability::observations(files, &configurations, &statuses.snapshots));
         observations.extend(status_observations(&statuses.snapshots));

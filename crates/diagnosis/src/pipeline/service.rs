@@ -259,6 +259,12 @@ fn describe_without_synced_node(model: &ClusterModel<'_>, nodes: &[(&NodeHistory
     let other_side = Vec::from_iter(nodes.iter().filter(is_cut_off).map(|(_, status)| *status));
     Some(if 2 * other_side.len() > nodes.len() {
         format!("Clients cannot write on {}. {} (no log) may have kept quorum.", names(&seen), names(&other_side))
+    } else if last_members.is_empty() && !other_side.is_empty() {
+        format!(
+            "Clients cannot write on {}. {} (no log) can have quorum only by a higher pc.weight or a bootstrap.",
+            names(&seen),
+            names(&other_side)
+        )
     } else if last_members.is_empty() {
         format!("Clients cannot write, unless {} (no log) was bootstrapped after leaving.", names(&departed))
     } else if have_left_in_order {

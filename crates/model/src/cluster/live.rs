@@ -64,6 +64,8 @@ pub enum LiveFact {
     ClusterAddress(Vec<String>),
     /// What the option files and the variables of the server show about the durability of its commits.
     Durability(Durability),
+    /// `pc.weight` in the node's option files.
+    Weight(u32),
 }
 
 /// What `collect` found on a host, besides the logs and the answers of the server.
@@ -144,6 +146,7 @@ pub struct LiveEvidence<'a> {
     pub collection: Option<&'a Collection>,
     pub cluster_address: Option<&'a [String]>,
     pub durability: Durability,
+    pub configured_weight: Option<u32>,
 }
 
 /// A status snapshot and a log that disagree on whether a node serves clients.
@@ -263,6 +266,7 @@ impl<'a> ClusterModel<'a> {
                 LiveFact::Unit(unit) => node.live.unit = Some((unit, observation)),
                 LiveFact::Supervision(supervision) => node.live.supervision = Some(supervision),
                 LiveFact::Durability(durability) => node.live.durability = *durability,
+                LiveFact::Weight(weight) => node.live.configured_weight = Some(*weight),
                 LiveFact::Probe(probe) => node.live.probe = Some(*probe),
                 LiveFact::Collection(collection) => node.live.collection = Some(collection),
                 LiveFact::ClusterAddress(hosts) => node.live.cluster_address = Some(hosts),

@@ -2,7 +2,7 @@
 //! of each member, and the components that remained.
 //!
 //! No view prints a weight. A change at run time is logged by all members and garbd logs its options, but MariaDB
-//! truncates the line with its options before `pc.weight`. A weight that no log shows counts as 1, and a result that
+//! truncates the line with its options before `pc.weight`. A weight that no log or option file shows counts as 1. A result that
 //! contradicts this is reported as such.
 
 use std::cmp::Reverse;
@@ -290,9 +290,10 @@ impl<'a> ViewEnd<'_, 'a> {
     /// without quorum.
     fn member(&self, seat: &'a SegmentMember) -> Member<'a> {
         let name = self.model.member_name(self.log, &seat.id);
+        let logged_weight = self.changed_weight(&seat.id).or_else(|| self.options_of(name)?.weight);
         let voter = Voter {
             name,
-            known_weight: self.changed_weight(&seat.id).or_else(|| self.options_of(name)?.weight),
+            known_weight: logged_weight.or_else(|| self.node(name)?.live.configured_weight),
             segment: Some(seat.segment),
             is_arbitrator: self.model.is_arbitrator(self.log.cluster, name),
         };

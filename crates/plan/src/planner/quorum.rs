@@ -77,8 +77,9 @@ impl Planner<'_> {
         let awaited = self
             .select(|node| is_missing(node) && !is_present(node) && has_vote(node) && !blockers.contains(&node.name));
         let can_force = !is_recovering && node_to_force(state, &self.nodes).is_some();
-        let cannot_recover = has_lost_uuid(state)
-            || (awaited.is_empty() && (!state.choices.without.is_empty() || !self.nodes.iter().all(is_trusted)));
+        let lacks_voter = self.nodes.iter().any(|node| !is_trusted(node) && has_vote(node));
+        let cannot_recover =
+            has_lost_uuid(state) || (awaited.is_empty() && (!state.choices.without.is_empty() || lacks_voter));
         if can_force && cannot_recover {
             self.stop_missing_nodes();
             for step in self.force_steps(&best) {
@@ -121,7 +122,11 @@ impl Planner<'_> {
                 let wait = self.or_full_stop(wait, "If no node is Primary after two minutes");
                 let may_have_lost_uuid = |node: &&Node| node.host.is_none() || node.runs.failed_starts > 0;
                 let may_fail = has_lost_uuid(self.state) || absent.iter().any(may_have_lost_uuid);
-                if may_fail { self.offer_manual_bootstrap(Steps::mention_full_stop(wait)) } else { wait }
+                if may_fail {
+                    self.offer_manual_bootstrap(Steps::mention_full_stop(wait, self.can_bootstrap_manually()))
+                } else {
+                    wait
+                }
             }
         };
         self.push(wait);

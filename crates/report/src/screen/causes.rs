@@ -5,7 +5,8 @@ use std::collections::BTreeSet;
 use chrono::TimeDelta;
 use galera_rca_document::incident::{EventKind, KeyEvent, select_events};
 use galera_rca_document::timestamp::ReportTimestamp;
-use galera_rca_document::{Diagnosis, Document};
+use galera_rca_document::{Diagnosis, Document, Source};
+use galera_rca_model::state::OperationalState;
 use galera_rca_model::thresholds::SAME_EVENT_WINDOW;
 use galera_rca_plan::state::LastService;
 use galera_rca_rules::tag::Tag;
@@ -101,6 +102,15 @@ impl<'a> Causes<'a> {
         let later = trigger.split_off(trigger.iter().take_while(|event| is_earlier(event)).count());
         Self { trigger, faults, later }
     }
+
+    /// Returns the weights by which the trigger has cost the running nodes their quorum, unless a fault gives them.
+    pub(super) fn describe_quorum_loss(&self, document: &'a Document) -> Option<&'a str> {
+        let loss = document.history.quorum_losses.last()?;
+        let is_in_force = document.now.iter().any(|node| node.state == OperationalState::NonPrimary);
+        let is_triggered = self.trigger.iter().any(|event| event.nodes.iter().any(|node| loss.lost.contains(node)));
+        let is_told = self.faults.iter().any(|fault| is_about_votes(fault) && fault.cause.contains(&loss.reason));
+        (is_in_force && is_triggered && !is_told).then_some(&loss.reason)
+    }
 }
 
 /// Says that Pacemaker has not tried to start the servers that are down, unless a diagnosis or its own state says why.
@@ -149,13 +159,18 @@ fn installation_length(chain: &[KeyEvent]) -> usize {
     chain.iter().position(is_first).map_or(0, |index| index + 1)
 }
 
-/// Returns whether an event is the loss or the shutdown of nodes that have returned since, and brought nothing else about.
+/// Returns whether an event is the loss, shutdown or failed start of nodes that have returned since, and brought nothing
+/// else about.
 fn has_passed_without_effect(chain: &[KeyEvent], index: usize) -> bool {
     let later = &chain[index + 1..];
-    let has_returned = |node| later.iter().any(|event| event.kind == EventKind::Return && event.nodes.contains(node));
+    let has_returned = |node| {
+        later
+            .iter()
+            .any(|event| matches!(event.kind, EventKind::Return | EventKind::Bootstrap) && event.nodes.contains(node))
+    };
     let is_restart =
         chain[index].kind == EventKind::Stop && later.iter().all(|event| event.kind != EventKind::Bootstrap);
-    (chain[index].kind == EventKind::Unreachable || is_restart)
+    (matches!(chain[index].kind, EventKind::Unreachable | EventKind::FailedStart | EventKind::Abort) || is_restart)
         && chain[index].nodes.iter().all(has_returned)
         && later.iter().all(|event| event.caused_by != Some(index))
 }
@@ -220,4 +235,10 @@ fn is_restart_of_last_member(document: &Document, stop: &KeyEvent) -> bool {
                 && node.runs.failed_starts > 0
                 && !node.runs.has_tried_bootstrap
         })
+}
+
+/// Returns whether a fault is a loss of quorum, or the loss of members.
+pub(super) fn is_about_votes(fault: &Diagnosis) -> bool {
+    fault.source == Source::Model
+        || fault.tags.iter().any(|tag| matches!(tag, Tag::QuorumArithmetic | Tag::Departure | Tag::ServerDeath))
 }

@@ -12,7 +12,7 @@ use std::io::{self, Write};
 use causes::Causes;
 use galera_rca_document::data::{DataAnswer, DataPosition, DataReport};
 use galera_rca_document::incident::{EventKind, IncidentKind, KeyEvent};
-use galera_rca_document::node_status::NodeStatus;
+use galera_rca_document::node_status::{Liveness, NodeStatus};
 use galera_rca_document::printable::truncate_chars;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{
@@ -218,6 +218,7 @@ impl<'a> FirstScreen<'a> {
             let mut rows = Vec::from_iter(causes.trigger.iter().map(|event| self.describe_event(event)));
             let file = summary::short_file_name(self.document, &first.input);
             rows[0].text = format!("{} ({file}:{})", rows[0].text, first.line);
+            rows.extend(causes.describe_quorum_loss(self.document).map(Paragraph::prose));
             entries.push(rows);
         }
         entries.extend(causes.faults.iter().take(MAX_FAULTS).map(|fault| self.describe_fault(fault)));
@@ -268,9 +269,7 @@ impl<'a> FirstScreen<'a> {
         let mut text = fault.cause.clone();
         let mut events = document.headline_incident().into_iter().flat_map(|incident| &incident.events);
         // The weights matter only if they are the fault, or if the fault has cost a node its quorum in this incident.
-        let removes_votes = fault.source == Source::Model
-            || fault.tags.iter().any(|tag| matches!(tag, Tag::Departure | Tag::ServerDeath));
-        let has_cost_quorum = removes_votes && events.any(|event| event.kind == EventKind::Partition);
+        let has_cost_quorum = causes::is_about_votes(fault) && events.any(|event| event.kind == EventKind::Partition);
         if !fault.tags.contains(&Tag::QuorumArithmetic) && !has_cost_quorum {
             for loss in &document.history.quorum_losses {
                 text = text.replace(&format!(" {}", loss.reason), "");
@@ -637,6 +636,12 @@ impl<'a> FirstScreen<'a> {
                 let lead_in = format!("To check, run this on {}:", node.node);
                 self.layout.add("NOTE", Stock, Paragraph::command(&lead_in, &node.run));
             }
+        }
+        let mut signs = document.now.iter().filter(|node| node.own_log).map(|node| node.alive).peekable();
+        if !has_headline && signs.peek().is_some() && signs.all(|sign| sign == Some(Liveness::Peer)) {
+            let note = "The present state is not confirmed: a later kill or power failure of all nodes leaves no line. If \
+                        clients fail, check that the servers are running, and run galera-rca collect before any bootstrap.";
+            self.layout.add_text("NOTE", Explanation, note);
         }
         self.layout.add_text("NOTE", Fact, summary::short_log_note(document).unwrap_or_default());
         // Most logs are from hosts, so only the recovery plan mentions that assumption.

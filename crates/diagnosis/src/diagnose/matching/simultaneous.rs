@@ -218,7 +218,10 @@ impl LogText<'_> {
             diagnosis.title = fill::fill_text(&together.title, &lookup);
             diagnosis.cause = fill::fill_text(&together.cause, &lookup);
             diagnosis.impact = fill::fill_text(&together.impact, &lookup);
-            diagnosis.verify.sort_by_key(|check| !check.spec.is_first_if_together);
+            // The suspects are known only if the hosts have survived.
+            if lookup("suspects").is_none() {
+                diagnosis.verify.sort_by_key(|check| !check.spec.is_first_if_together);
+            }
             return diagnosis;
         }
         let nodes = Vec::from_iter(self.node.iter().flat_map(NodeNames::iter));

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use galera_rca_log::parse::event::Event;
+use galera_rca_log::parse::vocabulary::ProcessEnding;
 
 use super::{DerivedEvent, Occurrence};
 use crate::cluster::{ClusterModel, NodeHistory};
@@ -13,6 +14,7 @@ use crate::identity::id::{host_of, is_specific_host, looks_like_ip_address};
 use crate::ids::logs_with_ids;
 use crate::log::Log;
 use crate::platform::detect_platform;
+use crate::process::ServerProcess;
 
 /// Returns the events of all logs.
 pub(super) fn derive_events(model: &ClusterModel<'_>) -> Vec<DerivedEvent> {
@@ -27,13 +29,14 @@ pub(super) fn derive_events(model: &ClusterModel<'_>) -> Vec<DerivedEvent> {
     events
 }
 
-/// Returns an event for each member in service that accepts plaintext, while another one accepts only TLS.
+/// Returns an event for each member that accepts plaintext, while another one accepts only TLS.
 fn members_beside_tls(model: &ClusterModel<'_>) -> Vec<DerivedEvent> {
     let listens_with = |node: &NodeHistory<'_>, scheme| {
         let address = model.log_of(node).and_then(|log| log.facts.get(LogFact::ListenAddress));
         // A log that ends before a restart has the address of an earlier server.
         let is_current = node.current().is_some_and(|current| current.process.is_some());
-        node.is_serving() && is_current && address.is_some_and(|address| address.starts_with(scheme))
+        ((node.is_serving() && is_current) || model.log_of(node).is_some_and(keeps_joining_and_failing))
+            && address.is_some_and(|address| address.starts_with(scheme))
     };
     let mut events = Vec::new();
     let Some(strict) = model.nodes().find(|node| listens_with(node, "ssl://")) else { return events };
@@ -44,6 +47,13 @@ fn members_beside_tls(model: &ClusterModel<'_>) -> Vec<DerivedEvent> {
         events.push(DerivedEvent { log: id, phase: log.current_phase(), line, event, occurrence: Occurrence::AtLine });
     }
     events
+}
+
+/// Returns whether the last two servers that ended have both failed after they had joined a primary component.
+fn keeps_joining_and_failing(log: &Log) -> bool {
+    let has_joined = |process: &&ServerProcess| process.availability.changes.iter().any(|change| change.in_primary);
+    let ended = log.processes.iter().rev().filter(|process| process.has_ended()).filter(has_joined);
+    ended.take(2).filter(|process| process.ending != ProcessEnding::Shutdown).count() == 2
 }
 
 /// Returns an event for each host that has changed its address to that of another node, and has not requested a state

@@ -17,8 +17,11 @@ impl ClusterModel<'_> {
     /// Returns whether the node was the only data node of its last primary component, according to its log or its state
     /// file.
     pub fn was_last_member(&self, node: &NodeHistory<'_>) -> bool {
-        // If the position is still that of a shutdown among other members, a person has set the flag.
+        // If the saved view has other members, or the position is that of a shutdown among them, a person has set the flag.
         let is_set_by_hand = |saved: &SavedPosition| {
+            if saved.view.as_ref().is_some_and(|members| members.len() > 1) {
+                return true;
+            }
             let (position, last_view) = self.own_final_position(node.log.as_slice());
             last_view.is_some() && position.last_shutdown.is_some_and(|shutdown| shutdown.gtid == saved.gtid)
         };
