@@ -893,3 +893,45 @@ fn unseen_member_may_have_a_higher_weight() {
     let expected = ["higher pc.weight"];
     assert_screen("unseen-member-keeps-quorum-by-weight", &expected, &["Clients cannot write, unless"]);
 }
+
+#[test]
+fn younger_cluster_is_not_recommended() {
+    let expected = ["`--keep db2` or `--keep db3`"];
+    assert_screen("second-cluster-beside-an-unseen-original", &expected, &["Stop db1"]);
+}
+
+#[test]
+fn unseen_members_are_saved_after_a_bootstrap_loop() {
+    let expected = ["1. Check that no node stays Primary", "Save and clear the data of db1 and db2"];
+    assert_screen("bootstrap-loop-with-one-log", &expected, &[]);
+}
+
+#[test]
+fn damaged_node_that_is_ahead_is_named() {
+    let expected = ["Unless you can put back the files of db4"];
+    assert_screen("newest-node-without-its-redo-log", &expected, &[]);
+}
+
+#[test]
+fn refused_connection_is_no_partition() {
+    let expected = ["a peer saw it non-Primary", "was killed"];
+    assert_screen("killed-peer-without-a-reconnect-line", &expected, &["The network is partitioned"]);
+}
+
+#[test]
+fn side_with_more_writes_is_recommended() {
+    let expected = ["Keep the data of db2, whose side has more writes", "behind db4, db5"];
+    assert_screen("fork-with-more-writes-on-the-new-side", &expected, &[]);
+}
+
+#[test]
+fn maintenance_mode_explains_an_uncollected_node() {
+    let expected = ["db1: the cluster is in maintenance mode"];
+    assert_screen("maintenance-mode-and-an-unreachable-host", &expected, &[]);
+}
+
+#[test]
+fn repeated_request_of_garbd_needs_only_a_start() {
+    let expected = ["Start garbd on garb"];
+    assert_screen("arbitrator-joins-during-a-restart", &expected, &["--donor"]);
+}

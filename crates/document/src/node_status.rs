@@ -165,9 +165,10 @@ impl NodeStatus {
     }
 
     /// Describes a node without a log for a reader who must not rely on its last state, because no peer is left that would
-    /// have logged a change. Returns `None` unless a peer saw it serving clients.
+    /// have logged a change. Returns `None` unless a peer saw it serving clients or without quorum.
     pub fn describe_last_sighting(&self, end: Option<ReportTimestamp>) -> Option<String> {
-        let last = self.state_seen_by_peer()?.display_parts().0;
+        let without_quorum = self.last_state.filter(|last| !self.own_log && *last == OperationalState::NonPrimary);
+        let last = self.state_seen_by_peer().or(without_quorum)?.display_parts().0;
         let time = self.since.map(|at| format!(" at {}", at.format_relative_to(end.unwrap_or(at))));
         Some(format!("state unknown (no log; a peer saw it {last}{})", time.unwrap_or_default()))
     }

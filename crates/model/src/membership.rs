@@ -88,8 +88,8 @@ pub struct Membership {
     /// The peers to which the link has failed and not recovered, with how they would depart.
     failing_links: Vec<Departure>,
     pub(crate) unanswered_links: UnansweredLinks,
-    /// The node has noticed that a peer is missing. It logs this about a second before it names the peer.
-    is_relaying: bool,
+    /// How the link to a missing peer has failed. The node logs that one is missing before it names the peer.
+    unnamed_failure: Option<DepartureKind>,
     /// The running server still asks for relaying, even if it has installed views since it began to.
     pub(crate) lacks_direct_link: bool,
     /// The node has announced that it aborts, and is closing its connections.
@@ -123,7 +123,7 @@ impl Membership {
                 }
                 departures.retain(|departure| is_primary || (departure.kind != DepartureKind::Graceful && !is_leaving));
                 let members: Vec<GaleraId> = members.iter().map(|member| member.uuid).collect();
-                (self.members, self.is_relaying) = (Some(members.clone()), false);
+                (self.members, self.unnamed_failure) = (Some(members.clone()), None);
                 self.failing_links.clear();
                 self.loss_count +=
                     u64::from(departures.iter().any(|departure| departure.kind != DepartureKind::Graceful));
@@ -187,7 +187,7 @@ impl Membership {
             }
             Event::ServerStart { .. } => {
                 self.is_aborting = false;
-                (self.members, self.is_relaying, self.lacks_direct_link) = (Some(Vec::new()), false, false);
+                (self.members, self.unnamed_failure, self.lacks_direct_link) = (Some(Vec::new()), None, false);
                 self.failing_links.clear();
             }
             // After a short partition, a node returns to SYNCED without any message to the group.
@@ -210,15 +210,20 @@ impl Membership {
                 }
             }
             Event::RelayOn { peers } => {
-                (self.is_relaying, self.lacks_direct_link) = (!peers.is_empty(), !peers.is_empty())
+                self.lacks_direct_link = !peers.is_empty();
+                self.unnamed_failure = self.lacks_direct_link.then_some(DepartureKind::Disconnected);
             }
-            Event::RelayOff => (self.is_relaying, self.lacks_direct_link) = (false, false),
+            Event::RelayOff => (self.unnamed_failure, self.lacks_direct_link) = (None, false),
             Event::PeerTimeout { peer, .. } => self.add_failing_link(*peer, DepartureKind::TimedOut),
             Event::Reconnecting { peer, .. } | Event::Suspect { peer } | Event::Inactive { peer } => {
-                self.add_failing_link(*peer, DepartureKind::Disconnected);
+                let kind = self.unnamed_failure.filter(|_| self.failing_links.is_empty());
+                self.add_failing_link(*peer, kind.unwrap_or(DepartureKind::Disconnected));
             }
             // The line does not name the peer, but follows the attempt to reconnect.
             Event::ConnectFailed { errno: Some(errno), .. } if errno.as_str() == "ECONNREFUSED" => {
+                if self.misses_unnamed_peer() {
+                    self.unnamed_failure = Some(DepartureKind::Refused);
+                }
                 for link in self.failing_links.iter_mut().filter(|link| link.kind == DepartureKind::Disconnected) {
                     link.kind = DepartureKind::Refused;
                 }
@@ -275,6 +280,6 @@ impl Membership {
 
     /// Returns whether the log ends just after the node missed a peer, before it logged which one.
     pub fn misses_unnamed_peer(&self) -> bool {
-        self.is_relaying && self.failing_links.is_empty()
+        self.unnamed_failure.is_some() && self.failing_links.is_empty()
     }
 }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use chrono::NaiveDateTime;
 use galera_rca_log::parse::vocabulary::TransferOutcome;
-use galera_rca_model::cluster::history::{DataHistory, Reason};
+use galera_rca_model::cluster::history::{DataHistory, Divergence, Reason, Writes};
 use galera_rca_model::cluster::last_view::LastView;
 use galera_rca_model::cluster::present::PresentState;
 use galera_rca_model::cluster::retries::RetriedTransfer;
@@ -56,7 +56,7 @@ impl ClusterState {
         let groups = model.related_nodes(is_excluded);
         let mut unique = unique_data(model, &groups);
         if groups.len() > 1 {
-            state.add_other_clusters(model, &groups);
+            state.add_other_clusters(model, &groups, &unique);
         }
         contest_first_data(model, &mut unique);
         state.add_platforms(model);
@@ -130,7 +130,12 @@ impl ClusterState {
 
     /// Records that the logs are from several clusters. If they may be meant to be one, `--keep`
     /// says which of them the others must join.
-    fn add_other_clusters(&mut self, model: &ClusterModel<'_>, groups: &[RelatedNodes<'_>]) {
+    fn add_other_clusters(
+        &mut self,
+        model: &ClusterModel<'_>,
+        groups: &[RelatedNodes<'_>],
+        unique: &BTreeMap<String, UniqueData>,
+    ) {
         let mut clusters: Vec<Vec<String>> = Vec::new();
         for group in groups {
             let nodes = model.nodes_of(group.id).filter(|node| group.members.contains(node.name));
@@ -141,18 +146,9 @@ impl ClusterState {
             self.choices.keep = model.only_side_with_data(groups).map(|node| sanitize(node.name));
             self.is_keep_inferred = self.choices.keep.is_some();
         }
-        let serving = |group: &RelatedNodes<'_>| {
-            let nodes =
-                model.data_nodes_of(group.id).filter(|node| group.members.contains(node.name) && node.is_serving());
-            Vec::from_iter(nodes.map(|node| sanitize(node.name)))
-        };
-        let mut sides = Vec::from_iter(groups.iter().map(serving));
-        sides.sort_by_key(Vec::len);
-        let are_related = may_be_one && groups.iter().all(|group| group.id == groups[0].id);
-        let recommended = match &sides[..] {
-            [.., second, largest] if are_related && largest.len() > second.len() => largest.first().cloned(),
-            _ => None,
-        };
+        let members = Vec::from_iter(model.members_of_original_cluster(groups).iter().map(|node| sanitize(node.name)));
+        let is_intact = may_be_one && members.iter().all(|name| !unique.contains_key(name));
+        let recommended = members.into_iter().next().filter(|_| is_intact);
         self.gaps.push(EvidenceGap::SeveralClusters { clusters, may_be_one, recommended });
     }
 
@@ -273,6 +269,8 @@ impl NodeReader<'_> {
         node.has_nil_state_uuid = saved.any(|saved| &*saved.gtid.uuid == NIL_STATE_UUID);
         let data = self.data_history(history).and_then(|data| data.node(history.name));
         node.has_outvoted_write = data.is_none_or(|data| data.outvoted_at.is_some()) || history.log.is_none();
+        node.has_fewer_own_writes =
+            data.and_then(|data| data.divergence()).is_some_and(|own| self.has_cluster_written_more(own));
         let mut live_state = None;
         // The files of a collected host describe its server, even if that has logged nothing.
         let is_collected_host = history.live.unit.is_some() && history.live.cluster_address.is_some();
@@ -314,9 +312,8 @@ impl NodeReader<'_> {
             node.has_unused_rsync_sst = self.model.has_unused_rsync_sst(history);
             node.has_placeholder_name = !log.is_named_after_host();
             node.is_data_in_cluster = self.data_history(history).is_some_and(|data| data.is_contained(history.name));
-        } else if let Some((supervision, record)) = self.model.pacemaker_record(history) {
-            let ban = supervision.pacemaker.as_ref().and_then(|resource| resource.ban_of(&record.name));
-            node.holds.extend(ban.map(|_| Hold::Banned));
+        } else if let Some((_, Hold::Banned)) = self.model.hold_in_peer_records(history) {
+            node.holds.push(Hold::Banned);
         }
         let is_standalone = history.present_state() == Some(OperationalState::Standalone);
         if (!is_standalone || node.unique.is_some()) && history.log.is_some() && self.model.was_last_member(history) {
@@ -337,6 +334,19 @@ impl NodeReader<'_> {
             && node.runs.last != LastRun::Stopped
             && !matches!(present.state, OperationalState::Aborted | OperationalState::Disconnected);
         node
+    }
+
+    /// Returns whether a status query shows more transactions since a bootstrap than `divergence` has.
+    fn has_cluster_written_more(&self, divergence: &Divergence) -> bool {
+        let (Writes::Proven { first, last, .. }, Some(point)) = (divergence.writes, &divergence.point) else {
+            return false;
+        };
+        let members = Vec::from_iter(self.model.nodes().filter(|node| node.is_serving()));
+        let current = members.iter().filter_map(|member| member.live.status()?.seqno).max().unwrap_or(0);
+        // The join of each member has used a seqno.
+        let views = i64::try_from(members.len()).unwrap_or(i64::MAX);
+        let committed = current.saturating_sub(point.seqno.unwrap_or(0)).saturating_sub(views);
+        committed > last.saturating_sub(first).saturating_add(1)
     }
 
     fn data_history(&self, node: &NodeHistory<'_>) -> Option<&DataHistory> {

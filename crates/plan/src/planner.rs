@@ -187,6 +187,17 @@ fn decide_on_data(state: &ClusterState) -> Vec<Node> {
             let origin = if state.is_comparison { Origin::Comparison } else { Origin::Fault };
             node.unique = Some(UniqueData::contested(origin, Side::Suspected(index)));
         }
+        // Each start in a loop uses seqnos, so a lower position does not show that the looping node has all data.
+        let is_unseen_rival = node.host.is_none() && !node.was_dropped && !node.is_in_bootstrap_loop;
+        if is_unseen_rival && state.nodes.iter().any(|other| other.is_in_bootstrap_loop) {
+            let origin = Origin::History { reason: Reason::AheadOfBootstrap, is_likely: false };
+            node.unique.get_or_insert(UniqueData {
+                origin,
+                is_contested: false,
+                side: Side::Suspected(index),
+                table: None,
+            });
+        }
         if let Some(unique) = node.unique.as_mut().filter(|_| node.needs.has_local_rows) {
             unique.table = None;
         }
@@ -952,7 +963,8 @@ impl Planner<'_> {
     }
 
     /// Returns the side that people keep unless they know better: the cluster's own, if all others have failed to apply one
-    /// of its write-sets or are second components that have ended. Among nodes without a position, it is any.
+    /// of its write-sets, are second components that have ended, or have fewer writes of their own.
+    /// Among nodes without a position, it is any.
     fn usual_choice<'s>(&self, sides: &'s [Node]) -> Option<&'s Node> {
         if sides.iter().all(|side| side.reason() == Some(Reason::NoPosition)) {
             return sides.iter().find(|side| side.host.is_some() && sides.len() > 1);
@@ -960,6 +972,7 @@ impl Planner<'_> {
         let own = sides.iter().find(|side| side.unique.is_none())?;
         let has_ended = |side: &Node| match side.reason() {
             Some(Reason::LostVote { .. }) => !side.has_outvoted_write,
+            Some(Reason::AheadOfBootstrap) => side.has_fewer_own_writes,
             Some(Reason::OtherComponent) => own.condition == Condition::Member,
             _ => false,
         };
@@ -1076,10 +1089,11 @@ impl Planner<'_> {
         let is_unproven =
             |node: &Node| !has_final_position(node) && !node.runs.ends_with_recovery && !has_older_data(node);
         // The recovery of a position fails for the same reason as the start.
-        let (damaged, unproven): (Vec<Node>, Vec<Node>) =
-            self.select(is_unproven).into_iter().partition(Node::is_damaged);
+        let unproven = self.select(|node| is_unproven(node) && !node.is_damaged());
         if unproven.is_empty() {
             let best = self.most_advanced_stopped_node();
+            let may_be_ahead = |node: &Node| is_unproven(node) || node.seqno() > best.as_ref().and_then(Node::seqno);
+            let damaged = self.select(|node| node.is_damaged() && may_be_ahead(node));
             let older = self.select(has_older_data);
             self.push(match older.first() {
                 _ if self.state.may_lack_nodes => steps.count_nodes(),

@@ -100,6 +100,8 @@ pub struct Node {
     pub is_collected: bool,
     /// Set if the model shows that it may have writes that the cluster lacks. No fault changes this.
     pub unique: Option<UniqueData>,
+    /// Whether it is ahead of a bootstrap by fewer transactions than the cluster has committed since.
+    pub has_fewer_own_writes: bool,
     /// Whether it may have applied a write-set on which the winners of a vote failed.
     pub has_outvoted_write: bool,
     /// Whether the evidence proves that a running primary component has all of its data.

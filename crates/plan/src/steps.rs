@@ -379,7 +379,7 @@ impl<'a> Steps<'a> {
     /// Stops the only running server, so that it can be bootstrapped with other options.
     pub(crate) fn stop_only_member(self, node: &Node) -> Step {
         let reason = ", because no node can join it with its present options. The cluster is down until the next step";
-        let step = self.stop(node, Rejoin, reason).outlined("Stop {nodes}, which takes the cluster down.");
+        let step = self.stop(node, Rejoin, reason).outlined("No node can join {nodes} until it restarts. When a short outage is acceptable, take a backup, and stop it.");
         step.on_node(NodeRole::Member, node).requiring(Precondition::OnlyMember)
     }
 
@@ -841,8 +841,11 @@ impl<'a> Steps<'a> {
             let summary = format!("{} {advice}", self.summarize_choice(sides, ""));
             return Step { text: format!("{} {advice}", choice.text), recommended, ..choice }.summarized(summary);
         }
-        let others = Vec::from_iter(self.state.nodes.iter().filter(|node| node.is_contested()).map(|node| &node.name));
-        let advice = format!("Keep the data of {name}, whose side stayed Primary, unless you know it to be wrong.");
+        let others =
+            Vec::from_iter(self.state.nodes.iter().filter(|node| node.unique.is_some()).map(|node| &node.name));
+        let is_fork = sides.iter().any(|side| side.reason() == Some(Reason::AheadOfBootstrap));
+        let merit = if is_fork { "has more writes of its own" } else { "stayed Primary" };
+        let advice = format!("Keep the data of {name}, whose side {merit}, unless you know it to be wrong.");
         let summary = format!(
             "Do not start or restart {} yet, because an SST would replace data that may exist nowhere else. {advice} \
              `galera-rca runbook --keep {}` prints that plan.",

@@ -29,8 +29,9 @@ pub(super) fn findings(model: &ClusterModel<'_>) -> Vec<CheckFinding> {
     let mut findings = Vec::new();
     for node in model.nodes() {
         let Some(supervision) = node.live.supervision else {
-            findings
-                .extend(failed_start_of_uncollected_node(model, node).or_else(|| ban_of_uncollected_node(model, node)));
+            findings.extend(
+                failed_start_of_uncollected_node(model, node).or_else(|| hold_of_uncollected_node(model, node)),
+            );
             continue;
         };
         let Some(resource) = &supervision.pacemaker else { continue };
@@ -58,14 +59,14 @@ pub(super) fn findings(model: &ClusterModel<'_>) -> Vec<CheckFinding> {
     findings
 }
 
-/// Reports the ban of a node which was not collected, according to the records on another host.
-fn ban_of_uncollected_node(model: &ClusterModel<'_>, node: &NodeHistory<'_>) -> Option<CheckFinding> {
-    let (supervision, record) = model.pacemaker_record(node).filter(|(_, record)| record.role.is_none())?;
+/// Reports why Pacemaker does not start a node which was not collected, according to the records on another host.
+fn hold_of_uncollected_node(model: &ClusterModel<'_>, node: &NodeHistory<'_>) -> Option<CheckFinding> {
+    let (supervision, hold) = model.hold_in_peer_records(node)?;
     let resource = supervision.pacemaker.as_ref()?;
-    let ban = resource.ban_of(&record.name)?;
-    let members = [Member { node, supervision, resource }];
-    let finding = finding_for("pacemaker-keeps-server-stopped", model, &members, |_| supervision.cite(ban));
-    Some(CheckFinding { prevents_start: true, ..finding.with_text("reason", describe(Hold::Banned)) })
+    let cite =
+        |_: Member<'_>| resource.ban_of(node.name).map_or_else(|| supervision.cite(&hold), |ban| supervision.cite(ban));
+    let finding = finding_for("pacemaker-keeps-server-stopped", model, &[Member { node, supervision, resource }], cite);
+    Some(CheckFinding { prevents_start: true, ..finding.with_text("reason", describe(hold)) })
 }
 
 /// Reports that Pacemaker fails to start a node which was not collected, according to its records on another host.

@@ -52,7 +52,10 @@ pub enum Change<'a> {
     Crashed,
     Aborted,
     /// The peers dropped the node, and its own log shows nothing.
-    Unreachable,
+    Unreachable {
+        /// Its host refused their connections, as it does after the end of the process.
+        is_port_closed: bool,
+    },
     QuorumLost,
     /// The server left the group without a shutdown.
     Left,
@@ -258,7 +261,7 @@ impl<'a> ClusterEvents<'a> {
             let mut event = ChainEvent::new(vec![node.name], change, interval.start);
             match event.change {
                 Change::Started => start = Some(events.len()),
-                Change::Left | Change::Unreachable if index > 0 && node.log.is_none() => {
+                Change::Left | Change::Unreachable { .. } if index > 0 && node.log.is_none() => {
                     event.count = self.attempts_between(node, intervals[index - 1].start, interval.start);
                 }
                 Change::QuorumLost => event.mechanism = self.lost_members(interval.start),
@@ -313,7 +316,9 @@ impl<'a> ClusterEvents<'a> {
             OperationalState::Disconnected if !self.is_outvoted(node, interval.start) => Change::Left,
             OperationalState::Crashed => Change::Crashed,
             OperationalState::Aborted => Change::Aborted,
-            OperationalState::Unreachable => Change::Unreachable,
+            OperationalState::Unreachable => Change::Unreachable {
+                is_port_closed: self.departure_kind(node, interval) == Some(DepartureKind::Refused),
+            },
             // A node without a log may have been restarted into that view.
             OperationalState::NonPrimary if node.log.is_some() => Change::QuorumLost,
             OperationalState::Standalone => Change::Standalone,
@@ -337,13 +342,18 @@ impl<'a> ClusterEvents<'a> {
         {
             return Death::WithHost;
         }
-        let log = &self.model.logs[death.start.log];
-        let view = log.membership.views().rfind(|(record, _)| record.position == death.start.position);
-        let mut departures = view.into_iter().flat_map(|(_, view)| &view.departures);
-        match departures.find(|departure| self.model.name_of_id(log, &departure.id) == Some(node.name)) {
-            Some(departure) if departure.kind == DepartureKind::TimedOut => Death::AfterSilence,
+        match self.departure_kind(node, death) {
+            Some(DepartureKind::TimedOut) => Death::AfterSilence,
             _ => Death::Unspecified,
         }
+    }
+
+    /// Returns how a peer has lost the node, if `interval` begins with the view that shows it.
+    fn departure_kind(&self, node: &NodeHistory<'_>, interval: &StateInterval) -> Option<DepartureKind> {
+        let log = Some(&self.model.logs[interval.start.log]).filter(|_| interval.basis == Basis::PeerLog)?;
+        let (_, view) = log.membership.views().rfind(|(record, _)| record.position == interval.start.position)?;
+        let mut departures = view.departures.iter();
+        Some(departures.find(|departure| self.model.name_of_id(log, &departure.id) == Some(node.name))?.kind)
     }
 
     /// Returns whether an interval is the first of a server process whose start is in the log.
@@ -598,7 +608,7 @@ fn is_step_toward_exit(interval: &StateInterval, later: &[StateInterval]) -> boo
     let follows_within = |limit| interval.start.at.zip(next.start.at).is_none_or(|(own, next)| next - own <= limit);
     // The peers may notice a partition a moment before the node does.
     if (interval.state, next.state) == (OperationalState::Unreachable, OperationalState::NonPrimary) {
-        return follows_within(CLOCK_SKEW) || next.basis != Basis::OwnLog;
+        return follows_within(CLOCK_SKEW) || next.basis == Basis::Live;
     }
     if next.process != interval.process {
         return false;

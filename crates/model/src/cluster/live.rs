@@ -8,7 +8,7 @@
 use galera_rca_log::parse::timestamp::Timestamp;
 use galera_rca_node::container::{Container, ContainerState};
 use galera_rca_node::storage::Storage;
-use galera_rca_node::supervision::{PacemakerNode, Supervision};
+use galera_rca_node::supervision::{Hold, PacemakerNode, Supervision};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -289,6 +289,20 @@ impl<'a> ClusterModel<'a> {
             let resource = supervision.pacemaker.as_ref().filter(|resource| resource.is_monitored())?;
             Some((supervision, resource.nodes.iter().find(|record| record.name == node.name)?))
         })
+    }
+
+    /// Returns what keeps Pacemaker from starting the server of a node that was not collected, and the file of the host that
+    /// shows it: a ban, or a hold on the whole resource beside running members.
+    pub fn hold_in_peer_records(&self, node: &NodeHistory<'_>) -> Option<(&'a Supervision, Hold)> {
+        if let Some((supervision, record)) = self.pacemaker_record(node) {
+            let is_banned = supervision.pacemaker.as_ref()?.ban_of(&record.name).is_some();
+            return (is_banned && record.role.is_none()).then_some((supervision, Hold::Banned));
+        }
+        let mut members = self.nodes_of(node.cluster).filter(|peer| peer.is_serving());
+        let supervision = members.find_map(|member| member.live.supervision)?;
+        let mut holds = supervision.pacemaker.as_ref()?.holds.iter().copied();
+        let hold = holds.find(|hold| matches!(hold, Hold::ClusterMaintenance | Hold::Unmanaged))?;
+        (!node.is_arbitrator && self.is_failing(node)).then_some((supervision, hold))
     }
 
     /// Returns whether the observations show a member called `name`, even if no log mentions it.

@@ -177,7 +177,8 @@ pub(super) fn merge(
                 // a stale log may have been restarted into that view.
                 let is_known = node.log.is_some() == matches!(observation.report, Report::LostQuorum);
                 let was_in_service = node.current().is_some_and(|current| current.state.is_available());
-                if is_known && was_in_service && is_outside_own_log(logs, node, observation, next_own) {
+                let is_back = node.log.is_none() && was_lost_before(node, observation);
+                if is_known && (was_in_service || is_back) && is_outside_own_log(logs, node, observation, next_own) {
                     let reason = "member of a non-primary view";
                     node.push(observed_interval(observation, OperationalState::NonPrimary, reason));
                 } else if next_own.is_none() && has_reconnected_unlogged(logs, node, observation) {
@@ -193,12 +194,14 @@ pub(super) fn merge(
     own.for_each(|interval| node.push(interval));
 }
 
+fn was_lost_before(node: &NodeHistory<'_>, observation: &Observation<'_>) -> bool {
+    let lost = node.current().filter(|current| current.state == OperationalState::Unreachable);
+    lost.is_some_and(|lost| lost.start.at < Some(observation.at - CLOCK_SKEW))
+}
+
 /// Returns whether a lost node is in the view of `observation` again, and keeps writing a log that has none of its states.
 fn has_reconnected_unlogged(logs: &[Log], node: &NodeHistory<'_>, observation: &Observation<'_>) -> bool {
-    let is_lost = |current: &StateInterval| {
-        current.state == OperationalState::Unreachable && current.start.at < Some(observation.at - CLOCK_SKEW)
-    };
-    node.current().is_some_and(is_lost)
+    was_lost_before(node, observation)
         && node.intervals.iter().all(|interval| interval.basis == Basis::PeerLog)
         && node.log.is_some_and(|log| logs[log].end_time() > Some(observation.at))
 }

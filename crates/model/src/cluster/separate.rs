@@ -81,6 +81,24 @@ impl<'a> ClusterModel<'a> {
         Some(kept)
     }
 
+    /// Returns the serving nodes of the group that has served first, if it still has the most, and each other group is a
+    /// single node that was meant to join it. Otherwise the result is empty.
+    pub fn members_of_original_cluster(&self, groups: &[RelatedNodes<'_>]) -> Vec<&NodeHistory<'a>> {
+        let mut sides = Vec::new();
+        for group in groups {
+            let nodes = Vec::from_iter(self.data_nodes_of(group.id).filter(|node| group.members.contains(node.name)));
+            let in_service =
+                nodes.iter().flat_map(|node| &node.intervals).filter(|interval| interval.state.is_available());
+            sides.push((in_service.filter_map(|interval| interval.start.at).min(), group.id, nodes));
+        }
+        sides.sort_by_key(|(since, ..)| *since);
+        let Some(((_, cluster, original), others)) = sides.split_first() else { return Vec::new() };
+        let members = Vec::from_iter(original.iter().copied().filter(|node| node.is_serving()));
+        let is_smaller =
+            |nodes: &[&NodeHistory<'_>]| matches!(nodes, [only] if members.len() > usize::from(only.is_serving()));
+        if others.iter().all(|(_, id, nodes)| id == cluster && is_smaller(nodes)) { members } else { Vec::new() }
+    }
+
     /// Returns whether a node is in service, but in an empty cluster that was bootstrapped by mistake. It has yet to join.
     pub fn is_bootstrapped_by_mistake(&self, node: &NodeHistory<'_>) -> bool {
         if !node.is_serving() || node.has_user_databases() != Some(false) {

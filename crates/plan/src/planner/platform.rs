@@ -36,11 +36,17 @@ impl Planner<'_> {
         self.situation == Situation::Stopped && self.steps.platform().restarts_servers()
     }
 
+    fn has_bootstrap_loop(&self) -> bool {
+        self.nodes.iter().any(|node| node.is_in_bootstrap_loop)
+    }
+
     /// Stops the servers that a manager would restart, although their data must be saved first.
     pub(super) fn stop_before_manager_restarts(&mut self) {
-        // Without a running cluster there is no donor, and all nodes are banned after a check that none is Primary.
+        // Pacemaker starts no joiner during a bootstrap loop, and all nodes are banned after a check that none is Primary.
         let is_at_risk = |node: &Node| {
-            node.unique.is_some() && !node.condition.is_member() && !(self.bans_all_nodes() && node.host.is_none())
+            node.unique.is_some()
+                && !node.condition.is_member()
+                && !(self.bans_all_nodes() && self.has_bootstrap_loop())
         };
         for node in self.select(|node| is_at_risk(node) && !self.has_planned(Action::Stop, node)) {
             if self.is_restarted_by_manager(&node) {
@@ -89,10 +95,14 @@ impl Planner<'_> {
         }
         let reason = ", because the cluster must be bootstrapped";
         if self.bans_all_nodes() {
-            // Pacemaker may have restored the cluster since the evidence was gathered. A node in a loop is Primary at times.
-            for node in self.select(|node| self.state.choices.keep.is_none() && !node.is_in_bootstrap_loop) {
+            // Pacemaker may have restored the cluster since the evidence was gathered.
+            for node in self.select(|_| self.state.choices.keep.is_none()) {
                 let mut check = Step { stage: RunbookStage::Confirm, ..steps.check_not_primary(&node) };
-                if self.nodes.iter().all(|node| !node.is_observed && !node.is_in_bootstrap_loop) {
+                if self.has_bootstrap_loop() {
+                    check.text +=
+                        " A server in the loop is Primary only for seconds, so repeat the check for a minute.";
+                    check.outline = Outline::Phrase("Check that no node stays Primary.");
+                } else if self.nodes.iter().all(|node| !node.is_observed) {
                     check.outline = Outline::Phrase("Check that no node is Primary.");
                 }
                 self.push(check);
@@ -168,6 +178,9 @@ impl Planner<'_> {
     pub(super) fn remove_bootstrap_flag(&mut self, node: &Node, stage: RunbookStage) {
         let steps = self.steps;
         self.remove_bootstrap_options(node, stage);
+        if let Some(step) = steps.look_for_bootstrap_setting(node, stage) {
+            self.push_removal(step, node);
+        }
         let has_flag = steps.shell(&node.name).may_have_bootstrap_flag();
         if !has_flag || !self.push_removal(steps.remove_bootstrap_flag(node, stage), node) {
             return;

@@ -1,5 +1,6 @@
 //! Builds the steps that only containers, StatefulSets and cluster managers need.
 
+use galera_rca_model::cluster::history::Reason;
 use galera_rca_node::supervision::Hold;
 use galera_rca_rules::command::platform::{Platform, Supervisor};
 use galera_rca_rules::schema::{CaptureType, Risk};
@@ -391,6 +392,23 @@ impl Steps<'_> {
             }
             _ => step,
         }
+    }
+
+    /// Has a person look for what has made a host found a second cluster. Returns `None` if it has not, or if its unit and
+    /// its option files were collected.
+    pub(crate) fn look_for_bootstrap_setting(self, node: &Node, stage: RunbookStage) -> Option<Step> {
+        let shell = self.shell(&node.name);
+        let is_second_cluster = matches!(node.reason(), Some(Reason::OtherUuid | Reason::OtherComponent));
+        let is_unexamined = shell.is_host()
+            && shell.host.platform.manager.is_none()
+            && node.unit.is_none()
+            && shell.bootstrap_settings().is_empty();
+        let text = "Make sure that the next start is no bootstrap, as the last one was. `systemctl cat mariadb` must not \
+                    show --wsrep-new-cluster, and wsrep_cluster_address must list the other nodes.";
+        let step = Step::new(stage, Action::Fix, text)
+            .outlined("Remove any --wsrep-new-cluster or empty gcomm:// on {nodes}.");
+        (is_second_cluster && is_unexamined && node.runs.has_tried_bootstrap)
+            .then(|| step.on_node(NodeRole::Faulty, node))
     }
 
     /// Lets Pacemaker act on the resource again, after a ban of each server that only a later step may start. Returns

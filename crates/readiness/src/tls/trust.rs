@@ -221,19 +221,18 @@ fn check_ca_rotation(nodes: &[&ParsedTlsFiles], window: ValidityWindow) -> Optio
         );
         preparations.push(manual_repair(&[node], &text));
     }
-    preparations.push(manual_repair(nodes, "Run FLUSH SSL to load both CAs. Restart any garbd."));
+    preparations.push(manual_repair(
+        nodes,
+        "Run FLUSH SSL. Continue only when every member has loaded both CAs; garbd needs a restart.",
+    ));
     let unchanged = Vec::from_iter(nodes.iter().copied().filter(|node| !uses_new(node)));
     for node in &unchanged {
-        let change = Change::ReplaceCertificate {
-            certificate: sanitize(&node.files.certificate.path),
-            key: sanitize(&node.files.key.as_ref().unwrap_or(&node.files.certificate).path),
-            ca_file: sanitize(&node.files.effective_ca_file().path),
-            issuer: sanitize(&newest.subject),
-            untrusted_issuer: None,
-        };
-        preparations.push(repair_on(&[node], change));
+        preparations.push(match node.files.new_certificate(newest, None) {
+            Some(change) => repair_on(&[node], change),
+            None => manual_repair(&[node], &format!("Install a certificate from '{}'.", newest.subject)),
+        });
     }
-    preparations.push(manual_repair(nodes, "Run FLUSH SSL again, to load the certificates."));
+    preparations.push(manual_repair(nodes, "Run FLUSH SSL again, and restart any garbd."));
     let finding = holder.files.finding("certificate-authority-change");
     let finding = CheckFinding { node: node_names(nodes.iter().copied()), preparations, ..finding }
         .with_value("old", &oldest.subject, CaptureType::Text)

@@ -76,11 +76,12 @@ impl<'a> Causes<'a> {
             // A loss of data or the length of a loop is a fact of its own, even if a fault explains it.
             if event.kind == EventKind::DataLoss
                 || is_loop
-                || !(is_routine || is_irrelevant || is_told || is_repeated_fault(event, &faults))
+                || !(is_routine || is_irrelevant || is_told || is_repeated_fault(event, explanation, &faults))
             {
                 let mut event = event.clone();
                 if event.kind == EventKind::Unreachable
                     && explanation.is_some_and(|death| death.tags.contains(&Tag::ServerDeath))
+                    && document.now.iter().any(|status| status.own_log && event.nodes.contains(&status.node))
                 {
                     event.description += " (dead or frozen)";
                 }
@@ -121,14 +122,20 @@ pub(super) fn describe_idle_pacemaker(document: &Document) -> Option<String> {
     let have_all_stopped =
         document.is_cluster_stopped() || (nodes.len() > 1 && document.headline_diagnosis().is_none());
     let may_wait = nodes.iter().all(|node| !node.condition.accepts_connections()) && !have_all_stopped;
-    if may_wait || document.diagnoses.iter().any(is_of_agent) {
+    let of_agent = Vec::from_iter(document.diagnoses.iter().filter(|found| is_of_agent(found)));
+    let has_member = nodes.iter().any(|node| node.condition.is_member() && !node.is_in_bootstrap_loop);
+    if may_wait || !(of_agent.is_empty() || has_member) {
         return None;
     }
-    let names = Vec::from_iter(nodes.iter().filter(|node| node.may_be_held()).map(|node| node.name.as_str()));
+    let is_managed = nodes.iter().flat_map(|node| &node.host).any(|host| host.platform.restarts_servers());
+    let departed = if is_managed && document.has_only_logs() { document.departed_members() } else { Vec::new() };
+    let held = nodes.iter().filter(|node| node.may_be_held() || departed.iter().any(|status| status.node == node.name));
+    let mut names = Vec::from_iter(held.map(|node| node.name.as_str()));
+    names.retain(|name| of_agent.iter().all(|found| !found.node.contains(name)));
     (!names.is_empty()).then(|| {
         format!(
-            "Pacemaker has not started the server on {} again. Pacemaker may be stopped or in maintenance mode, or the \
-             resource may be disabled or banned; pcs status shows which.",
+            "Pacemaker has not started the server on {} again. Pacemaker may be stopped or in maintenance mode, the node in \
+             standby, or the resource disabled or banned; pcs status shows which.",
             format_name_list(&names)
         )
     })
@@ -177,7 +184,7 @@ fn has_passed_without_effect(chain: &[KeyEvent], index: usize) -> bool {
 
 /// Returns whether an event is only another failed start of nodes whose fault is listed. To its peers, a server that aborts
 /// during its start becomes unreachable.
-fn is_repeated_fault(event: &KeyEvent, faults: &[&Diagnosis]) -> bool {
+fn is_repeated_fault(event: &KeyEvent, explanation: Option<&Diagnosis>, faults: &[&Diagnosis]) -> bool {
     let is_after =
         |fault: &Diagnosis| fault.began.is_some_and(|began| Some(began) <= event.at.map(ReportTimestamp::instant));
     let is_explained_by = |fault: &Diagnosis| match event.kind {
@@ -186,7 +193,9 @@ fn is_repeated_fault(event: &KeyEvent, faults: &[&Diagnosis]) -> bool {
         _ => false,
     };
     let has_fault = |node: &String| faults.iter().any(|fault| fault.node.contains(node) && is_explained_by(fault));
-    event.reason.is_none() && event.nodes.iter().all(has_fault)
+    let is_outdated =
+        explanation.is_some_and(Diagnosis::is_resolved) && faults.iter().all(|fault| !fault.is_resolved());
+    (event.reason.is_none() || is_outdated) && event.nodes.iter().all(has_fault)
 }
 
 /// Tells shutdowns that follow each other closely in one event, which keeps their order and their positions.

@@ -587,7 +587,11 @@ impl<'a> FirstScreen<'a> {
                 || causes.trigger.iter().chain(&causes.later).any(|event| event.diagnosis == Some(other.rank))
         };
         let is_listed = |other: &&Diagnosis| match document.is_open_failure() {
-            true => other.effect.is_none() && !other.is_resolved() && other.is_obstacle(),
+            true => {
+                other.effect.is_none()
+                    && !other.is_resolved()
+                    && (other.is_obstacle() || other.tags.contains(&Tag::UnfinishedChange))
+            }
             // An error that a successful operation has retried would only alarm the reader.
             false => other.severity > Severity::Info || !other.is_resolved(),
         };

@@ -189,7 +189,7 @@ fn explain<'a>(events: Vec<ChainEvent<'a>>, diagnoses: &[&'a Diagnosis]) -> Vec<
     for link in links.iter_mut().filter(|link| !is_operation(link)) {
         link.diagnosis = match link.event.change {
             Change::Killed { .. } => find_explanation(&link.event, &deaths),
-            Change::Unreachable => find_explanation(&link.event, &[&deaths[..], &unused[..]].concat()),
+            Change::Unreachable { .. } => find_explanation(&link.event, &[&deaths[..], &unused[..]].concat()),
             Change::Stopped | Change::Started | Change::Returned(_) => None,
             _ => find_explanation(&link.event, &unused),
         };
@@ -252,7 +252,7 @@ fn may_explain(diagnosis: &Diagnosis, event: &ChainEvent<'_>) -> bool {
         Change::Outvoted { .. } => {
             is_error && (has_tag(Tag::Inconsistency) || (is_about_node && !diagnosis.is_obstacle()))
         }
-        Change::QuorumLost | Change::Unreachable => is_about_node && is_error && !has_tag(Tag::KeepsContact),
+        Change::QuorumLost | Change::Unreachable { .. } => is_about_node && is_error && !has_tag(Tag::KeepsContact),
         Change::Left if diagnosis.source == Source::Model => false,
         _ => is_about_node && is_error,
     }
@@ -466,7 +466,7 @@ fn find_cause(link: &Link<'_>, chain: &[Option<&Link<'_>>]) -> Option<usize> {
         Some(Mechanism::Formation(line)) => matches!(other.change, Change::Formed(_)) && other.line == *line,
         Some(Mechanism::LossOf(names)) => {
             use Change::{Aborted, Crashed, Killed, Stopped, Unreachable};
-            matches!(other.change, Killed { .. } | Crashed | Aborted | Unreachable | Stopped)
+            matches!(other.change, Killed { .. } | Crashed | Aborted | Unreachable { .. } | Stopped)
                 && other.nodes.iter().any(|node| names.contains(node))
                 && other.line.at <= link.event.line.at.map(|at| at + CLOCK_SKEW)
         }
@@ -536,7 +536,7 @@ fn cause_of_cluster_outage(incident: &Incident) -> Option<usize> {
     use EventKind::{Abort, Crash, Kill, Leave, Partition, Stop, Unreachable, Vote};
     let start = incident.cluster_outages.first()?.from.instant();
     let is_departure = |event: &KeyEvent| {
-        matches!(event.kind, Stop | Kill | Crash | Abort | Unreachable | Partition | Leave | Vote)
+        matches!(event.kind, Stop | Kill | Crash | Abort | Unreachable { .. } | Partition | Leave | Vote)
             && event.at.is_some_and(|at| at.instant() <= start)
     };
     let last = incident.events.iter().rposition(is_departure)?;

@@ -13,7 +13,7 @@ pub(super) fn kind_of(change: &Change<'_>) -> EventKind {
         Change::Killed { .. } => EventKind::Kill,
         Change::Crashed => EventKind::Crash,
         Change::Aborted => EventKind::Abort,
-        Change::Unreachable => EventKind::Unreachable,
+        Change::Unreachable { .. } => EventKind::Unreachable,
         Change::QuorumLost => EventKind::Partition,
         Change::Left => EventKind::Leave,
         Change::Started => EventKind::Start,
@@ -49,7 +49,10 @@ pub(super) fn describe(event: &ChainEvent<'_>) -> String {
         Change::Killed { is_time_unknown: true, .. } => format!("{names} died some time after {its} last line"),
         Change::Crashed => format!("{names} crashed"),
         Change::Aborted => format!("{names} aborted{position}"),
-        Change::Unreachable => format!("{names} became unreachable"),
+        Change::Unreachable { is_port_closed: true } if event.nodes.len() == 1 => {
+            format!("{names} became unreachable and refused connections")
+        }
+        Change::Unreachable { .. } => format!("{names} became unreachable"),
         Change::QuorumLost => format!("{names} lost quorum{position}"),
         Change::Left => format!("{names} left the cluster{position}"),
         Change::Started => format!("{names} {was} started"),

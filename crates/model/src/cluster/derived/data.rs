@@ -130,7 +130,11 @@ fn fork_events(history: &DataHistory, point: &BootstrapPoint) -> Vec<Event> {
     peers.retain(|name| *name != point.node);
     peers.sort_unstable();
     peers.dedup();
-    let (names, seqno, how): (CompactString, _, _) = (peers.join(", ").into(), point.seqno, method(point));
+    let has_writes =
+        |name: &&str| diverged.iter().any(|(own, divergence)| own == name && last_write(divergence).is_some());
+    let proven = Vec::from_iter(peers.iter().copied().filter(has_writes));
+    let names: CompactString = if proven.is_empty() { &peers } else { &proven }.join(", ").into();
+    let (seqno, how) = (point.seqno.or(Some(-1)), method(point));
     let event = move |peer: &str| Event::HistoryForked {
         peer: peer.into(),
         peers: names.clone(),

@@ -108,8 +108,10 @@ impl ClusterModel<'_> {
             history.add_doubt(Doubt::MissingLog(node.name.to_owned()));
         }
         let (members, others): (Vec<_>, Vec<_>) = self.data_nodes_of(cluster).partition(|node| node.is_serving());
+        // Anybody can set `safe_to_bootstrap`, so without more evidence the flag casts doubt only on its own node.
+        let is_corroborated = members.iter().any(|member| member.log.is_some() || member.live.status().is_some())
+            || others.iter().any(|other| self.was_last_data_node(other.log.as_slice()));
         // A primary component ends with its last member, so one that runs without that node has been bootstrapped since.
-        let is_seen_running = members.iter().any(|member| member.log.is_some() || member.live.status().is_some());
         let lacks_last_member =
             others.iter().any(|other| self.was_last_member(other) && !history.is_contained(other.name));
         for node in others {
@@ -127,7 +129,7 @@ impl ClusterModel<'_> {
                 continue;
             } else if let Some(reason) = compare_with_snapshots(saved_position(saved, node.name), &members) {
                 history.mark_unique(node.name, reason, true);
-            } else if lacks_last_member && (is_seen_running || self.was_last_member(node)) {
+            } else if lacks_last_member && (is_corroborated || self.was_last_member(node)) {
                 history.mark_unique(node.name, Reason::AheadOfCluster, false);
             } else if has_left_while_running(node) {
                 history.mark_unique(node.name, Reason::UnexplainedPosition, false);
