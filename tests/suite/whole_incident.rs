@@ -935,3 +935,21 @@ fn repeated_request_of_garbd_needs_only_a_start() {
     let expected = ["Start garbd on garb"];
     assert_screen("arbitrator-joins-during-a-restart", &expected, &["--donor"]);
 }
+
+#[test]
+fn firewalls_of_all_members_keep_joiners_out() {
+    let expected = ["On db1 and db2: Remove the firewall rules"];
+    assert_screen("two-members-block-two-joiners", &expected, &[]);
+}
+
+#[test]
+fn frozen_server_is_resumed_before_pacemaker_acts() {
+    let expected = ["1. On db1: If the state of the process is T"];
+    assert_screen("freeze-beside-a-kill-in-maintenance-mode", &expected, &["died simultaneously"]);
+}
+
+#[test]
+fn failed_start_does_not_clear_a_blocked_sst_port() {
+    let expected = ["On db2: Open TCP port 4444"];
+    assert_screen("blocked-sst-port-before-a-full-stop", &expected, &[]);
+}

@@ -12,6 +12,9 @@ use crate::process::LinePosition;
 /// Limits the memory for a log with very many peers.
 const MAX_LINKS: usize = 64;
 
+/// A timeout recurs every four seconds. In that time, two other peers that are down refuse up to this many connections.
+const MAX_FAILURES_BETWEEN_TIMEOUTS: u8 = 6;
+
 /// The connections of one log that have timed out, and have not been established again.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct UnansweredLinks(Vec<Link>);
@@ -21,6 +24,8 @@ struct Link {
     address: CompactString,
     /// The timeout of the latest attempt to reconnect, if the host has accepted that connection.
     accepted: Option<LinePosition>,
+    /// The number of failed connections to any peer since then. Those lines do not name the peer.
+    later_failures: u8,
 }
 
 impl UnansweredLinks {
@@ -29,19 +34,24 @@ impl UnansweredLinks {
             Event::PeerTimeout { peer, address, is_connected, .. } => {
                 if let Some(link) = self.0.iter_mut().find(|link| link.address == *address) {
                     link.accepted = (*is_connected && is_nil_uuid(peer)).then_some(position);
+                    link.later_failures = 0;
                 } else if !is_nil_uuid(peer) && self.0.len() < MAX_LINKS {
-                    self.0.push(Link { address: address.clone(), accepted: None });
+                    self.0.push(Link { address: address.clone(), accepted: None, later_failures: 0 });
                 }
             }
             Event::ConnectionEstablished { address, .. } => self.0.retain(|link| link.address != *address),
-            // The line does not name the peer.
-            Event::ConnectFailed { .. } => self.0.iter_mut().for_each(|link| link.accepted = None),
+            Event::ConnectFailed { .. } => {
+                self.0.iter_mut().for_each(|link| link.later_failures = link.later_failures.saturating_add(1))
+            }
             _ => {}
         }
     }
 
     /// Returns the line that shows that `host` has accepted the latest connection, and has sent nothing on it.
     pub(crate) fn accepted_without_reply(&self, host: &str) -> Option<LinePosition> {
-        self.0.iter().filter(|link| host_of(&link.address) == host).find_map(|link| link.accepted)
+        self.0
+            .iter()
+            .filter(|link| host_of(&link.address) == host && link.later_failures <= MAX_FAILURES_BETWEEN_TIMEOUTS)
+            .find_map(|link| link.accepted)
     }
 }

@@ -120,7 +120,10 @@ fn parent_of(directory: &str) -> String {
 pub fn describe_progress(sizes: &TransferSizes) -> Option<String> {
     let bytes = |count: u64| format_bytes(count as f64);
     let total = sizes.total.map(|total| format!(" of about {}", bytes(total))).unwrap_or_default();
-    let mut text = format!("So far, it has {}{total}.", bytes(sizes.received?));
+    // Without growth, the files may be those from before the transfer.
+    let lead_in =
+        if sizes.rate.is_some() { "So far, it has" } else { "Its data directory, including any old files, has" };
+    let mut text = format!("{lead_in} {}{total}.", bytes(sizes.received?));
     if let Some((rate, seconds)) = sizes.rate.zip(sizes.remaining_seconds()) {
         let time = format_seconds(seconds.ceil() as i64);
         text = format!("{text} At the measured {}/s, the rest needs about {time}.", format_bytes(rate));

@@ -43,9 +43,7 @@ fn describe_writes(model: &ClusterModel<'_>, document: &Document) -> Option<Stri
         return None;
     }
     if let Some(survivor) = unseen_survivor_of_two(model, document) {
-        return Some(format!(
-            "Clients probably cannot write: {survivor} has only one of two votes, and its log is missing."
-        ));
+        return Some(format!("Clients probably cannot write: {survivor} (no log) has lost its only peer."));
     }
     // A node can be Synced while its clients are blocked or get errors.
     if document.incidents.iter().flat_map(|incident| &incident.blocked_commits).any(|period| period.to.is_none()) {
@@ -291,7 +289,8 @@ fn unseen_survivor_of_two<'d>(model: &ClusterModel<'_>, document: &'d Document) 
     // Failed starts may have followed the death.
     let node = model.nodes().find(|node| sanitize(node.name) == dead.node)?;
     let departure = node.departure()?;
-    let is_death = |state| matches!(state, OperationalState::Killed | OperationalState::Crashed);
+    let is_death =
+        |state| matches!(state, OperationalState::Killed | OperationalState::Crashed | OperationalState::Down);
     let has_died = dead.own_log && (is_death(dead.state) || (is_death(departure) && dead.state.has_ended()));
     (has_died && !survivor.own_log && survivor.last_state.unwrap_or(survivor.state) == OperationalState::Synced)
         .then_some(&survivor.node)

@@ -3,8 +3,8 @@
 use std::ops::ControlFlow::{self, Break};
 
 use galera_rca_node::supervision::Hold;
-use galera_rca_rules::tables::RunbookStage;
 use galera_rca_rules::tables::platform::Operation;
+use galera_rca_rules::tables::{RunbookStage, TakesEffect};
 
 use super::{Planner, Situation, is_trusted, must_rejoin};
 use crate::state::{Condition, LastTransfer, Node, Origin, Side, UniqueData};
@@ -296,8 +296,18 @@ impl Planner<'_> {
         };
         let mut first = vec![notice];
         if self.planned.iter().any(|step| starts_or_stops(step) || step.stage == RunbookStage::Verify) {
-            // The release bans the nodes, which would stop one that has become Primary.
             let release = steps.release_resource();
+            // Pacemaker kills a server that does not stop in time, so a frozen one is resumed first.
+            let is_frozen =
+                |name: &String| self.state.nodes.iter().any(|node| node.name == *name && node.may_be_frozen());
+            let can_resume = release.is_some() && self.state.nodes.iter().all(|node| node.unique.is_none());
+            let resumes = self.planned.extract_if(.., |step| {
+                let acts_at_once =
+                    step.repair.as_ref().is_some_and(|repair| repair.takes_effect == TakesEffect::AtOnce);
+                can_resume && acts_at_once && step.stage == RunbookStage::Fix && step.nodes.iter().any(is_frozen)
+            });
+            first.extend(resumes.map(|resume| Step { stage: RunbookStage::Isolate, ..resume }));
+            // The release bans the nodes, which would stop one that has become Primary.
             let checks = self.planned.extract_if(.., |step| release.is_some() && step.rules_out_primary);
             first.extend(checks.map(|check| Step { stage: RunbookStage::Isolate, ..check }));
             first.extend(release);

@@ -427,8 +427,11 @@ impl Steps<'_> {
         let nodes = &self.state.nodes;
         // The logs do not show why Pacemaker runs no server, and ending a state that does not exist does no harm.
         let is_unexplained = self.platform().restarts_servers()
+            && nodes.iter().any(|node| node.condition == Condition::Down)
             && nodes.iter().all(|node| {
-                let is_out = matches!(node.condition, Condition::Down | Condition::NonPrimary) || node.was_dropped;
+                let is_out = matches!(node.condition, Condition::Down | Condition::NonPrimary)
+                    || node.was_dropped
+                    || node.may_be_frozen();
                 is_out && !node.are_holds_known && !node.is_in_bootstrap_loop
             });
         let (mut releases, mut changes, mut held) = (Vec::new(), Vec::new(), None);

@@ -3,6 +3,7 @@
 //! The server advertises `wsrep_node_address`. Without it, the server takes a specific `bind_address`, or else the address
 //! of the first interface (`wsrep_guess_ip` in `sql/wsrep_utils.cc`). A full SST needs the IST address too.
 
+use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::facts::LogFact;
 use galera_rca_model::identity::address_source;
 use galera_rca_model::identity::id::looks_like_ip_address;
@@ -27,12 +28,12 @@ struct Advertised {
     source: Option<&'static str>,
 }
 
-pub(super) fn findings(member: &Member<'_>, members: &[Member<'_>]) -> Vec<CheckFinding> {
+pub(super) fn findings(member: &Member<'_>, members: &[Member<'_>], model: &ClusterModel<'_>) -> Vec<CheckFinding> {
     let mut findings = Vec::new();
     if !member.config.is_single_host_cluster() {
         findings.extend(advertised(member).iter().filter_map(|address| check_address(member, address, members)));
     }
-    findings.extend(check_name(member, members));
+    findings.extend(check_name(member, members, model));
     findings
 }
 
@@ -159,11 +160,17 @@ fn describe(member: &Member<'_>, advertised: &Advertised, check_id: &'static str
 }
 
 /// Reports a `wsrep_node_name` that was copied from the node that is known by that name.
-fn check_name(member: &Member<'_>, members: &[Member<'_>]) -> Option<CheckFinding> {
+fn check_name(member: &Member<'_>, members: &[Member<'_>], model: &ClusterModel<'_>) -> Option<CheckFinding> {
     let setting = member.config.server.get(NODE_NAME)?;
-    let owner = member.peers(members).find(|peer| peer.name() == setting.value)?;
+    // A member that was not collected is another node if this one has run under its own name.
+    let uncollected = model.nodes().filter(|node| {
+        node.log.is_none()
+            && member.log.is_some_and(|log| log.identity.own_names().any(|own| own.value == member.name()))
+    });
+    let mut names = member.peers(members).map(Member::name).chain(uncollected.map(|node| node.name));
+    let owner = names.find(|name| *name == setting.value && *name != member.name())?;
     let line = format!("{NODE_NAME} = {}", member.name());
     let is_plain = galera_rca_node::layout::is_safe_host_name(member.name());
-    let finding = member.finding("node-name-of-another-node").with_settings([setting]).with_text("owner", owner.name());
+    let finding = member.finding("node-name-of-another-node").with_settings([setting]).with_text("owner", owner);
     Some(CheckFinding { change: Change::set_option(member.config, NODE_NAME, &line).filter(|_| is_plain), ..finding })
 }

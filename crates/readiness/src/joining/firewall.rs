@@ -119,15 +119,16 @@ fn check_partition(member: &Member<'_>, members: &[Member<'_>]) -> Option<CheckF
             .with_fix(format!("sudo nft -a list chain {chain}"))
             .with_fix(format!("sudo nft delete rule {chain} handle HANDLE"));
     }
-    // Without another member in service, the peers need this node as their donor or for their quorum.
-    if member.peers(members).all(|peer| !peer.is_serving) {
-        for peer in member.peers(members).filter(|peer| names.contains(&peer.name())) {
-            let state = peer.history.and_then(|history| history.present_state());
-            let awaits_saved_view =
-                state == Some(OperationalState::Joining) && peer.log.is_some_and(|log| log.quorum.awaits_saved_view());
-            if member.is_serving || awaits_saved_view || state == Some(OperationalState::NonPrimary) {
-                finding.keeps_out.push(peer.name().to_owned());
-            }
+    // Unless it can reach another member in service, a peer needs this node as its donor or for its quorum.
+    for peer in member.peers(members).filter(|peer| names.contains(&peer.name()) && !peer.is_serving) {
+        if member.peers(members).any(|other| other.is_serving && (!member.is_serving || may_connect(peer, other))) {
+            continue;
+        }
+        let state = peer.history.and_then(|history| history.present_state());
+        let awaits_saved_view =
+            state == Some(OperationalState::Joining) && peer.log.is_some_and(|log| log.quorum.awaits_saved_view());
+        if member.is_serving || awaits_saved_view || state == Some(OperationalState::NonPrimary) {
+            finding.keeps_out.push(peer.name().to_owned());
         }
     }
     (!names.is_empty()).then(|| finding.with_text("port", port).with_text("peers", format_name_list(&names)))

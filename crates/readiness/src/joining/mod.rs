@@ -32,7 +32,7 @@ pub fn add_findings(
     for member in &members {
         let mut own = host::findings(member);
         if member.config.is_galera_enabled() {
-            own.extend(addresses::findings(member, &members));
+            own.extend(addresses::findings(member, &members, model));
             own.extend(group::findings(member, &members));
         }
         findings.retain(|earlier| !own.iter().any(|finding| finding.supersedes(earlier)));

@@ -51,6 +51,8 @@ const MAX_SENTENCE_CHARS: usize = 210;
 /// Limits the file name and the line number of a quotation.
 const MAX_PLACE_CHARS: usize = 48;
 
+const POSSIBLE_LOSS_IN_CRASH: &str = "No loss is proven, but a crash can lose the last commits.";
+
 /// Writes the first screen.
 ///
 /// # Errors
@@ -433,7 +435,7 @@ impl<'a> FirstScreen<'a> {
                     (node.alive.is_some() && !node.awaits_primary) || node.state == OperationalState::NonPrimary
                 });
                 let text = match last_end.is_some_and(|event| event.kind == EventKind::Kill) && !has_survivor {
-                    true => "No loss is proven, but a crash can lose the last commits.",
+                    true => POSSIBLE_LOSS_IN_CRASH,
                     false => "No loss is proven, but the evidence is incomplete.",
                 };
                 self.layout.add_text("DATA", Fact, text);
@@ -470,7 +472,9 @@ impl<'a> FirstScreen<'a> {
         let is_at_risk = document.diagnoses.iter().any(|diagnosis| diagnosis.effect == Some(Effect::DataAtRisk));
         let answer = of_incident.map(|data| data.answer).or(document.data.as_ref().map(|data| data.answer));
         if !is_at_risk && matches!(answer, Some(DataAnswer::NoneLost | DataAnswer::Unknown)) {
-            self.layout.add_text("DATA", if is_urgent { Fact } else { Explanation }, "No sign of a loss so far.");
+            let may_all_have_died = document.now.iter().any(|node| node.missed_loss.is_some());
+            let text = if may_all_have_died { POSSIBLE_LOSS_IN_CRASH } else { "No sign of a loss so far." };
+            self.layout.add_text("DATA", if is_urgent { Fact } else { Explanation }, text);
         }
     }
 

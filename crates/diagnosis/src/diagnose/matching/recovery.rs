@@ -362,9 +362,12 @@ impl<'a> FaultScope<'a> {
         let (log_id, log) = node.log.zip(model.log_of(node))?;
         let stage =
             |process: &ServerProcess| (process.provider_loaded.is_some(), !process.availability.awaits_first_primary);
-        // Only a server that dials its peers can show that they accept it.
+        // Only a server that dials its peers can show that they accept it, and only a member requests a transfer.
         let is_refusal = self.rule.blame == Blame::Peer && !self.rule.transfer;
-        let could_recur = |process: &ServerProcess| !is_refusal || process.availability.has_dialed_peers;
+        let could_recur = |process: &ServerProcess| match self.rule.transfer {
+            true => !process.availability.awaits_first_primary,
+            false => !is_refusal || process.availability.has_dialed_peers,
+        };
         let has_other_cause = |start: Moment| {
             faults.iter().any(|other| {
                 let is_cause = other.rule.role == Role::Cause && other.rule.severity >= Severity::Error;

@@ -49,6 +49,8 @@ pub(crate) struct LastOccurrence {
     /// The last view of a server that ended without logging its end. The last lines of idle servers can be hours apart,
     /// but servers that share their last view never saw each other leave and therefore died together.
     view_at_death: Option<(GaleraId, u64)>,
+    /// The log has ended because its server is frozen, which is another event than the death of a peer.
+    is_freeze: bool,
 }
 
 impl LastOccurrence {
@@ -62,7 +64,15 @@ impl LastOccurrence {
             burst.map(|burst| burst.process).filter(has_died).and_then(|process| log.last_view(process));
         // A surviving peer would notice a death within the suspect timeout.
         let tolerance = if is_silent_end { EvsTimeouts::of(log).suspect } else { SAME_EVENT_WINDOW };
-        Self { cluster: log.cluster, at: burst.and_then(|burst| burst.first.instant()), tolerance, view_at_death }
+        let is_freeze =
+            is_silent_end && model.node_of_log(rule_match.log).and_then(|node| model.sign_of_freeze(node)).is_some();
+        Self {
+            is_freeze,
+            cluster: log.cluster,
+            at: burst.and_then(|burst| burst.first.instant()),
+            tolerance,
+            view_at_death,
+        }
     }
 
     /// Returns whether both are the same event: in one cluster, and in the same last view or, if a view is unknown,
@@ -96,7 +106,7 @@ pub(crate) fn merge<'a>(
     for finding in findings {
         let together = finding.rule.diagnosis.together.as_ref();
         // Servers that died together are one event, even if only some of them have a journal that shows why.
-        let is_death = together.is_some() && finding.scope.is_silent_end;
+        let is_death = together.is_some() && finding.scope.is_silent_end && !finding.last_occurrence.is_freeze;
         let kind = (!is_death).then(|| together.map_or(&finding.rule.id, |texts| &texts.title).as_str());
         let similar_events = events.entry(kind).or_default();
         let accepts = |event: &&mut Vec<NodeFinding<'_>>| {

@@ -44,7 +44,8 @@ impl DiagnosisNodes<'_> {
         if !self.mentions_node(template, &cause) && self.nodes.is_empty() {
             format!("{cause} This was reported by {}.", format_name_list(&self.observers))
         } else if !self.mentions_node(template, &cause) {
-            format!("{cause} This affects {}.", self.all_names())
+            let verb = if self.observers == self.nodes { "was logged on" } else { "affects" };
+            format!("{cause} This {verb} {}.", self.all_names())
         } else if self.also_on.is_empty() {
             cause
         } else if !template.contains("{node") {

@@ -40,7 +40,9 @@ pub(crate) fn quorum_loss(loss: &QuorumLoss<'_>) -> String {
         });
     }
     let remark = if !are_weights_wrong {
-        None
+        // With a higher weight, such a member would still be Primary.
+        let is_assumed = loss.members_with(Fate::Unreachable).any(|member| member.voter.known_weight.is_none());
+        is_assumed.then_some("This assumes the default pc.weight.")
     } else if loss.has_surviving_primary() {
         Some("That is possible only with pc.ignore_sb, pc.ignore_quorum or a higher pc.weight than the logs show.")
     } else {
