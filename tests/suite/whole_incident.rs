@@ -211,7 +211,7 @@ fn rotated_log_belongs_to_the_member_after_which_its_container_is_named() {
 
 #[test]
 fn repeated_outages_and_shutdowns_have_their_own_times() {
-    let expected = ["unavailable 19 times", "bootstrapped at seqno 29 (the first of 18 times)"];
+    let expected = ["unavailable at least 19 times", "bootstrapped at seqno 29 (the first of 18 times)"];
     assert_screen("health-check-loop-in-logs", &expected, &["It began at"]);
     assert_screen("power-cut-is-no-split-brain", &["were shut down, the last at 22:56:07"], &[]);
 }
@@ -952,4 +952,16 @@ fn frozen_server_is_resumed_before_pacemaker_acts() {
 fn failed_start_does_not_clear_a_blocked_sst_port() {
     let expected = ["On db2: Open TCP port 4444"];
     assert_screen("blocked-sst-port-before-a-full-stop", &expected, &[]);
+}
+
+#[test]
+fn start_does_not_supersede_its_own_error() {
+    let expected = ["permission denied", "Set wsrep_node_address to 192.0.2.12"];
+    assert_screen("error-just-before-the-start-line", &expected, &[]);
+}
+
+#[test]
+fn restored_last_member_is_not_suggested() {
+    let expected = ["older copy was probably restored"];
+    assert_screen("last-member-restored-from-a-copy", &expected, &["probably the one to bootstrap"]);
 }

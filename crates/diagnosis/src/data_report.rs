@@ -232,12 +232,12 @@ impl ReportWriter<'_> {
 
     /// Says where the lost transactions of the nodes called `names` may survive. `loss` is the latest of their losses.
     fn describe_copies(&self, names: &[&str], loss: &Loss) -> String {
+        if loss.divergence.reason == (Reason::LostVote { is_disputed: false }) {
+            return "That concerns only changes that were never replicated; the cluster has all others.".to_owned();
+        }
         if !loss.copies.is_empty() {
             let names = format_name_list(&Vec::from_iter(loss.copies.iter().map(String::as_str)));
             return format!("A copy may still exist on {names}.");
-        }
-        if loss.divergence.reason == (Reason::LostVote { is_disputed: false }) {
-            return "That concerns only changes that were never replicated; the cluster has all others.".to_owned();
         }
         let log = self.model.node(self.cluster, &loss.node).and_then(|node| self.model.log_of(node));
         if log.is_some_and(|log| !detect_platform(log).is_host()) {

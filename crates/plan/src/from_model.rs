@@ -11,7 +11,7 @@ use galera_rca_model::cluster::retries::RetriedTransfer;
 use galera_rca_model::cluster::runs::LastRun;
 use galera_rca_model::cluster::separate::RelatedNodes;
 use galera_rca_model::cluster::transfers::{StateTransfer, TransferFacts};
-use galera_rca_model::cluster::{ClusterModel, NodeHistory};
+use galera_rca_model::cluster::{Basis, ClusterModel, NodeHistory};
 use galera_rca_model::facts::LogFact;
 use galera_rca_model::ids::ClusterId;
 use galera_rca_model::log::Log;
@@ -306,7 +306,13 @@ impl NodeReader<'_> {
                     .is_some_and(|data| data.lacks_log_of(history.name) && !data.is_contained(history.name));
             node.lacks_state_file = self.model.has_lost_state_file(history)
                 || (self.model.is_before_first_bootstrap() && !node.has_nil_state_uuid);
-            node.awaits_primary = self.model.awaits_primary(history);
+            // A start that no log shows can have found no primary component either, if no node is serving.
+            let is_unlogged_start = live_state.is_none()
+                && history
+                    .current()
+                    .is_some_and(|current| (current.state, current.basis) == (OperationalState::Joining, Basis::Live));
+            node.awaits_primary = self.model.awaits_primary(history) || (is_unlogged_start && !self.has_serving_node);
+            node.has_older_data = self.model.older_data(history).is_some();
             node.has_missed_death = self.model.has_missed_death(log);
             node.is_new = self.model.is_new(history);
             node.has_unused_rsync_sst = self.model.has_unused_rsync_sst(history);

@@ -109,6 +109,8 @@ pub struct Node {
     /// Whether its log lacks the lines that would relate its data to that of the cluster.
     pub has_partial_log: bool,
     pub position: Position,
+    /// Whether its files are from before its last shutdown, as after a restore.
+    pub has_older_data: bool,
     /// Whether `grastate.dat` has `safe_to_bootstrap: 1`.
     pub is_marked_safe: bool,
     /// Whether `collect` has found no `grastate.dat` on the stopped node.

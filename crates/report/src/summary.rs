@@ -134,7 +134,7 @@ pub(crate) fn describe_outage(document: &Document) -> Option<String> {
         return Some(match to {
             Some(to) => {
                 let end = to.format_relative_to(from);
-                format!("The whole cluster was unavailable {count} times, most recently until {end}.")
+                format!("The whole cluster was unavailable at least {count} times, most recently until {end}.")
             }
             None => format!(
                 "The whole cluster is unavailable. It went down at least {count} times, most recently at {start}."

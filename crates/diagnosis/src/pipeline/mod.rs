@@ -133,7 +133,8 @@ pub fn analyze<'a>(
     model.observe(&inputs.nodes.observations);
     // To its peers, a killed container looks like a network partition. Only its own state shows the difference.
     let has_new_deaths = losses_by_death.is_some_and(|count| count < model.count_quorum_losses_by_death());
-    if has_new_deaths || model.nodes().any(|node| node.live.configured_weight.is_some_and(|weight| weight != 1)) {
+    let has_new_weights = model.nodes().any(|node| node.live.configured_weight.is_some_and(|weight| weight != 1));
+    if has_new_deaths || (has_new_weights && !model.quorum_losses().is_empty()) {
         model.derive_events_again(table);
         rule_matches = evaluate_rules(table, model, &topology);
     }

@@ -265,6 +265,13 @@ fn describe_without_synced_node(model: &ClusterModel<'_>, nodes: &[(&NodeHistory
         )
     } else if last_members.is_empty() {
         format!("Clients cannot write, unless {} (no log) was bootstrapped after leaving.", names(&departed))
+    } else if model.nodes().any(|node| {
+        node.is_arbitrator && node.is_serving() && model.log_of(node).is_some_and(|log| !model.has_missed_death(log))
+    }) {
+        format!(
+            "Clients can probably write on {} (no log), which the arbitrator last saw in service. The newest writes are only there.",
+            names(&last_members)
+        )
     } else if have_left_in_order {
         format!(
             "Clients can write at most on {} (no log), which stayed Primary when the others left, and may alone have the newest writes.",

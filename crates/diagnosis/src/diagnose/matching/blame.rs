@@ -56,6 +56,13 @@ fn peer_at_fault(model: &ClusterModel<'_>, table: &RuleTable, rule_match: &RuleM
     let mut names: Vec<&str> = rule_match.blamed_logs.iter().map(|&log| logs[log].name()).collect();
     names.sort();
     names.dedup();
+    // Other joiners may have failed at about the same time, for reasons of their own.
+    let is_transfer = table.rule(rule_match.rule).is_some_and(|compiled| compiled.rule.transfer);
+    let has_one_subject =
+        rule_match.burst(model).is_some_and(|burst| burst.hits().all(|hit| hit.captures() == burst.first.captures()));
+    if let Some(name) = captured.as_deref().filter(|name| is_transfer && has_one_subject && names.contains(name)) {
+        return BlamedNode::named(model, name);
+    }
     if !names.is_empty() {
         let log = if rule_match.blamed_logs.len() == 1 { rule_match.blamed_logs.first().copied() } else { None };
         return BlamedNode { names: Some(names.into_iter().collect()), log };

@@ -383,8 +383,15 @@ impl<'a> FaultScope<'a> {
         for process in log.processes.iter() {
             let started = process.started.filter(|_| !process.is_auxiliary());
             let Some(start) = started.map(|position| Moment::new(model.logs(), log_id, position)) else { continue };
-            let is_later =
-                if log_id == self.last.log { process.number > self.process } else { start.at > self.last.at };
+            // A server logs some errors just before its start line.
+            let is_own_start =
+                start.at.zip(self.last.at).is_some_and(|(start, last)| (start - last).num_seconds() == 0)
+                    && log.process(self.process).is_none_or(|failed| !failed.start_seen || failed.synced);
+            let is_later = if log_id == self.last.log {
+                process.number > self.process && !is_own_start
+            } else {
+                start.at > self.last.at
+            };
             let ends_before_provider =
                 failed_stage.is_some_and(|(had_provider, _)| had_provider) && process.provider_loaded.is_none();
             if !is_later {
