@@ -965,3 +965,21 @@ fn restored_last_member_is_not_suggested() {
     let expected = ["older copy was probably restored"];
     assert_screen("last-member-restored-from-a-copy", &expected, &["probably the one to bootstrap"]);
 }
+
+#[test]
+fn reported_exit_dates_a_death() {
+    let expected = ["by 02:08:52 db1 died", "and has restarted it"];
+    assert_screen("promoted-node-without-files", &expected, &[]);
+}
+
+#[test]
+fn connection_to_itself_shows_the_cluster_address() {
+    let expected = ["On db2: List the addresses of all nodes"];
+    assert_screen("only-own-address-listed", &expected, &[]);
+}
+
+#[test]
+fn one_stopped_container_is_no_dns_fault() {
+    let expected = ["shop-prod on db2"];
+    assert_screen("other-cluster-name-beside-a-stopped-container", &expected, &["do not resolve"]);
+}

@@ -191,7 +191,8 @@ impl ReportWriter<'_> {
             }
             (Reason::OtherComponent, _) if !most.is_some_and(|most| matches!(most.writes, Writes::Proven { .. })) => {
                 format!(
-                    "{with_seqnos} ran in another primary component. The logs show no write there, but any would be missing from the cluster."
+                    "{with_seqnos} ran in another primary component. The logs show no write there, but any \
+                     would be missing from the cluster."
                 )
             }
             (Reason::OtherComponent, _) => {

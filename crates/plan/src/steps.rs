@@ -379,7 +379,9 @@ impl<'a> Steps<'a> {
     /// Stops the only running server, so that it can be bootstrapped with other options.
     pub(crate) fn stop_only_member(self, node: &Node) -> Step {
         let reason = ", because no node can join it with its present options. The cluster is down until the next step";
-        let step = self.stop(node, Rejoin, reason).outlined("No node can join {nodes} until it restarts. When a short outage is acceptable, take a backup, and stop it.");
+        let outline = "No node can join {nodes} until it restarts. When a short outage is acceptable, take a backup, and \
+                       stop it.";
+        let step = self.stop(node, Rejoin, reason).outlined(outline);
         step.on_node(NodeRole::Member, node).requiring(Precondition::OnlyMember)
     }
 

@@ -9,6 +9,7 @@ use galera_rca_model::ids::ClusterId;
 use galera_rca_model::log::Log;
 use galera_rca_model::state::OperationalState;
 use galera_rca_model::thresholds::CLOCK_SKEW;
+use galera_rca_node::supervision::PacemakerResource;
 use galera_rca_rules::tag::Tag;
 use galera_rca_text::printable::sanitize;
 use galera_rca_text::prose::format_name_list;
@@ -233,8 +234,9 @@ fn describe_without_synced_node(model: &ClusterModel<'_>, nodes: &[(&NodeHistory
         return Some(match Vec::from_iter(unseen.iter().copied().filter(is_promoted)) {
             promoted if promoted.is_empty() => "Clients cannot write: Pacemaker shows no node as Promoted.".to_owned(),
             promoted => format!(
-                "Clients can write only on {}, which Pacemaker shows as Promoted. Any newer writes are only there.",
-                names(&promoted)
+                "Clients can write only on {}, which Pacemaker shows as Promoted. Any newer writes are only there.{}",
+                names(&promoted),
+                describe_restart_by_pacemaker(resource).unwrap_or_default()
             ),
         });
     }
@@ -269,7 +271,8 @@ fn describe_without_synced_node(model: &ClusterModel<'_>, nodes: &[(&NodeHistory
         node.is_arbitrator && node.is_serving() && model.log_of(node).is_some_and(|log| !model.has_missed_death(log))
     }) {
         format!(
-            "Clients can probably write on {} (no log), which the arbitrator last saw in service. The newest writes are only there.",
+            "Clients can probably write on {} (no log), which the arbitrator last saw in service. The newest writes \
+             are only there.",
             names(&last_members)
         )
     } else if have_left_in_order {
@@ -286,6 +289,15 @@ fn describe_without_synced_node(model: &ClusterModel<'_>, nodes: &[(&NodeHistory
             names(&seen),
             names(&last_members)
         )
+    })
+}
+
+/// Returns a sentence, after a space, about a promoted server that Pacemaker has found failed earlier.
+fn describe_restart_by_pacemaker(resource: &PacemakerResource) -> Option<String> {
+    resource.nodes.iter().filter(|record| record.is_promoted()).find_map(|record| {
+        let failure = record.failures.iter().find(|failure| failure.operation == "monitor")?;
+        let (name, time) = (sanitize(&record.name), sanitize(&failure.time));
+        Some(format!(" Pacemaker found the server on {name} dead or unhealthy at {time}, and has restarted it."))
     })
 }
 

@@ -265,6 +265,13 @@ impl<'a> ClusterEvents<'a> {
                     event.count = self.attempts_between(node, intervals[index - 1].start, interval.start);
                 }
                 Change::QuorumLost => event.mechanism = self.lost_members(interval.start),
+                // The lines of a later start that failed at once can follow the report of the exit.
+                Change::Killed { manner, .. }
+                    if interval.basis == Basis::Live
+                        && let Some(exit) = self.reported_exit(node) =>
+                {
+                    (event.change, event.line) = (Change::Killed { is_time_unknown: false, manner }, exit);
+                }
                 Change::Killed { is_time_unknown: true, .. } => {
                     let Some(last_line) = self.last_line_before(node, interval) else { continue };
                     event.line = last_line;
@@ -364,17 +371,24 @@ impl<'a> ClusterEvents<'a> {
         first.is_some_and(|first| first.position == interval.start.position)
     }
 
+    /// Returns the line with which a supervisor has reported the exit of the node's last server, unless peers saw a later one.
+    fn reported_exit(&self, node: &NodeHistory<'_>) -> Option<Moment> {
+        let process = self.model.log_of(node)?.last_process().filter(|last| last.has_reported_exit())?;
+        let exit = Moment::new(self.model.logs, node.log?, process.absence.as_ref()?.line.position);
+        let last = node.intervals.iter().rfind(|interval| interval.basis != Basis::Live)?;
+        (last.start.at <= exit.at).then_some(exit)
+    }
+
     /// Returns the line to cite for a death at an unknown time, with the time at which the server last logged anything.
     fn last_line_before(&self, node: &NodeHistory<'_>, death: &StateInterval) -> Option<Moment> {
         if !death.start.is_after_log() {
             return Some(death.start);
         }
         let last = node.intervals.iter().rfind(|interval| !interval.start.is_after_log())?.start;
-        // The lines after a boot are those of other programs.
+        // The lines after a boot or an exit are those of other programs.
         let log_end = self.model.log_of(node).and_then(|log| {
-            let boot =
-                log.processes.last().filter(|last| last.is_followed_by_boot()).and_then(|last| last.absence.as_ref());
-            boot.map_or(log.end_time(), |boot| log.cluster_time(boot.last_alive))
+            let absence = log.last_process().and_then(|last| last.absence.as_ref());
+            absence.map_or(log.end_time(), |absence| log.cluster_time(absence.last_alive))
         });
         let own_log = self.model.log_of(node).filter(|_| node.log == Some(last.log));
         let position =

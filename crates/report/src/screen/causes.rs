@@ -248,6 +248,6 @@ fn is_restart_of_last_member(document: &Document, stop: &KeyEvent) -> bool {
 
 /// Returns whether a fault is a loss of quorum, or the loss of members.
 pub(super) fn is_about_votes(fault: &Diagnosis) -> bool {
-    fault.source == Source::Model
+    (fault.source == Source::Model && fault.is_symptom())
         || fault.tags.iter().any(|tag| matches!(tag, Tag::QuorumArithmetic | Tag::Departure | Tag::ServerDeath))
 }
