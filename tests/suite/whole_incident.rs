@@ -983,3 +983,15 @@ fn one_stopped_container_is_no_dns_fault() {
     let expected = ["shop-prod on db2"];
     assert_screen("other-cluster-name-beside-a-stopped-container", &expected, &["do not resolve"]);
 }
+
+#[test]
+fn last_primary_component_decides_the_cluster_name() {
+    let expected = ["db1 and db3 cannot join"];
+    assert_screen("majority-has-the-new-cluster-name", &expected, &["A firewall probably"]);
+}
+
+#[test]
+fn restored_copy_is_no_crash() {
+    let expected = ["was probably restored"];
+    assert_screen("old-copy-that-has-rejoined", &expected, &["killed or crashed"]);
+}

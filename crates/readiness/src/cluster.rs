@@ -173,8 +173,7 @@ fn check_variable(
         Some(right) => (normalize(right), "on the running nodes"),
         None => {
             let difference = mismatch(nodes, check_id, |node| (configured(node), node.server.get(name)));
-            let is_undecided = difference.as_ref().is_some_and(|finding| finding.needs_decision);
-            match logged.filter(|logged| is_undecided && nodes.iter().any(|node| configured(node) == *logged)) {
+            match logged.filter(|logged| difference.is_some() && nodes.iter().any(|node| configured(node) == *logged)) {
                 Some(logged) => (logged.to_owned(), "in the last primary component"),
                 None => return Vec::from_iter(difference.map(complete)),
             }

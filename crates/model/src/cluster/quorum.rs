@@ -2,8 +2,8 @@
 //! of each member, and the components that remained.
 //!
 //! No view prints a weight. A change at run time is logged by all members and garbd logs its options, but MariaDB
-//! truncates the line with its options before `pc.weight`. A weight that no log or option file shows counts as 1. A result that
-//! contradicts this is reported as such.
+//! truncates the line with its options before `pc.weight`. A weight that no log or option file shows counts as 1. A
+//! result that contradicts this is reported as such.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;

@@ -1,4 +1,4 @@
-//! Finds the servers that Pacemaker keeps starting and stopping. Their last state shows only where the loop was at that moment.
+//! Finds the servers that Pacemaker keeps starting and stopping. Their last state is only that of one moment.
 
 use galera_rca_rules::tables::platform::Manager;
 

@@ -121,7 +121,10 @@ impl Planner<'_> {
             None => {
                 let wait = self.or_full_stop(wait, "If no node is Primary after two minutes");
                 let may_have_lost_uuid = |node: &&Node| node.host.is_none() || node.runs.failed_starts > 0;
-                let may_fail = has_lost_uuid(self.state) || absent.iter().any(may_have_lost_uuid);
+                // garbd keeps its UUID only if it can write to its working directory.
+                let lacks_arbitrator =
+                    self.state.arbitrators.iter().any(|node| node.last_view == LastView::Member && is_absent(node));
+                let may_fail = lacks_arbitrator || has_lost_uuid(self.state) || absent.iter().any(may_have_lost_uuid);
                 if may_fail {
                     self.offer_manual_bootstrap(Steps::mention_full_stop(wait, self.can_bootstrap_manually()))
                 } else {

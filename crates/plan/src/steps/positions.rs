@@ -159,8 +159,8 @@ impl Steps<'_> {
         }
     }
 
-    /// Turns the `start` of a candidate into one that is skipped on the node that a person has bootstrapped. `are_all_candidates`
-    /// means that every data node is a candidate.
+    /// Turns the `start` of a candidate into one that is skipped on the node that a person has bootstrapped.
+    /// `are_all_candidates` means that every data node is a candidate.
     pub(crate) fn unless_bootstrapped(start: Step, node: &Node, are_all_candidates: bool) -> Step {
         let text =
             "Start the server, unless it is the one that you have bootstrapped. If it has ever run without Galera, \
