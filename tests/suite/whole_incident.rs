@@ -544,7 +544,7 @@ fn refused_handshake_is_not_that_of_a_connected_member() {
 
 #[test]
 fn monitor_timeout_shows_a_frozen_server() {
-    let expected = ["The server on db1 hangs", "kill -CONT"];
+    let expected = ["The server on db1 hung", "kill -CONT"];
     assert_screen("frozen-server-under-pacemaker", &expected, &["OOM killer", "network partition"]);
 }
 
@@ -994,4 +994,10 @@ fn last_primary_component_decides_the_cluster_name() {
 fn restored_copy_is_no_crash() {
     let expected = ["was probably restored"];
     assert_screen("old-copy-that-has-rejoined", &expected, &["killed or crashed"]);
+}
+
+#[test]
+fn node_without_databases_is_not_offered_as_the_source() {
+    let expected = ["Raise the promote timeout"];
+    assert_screen("emptied-node-of-another-history", &expected, &["--keep db2", "Keep clients away from db1"]);
 }

@@ -59,6 +59,7 @@ impl ClusterState {
             state.add_other_clusters(model, &groups, &unique);
         }
         contest_first_data(model, &mut unique);
+        rule_out_empty_nodes(model, &mut unique);
         state.add_platforms(model);
         state.add_nodes(model, sources, &unique);
         state.recovery_blockers = model.blocked_recovery().map(|blocked| {
@@ -213,6 +214,18 @@ fn contest_first_data(model: &ClusterModel<'_>, unique: &mut BTreeMap<String, Un
         if has_rivals || (is_cluster_empty && unique.contains_key(&name)) {
             unique.entry(name).or_insert(UniqueData::contested(origin, Side::Group(index))).is_contested = true;
         }
+    }
+}
+
+/// Takes the nodes out of service without any database of a user out of the choice, if a member of the cluster has one. Keeping
+/// such a node would replace the only data. Its files are still saved.
+fn rule_out_empty_nodes(model: &ClusterModel<'_>, unique: &mut BTreeMap<String, UniqueData>) {
+    let mut members = model.nodes().filter(|node| node.is_serving() && !unique.contains_key(&sanitize(node.name)));
+    if !members.any(|member| member.has_user_databases() == Some(true)) {
+        return;
+    }
+    for node in model.nodes().filter(|node| !node.is_serving() && node.has_user_databases() == Some(false)) {
+        unique.entry(sanitize(node.name)).and_modify(|data| data.is_contested = false);
     }
 }
 

@@ -12,7 +12,7 @@ use galera_rca_text::fill::{self, PlaceholderLookup};
 use galera_rca_text::node_names::NodeNames;
 use galera_rca_text::printable::sanitize;
 
-use crate::repair::Change;
+use crate::repair::{Change, Repair};
 use crate::tls::TlsPurpose;
 use crate::{CitedFileLine, Obstacle};
 
@@ -43,7 +43,7 @@ pub struct CheckFinding {
     /// The typed change that repairs the problem, if the check knows it.
     pub change: Option<Change>,
     /// The changes that must precede the fix, in order, if the repair has several stages.
-    pub preparations: Vec<crate::repair::Repair>,
+    pub preparations: Vec<Repair>,
     /// The other nodes that cannot join because of the problem.
     pub keeps_out: Vec<String>,
     /// What the TLS files are used for, if the finding is about such files.

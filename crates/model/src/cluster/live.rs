@@ -65,7 +65,7 @@ pub enum LiveFact {
     /// What the option files and the variables of the server show about the durability of its commits.
     Durability(Durability),
     /// `pc.weight` in the node's option files.
-    Weight(u32),
+    Weight(u8),
 }
 
 /// What `collect` found on a host, besides the logs and the answers of the server.
@@ -266,7 +266,7 @@ impl<'a> ClusterModel<'a> {
                 LiveFact::Unit(unit) => node.live.unit = Some((unit, observation)),
                 LiveFact::Supervision(supervision) => node.live.supervision = Some(supervision),
                 LiveFact::Durability(durability) => node.live.durability = *durability,
-                LiveFact::Weight(weight) => node.live.configured_weight = Some(*weight),
+                LiveFact::Weight(weight) => node.live.configured_weight = Some(u32::from(*weight)),
                 LiveFact::Probe(probe) => node.live.probe = Some(*probe),
                 LiveFact::Collection(collection) => node.live.collection = Some(collection),
                 LiveFact::ClusterAddress(hosts) => node.live.cluster_address = Some(hosts),

@@ -9,6 +9,7 @@ use galera_rca_document::{Diagnosis, Document, Source};
 use galera_rca_model::state::OperationalState;
 use galera_rca_model::thresholds::SAME_EVENT_WINDOW;
 use galera_rca_plan::state::LastService;
+use galera_rca_rules::schema::Role;
 use galera_rca_rules::tag::Tag;
 use galera_rca_text::prose::format_name_list;
 
@@ -255,6 +256,6 @@ fn is_restart_of_last_member(document: &Document, stop: &KeyEvent) -> bool {
 
 /// Returns whether a fault is a loss of quorum, or the loss of members.
 pub(super) fn is_about_votes(fault: &Diagnosis) -> bool {
-    (fault.source == Source::Model && fault.is_symptom())
+    (fault.source == Source::Model && fault.role != Some(Role::Cause))
         || fault.tags.iter().any(|tag| matches!(tag, Tag::QuorumArithmetic | Tag::Departure | Tag::ServerDeath))
 }

@@ -538,7 +538,7 @@ fn cause_of_cluster_outage(incident: &Incident) -> Option<usize> {
     use EventKind::{Abort, Crash, Kill, Leave, Partition, Stop, Unreachable, Vote};
     let start = incident.cluster_outages.first()?.from.instant();
     let is_departure = |event: &KeyEvent| {
-        matches!(event.kind, Stop | Kill | Crash | Abort | Unreachable { .. } | Partition | Leave | Vote)
+        matches!(event.kind, Stop | Kill | Crash | Abort | Unreachable | Partition | Leave | Vote)
             && event.at.is_some_and(|at| at.instant() <= start)
     };
     let last = incident.events.iter().rposition(is_departure)?;
