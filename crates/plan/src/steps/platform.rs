@@ -220,19 +220,17 @@ impl Steps<'_> {
 
     pub(crate) fn remove_bootstrap_flag(self, node: &Node, stage: RunbookStage) -> Step {
         let shell = self.shell(&node.name);
+        let is_trusted_member = |observed: &Node| observed.condition.is_member() && observed.unique.is_none();
+        let keeps_running =
+            self.state.nodes.iter().any(|observed| observed.name == node.name && is_trusted_member(observed))
+                && node.condition.is_member()
+                && !node.needs.has_pending_change;
         let (text, outline) = match shell.host.platform.has_bootstrap_flag {
-            Some(_)
-                if node.condition.is_member()
-                    && !node.needs.has_pending_change
-                    && stage == Rejoin
-                    && !self.has_stateful_set() =>
-            {
-                (
-                    "Remove --wsrep-new-cluster from the container's command, because it makes every start a bootstrap. The \
+            Some(_) if keeps_running && stage == Rejoin && !self.has_stateful_set() => (
+                "Remove --wsrep-new-cluster from the container's command, because it makes every start a bootstrap. The \
                  running container keeps it, so recreate that with the same volume while another node is Synced.",
-                    "Remove --wsrep-new-cluster from the command of {nodes}, and recreate it later.",
-                )
-            }
+                "Remove --wsrep-new-cluster from the command of {nodes}, and recreate it later.",
+            ),
             Some(_) => (
                 "Remove --wsrep-new-cluster from the container's command, because it makes every start a bootstrap.",
                 "Remove --wsrep-new-cluster from the command of {nodes}.",
