@@ -232,7 +232,7 @@ fn check_ca_rotation(nodes: &[&ParsedTlsFiles], window: ValidityWindow) -> Optio
             None => manual_repair(&[node], &format!("Install a certificate from '{}'.", newest.subject)),
         });
     }
-    preparations.push(manual_repair(nodes, "Run FLUSH SSL again, and restart any garbd."));
+    preparations.push(manual_repair(nodes, "Run FLUSH SSL again; garbd needs a restart."));
     let finding = holder.files.finding("certificate-authority-change");
     let finding = CheckFinding { node: node_names(nodes.iter().copied()), preparations, ..finding }
         .with_value("old", &oldest.subject, CaptureType::Text)
