@@ -462,6 +462,8 @@ pub enum TimeRelation {
     Around,
     /// In the previous server process of the same log.
     Previous,
+    /// From the start of the server process that has logged the finding until the finding, also in other logs.
+    SinceStart,
 }
 
 /// A rule id or `"@tag"` whose findings are consequences of this rule.

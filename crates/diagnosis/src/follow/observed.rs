@@ -331,7 +331,7 @@ impl<'a> Observer<'a> {
     fn absence_wait(&self, diagnosis: &Diagnosis) -> TimeDelta {
         let mut wait = TimeDelta::zero();
         for condition in self.table.rule_by_id(&diagnosis.rule).into_iter().flat_map(|known| &known.require) {
-            if condition.absent && condition.when != TimeRelation::Before {
+            if condition.absent && !matches!(condition.when, TimeRelation::Before | TimeRelation::SinceStart) {
                 wait = wait.max(condition.within.and_then(TimeDelta::try_seconds).unwrap_or(MAX_ABSENCE_WAIT));
             }
         }

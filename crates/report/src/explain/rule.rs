@@ -164,6 +164,7 @@ fn describe_requirements(table: &RuleTable, compiled: &CompiledRule) -> Vec<Stri
             let fields = if fields.is_empty() { String::new() } else { format!(" ({})", fields.join(", ")) };
             let when = match condition.when {
                 TimeRelation::Previous => "in the previous server process",
+                TimeRelation::SinceStart => "since the start of the server",
                 TimeRelation::Before => "earlier in the log",
                 TimeRelation::After => "later in the log",
                 TimeRelation::Around => "at about the same time",

@@ -344,7 +344,12 @@ impl RuleEvaluator<'_> {
         let entry = self.interval_cache.entry((condition.group, scope));
         let intervals =
             entry.or_insert_with(|| IntervalIndex::new(burst_intervals(model, nodes.logs(scope), subjects)));
-        let (since, until) = search_window(span, condition.when, condition.within);
+        let (mut since, until) = search_window(span, condition.when, condition.within);
+        if condition.when == TimeRelation::SinceStart {
+            let log = &self.logs[own_log];
+            let started = log.process(candidate.process).and_then(|process| log.cluster_time(process.started?.time));
+            since = started.unwrap_or(since);
+        }
         let limit = if condition.absent && !condition.on_some_peer { 1 } else { MAX_SUPPORTING_BURSTS };
         intervals.visit(since, until, |burst_ref| {
             if matches.bursts.len() >= limit && matches.satisfies(condition) {
@@ -550,7 +555,7 @@ fn is_in_window(
     if when == TimeRelation::Previous {
         return other.process + 1 == candidate.process;
     }
-    if within.is_none() {
+    if within.is_none() || when == TimeRelation::SinceStart {
         let after = other.last().position() >= candidate.first.position();
         let before = other.first.position() <= candidate.last().position();
         return candidate.shares_process(other) && is_in_order(when, before, after);
@@ -571,14 +576,14 @@ fn search_window(
     let margin = TimeDelta::seconds(within.unwrap_or(DEFAULT_WINDOW_SECONDS));
     match when {
         TimeRelation::After => (from, to + margin),
-        TimeRelation::Before | TimeRelation::Previous => (from - margin, to),
+        TimeRelation::Before | TimeRelation::Previous | TimeRelation::SinceStart => (from - margin, to),
         TimeRelation::Around => (from - margin, to + margin),
     }
 }
 
 fn is_in_order(when: TimeRelation, before: bool, after: bool) -> bool {
     match when {
-        TimeRelation::Before | TimeRelation::Previous => before,
+        TimeRelation::Before | TimeRelation::Previous | TimeRelation::SinceStart => before,
         TimeRelation::After => after,
         TimeRelation::Around => true,
     }

@@ -158,6 +158,7 @@ fn describe(condition: &Condition) -> String {
         TimeRelation::Before => parts.push("earlier".to_owned()),
         TimeRelation::After => parts.push("later".to_owned()),
         TimeRelation::Previous => parts.push("in the previous server process".to_owned()),
+        TimeRelation::SinceStart => parts.push("since the start of the server".to_owned()),
         TimeRelation::Around => {}
     }
     if let Some(within) = &condition.within {
