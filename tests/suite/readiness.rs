@@ -335,3 +335,28 @@ fn a_standalone_node_is_saved_before_galera_is_enabled() {
     let changes = Vec::from_iter(steps.iter().map(|step| step.action).filter(|action| action.is_change()));
     assert_eq!(changes, [Action::MoveDataAside, Action::Fix, Action::Start, Action::Merge]);
 }
+
+#[test]
+fn views_do_not_count_as_writes_of_a_fork() {
+    let collection = Collection::of("fork-with-more-writes-on-the-new-side");
+    let is_recommended = || collection.document()["fix"].to_string().contains("more writes of its own");
+    assert!(is_recommended());
+    let counter = regex::Regex::new(r"(wsrep_cluster_conf_id\s+)\d+").expect("a pattern");
+    for file in ["/status-1.txt", "/status-2.txt"] {
+        collection.edit("shop-db2-1", file, |status| counter.replace_all(&status, "${1}1000").into_owned());
+    }
+    assert!(!is_recommended());
+}
+
+#[test]
+fn guard_of_a_forced_primary_accepts_only_a_known_position_that_is_not_ahead() {
+    let steps = Collection::of("killed-container-is-no-partition").steps();
+    let mut commands = steps.iter().filter_map(|step| step.postcondition.as_ref()).map(|check| &check.run);
+    let (_, filter) = commands.find_map(|command| command.split_once("| awk -F': ?'")).expect("the guard");
+    let uuid = filter.split('"').nth(1).expect("the state UUID");
+    for (uuid, seqno, is_included) in [(uuid, 1, true), (uuid, -1, false), (uuid, 9999, false), ("other", 1, false)] {
+        let script = format!("echo 'Recovered position: {uuid}:{seqno}' | awk -F': ?'{filter}");
+        let output = Command::new("sh").args(["-c", &script]).output().expect("a shell");
+        assert_eq!(String::from_utf8_lossy(&output.stdout).contains("included"), is_included, "{script}");
+    }
+}

@@ -962,7 +962,7 @@ fn start_does_not_supersede_its_own_error() {
 
 #[test]
 fn restored_last_member_is_not_suggested() {
-    let expected = ["older copy was probably restored"];
+    let expected = ["older copy was probably restored", "Data may have been lost: db3 was the last member"];
     assert_screen("last-member-restored-from-a-copy", &expected, &["probably the one to bootstrap"]);
 }
 
@@ -1000,4 +1000,77 @@ fn restored_copy_is_no_crash() {
 fn node_without_databases_is_not_offered_as_the_source() {
     let expected = ["Raise the promote timeout"];
     assert_screen("emptied-node-of-another-history", &expected, &["--keep db2", "Keep clients away from db1"]);
+}
+
+#[test]
+fn skipped_recovery_shows_a_missing_provider() {
+    let expected = ["On db2: Set wsrep_provider to /usr/lib/galera/libgalera_smm.so"];
+    assert_screen("provider-missing-behind-an-unknown-option", &expected, &[]);
+}
+
+#[test]
+fn options_are_checked_if_no_start_has_loaded_galera() {
+    let expected = ["wsrep_on=ON and the other wsrep options are set on db2."];
+    assert_screen("galera-disabled-behind-a-protected-home", &expected, &[]);
+}
+
+#[test]
+fn quiet_server_that_waits_is_not_stopped() {
+    let expected = ["1. Start db1 to restore the quorum."];
+    assert_screen("restarted-container-waits", &expected, &["Stop db3"]);
+}
+
+#[test]
+fn closed_connection_shows_the_death_of_a_container() {
+    let expected = ["db2 closed its connections without a shutdown"];
+    assert_screen("dead-container-without-a-log", &expected, &["do not resolve", "network link"]);
+}
+
+#[test]
+fn cluster_names_are_not_swapped() {
+    let expected = ["set wsrep_cluster_name to 'shop'."];
+    assert_screen("two-of-three-nodes-renamed", &expected, &["wsrep_cluster_name to 'shop-prod'"]);
+}
+
+#[test]
+fn own_log_shows_a_wrong_cluster_name() {
+    let expected = ["db2 was started with the cluster name 'staging'"];
+    assert_screen("other-cluster-name-behind-a-firewall", &expected, &[]);
+}
+
+#[test]
+fn node_whose_log_begins_later_is_named() {
+    let expected = ["On db4, set wsrep_cluster_name"];
+    assert_screen("other-cluster-name-with-a-rotated-log", &expected, &["A peer"]);
+}
+
+#[test]
+fn reported_exit_ends_the_service_of_a_node() {
+    let expected = ["db1: down since 02:08:52 (killed)"];
+    assert_screen("exit-reported-only-by-the-start-script", &expected, &["could still write"]);
+}
+
+#[test]
+fn lower_recovered_position_shows_an_old_copy() {
+    let expected =
+        ["db4 had recovered seqno 17, but a later start found seqno 13", "a crash can lose the last commits"];
+    assert_screen("old-copy-after-a-crash", &expected, &[]);
+}
+
+#[test]
+fn any_peer_can_show_a_freeze() {
+    let expected = ["db3 appears to be frozen"];
+    assert_screen("freeze-seen-by-one-peer", &expected, &[]);
+}
+
+#[test]
+fn first_of_two_single_nodes_is_recommended() {
+    let expected = ["keep the data of db1, whose side was in service first", "Save and clear the data of db2"];
+    assert_screen("two-single-node-clusters", &expected, &[]);
+}
+
+#[test]
+fn busy_pacemaker_is_not_called_idle() {
+    let expected = ["may be waiting for the attempts on db1"];
+    assert_screen("start-waits-for-another-promotion", &expected, &[]);
 }

@@ -3,7 +3,7 @@
 mod crashes;
 
 use chrono::TimeDelta;
-use galera_rca_document::data::{DataPosition, DataReport, DataStatement};
+use galera_rca_document::data::{DataPosition, DataReport, DataScope, DataStatement};
 use galera_rca_document::history::LogPosition;
 use galera_rca_document::incident::Incident;
 use galera_rca_document::timestamp::ReportTimestamp;
@@ -58,7 +58,7 @@ pub(crate) fn data_report(model: &ClusterModel<'_>, incidents: &mut [Incident]) 
     } else if statements.is_empty() && harmful.is_empty() {
         statements.push(writer.none_lost());
     }
-    statements.extend(harmful);
+    statements.extend(harmful.into_iter().chain(writer.restore_of_last_member()));
     statements.sort_by_key(|statement| (!statement.is_current, statement.answer));
     Some(DataReport { answer: history.answer(), statements, positions })
 }
@@ -226,9 +226,26 @@ impl ReportWriter<'_> {
             let (first, last) = (group[0], group[group.len() - 1]);
             let text = format!("{} {}", describe_loss(&names, first), self.describe_copies(&names, last));
             let lines = first.divergence.point.iter().map(|point| point.line).chain(group.iter().map(|loss| loss.line));
-            statements.push(self.statement(first.answer(), &names, &text, lines, self.is_recent(last.line)));
+            let mut statement = self.statement(first.answer(), &names, &text, lines, self.is_recent(last.line));
+            if first.divergence.reason == (Reason::LostVote { is_disputed: false }) {
+                statement.scope = DataScope::LocalChanges;
+            }
+            statements.push(statement);
         }
         statements
+    }
+
+    /// Returns the statement about a stopped cluster whose last member has got an older copy of its data.
+    fn restore_of_last_member(&self) -> Option<DataStatement> {
+        let nodes = self.model.data_nodes_of(self.cluster).filter(|_| !self.history.is_running);
+        let mut last_members = nodes.filter(|node| self.model.was_last_data_node(node.log.as_slice()));
+        let (name, older) = last_members.find_map(|node| Some((node.name, self.model.older_data(node)?)))?;
+        let text = format!(
+            "{name} was the last member, and had reached seqno {} before its files were replaced. Look for those files, \
+             because a bootstrap from a lower seqno loses any transactions in between.",
+            older.shutdown.gtid.seqno
+        );
+        Some(self.statement(DataAnswer::MayBeLost, &[name], &text, [older.shutdown.line].into_iter(), true))
     }
 
     /// Says where the lost transactions of the nodes called `names` may survive. `loss` is the latest of their losses.
@@ -300,7 +317,9 @@ impl ReportWriter<'_> {
             "the logs show no loss, but cannot rule one out. {request}{}",
             crash.map_or("", |_| crashes::LAST_SECOND)
         );
-        self.statement(DataAnswer::Unknown, &names, &text, std::iter::empty(), may_be_ahead || self.is_after_outage())
+        let is_current = may_be_ahead || self.is_after_outage();
+        let scope = if crash.is_some() { DataScope::LastCommits } else { DataScope::Transactions };
+        DataStatement { scope, ..self.statement(DataAnswer::Unknown, &names, &text, std::iter::empty(), is_current) }
     }
 
     /// Returns what would remove a doubt about the nodes called `names`. Earlier logs cannot explain a position that a
@@ -384,6 +403,7 @@ impl ReportWriter<'_> {
             text: sanitize(&format!("{label}: {text}")),
             evidence: lines.map(|line| self.locate(line)).collect(),
             is_current,
+            scope: DataScope::Transactions,
         }
     }
 

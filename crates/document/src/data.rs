@@ -32,6 +32,20 @@ pub struct DataStatement {
     pub evidence: Vec<LogPosition>,
     /// Whether the statement concerns the present state or the latest outage. The first screen shows only these.
     pub is_current: bool,
+    #[serde(skip)]
+    pub scope: DataScope,
+}
+
+/// The changes that a [`DataStatement`] is about.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum DataScope {
+    /// Any transactions of the cluster.
+    #[default]
+    Transactions,
+    /// They include the last commits before a crash of all members.
+    LastCommits,
+    /// Only the changes that a node has made outside replication.
+    LocalChanges,
 }
 
 /// The position of one node's data.
@@ -57,7 +71,7 @@ impl DataReport {
     /// Returns the clause that the headline needs if the latest incident lost data, unless `diagnosis` is about that loss.
     pub(crate) fn loss_note(&self, diagnosis: &Diagnosis) -> Option<&'static str> {
         let is_loss = |statement: &&DataStatement| matches!(statement.answer, DataAnswer::Lost | DataAnswer::MayBeLost);
-        let loss = self.current().find(is_loss)?;
+        let loss = self.current().filter(|statement| statement.scope != DataScope::LocalChanges).find(is_loss)?;
         let line = loss.evidence.last()?;
         let is_cited = diagnosis.evidence.iter().any(|cited| cited.input == line.input && cited.line == line.line);
         let note = if loss.answer == DataAnswer::Lost { "transactions were lost" } else { "transactions may be lost" };

@@ -11,6 +11,8 @@ use galera_rca_log::parse::vocabulary::{ComponentStatus, ViewStatus};
 use super::copy_on_write::PagedQueue;
 use super::identity::id::{is_known_name, is_nil_uuid, is_same_id};
 use super::process::{LinePosition, ServerProcess};
+use crate::log::Log;
+use crate::platform::detect_platform;
 use crate::retention::{Omissions, StepNumber};
 use crate::unanswered_links::UnansweredLinks;
 
@@ -31,6 +33,17 @@ pub enum DepartureKind {
     Disconnected,
     /// The connection to the member broke and its host refused new ones, so its process has ended.
     Refused,
+    /// The connection to the member broke before it could time out, and new ones got no answer.
+    ClosedAndUnanswered,
+}
+
+impl DepartureKind {
+    /// Returns whether this departure in the log of `observer` shows that the server of the member has ended. The address
+    /// of a container ends with its server, so nothing is left to refuse a connection. On a host, a firewall that drops
+    /// only incoming packets has the same effect.
+    pub(crate) fn shows_death(self, observer: &Log) -> bool {
+        self == Self::Refused || (self == Self::ClosedAndUnanswered && !detect_platform(observer).is_host())
+    }
 }
 
 /// A member that was in the previous view and is not in this one.
@@ -214,6 +227,9 @@ impl Membership {
                 self.unnamed_failure = self.lacks_direct_link.then_some(DepartureKind::Disconnected);
             }
             Event::RelayOff => (self.unnamed_failure, self.lacks_direct_link) = (None, false),
+            Event::PeerTimeout { peer, is_connected: false, .. } if is_nil_uuid(peer) => {
+                self.qualify_broken_links(DepartureKind::ClosedAndUnanswered);
+            }
             Event::PeerTimeout { peer, .. } => self.add_failing_link(*peer, DepartureKind::TimedOut),
             Event::Reconnecting { peer, .. } | Event::Suspect { peer } | Event::Inactive { peer } => {
                 let kind = self.unnamed_failure.filter(|_| self.failing_links.is_empty());
@@ -224,9 +240,7 @@ impl Membership {
                 if self.misses_unnamed_peer() {
                     self.unnamed_failure = Some(DepartureKind::Refused);
                 }
-                for link in self.failing_links.iter_mut().filter(|link| link.kind == DepartureKind::Disconnected) {
-                    link.kind = DepartureKind::Refused;
-                }
+                self.qualify_broken_links(DepartureKind::Refused);
             }
             Event::ConnectionEstablished { peer, .. } => self.failing_links.retain(|link| !is_same_id(&link.id, peer)),
             _ => {}
@@ -238,6 +252,15 @@ impl Membership {
         match &mut self.records.last_mut()?.change {
             MembershipChange::View(view) => Some(view),
             _ => None,
+        }
+    }
+
+    /// Records the result of an attempt to reconnect in the links that broke without a timeout. A refusal is final.
+    fn qualify_broken_links(&mut self, result: DepartureKind) {
+        for link in &mut self.failing_links {
+            if matches!(link.kind, DepartureKind::Disconnected | DepartureKind::ClosedAndUnanswered) {
+                link.kind = result;
+            }
         }
     }
 

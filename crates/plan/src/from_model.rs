@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use chrono::NaiveDateTime;
 use galera_rca_log::parse::vocabulary::TransferOutcome;
-use galera_rca_model::cluster::history::{DataHistory, Divergence, Reason, Writes};
+use galera_rca_model::cluster::history::{DataHistory, Reason};
 use galera_rca_model::cluster::last_view::LastView;
 use galera_rca_model::cluster::present::PresentState;
 use galera_rca_model::cluster::retries::RetriedTransfer;
@@ -217,8 +217,8 @@ fn contest_first_data(model: &ClusterModel<'_>, unique: &mut BTreeMap<String, Un
     }
 }
 
-/// Takes the nodes out of service without any database of a user out of the choice, if a member of the cluster has one. Keeping
-/// such a node would replace the only data. Its files are still saved.
+/// Keeps a plan from offering `--keep` for an empty node outside the cluster, if a member has a user database. That choice
+/// would replace the only data. The files of the empty node are still saved.
 fn rule_out_empty_nodes(model: &ClusterModel<'_>, unique: &mut BTreeMap<String, UniqueData>) {
     let mut members = model.nodes().filter(|node| node.is_serving() && !unique.contains_key(&sanitize(node.name)));
     if !members.any(|member| member.has_user_databases() == Some(true)) {
@@ -282,8 +282,9 @@ impl NodeReader<'_> {
         node.has_nil_state_uuid = saved.any(|saved| &*saved.gtid.uuid == NIL_STATE_UUID);
         let data = self.data_history(history).and_then(|data| data.node(history.name));
         node.has_outvoted_write = data.is_none_or(|data| data.outvoted_at.is_some()) || history.log.is_none();
-        node.has_fewer_own_writes =
-            data.and_then(|data| data.divergence()).is_some_and(|own| self.has_cluster_written_more(own));
+        node.has_fewer_own_writes = data
+            .and_then(|data| data.divergence())
+            .is_some_and(|own| self.model.has_written_more_than(history.cluster, own));
         let mut live_state = None;
         // The files of a collected host describe its server, even if that has logged nothing.
         let is_collected_host = history.live.unit.is_some() && history.live.cluster_address.is_some();
@@ -327,6 +328,9 @@ impl NodeReader<'_> {
             node.awaits_primary = self.model.awaits_primary(history) || (is_unlogged_start && !self.has_serving_node);
             node.has_older_data = self.model.older_data(history).is_some();
             node.has_missed_death = self.model.has_missed_death(log);
+            node.may_lack_galera_options = settings.is_none()
+                && log.processes.iter().any(|process| process.is_unused)
+                && log.facts.get(LogFact::Provider).is_none();
             node.is_new = self.model.is_new(history);
             node.has_unused_rsync_sst = self.model.has_unused_rsync_sst(history);
             node.has_placeholder_name = !log.is_named_after_host();
@@ -353,19 +357,6 @@ impl NodeReader<'_> {
             && node.runs.last != LastRun::Stopped
             && !matches!(present.state, OperationalState::Aborted | OperationalState::Disconnected);
         node
-    }
-
-    /// Returns whether a status query shows more transactions since a bootstrap than `divergence` has.
-    fn has_cluster_written_more(&self, divergence: &Divergence) -> bool {
-        let (Writes::Proven { first, last, .. }, Some(point)) = (divergence.writes, &divergence.point) else {
-            return false;
-        };
-        let members = Vec::from_iter(self.model.nodes().filter(|node| node.is_serving()));
-        let current = members.iter().filter_map(|member| member.live.status()?.seqno).max().unwrap_or(0);
-        // The join of each member has used a seqno.
-        let views = i64::try_from(members.len()).unwrap_or(i64::MAX);
-        let committed = current.saturating_sub(point.seqno.unwrap_or(0)).saturating_sub(views);
-        committed > last.saturating_sub(first).saturating_add(1)
     }
 
     fn data_history(&self, node: &NodeHistory<'_>) -> Option<&DataHistory> {

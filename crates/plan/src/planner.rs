@@ -188,8 +188,8 @@ fn decide_on_data(state: &ClusterState) -> Vec<Node> {
             node.unique = Some(UniqueData::contested(origin, Side::Suspected(index)));
         }
         // Each start in a loop uses seqnos, so a lower position does not show that the looping node has all data.
-        let is_unseen_rival = node.host.is_none() && !node.was_dropped && !node.is_in_bootstrap_loop;
-        if is_unseen_rival && state.nodes.iter().any(|other| other.is_in_bootstrap_loop) {
+        let may_be_ahead = node.host.is_none() && !node.was_dropped && !node.is_in_bootstrap_loop;
+        if may_be_ahead && state.has_bootstrap_loop() {
             let origin = Origin::History { reason: Reason::AheadOfBootstrap, is_likely: false };
             node.unique.get_or_insert(UniqueData {
                 origin,
@@ -339,7 +339,7 @@ impl Situation {
             Self::Undecided
         } else if has(Condition::NonPrimary) && !is_restarted {
             if quorum::needs_full_stop(state, nodes) { Self::Stopped } else { Self::QuorumLost }
-        } else if has_stopped_after_unseen_nodes(state, nodes) || nodes.iter().any(|node| node.is_in_bootstrap_loop) {
+        } else if has_stopped_after_unseen_nodes(state, nodes) || state.has_bootstrap_loop() {
             Self::Stopped
         } else if nodes.iter().any(|node| node.is_host_unreachable) {
             Self::HostsMissing
@@ -621,11 +621,11 @@ impl Planner<'_> {
     fn sides(&self) -> Vec<Node> {
         let is_candidate =
             |node: &Node| node.is_contested() || (is_trusted(node) && node.condition != Condition::Unknown);
-        let merit = |node: &Node| (node.condition.is_member(), node.condition.accepts_connections(), node.seqno());
+        let preference = |node: &Node| (node.condition.is_member(), node.condition.accepts_connections(), node.seqno());
         let mut sides: Vec<Node> = Vec::new();
         for node in self.select(is_candidate) {
             match sides.iter_mut().find(|known| known.side() == node.side()) {
-                Some(known) if merit(&node) > merit(known) => *known = node,
+                Some(known) if preference(&node) > preference(known) => *known = node,
                 Some(_) => {}
                 None => sides.push(node),
             }
@@ -1184,8 +1184,14 @@ impl Planner<'_> {
     fn examine_if_unexplained(&mut self, node: &Node) {
         let is_unseen =
             self.state.nodes.iter().any(|observed| observed.name == node.name && observed.is_unseen_and_out());
-        let is_diagnosed =
-            self.faults.iter().any(|fault| fault.basis != Basis::Effect && fault.nodes.contains(&node.name));
+        // A death does not explain why the server has not come back.
+        let is_diagnosed = self.faults.iter().any(|fault| {
+            let is_only_start =
+                |remedy: &RemedyStep| matches!(remedy.kind, RemedyKind::Investigate | RemedyKind::Start);
+            fault.basis != Basis::Effect
+                && fault.nodes.contains(&node.name)
+                && !fault.remedies.iter().all(is_only_start)
+        });
         let is_repaired = self
             .planned
             .iter()
@@ -1249,6 +1255,9 @@ impl Planner<'_> {
                 append(&mut self.planned, steps.wait_for_donor(&member));
             }
         }
+        for node in joiners.iter().filter(|node| node.may_lack_galera_options && node.condition == Condition::Down) {
+            self.push(Steps::check_galera_options(node));
+        }
         for node in joiners {
             self.examine_if_unexplained(node);
             let keeps_data = node.condition == Condition::Down && is_trusted(node) && !node.may_need_rebuild();
@@ -1264,6 +1273,7 @@ impl Planner<'_> {
                 Condition::Joining => steps.wait_for_join(node),
                 Condition::NonPrimary if !node.needs.restart => steps
                     .wait(node, "Wait for the node to reconnect to the primary component.")
+                    .outlined("Wait for {nodes} to join, or restart after a minute.")
                     .or_else("If it is still non-Primary after a minute:", vec![steps.restart(node)]),
                 Condition::NonPrimary | Condition::Detached if node.may_need_rebuild() => {
                     steps.restart(node).or_else(REBUILD_IF_START_FAILS, self.rebuild(node))

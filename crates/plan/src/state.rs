@@ -78,7 +78,7 @@ pub enum EvidenceGap {
     SeveralClusters {
         clusters: Vec<Vec<String>>,
         may_be_one: bool,
-        /// A node of the cluster with the most members in service, if the others look like bootstraps by mistake.
+        /// A node of the cluster that was in service first, if the others look like bootstraps by mistake.
         recommended: Option<String>,
     },
     /// Peers saw the node as a member after its log ends.
@@ -117,6 +117,8 @@ pub struct Node {
     pub lacks_state_file: bool,
     /// Whether the node has never been a member, and its data directory has no database of a user.
     pub is_new: bool,
+    /// No start since the installation has loaded the provider, and no option file shows that the next one would.
+    pub may_lack_galera_options: bool,
     /// Whether its data came from an SST with rsync, and it has not been in service since.
     pub has_unused_rsync_sst: bool,
     /// Whether `grastate.dat` has the all-zero UUID.
@@ -339,6 +341,11 @@ impl UniqueData {
 }
 
 impl ClusterState {
+    /// Returns whether Pacemaker keeps bootstrapping a node and stopping it again.
+    pub(crate) fn has_bootstrap_loop(&self) -> bool {
+        self.nodes.iter().any(|node| node.is_in_bootstrap_loop)
+    }
+
     /// Records the decision to keep the data of the node `name`. The nodes of other clusters must then join its cluster.
     pub(crate) fn keep(&mut self, name: &String) {
         self.choices.keep = Some(name.clone());

@@ -847,8 +847,8 @@ impl<'a> Steps<'a> {
         let others =
             Vec::from_iter(self.state.nodes.iter().filter(|node| node.unique.is_some()).map(|node| &node.name));
         let is_fork = sides.iter().any(|side| side.reason() == Some(Reason::AheadOfBootstrap));
-        let merit = if is_fork { "has more writes of its own" } else { "stayed Primary" };
-        let advice = format!("Keep the data of {name}, whose side {merit}, unless you know it to be wrong.");
+        let advantage = if is_fork { "has more writes of its own" } else { "stayed Primary" };
+        let advice = format!("Keep the data of {name}, whose side {advantage}, unless you know it to be wrong.");
         let summary = format!(
             "Do not start or restart {} yet, because an SST would replace data that may exist nowhere else. {advice} \
              `galera-rca runbook --keep {}` prints that plan.",
@@ -904,7 +904,7 @@ impl<'a> Steps<'a> {
             format!("{warning} Back up both sides, and run `galera-rca runbook` with {}.", options.join(" or "));
         match sides.iter().find(|side| members.contains(&&side.name)) {
             Some(serving) => format!(
-                "{choice} The usual choice is {}, whose side stayed Primary; that plan rebuilds {at_risk}.",
+                "{choice} The usual choice is {}, whose side is in service; that plan rebuilds {at_risk}.",
                 serving.name
             ),
             None => choice,
@@ -1072,13 +1072,21 @@ impl<'a> Steps<'a> {
             .or_else(outcome, Vec::new())
     }
 
+    /// Returns the check that keeps a new node from coming up as a standalone server.
+    pub(crate) fn check_galera_options(node: &Node) -> Step {
+        let text = "Make sure that `sudo my_print_defaults --mysqld` lists wsrep_on=ON, and wsrep_provider, \
+                    wsrep_cluster_name and wsrep_cluster_address as on a member. No attempt has loaded Galera so far.";
+        let step = Step::new(Rejoin, Action::Inspect, text).on_node(NodeRole::Joiner, node);
+        step.outlined("Make sure that wsrep_on=ON and the other wsrep options are set on {nodes}.")
+    }
+
     /// Returns the step that ends a plan whose next step is not safe.
     pub(crate) fn close_gap(self) -> Step {
         match self.state.gaps.first() {
             Some(EvidenceGap::SeveralClusters { recommended: Some(name), .. }) => {
                 let text = format!(
-                    "Decide whether these nodes are meant to be one cluster. If so, keep the data of {name}, whose side has \
-                     the most members in service, unless you know it to be wrong. For another side, run `galera-rca runbook \
+                    "Decide whether these nodes are meant to be one cluster. If so, keep the data of {name}, whose side was \
+                     in service first, unless you know it to be wrong. For another side, run `galera-rca runbook \
                      --keep NODE`."
                 );
                 Step {

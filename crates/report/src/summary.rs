@@ -4,7 +4,7 @@
 use chrono::TimeDelta;
 use galera_rca_document::history::{Vote, VoteWinner};
 use galera_rca_document::incident::EventKind;
-use galera_rca_document::node_status::{NodeStatus, join_as_label, join_as_prose};
+use galera_rca_document::node_status::{Liveness, NodeStatus, join_as_label, join_as_prose};
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{ClusterOutage, ConfidenceLevel, Diagnosis, Document, Evidence, RangeEnd, Source, Verdict};
 use galera_rca_model::state::OperationalState;
@@ -65,10 +65,16 @@ pub(crate) fn describe_node_groups(nodes: &[NodeStatus], logs_end: Option<Report
     };
     let is_watched =
         nodes.iter().any(|node| node.own_log && node.displayed_state().is_available() && node.missed_loss.is_none());
+    // Servers that confirm only each other may have died together, which is likely enough during a failure.
+    let may_be_outdated = nodes.iter().any(|node| node.state.has_failed())
+        && nodes.iter().all(|node| matches!(node.alive, None | Some(Liveness::Peer)));
     let mut descriptions = Vec::new();
     for (index, group) in nodes.chunk_by(is_same_group).enumerate() {
         let state = match group[0].describe_last_sighting(logs_end).filter(|_| !is_watched) {
             Some(sighting) => Some(sighting),
+            None if may_be_outdated && group.iter().all(|node| node.state == OperationalState::Synced) => {
+                Some("Synced at the end of the logs".to_owned())
+            }
             None => describe_state(group, index == 0, logs_end),
         };
         descriptions.extend(state.map(|state| format!("{}: {state}", join_as_label(group))));

@@ -22,6 +22,7 @@ pub const FACTS: &[(&str, CaptureType)] = &[
     ("cluster_address", CaptureType::Text),
     ("member_addresses", CaptureType::Text),
     ("member_cluster_name", CaptureType::Text),
+    ("plaintext_members", CaptureType::Text),
     ("member_provider", CaptureType::Path),
     ("seen_address", CaptureType::Host),
     ("address_owner", CaptureType::Text),

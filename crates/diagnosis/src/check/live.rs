@@ -35,6 +35,7 @@ pub(crate) fn status_observations(snapshots: &[StatusSnapshot]) -> Vec<LiveObser
             is_desync_on: value("wsrep_desync").map(|value| matches!(value, "ON" | "1")),
             member_id: status.text("wsrep_gcomm_uuid").map(String::from),
             cluster_size: status.text("wsrep_cluster_size").and_then(|size| size.parse().ok()),
+            view_count: status.seqno("wsrep_cluster_conf_id"),
             follows_logs: node_dir(&status.input).1 == Grouping::Server,
             is_committing: earlier
                 .and_then(|earlier| earlier.seqno("wsrep_last_committed"))

@@ -1,6 +1,6 @@
 //! Writes the statements about the last commits before a crash of all members.
 
-use galera_rca_document::data::DataStatement;
+use galera_rca_document::data::{DataScope, DataStatement};
 use galera_rca_model::cluster::history::DataAnswer;
 use galera_rca_model::cluster::history::crashes::{Durability, LostCommits, TotalCrash, Trace};
 use galera_rca_text::prose::format_name_list;
@@ -74,7 +74,10 @@ impl ReportWriter<'_> {
             _ => "no member survived the crash.".to_owned(),
         };
         let line = crash.restart.iter().map(|point| point.line);
-        self.statement(DataAnswer::Unknown, &[], &(known + LAST_SECOND), line, self.is_recent(crash.noticed))
+        DataStatement {
+            scope: DataScope::LastCommits,
+            ..self.statement(DataAnswer::Unknown, &[], &(known + LAST_SECOND), line, self.is_recent(crash.noticed))
+        }
     }
 }
 

@@ -332,7 +332,14 @@ fn data_statement(trace: &Trace<'_>) -> Option<DataStatement> {
         return None;
     };
     let nodes = nodes.into_iter().map(sanitize).collect();
-    Some(DataStatement { answer, nodes, text: sanitize(&text), evidence: Vec::new(), is_current: true })
+    Some(DataStatement {
+        answer,
+        scope: Default::default(),
+        nodes,
+        text: sanitize(&text),
+        evidence: Vec::new(),
+        is_current: true,
+    })
 }
 
 /// Returns whether the failing nodes may have stored other rows, so that repeating a statement would not repair them.

@@ -7,6 +7,7 @@ use galera_rca_document::{Diagnosis, Document, Effect, Source, Verdict};
 use galera_rca_model::cluster::{ClusterModel, NodeHistory};
 use galera_rca_model::ids::ClusterId;
 use galera_rca_model::log::Log;
+use galera_rca_model::platform::detect_platform;
 use galera_rca_model::state::OperationalState;
 use galera_rca_model::thresholds::CLOCK_SKEW;
 use galera_rca_node::supervision::PacemakerResource;
@@ -249,10 +250,12 @@ fn describe_without_synced_node(model: &ClusterModel<'_>, nodes: &[(&NodeHistory
     }
     let (last_members, departed): (Vec<_>, Vec<_>) =
         unseen.iter().partition(|status| status.last_state.is_some_and(OperationalState::is_available));
-    let have_left_in_order = nodes
-        .iter()
-        .filter(|(_, status)| status.own_log)
-        .all(|(node, _)| matches!(node.departure(), Some(OperationalState::Stopping | OperationalState::Stopped)));
+    let have_left_in_order = nodes.iter().filter(|(_, status)| status.own_log).all(|(node, _)| {
+        matches!(
+            node.departure(),
+            Some(OperationalState::Stopping | OperationalState::Stopped | OperationalState::Disconnected)
+        )
+    });
     let is_cut_off = |(node, status): &&(&NodeHistory<'_>, &NodeStatus)| {
         !status.own_log && status.state == OperationalState::Unreachable && !model.was_dropped_without_log(node)
     };
@@ -283,6 +286,12 @@ fn describe_without_synced_node(model: &ClusterModel<'_>, nodes: &[(&NodeHistory
     } else if last_members.len() >= seen.len() {
         // They may have kept their quorum.
         return None;
+    } else if model.logs().iter().any(|log| detect_platform(log).restarts_servers()) {
+        format!(
+            "Clients cannot write on {}. They can on {} (no log) only if it has kept quorum or Pacemaker has bootstrapped it.",
+            names(&seen),
+            names(&last_members)
+        )
     } else {
         format!(
             "Clients cannot write on {}, and probably not on {} (no log), which lost most of its peers.",

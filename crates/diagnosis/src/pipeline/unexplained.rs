@@ -129,6 +129,14 @@ fn replaced_data<'a>(member: FailingMember<'_>, effects: &ClusterEffects<'a>) ->
             }
             cite(check, shutdown.line, "state CLOSED")
         }
+        None if let Some((highest, last)) = model.decreased_position(member.node) => {
+            let check = CheckFinding::new("recovered-position-decreased", name);
+            cite(
+                check.with_text("highest", highest).with_text("seqno", last.gtid.seqno),
+                last.line,
+                "position at startup",
+            )
+        }
         None => cite(
             CheckFinding::new("saved-view-outdated", name),
             model.view_after_saved_one(member.node)?,

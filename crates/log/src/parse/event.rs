@@ -400,6 +400,9 @@ events! {
         /// The option that started the component, such as `pc.bootstrap`.
         how: CompactString,
     },
+    /// Derived: a server that has not joined was started with the cluster name `group`, and the last primary component
+    /// had the name `expected`.
+    "other-cluster-name" => OtherClusterName { group: CompactString, expected: CompactString },
     /// Derived: the cluster address of a server that has not joined has no address of any node. Both lists are separated
     /// by commas.
     "no-member-listed" => NoMemberListed {

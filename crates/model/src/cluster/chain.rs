@@ -323,9 +323,9 @@ impl<'a> ClusterEvents<'a> {
             OperationalState::Disconnected if !self.is_outvoted(node, interval.start) => Change::Left,
             OperationalState::Crashed => Change::Crashed,
             OperationalState::Aborted => Change::Aborted,
-            OperationalState::Unreachable => Change::Unreachable {
-                is_port_closed: self.departure_kind(node, interval) == Some(DepartureKind::Refused),
-            },
+            OperationalState::Unreachable => {
+                Change::Unreachable { is_port_closed: self.model.is_death_seen_by_peer(node, interval) }
+            }
             // A node without a log may have been restarted into that view.
             OperationalState::NonPrimary if node.log.is_some() => Change::QuorumLost,
             OperationalState::Standalone => Change::Standalone,
@@ -349,18 +349,10 @@ impl<'a> ClusterEvents<'a> {
         {
             return Death::WithHost;
         }
-        match self.departure_kind(node, death) {
+        match self.model.departure_kind(node, death) {
             Some(DepartureKind::TimedOut) => Death::AfterSilence,
             _ => Death::Unspecified,
         }
-    }
-
-    /// Returns how a peer has lost the node, if `interval` begins with the view that shows it.
-    fn departure_kind(&self, node: &NodeHistory<'_>, interval: &StateInterval) -> Option<DepartureKind> {
-        let log = Some(&self.model.logs[interval.start.log]).filter(|_| interval.basis == Basis::PeerLog)?;
-        let (_, view) = log.membership.views().rfind(|(record, _)| record.position == interval.start.position)?;
-        let mut departures = view.departures.iter();
-        Some(departures.find(|departure| self.model.name_of_id(log, &departure.id) == Some(node.name))?.kind)
     }
 
     /// Returns whether an interval is the first of a server process whose start is in the log.

@@ -9,11 +9,11 @@ use chrono::TimeDelta;
 use galera_rca_log::parse::event::GaleraId;
 
 use super::node::NodeHistory;
-use super::{Basis, ClusterModel, Moment};
+use super::{Basis, ClusterModel, Moment, StateInterval};
 use crate::identity::id::{first_group, is_same_id};
 use crate::ids::ClusterId;
 use crate::log::Log;
-use crate::membership::{MembershipRecord, View};
+use crate::membership::{DepartureKind, MembershipRecord, View};
 use crate::state::OperationalState;
 use crate::thresholds::{CLOCK_SKEW, EvsTimeouts};
 
@@ -135,13 +135,28 @@ impl<'a> ClusterModel<'a> {
             let state = node.interval_at(at).map(|interval| interval.state);
             matches!(state, None | Some(OperationalState::Joining | OperationalState::NonPrimary))
         };
-        // A member announces its own departure, so no log of its own is needed to show that.
+        // The peers see the departure or the death of a member, so no log of its own is needed to show that.
         let has_left = |node: &NodeHistory<'_>| {
-            node.interval_at(at).is_some_and(|interval| interval.state == OperationalState::Disconnected)
+            node.interval_at(at).is_some_and(|interval| {
+                interval.state == OperationalState::Disconnected || self.is_death_seen_by_peer(node, interval)
+            })
         };
         !peers.is_empty()
             && peers.iter().all(|node| (node.log.is_some() || has_left(node)) && !is_listening(node))
             && !self.may_have_running_peer(line)
+    }
+
+    /// Returns how a peer has lost the node, if `interval` begins with the view that shows it.
+    pub(super) fn departure_kind(&self, node: &NodeHistory<'_>, interval: &StateInterval) -> Option<DepartureKind> {
+        let log = Some(&self.logs[interval.start.log]).filter(|_| interval.basis == Basis::PeerLog)?;
+        let (_, view) = log.membership.views().rfind(|(record, _)| record.position == interval.start.position)?;
+        let mut departures = view.departures.iter();
+        Some(departures.find(|departure| self.name_of_id(log, &departure.id) == Some(node.name))?.kind)
+    }
+
+    /// Returns whether `interval` begins with the view of a peer whose connections show that the node's server has ended.
+    pub(super) fn is_death_seen_by_peer(&self, node: &NodeHistory<'_>, interval: &StateInterval) -> bool {
+        self.departure_kind(node, interval).is_some_and(|kind| kind.shows_death(&self.logs[interval.start.log]))
     }
 
     /// Returns whether the last view of a log has the node `name`. Returns `None` if there is no view, or if the node may be

@@ -319,18 +319,24 @@ impl<'a> ClusterModel<'a> {
         failures.filter_map(|departure| self.name_of_id(log, &departure.id)).collect()
     }
 
-    /// Returns the name of the only member without a log, if it left shortly before a line and all others were in service.
-    /// A log of its own would show whether it was trying to return.
+    /// Returns the name of the only member whose log is missing or begins later, if it left shortly before a line and all
+    /// others were in service or down. A log of that time would show whether it was trying to return.
     pub fn only_absent_member(&self, line: Moment) -> Option<&'a str> {
         let at = line.at?;
+        let lacks_log = |node: &NodeHistory<'_>| {
+            self.log_of(node).is_none_or(|log| {
+                log.files.iter().all(|file| log.cluster_time(file.first_time).is_none_or(|first| first > at))
+            })
+        };
         let mut candidates = Vec::new();
         for node in self.nodes_of(self.logs[line.log].cluster) {
             // The peers can log the departure of a restarted node just after its first new connection.
-            let latest = if node.log.is_none() { at + thresholds::CLOCK_SKEW } else { at };
+            let latest = if lacks_log(node) { at + thresholds::CLOCK_SKEW } else { at };
             let left = node.outages_from(line).next().and_then(|outage| outage.start.at).filter(|left| *left <= latest);
             // A server that its own log shows to be stopped connects to nobody.
             let is_stopped = self.log_of(node).zip(node.interval_at(at)).is_some_and(|(log, own)| {
-                let has_stayed_down = node.live.is_not_running() && log.end_time() <= left;
+                let has_stayed_down =
+                    (node.live.is_not_running() || own.state == OperationalState::Killed) && log.end_time() <= left;
                 own.state == OperationalState::Stopped || has_stayed_down
             });
             if (left.is_some() && !is_stopped) || node.log.is_none() {
@@ -338,7 +344,7 @@ impl<'a> ClusterModel<'a> {
             }
         }
         let [(node, Some(left))] = candidates[..] else { return None };
-        (node.log.is_none() && at - left <= thresholds::INCIDENT_GAP).then_some(node.name)
+        (lacks_log(node) && at - left <= thresholds::INCIDENT_GAP).then_some(node.name)
     }
 
     /// Returns whether two runs of lines belong to different outages, because a node returned to service between them.

@@ -83,6 +83,11 @@ fn process_states(log: &Log, process: &ServerProcess) -> Vec<(OperationalState, 
         };
         states.push((state, request, "Normal shutdown".into()));
     }
+    if let Some(exit) = process.absence.as_ref().filter(|_| process.is_running() && process.has_reported_exit()) {
+        states.extend(
+            process.synced.then(|| (OperationalState::Killed, exit.line.position, "exit without a shutdown".into())),
+        );
+    }
     let Some(end) = process.ended else { return states };
     match process.ending {
         ProcessEnding::Shutdown if !process.stopping => {

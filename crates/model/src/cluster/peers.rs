@@ -360,7 +360,7 @@ fn apply_departure(
     if is_silent && !is_graceful {
         interval.not_before = log.end_time().or(interval.not_before);
         // A frozen process still accepts connections.
-        if kind == DepartureKind::Refused && log.end_time().is_some() {
+        if kind.shows_death(&logs[observation.moment.log]) && log.end_time().is_some() {
             interval.state = OperationalState::Killed;
         }
     }

@@ -36,7 +36,7 @@ pub struct FinalPosition {
     /// What the first of those starts read from `grastate.dat`.
     pub(super) first_saved_state: Option<Gtid>,
     /// The highest seqno that a recovery has read from the data since the node was last a member.
-    recovered: Option<i64>,
+    pub(super) recovered: Option<i64>,
     /// A later recovery has read a lower one, or Pacemaker's agent has found the data before the last shutdown.
     pub(super) has_moved_back: bool,
     /// The highest seqno that the node logged. It has at least this seqno, except for writes lost in a crash.

@@ -75,7 +75,10 @@ impl<'a> ClusterModel<'a> {
     }
 
     fn decide_present_states(&self) -> Vec<Option<PresentState>> {
-        let confirmed = self.confirmed_by_peers();
+        let mut confirmed = self.confirmed_by_peers();
+        // Members that have died together still confirm each other.
+        let awaited = self.awaited_members_that_refuse_connections();
+        confirmed.retain(|(_, name)| !awaited.contains(name));
         let mut states = Vec::new();
         for node in self.nodes() {
             states.push(match (self.log_of(node), node.live.status()) {
@@ -91,7 +94,7 @@ impl<'a> ClusterModel<'a> {
         }
         // The state in which the peers last saw a node holds only if one of them would have logged a change.
         let is_watched = states.iter().flatten().any(|known| known.state.is_available());
-        let refusing = if is_watched { Vec::new() } else { self.awaited_members_that_refuse_connections() };
+        let refusing = if is_watched { Vec::new() } else { awaited };
         let was_serving = |known: PresentState| known.last_state.unwrap_or(known.state).is_available();
         let serving = self.nodes().zip(&states).filter(|(_, known)| known.is_some_and(was_serving));
         let witnesses = Vec::from_iter(serving.map(|(node, _)| self.log_of(node)));

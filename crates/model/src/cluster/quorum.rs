@@ -17,7 +17,6 @@ use crate::identity::id::is_same_id;
 use crate::ids::{ClusterId, LogId, logs_with_ids};
 use crate::layout::{Layout, Voter, is_majority};
 use crate::log::Log;
-use crate::membership::DepartureKind;
 use crate::quorum_log::{CitedLine, LossRecord, QuorumOptions, SegmentMember, ViewChange, contains_id};
 use crate::state::OperationalState;
 use crate::thresholds::{CLOCK_SKEW, SUCCESSIVE_LOSS_GAP};
@@ -338,7 +337,7 @@ impl<'a> ViewEnd<'_, 'a> {
             return Fate::StayedPrimary;
         }
         let own_fate = self.node(name).and_then(|node| self.fate_in_history(node));
-        own_fate.unwrap_or(if self.was_refused(id) { Fate::Killed } else { Fate::Unreachable })
+        own_fate.unwrap_or(if self.was_seen_dead(id) { Fate::Killed } else { Fate::Unreachable })
     }
 
     /// Returns whether some log has a primary view with this member directly after the view that ended.
@@ -373,13 +372,15 @@ impl<'a> ViewEnd<'_, 'a> {
         fate
     }
 
-    /// Returns whether the member's host refused connections before it was removed, so that its process had ended.
-    fn was_refused(&self, id: &GaleraId) -> bool {
+    /// Returns whether the connections of a peer show that the member's process had ended before it was removed.
+    fn was_seen_dead(&self, id: &GaleraId) -> bool {
         self.records.iter().any(|(log, record)| {
             let mut views = self.model.logs[*log].membership.views();
             let view = views.rfind(|(logged, _)| logged.position == record.view.line.position);
             let departures = view.map_or(&[][..], |(_, view)| &view.departures);
-            departures.iter().any(|departure| departure.kind == DepartureKind::Refused && is_same_id(&departure.id, id))
+            departures
+                .iter()
+                .any(|departure| is_same_id(&departure.id, id) && departure.kind.shows_death(&self.model.logs[*log]))
         })
     }
 

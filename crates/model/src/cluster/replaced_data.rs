@@ -47,6 +47,14 @@ impl ClusterModel<'_> {
         is_older.then_some(OlderData { shutdown, seqno })
     }
 
+    /// Returns the highest seqno that a recovery has read from the data of a stopped or waiting node, and the lower position
+    /// that the last one has read. Recovered data is durable, so it has been replaced in between.
+    pub fn decreased_position(&self, node: &NodeHistory<'_>) -> Option<(i64, LoggedPosition)> {
+        let (position, _) = self.own_final_position(node.log.as_slice());
+        let (highest, last) = position.recovered.zip(position.stored)?;
+        (Some(last.gtid.uuid) == position.history && (0..highest).contains(&last.gtid.seqno)).then_some((highest, last))
+    }
+
     /// Returns the line of a primary view that has a node as a member, and is later than the view in its collected
     /// `gvwstate.dat`. The provider rewrites that file at each primary view, so the file is then from an older copy.
     pub fn view_after_saved_one(&self, node: &NodeHistory<'_>) -> Option<Moment> {

@@ -148,8 +148,11 @@ impl<'a> ClusterModel<'a> {
         if last.ending != ProcessEnding::Running {
             return LastRun::Died;
         }
-        if let Some(end) = self.silent_end(id) {
-            return if end.is_lost_by_peers { LastRun::Died } else { LastRun::Unknown };
+        match self.silent_end(id) {
+            Some(end) if end.is_lost_by_peers => return LastRun::Died,
+            // A server that waits for a primary component has nothing to log.
+            Some(_) if !last.availability.awaits_first_primary => return LastRun::Unknown,
+            _ => {}
         }
         if last.synced || !last.start_seen {
             return LastRun::Serving;

@@ -81,8 +81,8 @@ impl<'a> ClusterModel<'a> {
         Some(kept)
     }
 
-    /// Returns the serving nodes of the group that has served first, if it still has the most, and each other group is a
-    /// single node that was meant to join it. Otherwise the result is empty.
+    /// Returns the serving nodes of the group that has served first, if each other group is a single node that was meant to
+    /// join it, and is outnumbered or has begun its history since. Otherwise the result is empty.
     pub fn members_of_original_cluster(&self, groups: &[RelatedNodes<'_>]) -> Vec<&NodeHistory<'a>> {
         let mut sides = Vec::new();
         for group in groups {
@@ -94,9 +94,14 @@ impl<'a> ClusterModel<'a> {
         sides.sort_by_key(|(since, ..)| *since);
         let Some(((_, cluster, original), others)) = sides.split_first() else { return Vec::new() };
         let members = Vec::from_iter(original.iter().copied().filter(|node| node.is_serving()));
-        let is_smaller =
-            |nodes: &[&NodeHistory<'_>]| matches!(nodes, [only] if members.len() > usize::from(only.is_serving()));
-        if others.iter().all(|(_, id, nodes)| id == cluster && is_smaller(nodes)) { members } else { Vec::new() }
+        let has_begun_anew = |node: &NodeHistory<'_>| {
+            let mut formations = self.data_histories().iter().flat_map(|(_, history)| &history.formations);
+            formations.any(|point| point.node == node.name && point.seqno == Some(0))
+        };
+        let is_mistake = |nodes: &[&NodeHistory<'_>]| matches!(nodes, [only] if members.len() > usize::from(only.is_serving()) || has_begun_anew(only));
+        let may_be_right = members.iter().any(|member| member.has_user_databases() != Some(false));
+        let is_original = may_be_right && others.iter().all(|(_, id, nodes)| id == cluster && is_mistake(nodes));
+        if is_original { members } else { Vec::new() }
     }
 
     /// Returns whether a node is in service, but in an empty cluster that was bootstrapped by mistake. It has yet to join.

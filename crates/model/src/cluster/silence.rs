@@ -47,9 +47,13 @@ impl ClusterModel<'_> {
         if peers.any(|peer| self.address_seen_by_peers(peer) == Some(host)) {
             return None;
         }
-        let witness = lost.start.log;
-        let position = self.logs[witness].membership.unanswered_links.accepted_without_reply(host)?;
-        Some(Moment::new(self.logs, witness, position))
+        // A peer that installs the next view first does not wait for its own attempt to time out.
+        let mut witnesses = [lost.start.log].into_iter().chain(self.nodes_of(node.cluster).filter_map(|peer| peer.log));
+        witnesses.find_map(|witness| {
+            let position = self.logs[witness].membership.unanswered_links.accepted_without_reply(host)?;
+            Some(Moment::new(self.logs, witness, position))
+                .filter(|line| line.at >= lost.not_before.map(|at| at - CLOCK_SKEW))
+        })
     }
 
     /// Returns how a server process ended, and the line that shows it. `index` is its position in [`Log::processes`].

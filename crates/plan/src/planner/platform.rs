@@ -36,17 +36,13 @@ impl Planner<'_> {
         self.situation == Situation::Stopped && self.steps.platform().restarts_servers()
     }
 
-    fn has_bootstrap_loop(&self) -> bool {
-        self.nodes.iter().any(|node| node.is_in_bootstrap_loop)
-    }
-
     /// Stops the servers that a manager would restart, although their data must be saved first.
     pub(super) fn stop_before_manager_restarts(&mut self) {
         // Pacemaker starts no joiner during a bootstrap loop, and all nodes are banned after a check that none is Primary.
         let is_at_risk = |node: &Node| {
             node.unique.is_some()
                 && !node.condition.is_member()
-                && !(self.bans_all_nodes() && self.has_bootstrap_loop())
+                && !(self.bans_all_nodes() && self.state.has_bootstrap_loop())
         };
         for node in self.select(|node| is_at_risk(node) && !self.has_planned(Action::Stop, node)) {
             if self.is_restarted_by_manager(&node) {
@@ -89,8 +85,15 @@ impl Planner<'_> {
     pub(super) fn prepare_containers(&mut self) {
         let steps = self.steps;
         for node in self.select(must_rejoin) {
-            if self.situation.has_primary_component() && !node.condition.is_member() {
-                steps.check_own_volume(&node).into_iter().for_each(|step| self.push(step));
+            if self.situation.has_primary_component()
+                && !node.condition.is_member()
+                && let Some(check) = steps.check_own_volume(&node)
+            {
+                // The check has a repair as its branch, during which no other diverged node may rejoin.
+                if self.nodes.iter().any(|other| other.name != node.name && other.unique.is_some()) {
+                    self.stop_diverged_nodes(RunbookStage::Confirm, Condition::may_connect);
+                }
+                self.push(check);
             }
         }
         let reason = ", because the cluster must be bootstrapped";
@@ -98,7 +101,7 @@ impl Planner<'_> {
             // Pacemaker may have restored the cluster since the evidence was gathered.
             for node in self.select(|_| self.state.choices.keep.is_none()) {
                 let mut check = Step { stage: RunbookStage::Confirm, ..steps.check_not_primary(&node) };
-                if self.has_bootstrap_loop() {
+                if self.state.has_bootstrap_loop() {
                     check.text +=
                         " A server in the loop is Primary only for seconds, so repeat the check for a minute.";
                     check.outline = Outline::Phrase("Check that no node stays Primary.");

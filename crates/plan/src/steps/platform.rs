@@ -404,8 +404,8 @@ impl Steps<'_> {
         }
     }
 
-    /// Has a person look for what has made a host found a second cluster. Returns `None` if it has not, or if its unit and
-    /// its option files were collected.
+    /// Returns the step that removes the setting with which a host has bootstrapped a second cluster. Returns `None` if it
+    /// has bootstrapped none, or if its unit and its option files were collected, because they show that setting.
     pub(crate) fn look_for_bootstrap_setting(self, node: &Node, stage: RunbookStage) -> Option<Step> {
         let shell = self.shell(&node.name);
         let is_second_cluster = matches!(node.reason(), Some(Reason::OtherUuid | Reason::OtherComponent));

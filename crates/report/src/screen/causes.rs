@@ -8,7 +8,7 @@ use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{Diagnosis, Document, Source};
 use galera_rca_model::state::OperationalState;
 use galera_rca_model::thresholds::SAME_EVENT_WINDOW;
-use galera_rca_plan::state::LastService;
+use galera_rca_plan::state::{Condition, LastService};
 use galera_rca_rules::schema::Role;
 use galera_rca_rules::tag::Tag;
 use galera_rca_text::prose::format_name_list;
@@ -80,10 +80,9 @@ impl<'a> Causes<'a> {
                 || !(is_routine || is_irrelevant || is_told || is_repeated_fault(event, explanation, &faults))
             {
                 let mut event = event.clone();
-                if event.kind == EventKind::Unreachable
-                    && explanation.is_some_and(|death| death.tags.contains(&Tag::ServerDeath))
-                    && document.now.iter().any(|status| status.own_log && event.nodes.contains(&status.node))
-                {
+                let is_in_own_log =
+                    |death: &Diagnosis| death.tags.contains(&Tag::ServerDeath) && !death.tags.contains(&Tag::PeerLost);
+                if event.kind == EventKind::Unreachable && explanation.is_some_and(is_in_own_log) {
                     event.description += " (dead or frozen)";
                 }
                 events.push(event);
@@ -140,10 +139,34 @@ pub(super) fn describe_idle_pacemaker(document: &Document) -> Option<String> {
                 .to_owned(),
         );
     }
-    (!names.is_empty()).then(|| {
+    let lacks_log = nodes.iter().any(|node| node.host.is_none() && names.contains(&node.name.as_str()));
+    let retried = nodes.iter().find(|node| node.condition == Condition::Joining || node.runs.failed_starts > 1);
+    let names = format_name_list(Some(&names[..]).filter(|names| !names.is_empty())?);
+    Some(match retried {
+        _ if lacks_log => format!(
+            "{names} did not rejoin, although Pacemaker normally restarts a server. The starts may fail, which only the \
+             missing log shows, or a ban, standby, maintenance mode or a stop of Pacemaker may prevent them; see pcs status."
+        ),
+        Some(other) => format!(
+            "Pacemaker has not started the server on {names} again. That start may be waiting for the attempts on {}. If \
+             not, pcs status shows a ban, standby, maintenance mode or a stopped Pacemaker.",
+            other.name
+        ),
+        None => format!(
+            "Pacemaker has not started the server on {names} again. Pacemaker may be stopped or in maintenance mode, the \
+             node in standby, or the resource disabled or banned; pcs status shows which."
+        ),
+    })
+}
+
+/// Names the nodes that have probably died although no line says so, because no event or diagnosis can cite that.
+pub(super) fn describe_unlogged_deaths(document: &Document) -> Option<String> {
+    let silent =
+        document.now.iter().filter(|node| node.missed_loss.is_some() && node.available_state_at_log_end().is_some());
+    let names = Vec::from_iter(silent.map(|node| node.node.as_str()));
+    (!names.is_empty() && document.is_open_failure() && document.has_only_logs()).then(|| {
         format!(
-            "Pacemaker has not started the server on {} again. Pacemaker may be stopped or in maintenance mode, the node in \
-             standby, or the resource disabled or banned; pcs status shows which.",
+            "{} stopped logging without a shutdown, as after a power loss, a kill or a freeze.",
             format_name_list(&names)
         )
     })

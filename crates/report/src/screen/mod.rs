@@ -10,7 +10,7 @@ mod layout;
 use std::io::{self, Write};
 
 use causes::Causes;
-use galera_rca_document::data::{DataAnswer, DataPosition, DataReport};
+use galera_rca_document::data::{DataAnswer, DataPosition, DataReport, DataScope};
 use galera_rca_document::incident::{EventKind, IncidentKind, KeyEvent};
 use galera_rca_document::node_status::{Liveness, NodeStatus};
 use galera_rca_document::printable::truncate_chars;
@@ -223,6 +223,7 @@ impl<'a> FirstScreen<'a> {
             rows.extend(causes.describe_quorum_loss(self.document).map(Paragraph::prose));
             entries.push(rows);
         }
+        entries.extend(causes::describe_unlogged_deaths(self.document).map(|text| vec![Paragraph::prose(text)]));
         entries.extend(causes.faults.iter().take(MAX_FAULTS).map(|fault| self.describe_fault(fault)));
         entries.extend(causes::describe_idle_pacemaker(self.document).map(|text| vec![Paragraph::prose(text)]));
         self.has_several_causes = entries.len() > 1;
@@ -434,7 +435,8 @@ impl<'a> FirstScreen<'a> {
                 let has_survivor = document.now.iter().any(|node| {
                     (node.alive.is_some() && !node.awaits_primary) || node.state == OperationalState::NonPrimary
                 });
-                let text = match last_end.is_some_and(|event| event.kind == EventKind::Kill) && !has_survivor {
+                let have_all_died = last_end.is_some_and(|event| event.kind == EventKind::Kill) && !has_survivor;
+                let text = match have_all_died || statement.scope == DataScope::LastCommits {
                     true => POSSIBLE_LOSS_IN_CRASH,
                     false => "No loss is proven, but the evidence is incomplete.",
                 };

@@ -227,7 +227,7 @@ impl<'a> FaultScope<'a> {
                 let is_later =
                     |entry: &&Moment| self.last.may_precede(**entry) && tied.outage.start.may_precede(**entry);
                 let entry = tied.node.primary_entries.iter().find(is_later).copied();
-                Some((entry.or_else(|| self.next_contact(model, tied.node))?, Resolution::Reconnect))
+                Some((entry.or_else(|| self.next_contact(model, tied))?, Resolution::Reconnect))
             }
             Some(ResolvedBy::Setting) => {
                 Some((self.superseding_start(model, tied.node, faults)?, Resolution::LaterStart))
@@ -261,10 +261,16 @@ impl<'a> FaultScope<'a> {
         }) && outages_at(model, model.nodes_of(self.cluster), self.last).iter().any(has_given_up)
     }
 
-    /// Returns the first view in which the observer of a lost peer, after its own restart, is connected to that peer again.
-    fn next_contact(&self, model: &ClusterModel<'_>, peer: &NodeHistory<'_>) -> Option<Moment> {
+    /// Returns the first view in which the observer of a lost peer is connected to that peer again.
+    fn next_contact(&self, model: &ClusterModel<'_>, tied: NodeOutage<'_>) -> Option<Moment> {
+        let (peer, lost) = (tied.node, self.last.at.max(tied.outage.start.at));
+        // The views of the loss itself can still have the peer.
+        let settled = lost.map(|at| at + EvsTimeouts::DEFAULT.inactive);
         let log = Some(&model.logs()[self.last.log]).filter(|_| self.rule.blame == Blame::Peer)?;
-        let mut later = log.membership.views().filter(|(record, _)| record.process > self.process);
+        let mut later = log
+            .membership
+            .views()
+            .filter(|(record, _)| record.process > self.process || log.cluster_time(record.position.time) > settled);
         let (record, _) =
             later.find(|(_, view)| view.members.iter().any(|id| model.name_of_id(log, id) == Some(peer.name)))?;
         Some(Moment::new(model.logs(), self.last.log, record.position))

@@ -102,6 +102,14 @@ impl Placeholders for MatchPlaceholders<'_> {
                 (state == OperationalState::Unreachable).then(|| ("froze or died".to_owned(), CaptureType::Text))
             }
             "member_cluster_name" => Some((self.model.last_cluster_name()?.to_owned(), CaptureType::Text)),
+            "plaintext_members" => {
+                let lacks_tls = |log: &&Log| {
+                    log.facts.get(LogFact::SslCert).is_none()
+                        && log.facts.get(LogFact::ListenAddress).is_some_and(|address| address.starts_with("tcp://"))
+                };
+                let names = Vec::from_iter(self.other_members().filter(lacks_tls).map(Log::name)).join(", ");
+                (!names.is_empty()).then_some((names, CaptureType::Text))
+            }
             "member_provider" => {
                 let path = self.other_members().find_map(|log| log.facts.get(LogFact::Provider))?;
                 Some((path.to_owned(), CaptureType::Path))

@@ -50,7 +50,7 @@ pub(super) fn describe(event: &ChainEvent<'_>) -> String {
         Change::Crashed => format!("{names} crashed"),
         Change::Aborted => format!("{names} aborted{position}"),
         Change::Unreachable { is_port_closed: true } if event.nodes.len() == 1 => {
-            format!("{names} became unreachable and refused connections")
+            format!("{names} closed its connections without a shutdown, so it probably died")
         }
         Change::Unreachable { .. } => format!("{names} became unreachable"),
         Change::QuorumLost => format!("{names} lost quorum{position}"),

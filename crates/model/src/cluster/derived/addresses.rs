@@ -11,7 +11,7 @@ use crate::facts::LogFact;
 use crate::identity::address_source;
 use crate::identity::history::IdentityFact;
 use crate::identity::id::{host_of, is_specific_host, looks_like_ip_address};
-use crate::ids::logs_with_ids;
+use crate::ids::{ClusterId, logs_with_ids};
 use crate::log::Log;
 use crate::platform::detect_platform;
 use crate::process::ServerProcess;
@@ -25,6 +25,25 @@ pub(super) fn derive_events(model: &ClusterModel<'_>) -> Vec<DerivedEvent> {
         events.extend(members_beside_tls(model));
         events.extend(copied_addresses(model));
         events.extend(shared_addresses(model));
+        events.extend(other_cluster_names(model));
+    }
+    events
+}
+
+/// Returns an event for each server that has not joined, and whose cluster name is not that of the last primary component.
+/// If no node has that name any more, the cluster is being renamed.
+fn other_cluster_names(model: &ClusterModel<'_>) -> Vec<DerivedEvent> {
+    let mut events = Vec::new();
+    let is_in_use = |name: &&str| model.logs().iter().any(|log| log.facts.get(LogFact::ClusterName) == Some(name));
+    let Some(expected) = model.last_cluster_name().filter(is_in_use) else { return events };
+    for node in model.data_nodes_of(ClusterId::MAIN).filter(|node| !node.is_serving()) {
+        let Some((id, log)) = node.log.zip(model.log_of(node)) else { continue };
+        let Some((phase, line)) = log.last_connection_attempt.clone() else { continue };
+        let Some(name) = log.facts.get(LogFact::ClusterName).filter(|name| *name != expected) else { continue };
+        if log.process(phase.process).is_some_and(|process| process.availability.awaits_first_primary) {
+            let event = Event::OtherClusterName { group: name.into(), expected: expected.into() };
+            events.push(DerivedEvent { log: id, phase, line, event, occurrence: Occurrence::AtLine });
+        }
     }
     events
 }

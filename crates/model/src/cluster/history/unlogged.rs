@@ -30,6 +30,19 @@ impl ClusterModel<'_> {
             || self.was_last_data_node(node.log.as_slice())
     }
 
+    /// Returns whether a status query proves that the running cluster has committed more transactions since a fork than
+    /// the side of `divergence`.
+    pub fn has_written_more_than(&self, cluster: ClusterId, divergence: &Divergence) -> bool {
+        let (Writes::Proven { first, last, .. }, Some(point)) = (divergence.writes, &divergence.point) else {
+            return false;
+        };
+        let statuses = self.nodes_of(cluster).filter(|node| node.is_serving()).filter_map(|node| node.live.status());
+        // Every view uses a seqno, so a joiner that keeps failing moves the cluster ahead without any write.
+        let without_views = statuses.filter_map(|status| status.seqno?.checked_sub(status.view_count?)).max();
+        let committed = without_views.unwrap_or(0).saturating_sub(point.seqno.unwrap_or(0));
+        committed > last.saturating_sub(first).saturating_add(1)
+    }
+
     /// Returns `false` if the node's log lacks the lines that would show what happened to its data, so that it proves no
     /// more than a missing log.
     fn is_data_covered(&self, node: &NodeHistory<'_>, data: Option<&NodeData>) -> bool {
