@@ -43,8 +43,7 @@ fn last_loss(document: &Value) -> &Value {
 
 #[test]
 fn killed_node_is_the_cause_and_its_weight_explains_the_outage() {
-    let sentence =
-        "db2, db3, db4 and db5 had a weight of 4 out of 9, too little for quorum. db1, with weight 5, was killed";
+    let sentence = "db2, db3, db4 and db5 had a weight of 4 out of 9, too little for quorum. db1, with weight 5, died";
     let document = assert_cause("heavy-node-killed", "node-died-silently", &[sentence]);
     assert_eq!(last_loss(&document)["kind"], "decisive-weight");
     assert_contains(&remedies(&document), &["With pc.weight=5, db1 has at least half"]);

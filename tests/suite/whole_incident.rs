@@ -1040,7 +1040,7 @@ fn own_log_shows_a_wrong_cluster_name() {
 
 #[test]
 fn node_whose_log_begins_later_is_named() {
-    let expected = ["On db4, set wsrep_cluster_name"];
+    let expected = ["Stop db4", "On db4, set wsrep_cluster_name"];
     assert_screen("other-cluster-name-with-a-rotated-log", &expected, &["A peer"]);
 }
 
@@ -1073,4 +1073,46 @@ fn first_of_two_single_nodes_is_recommended() {
 fn busy_pacemaker_is_not_called_idle() {
     let expected = ["may be waiting for the attempts on db1"];
     assert_screen("start-waits-for-another-promotion", &expected, &[]);
+}
+
+#[test]
+fn journal_in_utc_aligns_a_rotated_log() {
+    let expected = ["FAILURE Unknown variable", "Logged at 14:09:33"];
+    assert_screen("rotated-log-in-utc-beside-another-zone", &expected, &[]);
+}
+
+#[test]
+fn loss_of_the_same_day_is_not_denied() {
+    let expected = ["Data may have been lost: 11 transactions (seqnos 93 to 103)"];
+    assert_screen("loss-just-before-another-incident", &expected, &["No sign of a loss"]);
+}
+
+#[test]
+fn start_without_a_start_line_shows_a_missed_death() {
+    let expected = ["Clients probably cannot write", "db1 and db2 stopped logging without a shutdown"];
+    assert_screen("all-killed-before-a-refused-start", &expected, &[]);
+}
+
+#[test]
+fn loopback_address_is_found_before_a_transfer() {
+    let expected = ["db2 was started with the loopback address 127.0.0.1"];
+    assert_screen("loopback-address-behind-a-wrong-cluster-address", &expected, &[]);
+}
+
+#[test]
+fn all_unknown_variables_of_a_start_are_named() {
+    let expected = ["wsrep_node_address", "removed: pxc_strict_mode"];
+    assert_screen("two-unknown-variables", &expected, &[]);
+}
+
+#[test]
+fn killed_waiting_server_is_no_recovery() {
+    let expected = ["The hosts of db1, db2, db3 and db4 went down"];
+    assert_screen("waiting-servers-killed-after-a-power-cut", &expected, &["The host of db1"]);
+}
+
+#[test]
+fn restarted_peer_is_no_further_member() {
+    let expected = ["bootstrap the highest seqno"];
+    assert_screen("restarted-peer-without-a-log", &expected, &[]);
 }

@@ -77,10 +77,11 @@ pub fn add_plan(document: &mut Document, open: OpenFaults, observed: &ClusterSta
     for diagnosis in document.diagnoses.iter_mut().take(MAX_DIAGNOSES_WITH_FIX) {
         diagnosis.fix = fix_for(diagnosis);
     }
+    let has_stopped_nodes = document.has_every_node_left()
+        || !document.stopped_members().is_empty()
+        || document.now.iter().any(|node| node.missed_loss.is_some());
     document.fix = match document.headline_diagnosis() {
-        Some(headline) if headline.is_resolved() && !document.stopped_members().is_empty() => {
-            outline.or_else(|| headline.fix.clone())
-        }
+        Some(headline) if headline.is_resolved() && has_stopped_nodes => outline.or_else(|| headline.fix.clone()),
         Some(headline) => headline.fix.clone(),
         None => outline,
     };

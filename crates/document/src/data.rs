@@ -6,6 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::history::LogPosition;
+use crate::timestamp::ReportTimestamp;
 use crate::{Diagnosis, Source};
 
 /// Whether data was lost or is at risk.
@@ -68,10 +69,16 @@ impl DataReport {
         self.statements.iter().filter(|statement| statement.is_current)
     }
 
+    /// Returns the latest loss of transactions in the day before `end`, with its time.
+    pub fn recent_loss(&self, end: ReportTimestamp) -> Option<(ReportTimestamp, &DataStatement)> {
+        let losses = self.statements.iter().filter(|statement| statement.is_loss_of_transactions());
+        let (at, loss) = losses.filter_map(|loss| Some((loss.evidence.last()?.at?, loss))).max_by_key(|(at, _)| *at)?;
+        ((end.instant() - at.instant()).num_days() == 0).then_some((at, loss))
+    }
+
     /// Returns the clause that the headline needs if the latest incident lost data, unless `diagnosis` is about that loss.
     pub(crate) fn loss_note(&self, diagnosis: &Diagnosis) -> Option<&'static str> {
-        let is_loss = |statement: &&DataStatement| matches!(statement.answer, DataAnswer::Lost | DataAnswer::MayBeLost);
-        let loss = self.current().filter(|statement| statement.scope != DataScope::LocalChanges).find(is_loss)?;
+        let loss = self.current().find(|statement| statement.is_loss_of_transactions())?;
         let line = loss.evidence.last()?;
         let is_cited = diagnosis.evidence.iter().any(|cited| cited.input == line.input && cited.line == line.line);
         let note = if loss.answer == DataAnswer::Lost { "transactions were lost" } else { "transactions may be lost" };
@@ -91,6 +98,10 @@ impl From<DataStatement> for DataReport {
 }
 
 impl DataStatement {
+    fn is_loss_of_transactions(&self) -> bool {
+        matches!(self.answer, DataAnswer::Lost | DataAnswer::MayBeLost) && self.scope != DataScope::LocalChanges
+    }
+
     /// Returns the text, followed by the locations of its evidence.
     pub fn with_evidence(&self) -> String {
         let lines: Vec<String> = self.evidence.iter().map(|line| format!("{}:{}", line.input, line.line)).collect();

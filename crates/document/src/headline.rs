@@ -166,6 +166,12 @@ impl Document {
         self.now.len() > 1 && self.now.iter().all(|node| node.state == OperationalState::Stopped)
     }
 
+    /// Works like [`Self::is_cluster_stopped`], but also accepts members without a log that have left in order.
+    pub fn has_every_node_left(&self) -> bool {
+        let stopped = self.now.iter().filter(|node| node.state == OperationalState::Stopped).count();
+        self.now.len() > 1 && stopped > 0 && stopped + self.departed_members().len() == self.now.len()
+    }
+
     /// Returns the members that have left in order while others serve clients. A report on a past time has none.
     pub fn stopped_members(&self) -> Vec<&NodeStatus> {
         if self.describes_past()
@@ -263,7 +269,7 @@ fn verdict_label(document: &Document) -> VerdictLabel {
         _ if first.is_some_and(Diagnosis::is_refuted) => VerdictLabel::Refuted,
         Verdict::Failure => VerdictLabel::Failure,
         Verdict::Warning
-            if first.is_some_and(|first| first.severity > Severity::Info) && document.is_cluster_stopped() =>
+            if first.is_some_and(|first| first.severity > Severity::Info) && document.has_every_node_left() =>
         {
             VerdictLabel::Stopped
         }

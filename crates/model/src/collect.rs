@@ -241,6 +241,7 @@ impl<'a> Collector<'a> {
         }
         // A journal in UTC may have been converted, so it says nothing about the zone of the server.
         let host_offset = scanned.block.host_offset.filter(|offset| *offset != 0);
+        self.log.has_utc_journal |= scanned.block.host_offset == Some(0);
         self.log.local_offset = self.times.local_offset.or(host_offset).or(self.log.local_offset);
         if let Some(log_file) = self.log.files.get_mut(file) {
             (log_file.first_time, log_file.last_time) =

@@ -162,6 +162,8 @@ pub struct Log {
     pub report_zone: Option<ReportZone>,
     /// The offset in seconds of the server's local time from UTC, if the envelopes of its lines show it.
     pub local_offset: Option<i32>,
+    /// The log has lines of the host whose times are in UTC.
+    pub has_utc_journal: bool,
     /// The offsets that convert the log's timestamps to cluster time.
     pub clock: ClockCorrection,
     /// The last timestamp of the log, as printed.

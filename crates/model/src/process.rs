@@ -325,13 +325,20 @@ impl ServerProcess {
             _ if self.ending == ProcessEnding::Running => match event {
                 Event::ShutdownComplete => self.end(ProcessEnding::Shutdown, position),
                 Event::Aborting => self.end(ProcessEnding::Abort, position),
-                Event::RecoveredPosition { .. } if !self.synced && !self.is_followed_by_boot() => {
+                Event::RecoveredPosition { .. } if self.may_be_recovery() => {
                     self.end(ProcessEnding::Recovery, position)
                 }
                 _ => {}
             },
             _ => {}
         }
+    }
+
+    /// Returns whether a recovered position can be the result of this process. Otherwise the process has died, and
+    /// `galera_recovery` has printed the position before the next start.
+    fn may_be_recovery(&self) -> bool {
+        let has_died_waiting = self.availability.has_dialed_peers && self.has_reported_exit();
+        !self.synced && !self.is_followed_by_boot() && !has_died_waiting
     }
 
     /// Records an `ERROR` line as the first or the last error.

@@ -327,7 +327,9 @@ impl NodeReader<'_> {
                     .is_some_and(|current| (current.state, current.basis) == (OperationalState::Joining, Basis::Live));
             node.awaits_primary = self.model.awaits_primary(history) || (is_unlogged_start && !self.has_serving_node);
             node.has_older_data = self.model.older_data(history).is_some();
-            node.has_missed_death = self.model.has_missed_death(log);
+            node.has_missed_death = self.model.has_missed_death(log)
+                || (present.needs_check
+                    && self.model.awaited_members_that_refuse_connections().contains(&history.name));
             node.may_lack_galera_options = settings.is_none()
                 && log.processes.iter().any(|process| process.is_unused)
                 && log.facts.get(LogFact::Provider).is_none();

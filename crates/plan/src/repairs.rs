@@ -1,6 +1,6 @@
 //! Selects the faults that a plan addresses, and derives what they demand of each node.
 
-use chrono::SubsecRound;
+use chrono::{NaiveDateTime, SubsecRound};
 use galera_rca_readiness::Obstacle;
 use galera_rca_rules::schema::{FollowUp, RemedyKind, Risk};
 
@@ -242,7 +242,10 @@ fn is_failing_to_start(node: &Node, is_at_fault: bool, failures: &[Fault]) -> bo
         Condition::Joining if failed_starts >= 2 => causes.next().is_some(),
         // A joiner keeps asking for a donor until one is free.
         Condition::Joining if node.last_transfer != LastTransfer::WithoutDonor => {
-            let Some(start) = node.runs.started_at else { return false };
+            // A rotated log has lost the start line of a server that is still waiting.
+            let Some(start) = node.runs.started_at.or(node.awaits_primary.then_some(NaiveDateTime::MIN)) else {
+                return false;
+            };
             causes.any(|fault| {
                 let is_related = fault.nodes.contains(&node.name) || fault.observed_by.contains(&node.name);
                 is_related && fault.last_seen >= Some(start.trunc_subsecs(0))

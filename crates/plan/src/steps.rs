@@ -367,6 +367,9 @@ impl<'a> Steps<'a> {
             ),
             _ => step,
         };
+        if node.may_be_held() {
+            return step.unless("If Pacemaker is stopped on this node, run pcs on another one.", Vec::new());
+        }
         offer_to_give_up(step, node)
     }
 
@@ -491,7 +494,11 @@ impl<'a> Steps<'a> {
         let mut text = "Check that the cluster is running. The logs do not show whether it is.".to_owned();
         let is_unproven = |node: &&Node| {
             let is_outside = !node.condition.is_member() && node.condition != Condition::Unknown;
-            is_outside && node.unique.is_none() && node.host.is_some() && !node.is_data_in_cluster
+            is_outside
+                && node.unique.is_none()
+                && node.host.is_some()
+                && !node.is_data_in_cluster
+                && !node.may_lack_galera_options
         };
         let unproven = Vec::from_iter(self.state.nodes.iter().filter(is_unproven).map(|node| &node.name));
         if !unproven.is_empty() {

@@ -261,7 +261,9 @@ pub(crate) fn describe_start(document: &Document, diagnosis: &Diagnosis) -> Opti
     let (at, statement) = match death.filter(|_| diagnosis.tags.contains(&Tag::ServerDeath)) {
         Some(death) if death.is_noticed_death => (death.at?, "It was noticed at"),
         Some(death) => (death.at?, "The last sign of life was at"),
-        None => (diagnosis.first_seen.filter(|_| diagnosis.source == Source::Log)?, "First logged at"),
+        None if diagnosis.source != Source::Log => return None,
+        // A conclusion from several logs cites only the latest start, although earlier ones may have the same line.
+        None => (diagnosis.first_seen?, if diagnosis.count > 1 { "First logged at" } else { "Logged at" }),
     };
     let format = |at: ReportTimestamp| at.format_relative_to(document.end_time().unwrap_or(at));
     let (time, latest_start) = (format(at), diagnosis.latest.map(|(start, _)| start).filter(|_| death.is_none()));

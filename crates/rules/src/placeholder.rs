@@ -23,6 +23,8 @@ pub const FACTS: &[(&str, CaptureType)] = &[
     ("member_addresses", CaptureType::Text),
     ("member_cluster_name", CaptureType::Text),
     ("plaintext_members", CaptureType::Text),
+    ("lost_member", CaptureType::Node),
+    ("other_variables", CaptureType::Text),
     ("member_provider", CaptureType::Path),
     ("seen_address", CaptureType::Host),
     ("address_owner", CaptureType::Text),

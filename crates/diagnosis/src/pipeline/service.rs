@@ -134,12 +134,16 @@ fn describe_writes(model: &ClusterModel<'_>, document: &Document) -> Option<Stri
         let log = model.log_of(node).filter(|log| log.has_last_run_used_galera());
         log.and_then(|log| log.cluster_time(log.last_start()?.time)).is_some_and(|start| start > since + CLOCK_SKEW)
     };
-    let has_found_no_peer =
-        document.diagnoses.iter().any(|found| found.effect.is_some() && found.tags.contains(&Tag::FoundNoPeer));
+    let has_failure = |tag| document.diagnoses.iter().any(|found| found.effect.is_some() && found.tags.contains(&tag));
+    let has_found_no_peer = has_failure(Tag::FoundNoPeer) && !has_failure(Tag::UnansweredStart);
     if let Some(lost) = serving.iter().find_map(|(_, status)| status.missed_loss.as_ref()) {
         return Some(format!(
             "Clients probably cannot write: {names} never logged the loss of {lost}, and so may have died with it."
         ));
+    }
+    let refusing = if is_proven { Vec::new() } else { model.awaited_members_that_refuse_connections() };
+    if serving.iter().all(|(node, _)| refusing.contains(&node.name)) {
+        return Some(format!("Clients probably cannot write: {names} stopped logging, and then refused connections."));
     }
     if let Some(since) = last_line.into_iter().flatten().max().filter(|_| !is_proven)
         && let Some((starter, _)) = nodes.iter().find(|(node, _)| has_started_since(node, since))

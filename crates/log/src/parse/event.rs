@@ -403,6 +403,8 @@ events! {
     /// Derived: a server that has not joined was started with the cluster name `group`, and the last primary component
     /// had the name `expected`.
     "other-cluster-name" => OtherClusterName { group: CompactString, expected: CompactString },
+    /// Derived: a server that has not joined advertises a loopback address, although a member runs on another host.
+    "loopback-advertised" => LoopbackAdvertised { address: CompactString },
     /// Derived: the cluster address of a server that has not joined has no address of any node. Both lists are separated
     /// by commas.
     "no-member-listed" => NoMemberListed {

@@ -7,6 +7,7 @@
 use std::collections::BTreeSet;
 
 use chrono::NaiveDateTime;
+use galera_rca_log::parse::event::GaleraId;
 use galera_rca_log::parse::timestamp::Timestamp;
 use galera_rca_log::parse::vocabulary::ProcessEnding;
 use galera_rca_rules::schema::{Role, Severity};
@@ -119,7 +120,8 @@ impl<'a> ClusterModel<'a> {
                 let ids = Vec::from_iter(view.members.iter().chain(departed));
                 is_listed |= if view.is_primary { !ids.is_empty() } else { !view.departures.is_empty() };
                 // A node has a new UUID after a restart, so one that has joined no primary component may be known already.
-                let may_be_new = |id| !view.is_primary && view.members.contains(id);
+                let may_be_new =
+                    |id| !view.is_primary && (view.members.contains(id) || has_met_without_quorum(log, id));
                 for id in ids.into_iter().filter(|id| !may_be_new(id)) {
                     if self.name_of_id(log, id).is_none() && !logs.iter().any(|own| own.identity.is_own_id(id)) {
                         unnamed.insert(first_group(id));
@@ -202,4 +204,11 @@ impl<'a> ClusterModel<'a> {
             discarded_until: self.discarded_until(id),
         }
     }
+}
+
+/// Returns whether a log has a primary view, and a later view without quorum has the member `id`.
+fn has_met_without_quorum(log: &Log, id: &GaleraId) -> bool {
+    let views = || log.membership.views().rev().map(|(_, view)| view);
+    views().any(|view| view.is_primary)
+        && views().take_while(|view| !view.is_primary).any(|view| view.members.contains(id))
 }

@@ -15,7 +15,7 @@ use crate::ids::ClusterId;
 use crate::log::Log;
 use crate::membership::{DepartureKind, MembershipRecord, View};
 use crate::state::OperationalState;
-use crate::thresholds::{CLOCK_SKEW, EvsTimeouts};
+use crate::thresholds::{CLOCK_SKEW, EvsTimeouts, INCIDENT_GAP};
 
 impl<'a> ClusterModel<'a> {
     /// Returns the nodes of which a running peer would have logged the loss.
@@ -73,7 +73,10 @@ impl<'a> ClusterModel<'a> {
             }
             // A rotated log may have lost the start line of a server that is still starting.
             let waiting = member.current().filter(|_| self.awaits_primary(member)).and_then(|current| current.start.at);
+            // A start that fails in its check of the options logs no start line.
+            let aborted = member.current().filter(|current| current.state == OperationalState::Aborted);
             let started = own.last_start().and_then(|start| own.cluster_time(start.time)).or(waiting);
+            let started = started.max(aborted.filter(|_| is_last_view).and_then(|current| current.start.at));
             let has_had_peers = member.primary_entries.last().is_some_and(|entry| entry.at > Some(noticed_by));
             let has_died = waiting.is_some()
                 || member.departure() == Some(OperationalState::Killed)
@@ -121,7 +124,14 @@ impl<'a> ClusterModel<'a> {
             let is_out = node
                 .outage_of(line, TimeDelta::zero())
                 .is_some_and(|outage| outage.start.at <= line.at || outage.has_failure);
-            !died_unnoticed && !is_out
+            // The server of a log that begins later, with a start, had ended at some time before that.
+            let first_own = node.intervals.iter().find(|interval| interval.basis == Basis::OwnLog);
+            let is_restarted_later = first_own.is_some_and(|first| {
+                let is_soon =
+                    first.start.at.zip(line.at).is_some_and(|(start, at)| at < start && start - at < INCIDENT_GAP);
+                is_soon && first.state == OperationalState::Joining
+            });
+            !died_unnoticed && !is_out && !is_restarted_later
         })
     }
 

@@ -97,7 +97,8 @@ impl<'a> ClusterModel<'a> {
         let refusing = if is_watched { Vec::new() } else { awaited };
         let was_serving = |known: PresentState| known.last_state.unwrap_or(known.state).is_available();
         let serving = self.nodes().zip(&states).filter(|(_, known)| known.is_some_and(was_serving));
-        let witnesses = Vec::from_iter(serving.map(|(node, _)| self.log_of(node)));
+        let mut witnesses = Vec::from_iter(serving.map(|(node, _)| self.log_of(node)));
+        witnesses.retain(|log| log.is_none_or(|log| self.missed_loss(log).is_none()));
         for (node, state) in self.nodes().zip(&mut states).filter(|(_, state)| state.is_none()) {
             let Some(current) = node.current() else { continue };
             let seen = PresentState { has_own_evidence: false, ..PresentState::new(current.state) };

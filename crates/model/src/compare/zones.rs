@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use chrono::NaiveDateTime;
+use chrono::{NaiveDateTime, TimeDelta};
 
 use crate::clock::ClockSegment;
 use crate::facts::LogFact;
@@ -13,15 +13,28 @@ use crate::time_zone::{ReportZone, zone_difference};
 /// Corrects the zone of each log that shares no anchor with another, if the envelopes of both show their zones. A short
 /// log, as after a rotation, would otherwise seem to be hours older or newer than the rest.
 pub(crate) fn align_by_zone(logs: &mut [&mut Log]) {
-    let with_zone = logs.iter().filter_map(|log| Some((log.clock.segments.last(), log.local_offset?)));
+    let with_zone = logs.iter().filter_map(|log| Some((log.clock.segments.last(), local_offset(log)?)));
     let Some((segment, offset)) = with_zone.min_by_key(|(segment, _)| segment.is_none()) else { return };
     let cluster_offset = i64::from(offset) + segment.map_or(0, |segment| zone_difference(segment.offset_seconds));
     for log in logs.iter_mut().filter(|log| log.clock.segments.is_empty()) {
-        let Some(offset) = log.local_offset.filter(|offset| i64::from(*offset) != cluster_offset) else { continue };
+        let Some(offset) = local_offset(log).filter(|offset| i64::from(*offset) != cluster_offset) else { continue };
         let offset_seconds = (cluster_offset - i64::from(offset)) as f64;
         let segment = ClockSegment { from: NaiveDateTime::MIN, offset_seconds, spread_seconds: 0.0, anchor_count: 0 };
         log.clock.segments.push(segment);
     }
+}
+
+/// Returns the offset of the server's local time from UTC in seconds. A journal in UTC may have been converted, so it shows
+/// the zone only if the error log beside it ends at about the same time.
+fn local_offset(log: &Log) -> Option<i32> {
+    /// The zones that are nearest to UTC differ from it by an hour.
+    const TOLERANCE: TimeDelta = TimeDelta::minutes(30);
+    let end_of = |is_journal| {
+        let files = log.files.iter().filter(|file| file.host.is_some() == is_journal);
+        files.filter_map(|file| Some(file.last_time?.time)).max()
+    };
+    let do_ends_agree = end_of(true).zip(end_of(false)).is_some_and(|(journal, own)| (journal - own).abs() < TOLERANCE);
+    log.local_offset.or((log.has_utc_journal && do_ends_agree).then_some(0))
 }
 
 /// Returns the offsets of a log's clock that its time zone does not explain. `logs` holds all aligned logs, and

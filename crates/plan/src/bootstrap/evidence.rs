@@ -236,6 +236,8 @@ pub fn gather_evidence(model: &ClusterModel<'_>, inputs: &BootstrapInputs<'_>) -
     if sides.is_empty() && divergence_refusals.is_empty() {
         divergence_refusals.extend(ahead_of_last_member_refusal(&candidates, model, &last_members));
     }
+    // A restored copy is no longer the data with which the node was the last member.
+    last_members.retain(|name| model.nodes().all(|node| node.name != name || model.older_data(node).is_none()));
     let exempt =
         arbitrators.iter().chain(inputs.excluded_nodes).filter(|name| !nodes.iter().any(|node| node.name == **name));
     BootstrapEvidence {

@@ -102,6 +102,7 @@ impl Planner<'_> {
     fn await_members(&mut self, best: &Node, awaited: &[Node], force: Option<Vec<Step>>) {
         let steps = self.steps;
         let absent = Vec::from_iter(awaited.iter().filter(|node| is_absent(node) || may_be_primary(node)));
+        absent.iter().for_each(|node| self.examine_if_unexplained(node));
         absent.iter().for_each(|node| self.push(steps.start_for_quorum(node)));
         for arbitrator in self.arbitrators.clone().iter().filter(|node| node.last_view == LastView::Member) {
             // With no primary component left, a log that ends in one is that of a garbd that has died.

@@ -130,7 +130,13 @@ impl Steps<'_> {
             "the UUIDs differ, apart from the all-zero one of an empty node".to_owned(),
             "wsrep_cluster_address lists a further data node".to_owned(),
         ];
-        let earlier = candidates.iter().filter(|node| node.last_view == LastView::LeftEarlier);
+        let mut last_members = candidates.iter().filter(|node| node.last_view != LastView::LeftEarlier).peekable();
+        let are_all_restored = last_members.peek().is_some() && last_members.all(|node| node.has_older_data);
+        if are_all_restored {
+            text += " The last member has an older copy now, so this gives up its later transactions. If its former files \
+                     still exist, put them back first.";
+        }
+        let earlier = candidates.iter().filter(|node| node.last_view == LastView::LeftEarlier && !are_all_restored);
         if let names @ [_, ..] = &Vec::from_iter(earlier.map(|node| node.name.as_str()))[..] {
             doubts.push(format!("only a node that had left earlier ({}) has the highest seqno", names.join(", ")));
         }
@@ -145,7 +151,7 @@ impl Steps<'_> {
         let highest = nodes
             .iter()
             .max_by_key(|node| (node.seqno(), is_exact(node)))
-            .filter(|node| is_exact(node) && node.last_view != LastView::LeftEarlier);
+            .filter(|node| is_exact(node) && node.last_view != LastView::LeftEarlier && !node.has_older_data);
         let last = nodes.iter().find(|node| Some(&node.name) == self.state.last_member.as_ref());
         match (last, highest.and_then(|node| Some((&node.name, node.seqno()?)))) {
             (Some(last), _) => {

@@ -132,10 +132,10 @@ pub(super) fn describe_idle_pacemaker(document: &Document) -> Option<String> {
     let held = nodes.iter().filter(|node| node.may_be_held() || departed.iter().any(|status| status.node == node.name));
     let mut names = Vec::from_iter(held.map(|node| node.name.as_str()));
     names.retain(|name| of_agent.iter().all(|found| !found.node.contains(name)));
-    if document.is_cluster_stopped() && names.len() == nodes.len() {
+    if document.has_every_node_left() && names.len() == nodes.len() {
         return Some(
-            "All servers were stopped in order, and Pacemaker has started none again. The resource was probably \
-                     disabled. Bans, standby or a stop of Pacemaker look the same; pcs status shows which."
+            "All servers were stopped in order, and Pacemaker has started none again. Unless it is about to, the resource \
+             was probably disabled. Bans, standby or a stop of Pacemaker look the same; pcs status shows which."
                 .to_owned(),
         );
     }

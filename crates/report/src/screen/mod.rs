@@ -464,6 +464,10 @@ impl<'a> FirstScreen<'a> {
         if !statements.is_empty() {
             return;
         }
+        if let Some((at, loss)) = document.data.as_ref().and_then(|data| data.recent_loss(document.end_time()?)) {
+            let text = format!("In an earlier incident, at {}: {}", self.format_time(at), loss.text);
+            return self.layout.add_text("DATA", Fact, text);
+        }
         if is_urgent && items().any(|item| matches!(item.action, Action::Decide | Action::StopWrites)) {
             return self.layout.add_text(
                 "DATA",

@@ -110,6 +110,11 @@ impl Placeholders for MatchPlaceholders<'_> {
                 let names = Vec::from_iter(self.other_members().filter(lacks_tls).map(Log::name)).join(", ");
                 (!names.is_empty()).then_some((names, CaptureType::Text))
             }
+            "lost_member" => match self.model.members_lost_after(self.rule_match.span(self.model)?.first)[..] {
+                [only] => Some((only.to_owned(), CaptureType::Node)),
+                _ => None,
+            },
+            "other_variables" => Some((self.describe_other_variables()?, CaptureType::Text)),
             "member_provider" => {
                 let path = self.other_members().find_map(|log| log.facts.get(LogFact::Provider))?;
                 Some((path.to_owned(), CaptureType::Path))
@@ -372,6 +377,15 @@ impl<'a> MatchPlaceholders<'a> {
         let is_node = self.compiled.rule.captures.get(name) == Some(&CaptureType::Node);
         let member = value.strip_suffix(')').and_then(|value| value.split_once(" (")).map(|(_, name)| name);
         Some(member.filter(|name| is_node && !name.is_empty() && !value.starts_with('-')).unwrap_or(value))
+    }
+
+    /// Returns a sentence that names the further variables which the same start has rejected.
+    fn describe_other_variables(&self) -> Option<String> {
+        let (burst, first) = (self.rule_match.burst(self.model)?, self.capture("variable")?);
+        let hits = burst.hits().filter(|hit| hit.instant() == burst.first.instant());
+        let others = hits.flat_map(|hit| hit.captures()).filter(|(name, value)| name == "variable" && value != first);
+        let names = Vec::from_iter(BTreeSet::from_iter(others.map(|(_, value)| value.as_str())));
+        (!names.is_empty()).then(|| format!("Also unknown, and to be corrected or removed: {}.", names.join(", ")))
     }
 
     /// Returns a capture with its type. A peer id or UUID is replaced by the node name if that is known.

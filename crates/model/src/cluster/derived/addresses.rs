@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use galera_rca_log::parse::event::Event;
 use galera_rca_log::parse::vocabulary::ProcessEnding;
+use galera_rca_node::configuration::address::is_loopback;
 
 use super::{DerivedEvent, Occurrence};
 use crate::cluster::{ClusterModel, NodeHistory};
@@ -26,6 +27,26 @@ pub(super) fn derive_events(model: &ClusterModel<'_>) -> Vec<DerivedEvent> {
         events.extend(copied_addresses(model));
         events.extend(shared_addresses(model));
         events.extend(other_cluster_names(model));
+        events.extend(loopback_addresses(model));
+    }
+    events
+}
+
+/// Returns an event for each server that would ask for its first state transfer at a loopback address.
+fn loopback_addresses(model: &ClusterModel<'_>) -> Vec<DerivedEvent> {
+    let mut events = Vec::new();
+    for node in model.nodes().filter(|node| !node.is_arbitrator && node.primary_entries.is_empty()) {
+        let Some((id, log)) = node.log.zip(model.log_of(node)) else { continue };
+        let Some((phase, line)) = log.last_connection_attempt.clone() else { continue };
+        let Some(address) = log.facts.get(LogFact::NodeAddress).filter(|own| is_loopback(own)) else { continue };
+        let mut members = model.nodes_of(node.cluster).filter_map(|other| model.log_of(other));
+        let is_remote = |log: &Log| {
+            log.primary_component_size().is_some() && node_address(log).is_some_and(|own| !is_loopback(own))
+        };
+        if log.facts.get(LogFact::IstAddress).is_none() && members.any(is_remote) {
+            let event = Event::LoopbackAdvertised { address: address.into() };
+            events.push(DerivedEvent { log: id, phase, line, event, occurrence: Occurrence::AtLine });
+        }
     }
     events
 }
@@ -34,7 +55,8 @@ pub(super) fn derive_events(model: &ClusterModel<'_>) -> Vec<DerivedEvent> {
 /// If no node has that name any more, the cluster is being renamed.
 fn other_cluster_names(model: &ClusterModel<'_>) -> Vec<DerivedEvent> {
     let mut events = Vec::new();
-    let is_in_use = |name: &&str| model.logs().iter().any(|log| log.facts.get(LogFact::ClusterName) == Some(name));
+    let is_in_use =
+        |name: &&str| model.logs().iter().any(|log| log.facts.get(LogFact::ClusterName).is_none_or(|own| own == *name));
     let Some(expected) = model.last_cluster_name().filter(is_in_use) else { return events };
     for node in model.data_nodes_of(ClusterId::MAIN).filter(|node| !node.is_serving()) {
         let Some((id, log)) = node.log.zip(model.log_of(node)) else { continue };

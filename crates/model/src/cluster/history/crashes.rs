@@ -112,6 +112,7 @@ impl TotalCrash {
     /// Returns whether the crash lost the last commits.
     pub fn answer(&self) -> DataAnswer {
         match self.durability() {
+            Durability::Unknown if self.lost.is_some_and(|lost| lost.trace == Trace::Gcache) => DataAnswer::MayBeLost,
             _ if self.lost.is_some() => DataAnswer::Lost,
             Durability::RedoLogNotSynced(_) | Durability::BinlogNotSynced => DataAnswer::MayBeLost,
             Durability::Unknown => DataAnswer::Unknown,
@@ -232,7 +233,7 @@ impl<'a> Replay<'_, 'a> {
         // A member whose end no log shows may have survived, unless pc.recovery has found all members restarted.
         // If the cluster has continued from a member that died, it lacks what that member has lost.
         let is_continued = restart.as_ref().is_some_and(|point| {
-            members.iter().any(|(name, durability)| *name == point.node && durability.is_relaxed())
+            members.iter().any(|(name, durability)| *name == point.node && *durability <= Durability::Unknown)
         });
         if !are_all_ends_known && !is_recovered && !is_continued {
             return None;
@@ -247,12 +248,15 @@ impl<'a> Replay<'_, 'a> {
     /// Returns the write-sets of a branch that have left a trace, and that no node can have.
     fn lost_commits(&self, index: usize, durability: Durability) -> Option<LostCommits> {
         let branch = &self.branches[index];
-        let traces = branch.traces.iter().filter(|(trace, _)| **trace == Trace::Prepared || durability.is_relaxed());
+        let traces =
+            branch.traces.iter().filter(|(trace, _)| **trace == Trace::Prepared || durability <= Durability::Unknown);
         let (&trace, &(until, line)) = traces.max_by_key(|(_, (seqno, _))| *seqno)?;
         let pieces = self.nodes.iter().flat_map(|node| &node.data.pieces).filter(|piece| piece.branch == index);
         let after = pieces.map(|piece| piece.at_most).max().unwrap_or(branch.until);
         let range = SeqnoRange { branch: index, uuid: branch.uuid, after, until, is_proven: true };
         let Writes::Proven { count, first, last } = self.count_writes(&[range]) else { return None };
-        Some(LostCommits { count, first, last, trace, line })
+        // With durable settings too, the gcache can have one write-set that was never committed.
+        let is_usual = count == 1 && trace == Trace::Gcache && !durability.is_relaxed();
+        (!is_usual).then_some(LostCommits { count, first, last, trace, line })
     }
 }

@@ -12,7 +12,7 @@ use galera_rca_text::printable::sanitize;
 use galera_rca_text::prose::format_name_list;
 
 /// Describes the arithmetic of a loss, as in `db2 and db3 had a weight of 2 out of 7, too little for quorum. db1, with
-/// weight 5, was killed.`
+/// weight 5, died.`
 pub(crate) fn quorum_loss(loss: &QuorumLoss<'_>) -> String {
     let remaining = Fate::NonPrimary(0);
     let (names, weight, total) = (group_name(loss, remaining), loss.weight_of(remaining), loss.total_weight);
@@ -115,7 +115,7 @@ fn describe_fate(fate: Fate, count: usize) -> &'static str {
             by_number(count, "left gracefully and was not counted", "left gracefully and were not counted")
         }
         Fate::LeftUncounted => "left during the view change",
-        Fate::Killed => by_number(count, "was killed", "were killed"),
+        Fate::Killed => "died",
         Fate::Crashed => "crashed",
         Fate::Aborted => "aborted",
         Fate::Silent => "stopped responding",
