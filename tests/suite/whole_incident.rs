@@ -774,8 +774,8 @@ fn same_mistake_on_members_is_named_before_it_is_repaired() {
 
 #[test]
 fn refused_handshake_is_not_blamed_on_a_member_that_dies_later() {
-    let expected = ["db3 is trying to join"];
-    assert_screen("wrong-cluster-name-before-two-kills", &expected, &["db1 is trying to join", "On db1, set"]);
+    let expected = ["db3 tried to join"];
+    assert_screen("wrong-cluster-name-before-two-kills", &expected, &["db1 tried to join", "On db1, set"]);
 }
 
 #[test]
@@ -914,7 +914,7 @@ fn damaged_node_that_is_ahead_is_named() {
 
 #[test]
 fn refused_connection_is_no_partition() {
-    let expected = ["a peer saw it non-Primary", "was killed"];
+    let expected = ["a peer saw it non-Primary", ", died."];
     assert_screen("killed-peer-without-a-reconnect-line", &expected, &["The network is partitioned"]);
 }
 
@@ -1052,8 +1052,7 @@ fn reported_exit_ends_the_service_of_a_node() {
 
 #[test]
 fn lower_recovered_position_shows_an_old_copy() {
-    let expected =
-        ["db4 had recovered seqno 17, but a later start found seqno 13", "a crash can lose the last commits"];
+    let expected = ["db4 had recovered seqno 17, but a later start found seqno 13", "had reached only the gcache"];
     assert_screen("old-copy-after-a-crash", &expected, &[]);
 }
 
@@ -1083,7 +1082,7 @@ fn journal_in_utc_aligns_a_rotated_log() {
 
 #[test]
 fn loss_of_the_same_day_is_not_denied() {
-    let expected = ["Data may have been lost: 11 transactions (seqnos 93 to 103)"];
+    let expected = ["11 transactions (seqnos 93 to 103)"];
     assert_screen("loss-just-before-another-incident", &expected, &["No sign of a loss"]);
 }
 
@@ -1115,4 +1114,10 @@ fn killed_waiting_server_is_no_recovery() {
 fn restarted_peer_is_no_further_member() {
     let expected = ["bootstrap the highest seqno"];
     assert_screen("restarted-peer-without-a-log", &expected, &[]);
+}
+
+#[test]
+fn closed_component_is_not_the_cluster() {
+    let expected = ["Keep the data of db3"];
+    assert_screen("closed-side-beside-a-single-member", &expected, &["Keep clients away from db3"]);
 }

@@ -89,7 +89,7 @@ impl ReportWriter<'_> {
             let crashes = self.history.crashes.iter().filter(|crash| is_within(crash.noticed.at));
             let crash = crashes.min_by_key(|crash| crash.answer());
             let unsettled = crash.filter(|crash| crash.answer() == DataAnswer::Unknown);
-            let harmful = crash.and_then(|crash| self.loss_in_crash(crash));
+            let harmful = crash.filter(|_| unsettled.is_none()).and_then(|crash| self.loss_in_crash(crash));
             let statement = match risks.chain(losses).chain(&harmful).min_by_key(|statement| statement.answer) {
                 Some(statement) => statement.clone(),
                 None if !doubts.is_empty() => self.unknown(&doubts, unsettled),

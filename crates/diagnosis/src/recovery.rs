@@ -77,16 +77,24 @@ pub fn add_plan(document: &mut Document, open: OpenFaults, observed: &ClusterSta
     for diagnosis in document.diagnoses.iter_mut().take(MAX_DIAGNOSES_WITH_FIX) {
         diagnosis.fix = fix_for(diagnosis);
     }
-    let has_stopped_nodes = document.has_every_node_left()
-        || !document.stopped_members().is_empty()
-        || document.now.iter().any(|node| node.missed_loss.is_some());
     document.fix = match document.headline_diagnosis() {
-        Some(headline) if headline.is_resolved() && has_stopped_nodes => outline.or_else(|| headline.fix.clone()),
+        Some(headline) if headline.is_resolved() && needs_starts(document, headline) => {
+            outline.or_else(|| headline.fix.clone())
+        }
         Some(headline) => headline.fix.clone(),
         None => outline,
     };
     choose_check(document, &repairs);
     (document.plan, document.repairs) = (plan, repairs);
+}
+
+/// Returns whether FIX must start the servers that are down, instead of giving the advice of a fault that is over. After a
+/// shutdown of the whole cluster, a repair that may still be due matters more.
+fn needs_starts(document: &Document, resolved: &Diagnosis) -> bool {
+    let has_repair = resolved.remedy.iter().any(|remedy| remedy.kind == RemedyKind::Fix);
+    (document.has_every_node_left() && !has_repair)
+        || !document.stopped_members().is_empty()
+        || document.now.iter().any(|node| node.missed_loss.is_some())
 }
 
 /// Makes the next check of an open failure one that works in the present state and asks for nothing in the input. On a

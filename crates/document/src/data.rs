@@ -45,6 +45,8 @@ pub enum DataScope {
     Transactions,
     /// They include the last commits before a crash of all members.
     LastCommits,
+    /// Write-sets that only a gcache has kept in such a crash. The unknown settings decide whether they were acknowledged.
+    CachedWriteSets,
     /// Only the changes that a node has made outside replication.
     LocalChanges,
 }
@@ -69,9 +71,12 @@ impl DataReport {
         self.statements.iter().filter(|statement| statement.is_current)
     }
 
-    /// Returns the latest loss of transactions in the day before `end`, with its time.
+    /// Returns the latest proven or likely loss of transactions in the day before `end`, with its time.
     pub fn recent_loss(&self, end: ReportTimestamp) -> Option<(ReportTimestamp, &DataStatement)> {
-        let losses = self.statements.iter().filter(|statement| statement.is_loss_of_transactions());
+        let losses = self
+            .statements
+            .iter()
+            .filter(|statement| statement.is_loss_of_transactions() || statement.scope == DataScope::CachedWriteSets);
         let (at, loss) = losses.filter_map(|loss| Some((loss.evidence.last()?.at?, loss))).max_by_key(|(at, _)| *at)?;
         ((end.instant() - at.instant()).num_days() == 0).then_some((at, loss))
     }

@@ -255,10 +255,10 @@ fn stops_writes_for_choice(node: &Node, nodes: &[Node]) -> bool {
         _ => false,
     };
     let component_size = nodes.iter().filter(|other| other.name == node.name || node.runs_with(other)).count();
-    // A smaller side that has closed its provider takes no writes, and is not worth an outage.
+    // A side that is no larger and has closed its provider takes no writes, and is not worth an outage.
     let other_side = Vec::from_iter(nodes.iter().filter(|other| is_split(other)));
     let has_prevailed =
-        other_side.len() < component_size && other_side.iter().all(|other| other.condition == Condition::Detached);
+        other_side.len() <= component_size && other_side.iter().all(|other| other.condition == Condition::Detached);
     node.condition.is_member() && !has_prevailed && 2 * component_size <= nodes.len()
 }
 
@@ -1196,7 +1196,7 @@ impl Planner<'_> {
             .planned
             .iter()
             .any(|step| step.action == Action::Fix && step.repair.is_some() && step.nodes == [&*node.name]);
-        if is_unseen && !is_diagnosed && !is_repaired {
+        if is_unseen && !is_diagnosed && !is_repaired && node.holds.is_empty() {
             self.push(Steps::examine_unseen(node));
         }
     }

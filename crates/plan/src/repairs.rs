@@ -1,6 +1,6 @@
 //! Selects the faults that a plan addresses, and derives what they demand of each node.
 
-use chrono::{NaiveDateTime, SubsecRound};
+use chrono::SubsecRound;
 use galera_rca_readiness::Obstacle;
 use galera_rca_rules::schema::{FollowUp, RemedyKind, Risk};
 
@@ -240,12 +240,14 @@ fn is_failing_to_start(node: &Node, is_at_fault: bool, failures: &[Fault]) -> bo
             causes.any(|fault| fault.last_seen >= first_requested_at)
         }
         Condition::Joining if failed_starts >= 2 => causes.next().is_some(),
+        // A rotated log has lost the start line of this server, which still waits with the settings that it had then.
+        Condition::Joining if node.awaits_primary && node.runs.started_at.is_none() => {
+            let mut remedies = causes.flat_map(|fault| &fault.remedies);
+            remedies.any(|remedy| remedy.then.is_some() && remedy.nodes.contains(&node.name))
+        }
         // A joiner keeps asking for a donor until one is free.
         Condition::Joining if node.last_transfer != LastTransfer::WithoutDonor => {
-            // A rotated log has lost the start line of a server that is still waiting.
-            let Some(start) = node.runs.started_at.or(node.awaits_primary.then_some(NaiveDateTime::MIN)) else {
-                return false;
-            };
+            let Some(start) = node.runs.started_at else { return false };
             causes.any(|fault| {
                 let is_related = fault.nodes.contains(&node.name) || fault.observed_by.contains(&node.name);
                 is_related && fault.last_seen >= Some(start.trunc_subsecs(0))

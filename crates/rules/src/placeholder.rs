@@ -25,6 +25,7 @@ pub const FACTS: &[(&str, CaptureType)] = &[
     ("plaintext_members", CaptureType::Text),
     ("lost_member", CaptureType::Node),
     ("other_variables", CaptureType::Text),
+    ("repeated_joins", CaptureType::Text),
     ("member_provider", CaptureType::Path),
     ("seen_address", CaptureType::Host),
     ("address_owner", CaptureType::Text),

@@ -35,6 +35,11 @@ impl ReportWriter<'_> {
             _ => "all members".to_owned(),
         };
         let text = match crash.lost {
+            Some(lost) if crash.answer() == DataAnswer::Unknown => format!(
+                "{} when {who} crashed, and are not in the data. Without innodb_flush_log_at_trx_commit=1, they were \
+                 probably acknowledged.",
+                describe_lost(lost)
+            ),
             Some(lost) => {
                 let it = if lost.count == 1 { "It" } else { "They" };
                 let (cause, certainty) = match crash.durability() {
@@ -52,7 +57,10 @@ impl ReportWriter<'_> {
         let restart = crash.restart.as_ref().map(|point| point.line);
         let line = crash.lost.map(|lost| lost.line).or(restart).unwrap_or(crash.view);
         let text = format!("{text} {CHECK_RECORDS}");
-        Some(self.statement(crash.answer(), &[], &text, std::iter::once(line), self.is_recent(crash.noticed)))
+        let statement =
+            self.statement(crash.answer(), &[], &text, std::iter::once(line), self.is_recent(crash.noticed));
+        let scope = if statement.answer == DataAnswer::Unknown { DataScope::CachedWriteSets } else { statement.scope };
+        Some(DataStatement { scope, ..statement })
     }
 
     /// Returns what is known about a crash without the settings of its members.

@@ -28,6 +28,7 @@ use crate::facts::LogFact;
 use crate::identity::id::{first_group, is_nil_uuid};
 use crate::ids::{ClusterId, LogId};
 use crate::log::Log;
+use crate::state::OperationalState;
 
 /// The position in the `grastate.dat` of a node.
 #[derive(Clone, Debug)]
@@ -50,7 +51,7 @@ pub struct DataHistory {
     /// The data nodes, sorted by name. Arbitrators are not included.
     pub nodes: Vec<NodeData>,
     /// The nodes of each primary component, if several are running (split brain); otherwise empty. The first side is the
-    /// main component: the largest, or the oldest of those.
+    /// main component: the largest that has not closed its provider, or the oldest of those.
     pub sides: Vec<Vec<String>>,
     /// Whether the main component is running. If none is, the nodes are compared with the one that ran last.
     pub is_running: bool,
@@ -499,7 +500,11 @@ impl ClusterModel<'_> {
             let members = view.members.iter().filter_map(|member| self.name_of_id(log, &member.uuid));
             let ids = BTreeSet::from_iter(view.members.iter().map(|member| first_group(&member.uuid)));
             let names: BTreeSet<&str> = members.map(|name| self.display_name(cluster, name)).collect();
-            let rank = (Reverse(view.members.len()), view.from);
+            // A component that meets an older one closes its provider, and cannot be the one that continues.
+            let current = self.node(cluster, log.name()).and_then(|node| node.current());
+            let has_closed =
+                current.is_some_and(|own| own.basis != Basis::PeerLog && own.state == OperationalState::Disconnected);
+            let rank = (has_closed, Reverse(view.members.len()), view.from);
             // Logs that were copied at different times can end in different views of one component.
             match components.iter_mut().find(|(_, known_ids, _)| !known_ids.is_disjoint(&ids)) {
                 Some((_, _, known)) => known.extend([log.name()]),

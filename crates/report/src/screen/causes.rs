@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use chrono::TimeDelta;
 use galera_rca_document::incident::{EventKind, KeyEvent, select_events};
 use galera_rca_document::timestamp::ReportTimestamp;
-use galera_rca_document::{Diagnosis, Document, Source};
+use galera_rca_document::{Diagnosis, Document, Effect, Source};
 use galera_rca_model::state::OperationalState;
 use galera_rca_model::thresholds::SAME_EVENT_WINDOW;
 use galera_rca_plan::state::{Condition, LastService};
@@ -42,7 +42,14 @@ impl<'a> Causes<'a> {
         };
         let mut faults = Vec::from_iter(headline);
         if headline.is_some_and(|first| first.effect.is_some()) {
-            faults.extend(document.further_faults().filter(|fault| !is_told_by_event(fault)));
+            // Each pair of logs shows the same split brain.
+            let is_same_split = |fault: &Diagnosis| {
+                let has_same_cause = |first: &Diagnosis| first.rule == fault.rule && first.incident == fault.incident;
+                fault.tags.contains(&Tag::SplitBrain)
+                    && fault.effect != Some(Effect::DataAtRisk)
+                    && headline.is_some_and(has_same_cause)
+            };
+            faults.extend(document.further_faults().filter(|fault| !is_told_by_event(fault) && !is_same_split(fault)));
             faults.extend(document.diagnoses.iter().filter(|warning| hinders_recovery(document, warning)));
         }
         let began = |fault: &Diagnosis| document.start_of(fault).map(ReportTimestamp::instant);

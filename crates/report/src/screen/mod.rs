@@ -10,7 +10,7 @@ mod layout;
 use std::io::{self, Write};
 
 use causes::Causes;
-use galera_rca_document::data::{DataAnswer, DataPosition, DataReport, DataScope};
+use galera_rca_document::data::{DataAnswer, DataPosition, DataReport, DataScope, DataStatement};
 use galera_rca_document::incident::{EventKind, IncidentKind, KeyEvent};
 use galera_rca_document::node_status::{Liveness, NodeStatus};
 use galera_rca_document::printable::truncate_chars;
@@ -149,7 +149,10 @@ impl<'a> FirstScreen<'a> {
             && !incident.outages.is_empty()
             && incident.seconds.is_some()
         {
-            recovery = format!("{recovery} The incident lasted {}.", wording::duration(incident));
+            let resolved = diagnosis.in_service_since.map(ReportTimestamp::truncated_to_second);
+            let later_end = incident.to.filter(|end| Some(end.truncated_to_second()) > resolved);
+            let until = later_end.map(|end| format!(", until {}", self.format_time(end))).unwrap_or_default();
+            recovery = format!("{recovery} The incident lasted {}{until}.", wording::duration(incident));
         }
         self.layout.add_text("", Fact, recovery);
     }
@@ -421,10 +424,12 @@ impl<'a> FirstScreen<'a> {
         if let Some(node) = document.repairs.state.nodes.iter().find(|node| node.is_in_bootstrap_loop) {
             self.layout.add_text("DATA", Fact, format!("Any writes during the loop exist only on {}.", node.name));
         }
+        let is_only_doubt = |statement: &DataStatement| {
+            statement.answer == DataAnswer::Unknown && statement.scope != DataScope::CachedWriteSets
+        };
         for statement in &statements {
-            if statement.answer == DataAnswer::Unknown && (document.is_open_failure() || document.is_cluster_stopped())
-            {
-                if statements.iter().any(|other| other.answer < DataAnswer::Unknown) {
+            if is_only_doubt(statement) && (document.is_open_failure() || document.is_cluster_stopped()) {
+                if statements.iter().any(|other| other.answer <= DataAnswer::Unknown && !is_only_doubt(other)) {
                     continue;
                 }
                 // FIX says how to remove the doubt.

@@ -115,6 +115,7 @@ impl Placeholders for MatchPlaceholders<'_> {
                 _ => None,
             },
             "other_variables" => Some((self.describe_other_variables()?, CaptureType::Text)),
+            "repeated_joins" => Some((self.describe_repeated_joins()?, CaptureType::Text)),
             "member_provider" => {
                 let path = self.other_members().find_map(|log| log.facts.get(LogFact::Provider))?;
                 Some((path.to_owned(), CaptureType::Path))
@@ -386,6 +387,18 @@ impl<'a> MatchPlaceholders<'a> {
         let others = hits.flat_map(|hit| hit.captures()).filter(|(name, value)| name == "variable" && value != first);
         let names = Vec::from_iter(BTreeSet::from_iter(others.map(|(_, value)| value.as_str())));
         (!names.is_empty()).then(|| format!("Also unknown, and to be corrected or removed: {}.", names.join(", ")))
+    }
+
+    /// Returns a sentence about a node at fault that its peers have seen join several times in its present outage.
+    fn describe_repeated_joins(&self) -> Option<String> {
+        let name = self.blamed.names.as_ref()?.to_string();
+        let node = self.model.node(self.logs[self.rule_match.log].cluster, &name)?;
+        let intervals = node.intervals_of(node.open_outage()?).iter();
+        let joins = intervals.filter(|interval| interval.state == OperationalState::Joining).count();
+        (joins > 2).then(|| {
+            "It has joined several times without becoming Synced, so its starts probably abort in a loop, as with an unknown option."
+                .to_owned()
+        })
     }
 
     /// Returns a capture with its type. A peer id or UUID is replaced by the node name if that is known.

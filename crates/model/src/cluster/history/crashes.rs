@@ -112,7 +112,7 @@ impl TotalCrash {
     /// Returns whether the crash lost the last commits.
     pub fn answer(&self) -> DataAnswer {
         match self.durability() {
-            Durability::Unknown if self.lost.is_some_and(|lost| lost.trace == Trace::Gcache) => DataAnswer::MayBeLost,
+            Durability::Unknown if self.lost.is_some_and(|lost| lost.trace == Trace::Gcache) => DataAnswer::Unknown,
             _ if self.lost.is_some() => DataAnswer::Lost,
             Durability::RedoLogNotSynced(_) | Durability::BinlogNotSynced => DataAnswer::MayBeLost,
             Durability::Unknown => DataAnswer::Unknown,
