@@ -593,7 +593,7 @@ fn empty_arbitrator_makes_no_data_contested() {
 #[test]
 fn isolated_node_is_not_said_to_have_had_no_peers() {
     let expected = ["its own address"];
-    assert_screen("own-address-times-out", &expected, &["no other node was running"]);
+    assert_screen("own-address-times-out", &expected, &["no other node was in service"]);
 }
 
 #[test]
@@ -1120,4 +1120,34 @@ fn restarted_peer_is_no_further_member() {
 fn closed_component_is_not_the_cluster() {
     let expected = ["Keep the data of db3"];
     assert_screen("closed-side-beside-a-single-member", &expected, &["Keep clients away from db3"]);
+}
+
+#[test]
+fn frozen_peer_is_neither_tls_nor_a_partition() {
+    let expected = ["probably frozen"];
+    assert_screen("start-against-a-frozen-peer", &expected, &["TLS", "partitioned"]);
+}
+
+#[test]
+fn rejected_node_is_no_longer_frozen() {
+    let expected = ["shop-prod on db1"];
+    assert_screen("freeze-before-a-wrong-cluster-name", &expected, &["kill -CONT"]);
+}
+
+#[test]
+fn side_with_the_lower_seqno_is_not_recommended() {
+    let expected = ["`--keep db1` or `--keep db2`"];
+    assert_screen("later-cluster-has-the-writes", &expected, &["Save and clear"]);
+}
+
+#[test]
+fn loss_by_a_restore_needs_a_decision() {
+    let expected = ["had reached seqno 972", "Decide how to continue"];
+    assert_screen("restored-last-member-in-logs", &expected, &[]);
+}
+
+#[test]
+fn name_of_a_serving_node_is_not_corrected() {
+    let expected = ["Split brain"];
+    assert_screen("stray-cluster-beside-a-blocked-joiner", &expected, &["wsrep_cluster_name to 'staging'"]);
 }

@@ -50,7 +50,8 @@ pub(crate) fn data_report(model: &ClusterModel<'_>, incidents: &mut [Incident]) 
     }
     let crashes = || history.crashes.iter().rev();
     let unsettled = crashes().find(|crash| crash.answer() == DataAnswer::Unknown);
-    let harmful = Vec::from_iter(crashes().filter_map(|crash| writer.loss_in_crash(crash)).take(MAX_LOSSES));
+    let mut harmful = Vec::from_iter(crashes().filter_map(|crash| writer.loss_in_crash(crash)).take(MAX_LOSSES));
+    harmful.extend(writer.restore_of_last_member());
     if statements.is_empty() && !history.doubts.is_empty() {
         statements.push(writer.unknown(&Vec::from_iter(&history.doubts), unsettled));
     } else if let Some(crash) = unsettled.filter(|_| statements.iter().all(|statement| !statement.is_current)) {
@@ -58,7 +59,7 @@ pub(crate) fn data_report(model: &ClusterModel<'_>, incidents: &mut [Incident]) 
     } else if statements.is_empty() && harmful.is_empty() {
         statements.push(writer.none_lost());
     }
-    statements.extend(harmful.into_iter().chain(writer.restore_of_last_member()));
+    statements.extend(harmful);
     statements.sort_by_key(|statement| (!statement.is_current, statement.answer));
     Some(DataReport { answer: history.answer(), statements, positions })
 }
@@ -240,6 +241,11 @@ impl ReportWriter<'_> {
         let nodes = self.model.data_nodes_of(self.cluster).filter(|_| !self.history.is_running);
         let mut last_members = nodes.filter(|node| self.model.was_last_data_node(node.log.as_slice()));
         let (name, older) = last_members.find_map(|node| Some((node.name, self.model.older_data(node)?)))?;
+        // The last seqno may only be the view in which the other member has left.
+        let mut others = self.history.nodes.iter().filter(|other| other.name != name);
+        if others.any(|other| other.exact_seqno() >= Some(older.shutdown.gtid.seqno.saturating_sub(1))) {
+            return None;
+        }
         let text = format!(
             "{name} was the last member, and had reached seqno {} before its files were replaced. Look for those files, \
              because a bootstrap from a lower seqno loses any transactions in between.",

@@ -635,11 +635,14 @@ impl Planner<'_> {
 
     /// Returns the node on which the plan checks that the cluster is running.
     fn presumed_primary(&self) -> Option<&Node> {
-        [Condition::PresumedMember, Condition::Unknown, Condition::Unreachable].into_iter().find_map(|condition| {
-            self.nodes.iter().find(|node| {
-                node.condition == condition && node.unique.is_none() && (condition.is_member() || !node.needs.restart)
-            })
-        })
+        let trusted = || self.nodes.iter().filter(|node| node.unique.is_none());
+        let conditions = [Condition::PresumedMember, Condition::Unknown, Condition::Unreachable];
+        let without_fault = conditions.into_iter().find_map(|condition| {
+            trusted().find(|node| node.condition == condition && (condition.is_member() || !node.needs.restart))
+        });
+        // If the cluster has no other member, a node without a log is the only candidate, although it is at fault.
+        let is_unseen = |node: &&Node| node.condition == Condition::Unreachable && node.host.is_none();
+        without_fault.or_else(|| trusted().find(is_unseen).filter(|_| !self.state.has_unseen_members))
     }
 
     /// Returns that node if the evidence suggests that neither it nor any other one is Primary.
@@ -973,6 +976,7 @@ impl Planner<'_> {
         let has_ended = |side: &Node| match side.reason() {
             Some(Reason::LostVote { .. }) => !side.has_outvoted_write,
             Some(Reason::AheadOfBootstrap) => side.has_fewer_own_writes,
+            Some(Reason::OtherComponent) if side.condition == Condition::Detached => own.condition.is_member(),
             Some(Reason::OtherComponent) => own.condition == Condition::Member,
             _ => false,
         };
@@ -1051,6 +1055,13 @@ impl Planner<'_> {
         if !is_trusted(&chosen) {
             return self
                 .ask_for_source(&format!("{} is the most advanced node, but its data may be wrong.", chosen.name));
+        }
+        let had_newer_data = |node: &&Node| {
+            node.has_older_data && node.last_service == LastService::LastMember && node.name != chosen.name
+        };
+        if let Some(restored) = state.nodes.iter().find(had_newer_data).filter(|_| state.choices.keep.is_none()) {
+            self.push(steps.choose_without_older_data(restored, Some(&chosen)));
+            return Break(());
         }
         for arbitrator in self.arbitrators.clone().iter().filter(|node| node.condition != Condition::Down) {
             self.push(steps.stop_arbitrator(arbitrator));
@@ -1186,8 +1197,9 @@ impl Planner<'_> {
             self.state.nodes.iter().any(|observed| observed.name == node.name && observed.is_unseen_and_out());
         // A death does not explain why the server has not come back.
         let is_diagnosed = self.faults.iter().any(|fault| {
-            let is_only_start =
-                |remedy: &RemedyStep| matches!(remedy.kind, RemedyKind::Investigate | RemedyKind::Start);
+            let is_only_start = |remedy: &RemedyStep| {
+                matches!(remedy.kind, RemedyKind::Investigate | RemedyKind::Start | RemedyKind::Prevention)
+            };
             fault.basis != Basis::Effect
                 && fault.nodes.contains(&node.name)
                 && !fault.remedies.iter().all(is_only_start)

@@ -16,7 +16,9 @@ use galera_rca_rules::tables::RunbookStage::{self, Confirm, Isolate, Rejoin, Ver
 use galera_rca_rules::tables::platform::{Manager, Operation};
 
 use super::fault::{Check, DataDifference, RemedyStep};
-use super::state::{ClusterState, Condition, EvidenceGap, LastService, Node, Origin, Position, Suspicion};
+use super::state::{
+    ClusterState, Condition, EvidenceGap, LastService, LastTransfer, Node, Origin, Position, Suspicion,
+};
 use super::{Action, Branch, NodeRole, Outline, Postcondition, Precondition, Step};
 use crate::bootstrap::decision::RECOVERY_FILE_SUFFIX;
 use crate::host::{BootstrapSetting, BootstrapSettingKind};
@@ -1092,9 +1094,9 @@ impl<'a> Steps<'a> {
         match self.state.gaps.first() {
             Some(EvidenceGap::SeveralClusters { recommended: Some(name), .. }) => {
                 let text = format!(
-                    "Decide whether these nodes are meant to be one cluster. If so, keep the data of {name}, whose side was \
-                     in service first, unless you know it to be wrong. For another side, run `galera-rca runbook \
-                     --keep NODE`."
+                    "If these nodes are meant to be one cluster, find out which side has your data (SHOW DATABASES). If it is \
+                     on no other side, keep the data of {name}, whose side was in service first. Otherwise, run \
+                     `galera-rca runbook --keep NODE`."
                 );
                 Step {
                     recommended: Some(name.clone()),
@@ -1356,6 +1358,13 @@ impl<'a> Steps<'a> {
         let progress =
             node.transfer.as_ref().and_then(describe_progress).filter(|_| node.condition == Condition::Joining);
         let text = "Wait for the node to join. Do not interrupt its state transfer.";
+        if node.condition == Condition::Joining && node.last_transfer == LastTransfer::Unfinished && !node.is_collected
+        {
+            let stall = "If its data directory does not grow, open TCP ports 4444 and 4568 for the donor.";
+            return self.wait(node, &format!("{text} {stall}")).outlined(
+                "Wait for {nodes} to join. Do not interrupt a state transfer. If no data arrives, open ports 4444 and 4568.",
+            );
+        }
         let Some(progress) = progress else {
             return self.wait(node, text).outlined("Wait for {nodes} to join. Do not interrupt a state transfer.");
         };

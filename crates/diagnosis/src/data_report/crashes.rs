@@ -28,7 +28,7 @@ impl ReportWriter<'_> {
     pub(super) fn loss_in_crash(&self, crash: &TotalCrash) -> Option<DataStatement> {
         let settings = durability::describe(crash.members.iter().map(|(name, own)| (name.as_str(), *own)));
         let who = match &crash.members[..] {
-            [(name, _)] if !crash.has_other_members => format!("the last member, {name},"),
+            [(name, _)] if crash.view_size <= 1 => format!("the last member, {name},"),
             members if crash.has_other_members => {
                 format_name_list(&Vec::from_iter(members.iter().map(|(name, _)| name.as_str())))
             }

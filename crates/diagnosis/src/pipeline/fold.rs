@@ -98,6 +98,10 @@ impl<'a> Fault<'a> {
         (root.rule, root.role, root.observed.confidence) = (check.rule, Some(Role::Cause), check.observed.confidence);
         root.observed.node.clone_from(&check.observed.node);
         root.observed.follows_error = false;
+        // A peer logs only a warning about a frozen server.
+        if check.scope.tags.contains(&Tag::Departure) && root.severity < Severity::Error {
+            root.severity = check.severity;
+        }
         self.confirmations.clear();
         self.is_overruled = true;
         self.add_confirmation(check);

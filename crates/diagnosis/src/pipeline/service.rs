@@ -218,7 +218,7 @@ fn describe_without_synced_node(model: &ClusterModel<'_>, nodes: &[(&NodeHistory
     let is_out = |state: OperationalState| {
         state.has_failed()
             || state.has_ended()
-            || matches!(state, OperationalState::Joining | OperationalState::Stalled)
+            || matches!(state, OperationalState::Joining | OperationalState::Stalled | OperationalState::Disconnected)
     };
     if nodes.len() < 2 || seen.is_empty() || !seen.iter().all(|status| is_out(status.state)) {
         return None;
@@ -254,11 +254,9 @@ fn describe_without_synced_node(model: &ClusterModel<'_>, nodes: &[(&NodeHistory
     }
     let (last_members, departed): (Vec<_>, Vec<_>) =
         unseen.iter().partition(|status| status.last_state.is_some_and(OperationalState::is_available));
-    let have_left_in_order = nodes.iter().filter(|(_, status)| status.own_log).all(|(node, _)| {
-        matches!(
-            node.departure(),
-            Some(OperationalState::Stopping | OperationalState::Stopped | OperationalState::Disconnected)
-        )
+    let have_left_in_order = nodes.iter().filter(|(_, status)| status.own_log).all(|(node, status)| {
+        let was_stopped = matches!(node.departure(), Some(OperationalState::Stopping | OperationalState::Stopped));
+        was_stopped || status.state == OperationalState::Disconnected
     });
     let is_cut_off = |(node, status): &&(&NodeHistory<'_>, &NodeStatus)| {
         !status.own_log && status.state == OperationalState::Unreachable && !model.was_dropped_without_log(node)
@@ -289,7 +287,7 @@ fn describe_without_synced_node(model: &ClusterModel<'_>, nodes: &[(&NodeHistory
         )
     } else if last_members.len() >= seen.len() {
         // They may have kept their quorum.
-        return None;
+        format!("Clients cannot write on {}. The state of {} (no log) is unknown.", names(&seen), names(&last_members))
     } else if model.logs().iter().any(|log| detect_platform(log).restarts_servers()) {
         format!(
             "Clients cannot write on {}. They can on {} (no log) only if it has kept quorum or Pacemaker has bootstrapped it.",

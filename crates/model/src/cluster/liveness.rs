@@ -145,10 +145,12 @@ impl<'a> ClusterModel<'a> {
             let state = node.interval_at(at).map(|interval| interval.state);
             matches!(state, None | Some(OperationalState::Joining | OperationalState::NonPrimary))
         };
-        // The peers see the departure or the death of a member, so no log of its own is needed to show that.
+        // The peers see the departure, death or freeze of a member, so no log of its own is needed to show that.
         let has_left = |node: &NodeHistory<'_>| {
             node.interval_at(at).is_some_and(|interval| {
-                interval.state == OperationalState::Disconnected || self.is_death_seen_by_peer(node, interval)
+                interval.state == OperationalState::Disconnected
+                    || self.is_death_seen_by_peer(node, interval)
+                    || (interval.state == OperationalState::Unreachable && self.sign_of_freeze(node).is_some())
             })
         };
         !peers.is_empty()

@@ -13,6 +13,9 @@ use crate::log::Log;
 use crate::process::ServerProcess;
 use crate::state::OperationalState;
 
+/// The number of seqnos before a shutdown that may be those of departing members, which a recovery need not report.
+const MAX_FINAL_VIEWS: i64 = 16;
+
 /// A position of a node's data, with the line that shows it.
 #[derive(Clone, Debug)]
 pub struct LoggedPosition {
@@ -37,7 +40,7 @@ pub struct FinalPosition {
     pub(super) first_saved_state: Option<Gtid>,
     /// The highest seqno that a recovery has read from the data since the node was last a member.
     pub(super) recovered: Option<i64>,
-    /// A later recovery has read a lower one, or Pacemaker's agent has found the data before the last shutdown.
+    /// A later recovery has read a lower one, or a recovery or Pacemaker's agent has found the data before the last shutdown.
     pub(super) has_moved_back: bool,
     /// The highest seqno that the node logged. It has at least this seqno, except for writes lost in a crash.
     pub at_least: Option<i64>,
@@ -214,7 +217,9 @@ impl FinalPosition {
                 }
             }
             Event::RecoveredPosition { uuid, seqno } if *seqno >= 0 || is_nil_uuid(uuid) => {
-                self.has_moved_back |= *seqno >= 0 && Some(*seqno) < self.recovered;
+                let shutdown = self.last_shutdown.as_ref().filter(|shutdown| shutdown.gtid.uuid == *uuid);
+                let committed = shutdown.map(|shutdown| shutdown.gtid.seqno.saturating_sub(MAX_FINAL_VIEWS));
+                self.has_moved_back |= *seqno >= 0 && Some(*seqno) < self.recovered.max(committed);
                 (self.stored, self.recovered) = (logged(*uuid, *seqno, false), self.recovered.max(Some(*seqno)));
             }
             // The agent reads the seqno that the shutdown has saved, unless the files have been replaced.

@@ -337,7 +337,18 @@ impl<'a> ViewEnd<'_, 'a> {
             return Fate::StayedPrimary;
         }
         let own_fate = self.node(name).and_then(|node| self.fate_in_history(node));
-        own_fate.unwrap_or(if self.was_seen_dead(id) { Fate::Killed } else { Fate::Unreachable })
+        match own_fate {
+            Some(fate) => fate,
+            None if self.was_seen_dead(id) => Fate::Killed,
+            None if self.node(name).is_some_and(|node| self.is_still_frozen(node)) => Fate::Silent,
+            None => Fate::Unreachable,
+        }
+    }
+
+    /// Returns whether a node was lost with this view, and has accepted connections without answering them since.
+    fn is_still_frozen(&self, node: &NodeHistory<'_>) -> bool {
+        let lost = node.current().and_then(|current| current.start.at);
+        lost <= self.noticed.map(|at| at + CLOCK_SKEW) && self.model.sign_of_freeze(node).is_some()
     }
 
     /// Returns whether some log has a primary view with this member directly after the view that ended.

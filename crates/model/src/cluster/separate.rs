@@ -47,7 +47,8 @@ impl<'a> ClusterModel<'a> {
     }
 
     fn has_one_cluster_name(&self) -> bool {
-        let logs = self.logs.iter().filter(|log| log.is_member());
+        // The wrong name of a node that has joined nothing is a fault of its own.
+        let logs = self.logs.iter().filter(|log| log.is_member() && log.identity.was_in_primary);
         BTreeSet::from_iter(logs.filter_map(|log| log.facts.get(LogFact::ClusterName))).len() <= 1
     }
 
@@ -82,7 +83,7 @@ impl<'a> ClusterModel<'a> {
     }
 
     /// Returns the serving nodes of the group that has served first, if each other group is a single node that was meant to
-    /// join it, and is outnumbered or has begun its history since. Otherwise the result is empty.
+    /// join it, and is outnumbered or has a new history without a higher seqno. Otherwise the result is empty.
     pub fn members_of_original_cluster(&self, groups: &[RelatedNodes<'_>]) -> Vec<&NodeHistory<'a>> {
         let mut sides = Vec::new();
         for group in groups {
@@ -94,9 +95,14 @@ impl<'a> ClusterModel<'a> {
         sides.sort_by_key(|(since, ..)| *since);
         let Some(((_, cluster, original), others)) = sides.split_first() else { return Vec::new() };
         let members = Vec::from_iter(original.iter().copied().filter(|node| node.is_serving()));
+        let seqno_of = |node: &NodeHistory<'_>| {
+            let logged = self.final_position(node.log.as_slice()).at_least;
+            logged.max(node.live.status().and_then(|status| status.seqno))
+        };
         let has_begun_anew = |node: &NodeHistory<'_>| {
             let mut formations = self.data_histories().iter().flat_map(|(_, history)| &history.formations);
             formations.any(|point| point.node == node.name && point.seqno == Some(0))
+                && members.iter().any(|member| seqno_of(member) >= seqno_of(node))
         };
         let is_mistake = |nodes: &[&NodeHistory<'_>]| matches!(nodes, [only] if members.len() > usize::from(only.is_serving()) || has_begun_anew(only));
         let may_be_right = members.iter().any(|member| member.has_user_databases() != Some(false));

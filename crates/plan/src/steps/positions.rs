@@ -140,7 +140,11 @@ impl Steps<'_> {
         if let names @ [_, ..] = &Vec::from_iter(earlier.map(|node| node.name.as_str()))[..] {
             doubts.push(format!("only a node that had left earlier ({}) has the highest seqno", names.join(", ")));
         }
-        let step = Step::new(Rejoin, Action::Compare, text);
+        let mut step = Step::new(Rejoin, Action::Compare, text);
+        if are_all_restored {
+            let decision = "Put back the former files of the last member, or decide to give up its later transactions.";
+            step = Step { risk: Risk::DataLoss, ..step.summarized(decision.to_owned()) };
+        }
         step.unless(format!("If {}, do not continue:", doubts.join(", or ")), vec![self.collect()])
     }
 

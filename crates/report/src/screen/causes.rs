@@ -44,7 +44,7 @@ impl<'a> Causes<'a> {
         if headline.is_some_and(|first| first.effect.is_some()) {
             // Each pair of logs shows the same split brain.
             let is_same_split = |fault: &Diagnosis| {
-                let has_same_cause = |first: &Diagnosis| first.rule == fault.rule && first.incident == fault.incident;
+                let has_same_cause = |first: &Diagnosis| first.rule == fault.rule;
                 fault.tags.contains(&Tag::SplitBrain)
                     && fault.effect != Some(Effect::DataAtRisk)
                     && headline.is_some_and(has_same_cause)
@@ -87,10 +87,13 @@ impl<'a> Causes<'a> {
                 || !(is_routine || is_irrelevant || is_told || is_repeated_fault(event, explanation, &faults))
             {
                 let mut event = event.clone();
-                let is_in_own_log =
-                    |death: &Diagnosis| death.tags.contains(&Tag::ServerDeath) && !death.tags.contains(&Tag::PeerLost);
-                if event.kind == EventKind::Unreachable && explanation.is_some_and(is_in_own_log) {
-                    event.description += " (dead or frozen)";
+                let tags = explanation.map_or(&[][..], |death| &death.tags);
+                if event.kind == EventKind::Unreachable && tags.contains(&Tag::ServerDeath) {
+                    match tags.contains(&Tag::PeerLost) {
+                        // The description has all that a peer has seen.
+                        true => event.reason = None,
+                        false => event.description += " (dead or frozen)",
+                    }
                 }
                 events.push(event);
             }

@@ -227,7 +227,8 @@ impl<'a> FaultScope<'a> {
                 let is_later =
                     |entry: &&Moment| self.last.may_precede(**entry) && tied.outage.start.may_precede(**entry);
                 let entry = tied.node.primary_entries.iter().find(is_later).copied();
-                Some((entry.or_else(|| self.next_contact(model, tied))?, Resolution::Reconnect))
+                let contact = entry.or_else(|| self.next_contact(model, tied));
+                Some((contact.or_else(|| self.next_refusal(tied.node, faults))?, Resolution::Reconnect))
             }
             Some(ResolvedBy::Setting) => {
                 Some((self.superseding_start(model, tied.node, faults)?, Resolution::LaterStart))
@@ -274,6 +275,17 @@ impl<'a> FaultScope<'a> {
         let (record, _) =
             later.find(|(_, view)| view.members.iter().any(|id| model.name_of_id(log, id) == Some(peer.name)))?;
         Some(Moment::new(model.logs(), self.last.log, record.position))
+    }
+
+    /// Returns the line in which a member has later rejected the settings of a lost peer. That peer runs and reaches it.
+    fn next_refusal(&self, peer: &NodeHistory<'_>, faults: &[FaultScope<'_>]) -> Option<Moment> {
+        let settled = self.last.at.filter(|_| self.rule.blame == Blame::Peer)? + EvsTimeouts::DEFAULT.suspect;
+        let is_refusal = |fault: &&FaultScope<'_>| {
+            (fault.rule.blame, fault.rule.resolved_by) == (Blame::Peer, Some(ResolvedBy::Setting))
+                && !fault.rule.transfer
+                && fault.at_fault.iter().any(|node| node.name == peer.name)
+        };
+        faults.iter().filter(is_refusal).map(|fault| fault.last).find(|line| line.at > Some(settled))
     }
 
     /// Resolves an event on a running node.

@@ -62,6 +62,10 @@ fn other_cluster_names(model: &ClusterModel<'_>) -> Vec<DerivedEvent> {
         let Some((id, log)) = node.log.zip(model.log_of(node)) else { continue };
         let Some((phase, line)) = log.last_connection_attempt.clone() else { continue };
         let Some(name) = log.facts.get(LogFact::ClusterName).filter(|name| *name != expected) else { continue };
+        let mut members = model.nodes().filter(|other| other.is_serving()).filter_map(|member| model.log_of(member));
+        if members.any(|member| member.facts.get(LogFact::ClusterName) == Some(name)) {
+            continue;
+        }
         if log.process(phase.process).is_some_and(|process| process.availability.awaits_first_primary) {
             let event = Event::OtherClusterName { group: name.into(), expected: expected.into() };
             events.push(DerivedEvent { log: id, phase, line, event, occurrence: Occurrence::AtLine });

@@ -52,6 +52,8 @@ pub struct TotalCrash {
     pub members: Vec<(String, Durability)>,
     /// Whether the last view had further members, which were shut down or lost quorum.
     pub has_other_members: bool,
+    /// The number of data nodes in the last view.
+    pub view_size: usize,
     /// The first line or observation that shows one of the deaths.
     pub noticed: Moment,
     /// The last view of the component.
@@ -240,7 +242,15 @@ impl<'a> Replay<'_, 'a> {
         }
         members.sort();
         let has_other_members = members.len() < branch.last_members.len() && !is_recovered;
-        let mut crash = TotalCrash { members, has_other_members, noticed, view: view.line, restart, lost: None };
+        let mut crash = TotalCrash {
+            members,
+            has_other_members,
+            view_size: branch.last_members.len(),
+            noticed,
+            view: view.line,
+            restart,
+            lost: None,
+        };
         crash.lost = self.lost_commits(index, crash.durability());
         Some(crash)
     }
