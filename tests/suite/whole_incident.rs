@@ -1151,3 +1151,27 @@ fn name_of_a_serving_node_is_not_corrected() {
     let expected = ["Split brain"];
     assert_screen("stray-cluster-beside-a-blocked-joiner", &expected, &["wsrep_cluster_name to 'staging'"]);
 }
+
+#[test]
+fn refused_sst_account_is_found_beside_another_error() {
+    let expected = ["db1 logged 'Access denied' for sst"];
+    assert_screen("sst-account-behind-a-wrong-address", &expected, &[]);
+}
+
+#[test]
+fn later_weights_do_not_explain_a_loss_of_quorum() {
+    let expected = ["was not bootstrapped"];
+    assert_screen("weights-pushed-after-a-restart", &expected, &["pc.weight", "partitioned"]);
+}
+
+#[test]
+fn failed_peer_is_no_outdated_address() {
+    let expected = ["gcache.sise"];
+    assert_screen("peer-aborts-during-a-start", &expected, &["old addresses"]);
+}
+
+#[test]
+fn rounding_is_no_clock_offset() {
+    let expected = ["06:14:39 db2 left the cluster"];
+    assert_screen("view-at-the-change-of-a-second", &expected, &[]);
+}

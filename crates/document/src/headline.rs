@@ -161,6 +161,11 @@ impl Headline {
 }
 
 impl Document {
+    /// Returns whether an outage of the whole cluster lasts until the end of the evidence.
+    pub fn is_cluster_down(&self) -> bool {
+        self.cluster_outage.is_some_and(|outage| outage.to.is_none())
+    }
+
     /// Returns whether there are several nodes and all of them were shut down cleanly at the end of the evidence.
     pub fn is_cluster_stopped(&self) -> bool {
         self.now.len() > 1 && self.now.iter().all(|node| node.state == OperationalState::Stopped)

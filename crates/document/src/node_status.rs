@@ -187,6 +187,9 @@ impl NodeStatus {
         if let Some(last) = self.state_seen_by_peer() {
             return format!("{} (seen by a peer)", last.display_parts().0);
         }
+        if !self.own_log && self.last_state == Some(OperationalState::Joining) {
+            return "last seen joining (no log)".to_owned();
+        }
         let (state, detail) = (self.state_name(), self.state.display_parts().1);
         let detail = if !self.own_log && self.state == OperationalState::Unknown { "no log" } else { detail };
         format!("{state}{}", parenthesized(detail))

@@ -404,6 +404,7 @@ impl<'a> Steps<'a> {
         let mut text = "Kill the server. It has accepted no writes since it started, so no data is lost.".to_owned();
         let voters = self.state.nodes.iter().chain(&self.state.arbitrators);
         if let [only] = Vec::from_iter(voters.filter(|other| other.condition.is_member()))[..]
+            && (only.condition == Condition::Member || !only.has_missed_death)
             && self
                 .state
                 .nodes
@@ -554,6 +555,7 @@ impl<'a> Steps<'a> {
             _ if node.may_be_frozen() => format!(
                 "Check whether {name} is Primary. If it is frozen, resume it (kill -CONT). If no node is Primary, start none. {NEXT_PLAN}"
             ),
+            _ if node.is_in_bootstrap_loop => format!("Check that {name} is Primary between its restarts."),
             _ if !are_others_out && !node.has_missed_death => format!("Check that {name} is Primary."),
             Condition::Unreachable => format!("Check whether {name} is Primary. If not, start no node. {NEXT_PLAN}"),
             _ if is_in_doubt => format!(

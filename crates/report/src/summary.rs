@@ -6,7 +6,9 @@ use galera_rca_document::history::{Vote, VoteWinner};
 use galera_rca_document::incident::EventKind;
 use galera_rca_document::node_status::{Liveness, NodeStatus, join_as_label, join_as_prose};
 use galera_rca_document::timestamp::ReportTimestamp;
-use galera_rca_document::{ClusterOutage, ConfidenceLevel, Diagnosis, Document, Evidence, RangeEnd, Source, Verdict};
+use galera_rca_document::{
+    ClusterOutage, ConfidenceLevel, Diagnosis, Document, Evidence, EvidenceRole, RangeEnd, Source, Verdict,
+};
 use galera_rca_model::state::OperationalState;
 use galera_rca_plan::SuccessCheck;
 use galera_rca_rules::schema::Maturity;
@@ -258,10 +260,15 @@ pub(crate) fn describe_start(document: &Document, diagnosis: &Diagnosis) -> Opti
     if death.is_none() && diagnosis.evidence.first().is_some_and(|line| !line.note.is_empty()) {
         return None;
     }
+    let quoted = diagnosis.evidence.iter().find(|line| line.role == EvidenceRole::Decisive);
+    let quoted_at = quoted.and_then(|line| line.time).map(ReportTimestamp::truncated_to_second);
     let (at, statement) = match death.filter(|_| diagnosis.tags.contains(&Tag::ServerDeath)) {
         Some(death) if death.is_noticed_death => (death.at?, "It was noticed at"),
         Some(death) => (death.at?, "The last sign of life was at"),
         None if diagnosis.source != Source::Log => return None,
+        None if diagnosis.first_seen.map(ReportTimestamp::truncated_to_second) < quoted_at => {
+            (diagnosis.first_seen?, "The first sign was at")
+        }
         // A conclusion from several logs cites only the latest start, although earlier ones may have the same line.
         None => (diagnosis.first_seen?, if diagnosis.count > 1 { "First logged at" } else { "Logged at" }),
     };

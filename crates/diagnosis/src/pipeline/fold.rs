@@ -327,7 +327,13 @@ fn fold_other_ends(faults: &mut Vec<Fault<'_>>) {
         };
         let (None, Some(at_fault)) = (&complaint.root.observed.node, &decided.root.observed.node) else { return false };
         let is_blamed_by_several = decided.root.is_open() && decided.root.observed.observed_by.len() > 1;
-        let is_decided = decided.is_corrected || !decided.confirmations.is_empty() || is_blamed_by_several;
+        // A node also dials its own address. A complaint about the peer would have continued once that peer answered.
+        let ended = complaint.root.observed.latest.map(|(_, end)| end + SAME_EVENT_WINDOW);
+        let is_about_itself = decided.root.is_open()
+            && ended.is_some()
+            && ended < decided.root.observed.last_seen.map(ReportTimestamp::instant);
+        let is_decided =
+            decided.is_corrected || !decided.confirmations.is_empty() || is_blamed_by_several || is_about_itself;
         let is_same = failed.prerequisite().is_mutual && failed.overlaps(known) && complaint.confirmations.is_empty();
         is_decided && is_same && complaint.root.is_open() && complaint.root.nodes().all(|node| at_fault.contains(node))
     };

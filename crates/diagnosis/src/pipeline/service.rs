@@ -171,8 +171,14 @@ fn describe_writes(model: &ClusterModel<'_>, document: &Document) -> Option<Stri
     let restarts = if restarted.is_empty() { String::new() } else { format!(" {restarts}") };
     let is_about_tls = document.diagnoses.iter().any(|found| !found.is_resolved() && found.tags.contains(&Tag::Tls));
     let relay = if is_reduced || !is_about_tls { None } else { describe_relay(model) }.unwrap_or_default();
+    let unseen =
+        nodes.iter().filter(|(_, status)| !status.own_log && status.last_state == Some(OperationalState::Synced));
+    let unseen = Vec::from_iter(unseen.map(|(_, status)| status.node.as_str()));
     let names = match donors[..] {
         [donor] => format!("{names}, and on {donor} unless an SST or a backup blocks it"),
+        [] if (1..=MAX_NAMED_NODES).contains(&unseen.len()) && !is_alone => {
+            format!("{names}, and probably on {}", format_name_list(&unseen))
+        }
         _ => names,
     };
     Some(format!("Clients {can} write on {names}{risk}.{unreplicated}{restarts}{relay}"))

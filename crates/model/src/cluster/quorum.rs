@@ -265,6 +265,13 @@ impl<'a> ClusterModel<'a> {
             }
             loss.total_weight = counted_weight(&loss.members);
         }
+        let is_minority = loss.members_with(Fate::NonPrimary(0)).count() <= loss.lost_members().count();
+        if disagreement.is_none() && is_minority && is_majority(loss.weight_of(Fate::NonPrimary(0)), loss.total_weight)
+        {
+            // These weights would have kept the quorum, so the option files have been changed since.
+            loss.members.iter_mut().for_each(|member| member.voter.known_weight = None);
+            loss.total_weight = counted_weight(&loss.members);
+        }
         loss.kind = disagreement.map_or_else(|| change.classify(&loss), LossKind::Disagreement);
         (!loss.observations.is_empty()).then_some(loss)
     }

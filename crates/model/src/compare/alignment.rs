@@ -15,6 +15,7 @@ use smallvec::SmallVec;
 use super::union_find::UnionFind;
 use crate::clock::{ClockAnchor, ClockCorrection, ClockSegment};
 use crate::hash::{HashMap, map_with_capacity};
+use crate::time_zone::zone_difference;
 
 /// Changes of the offset up to this many seconds are not treated as a clock step, because timestamps have a resolution
 /// of one second and a node may log late.
@@ -192,7 +193,10 @@ impl SegmentSamples {
     }
 
     fn to_segment(&self) -> ClockSegment {
-        let offset_seconds = self.median();
+        // Equal clocks differ by a second if an event falls on the change of a second.
+        let (median, zone) = (self.median(), zone_difference(self.median()) as f64);
+        let is_rounding = (median - zone).abs() == 1.0 && self.seconds.contains(&zone);
+        let offset_seconds = if is_rounding { zone } else { median };
         let spread_seconds = self.seconds.iter().map(|seconds| (seconds - offset_seconds).abs()).fold(0.0, f64::max);
         ClockSegment { from: self.from, offset_seconds, spread_seconds, anchor_count: self.seconds.len() }
     }

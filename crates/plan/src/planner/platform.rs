@@ -309,7 +309,10 @@ impl Planner<'_> {
                     step.repair.as_ref().is_some_and(|repair| repair.takes_effect == TakesEffect::AtOnce);
                 can_resume && acts_at_once && step.stage == RunbookStage::Fix && step.nodes.iter().any(is_frozen)
             });
-            first.extend(resumes.map(|resume| Step { stage: RunbookStage::Isolate, ..resume }));
+            for resume in resumes {
+                let text = format!("{} Then wait a minute, because the quorum may return.", resume.text);
+                first.push(Step { stage: RunbookStage::Isolate, text, ..resume });
+            }
             // The release bans the nodes, which would stop one that has become Primary.
             let checks = self.planned.extract_if(.., |step| release.is_some() && step.rules_out_primary);
             first.extend(checks.map(|check| Step { stage: RunbookStage::Isolate, ..check }));

@@ -162,7 +162,7 @@ impl<'a> FirstScreen<'a> {
         let (document, logs_end) = (self.document, self.document.end_time());
         // After a clean shutdown of all nodes, the sentence would only repeat the rows below.
         let outage = summary::describe_outage(document).filter(|_| !summary::is_cluster_shut_down(document));
-        let is_down = document.cluster_outage.is_some_and(|outage| outage.to.is_none());
+        let is_down = document.is_cluster_down();
         let service = match &document.service {
             _ if is_down && outage.is_some() => outage.as_deref(),
             _ if is_down => Some("Clients cannot write."),
@@ -492,8 +492,10 @@ impl<'a> FirstScreen<'a> {
     /// Lists the seqno of each node, if the whole cluster is down.
     fn describe_last_positions(&self) -> Option<String> {
         let positions = &self.document.data.as_ref()?.positions;
-        let is_down = self.document.cluster_outage.is_some_and(|outage| outage.to.is_none())
-            || self.document.repairs.state.last_member.is_some();
+        let mut serving = self.document.now.iter().filter(|node| node.displayed_state().is_available()).peekable();
+        let have_all_died = serving.peek().is_some() && serving.all(|node| node.missed_loss.is_some());
+        let is_down =
+            self.document.is_cluster_down() || have_all_died || self.document.repairs.state.last_member.is_some();
         let highest = positions.iter().max_by_key(|position| position.seqno)?;
         let mut seqnos = Vec::new();
         for DataPosition { node, seqno, is_exact, uuid, .. } in positions.iter().take(MAX_FAULTS) {
@@ -558,7 +560,7 @@ impl<'a> FirstScreen<'a> {
             self.layout.add_text("CHECK", Explanation, meaning);
         }
         if node.state.has_ended() || node.state == OperationalState::Disconnected {
-            let is_down = self.document.cluster_outage.is_some_and(|outage| outage.to.is_none());
+            let is_down = self.document.is_cluster_down();
             self.add_fix(&if self.document.is_cluster_stopped() || (is_down && self.document.now.len() > 1) {
                 "To start the cluster again, do the following.".to_owned()
             } else {
