@@ -1175,3 +1175,9 @@ fn rounding_is_no_clock_offset() {
     let expected = ["06:14:39 db2 left the cluster"];
     assert_screen("view-at-the-change-of-a-second", &expected, &[]);
 }
+
+#[test]
+fn stale_log_does_not_hide_a_copied_name() {
+    let expected = ["which was db2 before", "At default weights"];
+    assert_screen("copied-name-after-a-stale-log", &expected, &["from db1 to db3 failed"]);
+}

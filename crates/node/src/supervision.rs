@@ -151,7 +151,11 @@ impl PacemakerNode {
 
     /// Returns the failed start or promotion, unless Pacemaker has promoted the server since.
     pub fn failed_start(&self) -> Option<&FailedOperation> {
-        let is_start = |failure: &&FailedOperation| matches!(&*failure.operation, "start" | "promote");
+        let is_start = |failure: &&FailedOperation| {
+            // The agent also reads the position after a demotion, and then starts no server without it.
+            matches!(&*failure.operation, "start" | "promote")
+                || failure.reason.starts_with("Unable to detect last known")
+        };
         self.failures.iter().find(is_start).filter(|_| !self.is_promoted())
     }
 

@@ -326,7 +326,7 @@ impl NodeReader<'_> {
                     .current()
                     .is_some_and(|current| (current.state, current.basis) == (OperationalState::Joining, Basis::Live));
             node.awaits_primary = self.model.awaits_primary(history) || (is_unlogged_start && !self.has_serving_node);
-            node.has_older_data = self.model.older_data(history).is_some();
+            node.seqno_before_restore = self.model.older_data(history).map(|older| older.shutdown.gtid.seqno);
             node.has_missed_death = self.model.has_missed_death(log)
                 || (present.needs_check
                     && self.model.awaited_members_that_refuse_connections().contains(&history.name));

@@ -1056,8 +1056,9 @@ impl Planner<'_> {
             return self
                 .ask_for_source(&format!("{} is the most advanced node, but its data may be wrong.", chosen.name));
         }
+        // The seqno after that of the chosen node is the view in which it has left.
         let had_newer_data = |node: &&Node| {
-            node.has_older_data && node.last_service == LastService::LastMember && node.name != chosen.name
+            node.name != chosen.name && node.seqno_before_restore > chosen.seqno().map(|own| own.saturating_add(1))
         };
         if let Some(restored) = state.nodes.iter().find(had_newer_data).filter(|_| state.choices.keep.is_none()) {
             self.push(steps.choose_without_older_data(restored, Some(&chosen)));

@@ -109,8 +109,8 @@ pub struct Node {
     /// Whether its log lacks the lines that would relate its data to that of the cluster.
     pub has_partial_log: bool,
     pub position: Position,
-    /// Whether its files are from before its last shutdown, as after a restore.
-    pub has_older_data: bool,
+    /// The seqno of its last shutdown, if its files are from an earlier time, as after a restore.
+    pub seqno_before_restore: Option<i64>,
     /// Whether `grastate.dat` has `safe_to_bootstrap: 1`.
     pub is_marked_safe: bool,
     /// Whether `collect` has found no `grastate.dat` on the stopped node.

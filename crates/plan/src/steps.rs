@@ -662,7 +662,7 @@ impl<'a> Steps<'a> {
         }
         let last_members = self.state.nodes.iter().filter(|node| node.last_service == LastService::LastMember);
         if let [last] = Vec::from_iter(last_members)[..]
-            && !last.has_older_data
+            && last.seqno_before_restore.is_none()
             && self.state.nodes.len() > 1
         {
             summary = format!("{summary} {} was the last member, so it is probably the one to bootstrap.", last.name);

@@ -293,7 +293,7 @@ fn describe_without_synced_node(model: &ClusterModel<'_>, nodes: &[(&NodeHistory
         )
     } else if last_members.len() >= seen.len() {
         // They may have kept their quorum.
-        format!("Clients cannot write on {}. The state of {} (no log) is unknown.", names(&seen), names(&last_members))
+        return None;
     } else if model.logs().iter().any(|log| detect_platform(log).restarts_servers()) {
         format!(
             "Clients cannot write on {}. They can on {} (no log) only if it has kept quorum or Pacemaker has bootstrapped it.",

@@ -12,6 +12,7 @@ use super::{ClusterModel, NodeHistory, NodeKey, StateInterval};
 use crate::identity::id::{first_group, is_same_id, is_specific_host};
 use crate::log::Log;
 use crate::membership::View;
+use crate::platform::detect_platform;
 use crate::thresholds::EvsTimeouts;
 
 impl<'a> ClusterModel<'a> {
@@ -42,11 +43,15 @@ impl<'a> ClusterModel<'a> {
             return None;
         }
         let (shared_name, peers) = (self.names.name_of_id(log, id)?, &log.identity.peers);
-        let (host, _) = peers.iter().find(|(_, peer)| is_same_id(&peer.value, id))?;
+        let (host, sighting) = peers.iter().find(|(_, peer)| is_same_id(&peer.value, id))?;
         let earlier = peers.facts_for(host).take_while(|peer| !is_same_id(&peer.value, id));
         let names = BTreeSet::from_iter(earlier.filter_map(|peer| self.names.name_of_id(log, &peer.value)));
         let [name] = Vec::from_iter(names.into_iter().filter(|name| *name != shared_name))[..] else { return None };
-        let has_log = self.logs.iter().any(|own| own.cluster == log.cluster && own.belongs_to(name));
+        // A host keeps its address, so there a log that ends earlier counts as none.
+        let is_outdated =
+            |own: &Log| own.end_time() < sighting.first_seen_at(&log.clock) && detect_platform(own).is_host();
+        let has_log =
+            self.logs.iter().any(|own| own.cluster == log.cluster && own.belongs_to(name) && !is_outdated(own));
         (!has_log).then_some((name, host))
     }
 

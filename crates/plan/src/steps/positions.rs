@@ -76,7 +76,8 @@ impl Steps<'_> {
             Step::new(Rejoin, Action::RecoverPosition, "Print the position of the data, and note its UUID and seqno.");
         let step = step.on_node(NodeRole::Joiner, node).running(run, Risk::Low).requiring(Precondition::NodeStopped);
         Step { compares_position: true, ..step }.or_else(
-            "If it prints none, the server cannot start. Repair what its log reports, and repeat this step.",
+            "If it prints none, the server cannot start. Repair what its log reports, and repeat this step. If its files are \
+             damaged, get a new plan with `--without NODE`.",
             Vec::new(),
         )
     }
@@ -131,7 +132,8 @@ impl Steps<'_> {
             "wsrep_cluster_address lists a further data node".to_owned(),
         ];
         let mut last_members = candidates.iter().filter(|node| node.last_view != LastView::LeftEarlier).peekable();
-        let are_all_restored = last_members.peek().is_some() && last_members.all(|node| node.has_older_data);
+        let are_all_restored =
+            last_members.peek().is_some() && last_members.all(|node| node.seqno_before_restore.is_some());
         if are_all_restored {
             text += " The last member has an older copy now, so this gives up its later transactions. If its former files \
                      still exist, put them back first.";
@@ -152,10 +154,9 @@ impl Steps<'_> {
     pub(super) fn describe_likely_bootstrap_node(self) -> String {
         let nodes = &self.state.nodes;
         let is_exact = |node: &Node| !matches!(node.position, Position::AtLeast(_) | Position::Unknown);
-        let highest = nodes
-            .iter()
-            .max_by_key(|node| (node.seqno(), is_exact(node)))
-            .filter(|node| is_exact(node) && node.last_view != LastView::LeftEarlier && !node.has_older_data);
+        let highest = nodes.iter().max_by_key(|node| (node.seqno(), is_exact(node))).filter(|node| {
+            is_exact(node) && node.last_view != LastView::LeftEarlier && node.seqno_before_restore.is_none()
+        });
         let last = nodes.iter().find(|node| Some(&node.name) == self.state.last_member.as_ref());
         match (last, highest.and_then(|node| Some((&node.name, node.seqno()?)))) {
             (Some(last), _) => {

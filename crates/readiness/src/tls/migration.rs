@@ -40,7 +40,7 @@ pub(super) fn group_findings(members: &[Member<'_>]) -> Vec<CheckFinding> {
         let next = match plain[..] {
             [] => format!("Remove socket.dynamic on {}, with a rolling restart.", names(&dynamic)),
             _ => format!(
-                "On {}, install the TLS files and set the socket options of {}, including socket.dynamic=true, with a \
+                "On {}, install the TLS files and add the socket options of {} to their own, including socket.dynamic=true, with a \
                  rolling restart. Only then remove socket.dynamic, with a second one.",
                 names(&plain),
                 names(&dynamic)
@@ -61,9 +61,14 @@ pub(super) fn group_findings(members: &[Member<'_>]) -> Vec<CheckFinding> {
             let Some(node) = member.configuration.filter(|_| member.configured == Some(Encryption::Off)) else {
                 return finding;
             };
-            finding.with_fix(node.provider.render_with_changes(&options))
+            // The complete line of one node would give the others its weight and its segment.
+            finding.with_fix(if plain.len() > 1 {
+                join_options(&options)
+            } else {
+                node.provider.render_with_changes(&options)
+            })
         };
-        let unfinished = if plain.is_empty() || dynamic.is_empty() { dynamic } else { plain };
+        let unfinished = if plain.is_empty() || dynamic.is_empty() { &dynamic } else { &plain };
         return unfinished.iter().map(with_options).collect();
     }
     // Enabling TLS takes a restart, so the running members keep what they have until the others have joined them.

@@ -20,7 +20,11 @@ pub(crate) fn quorum_loss(loss: &QuorumLoss<'_>) -> String {
     // The default weights cannot be right if they would have given quorum to the other side.
     let are_weights_wrong = loss.kind == LossKind::DecisiveWeight { is_logged: false }
         || (loss.has_surviving_primary() && !is_majority(primary_weight, total));
-    let share = format!("{names} had a weight of {weight} out of {total}");
+    let voters = || loss.members.iter().map(|member| member.voter);
+    let are_defaults = voters().all(|voter| voter.weight() == 1)
+        && voters().any(|voter| voter.known_weight.is_none() && !voter.is_arbitrator);
+    let assumption = if are_defaults { "At default weights, " } else { "" };
+    let share = format!("{assumption}{names} had a weight of {weight} out of {total}");
     let mut sentences = vec![match &loss.kind {
         _ if are_weights_wrong => {
             format!("Of the {} members, {names} remained.", loss.members.len())
@@ -42,7 +46,7 @@ pub(crate) fn quorum_loss(loss: &QuorumLoss<'_>) -> String {
     let remark = if !are_weights_wrong {
         // With a higher weight, such a member would still be Primary.
         let is_assumed = loss.members_with(Fate::Unreachable).any(|member| member.voter.known_weight.is_none());
-        is_assumed.then_some("This assumes the default pc.weight.")
+        (is_assumed && !are_defaults).then_some("This assumes the default pc.weight.")
     } else if loss.has_surviving_primary() {
         Some("That is possible only with pc.ignore_sb, pc.ignore_quorum or a higher pc.weight than the logs show.")
     } else {
