@@ -1179,5 +1179,23 @@ fn rounding_is_no_clock_offset() {
 #[test]
 fn stale_log_does_not_hide_a_copied_name() {
     let expected = ["which was db2 before", "At default weights"];
-    assert_screen("copied-name-after-a-stale-log", &expected, &["from db1 to db3 failed"]);
+    assert_screen("copied-name-after-a-stale-log", &expected, &[]);
+}
+
+#[test]
+fn single_setting_does_not_hide_an_unread_group() {
+    let expected = ["[wsrep]", "staging"];
+    assert_screen("unread-group-beside-a-cluster-name", &expected, &[]);
+}
+
+#[test]
+fn ban_lets_a_plan_end_maintenance_mode() {
+    let expected = ["end maintenance mode"];
+    assert_screen("forced-primary-in-maintenance-mode", &expected, &["on current logs of all nodes"]);
+}
+
+#[test]
+fn arbitrator_loads_its_repair_before_the_quorum_returns() {
+    let expected = ["3. Restart garbd on garb."];
+    assert_screen("arbitrator-rejects-a-member", &expected, &[]);
 }

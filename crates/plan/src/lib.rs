@@ -150,6 +150,9 @@ pub struct Step {
     /// Whether it fails if one of its nodes is in a primary component. Not serialized.
     #[serde(skip)]
     pub rules_out_primary: bool,
+    /// The nodes that it bans before it makes its change, so that the change cannot let them rejoin. Not serialized.
+    #[serde(skip)]
+    pub banned_nodes: Vec<String>,
     /// Whether it shows if one of its nodes has data that the others lack. Not serialized.
     #[serde(skip)]
     pub compares_position: bool,

@@ -134,7 +134,9 @@ impl<'a> Simulation<'a> {
             return Err(describe_gap(gap));
         }
         if matches!(step.action, Action::Fix | Action::ReloadTls | Action::ForcePrimary)
-            && let Some(running) = self.nodes.iter().find(|node| node.has_unique_writes && node.condition.may_connect())
+            && let Some(running) = self.nodes.iter().find(|node| {
+                node.has_unique_writes && node.condition.may_connect() && !step.banned_nodes.contains(&node.node.name)
+            })
         {
             let name = &running.node.name;
             return Err(format!(

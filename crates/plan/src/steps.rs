@@ -56,6 +56,7 @@ impl Step {
             runs_recovery: action == Action::RecoverPosition,
             removes_bootstrap_setting: false,
             rules_out_primary: false,
+            banned_nodes: Vec::new(),
             compares_position: false,
             offers_continuation: false,
             recommended: None,

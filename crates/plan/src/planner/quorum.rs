@@ -109,6 +109,10 @@ impl Planner<'_> {
             if is_absent(arbitrator) || matches!(arbitrator.condition, Condition::PresumedMember | Condition::Unknown) {
                 let reason = " The primary component recovers when its members reconnect.";
                 self.push(steps.start_arbitrator(arbitrator, reason));
+            } else if arbitrator.needs.restart && force.is_some() {
+                // Until it has loaded its repaired files, it would split the group again.
+                let text = "Restart garbd, so that its repair takes effect. Do not wait for it to join.".to_owned();
+                self.push(Step { text, ..steps.restart_arbitrator(arbitrator) });
             }
         }
         let wait = steps.wait_for_quorum(best, absent.first().copied(), force.is_some());

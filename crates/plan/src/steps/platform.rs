@@ -461,13 +461,14 @@ impl Steps<'_> {
         };
         releases.dedup();
         let outside = nodes.iter().filter(|node| !node.condition.is_member() && node.condition != Condition::Unknown);
+        let banned_nodes = outside.clone().map(|node| node.name.clone()).collect();
         let bans = outside.flat_map(|node| self.shell(&node.name).commands(Operation::Ban));
         let text = "Let Pacemaker manage the resource again, unless somebody is still working on the cluster. The servers \
                     that are out of service stay stopped until their own steps.";
         let step = Step::new(Isolate, Action::Fix, text)
             .summarized(format!("Ban the stopped servers, and then {changes}."))
             .on_node(NodeRole::Member, held?);
-        Some(step.running(bans.chain(releases), Risk::Low).chained())
+        Some(Step { banned_nodes, ..step }.running(bans.chain(releases), Risk::Low).chained())
     }
 
     /// Checks that a manager runs and monitors every server. Returns `None` if the platform cannot show that.

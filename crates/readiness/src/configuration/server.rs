@@ -64,6 +64,12 @@ fn check_standalone(node: &NodeConfig) -> Option<CheckFinding> {
         (true, true, _) => None,
         (true, false, Some(_)) => Some(finding("provider-not-named")),
         (true, false, None) => Some(finding("cluster-not-configured")),
+        // Another file may have a single cluster setting, while those that enable Galera are not read.
+        (false, false, Some(_))
+            if let Some(unread) = check_unread_group(node).or_else(|| check_missing_header(node)) =>
+        {
+            Some(unread)
+        }
         (false, _, Some(_)) => {
             let change = Change::set_option(node, "wsrep_on", "wsrep_on = ON");
             Some(CheckFinding { change, ..finding("wsrep-off") })
