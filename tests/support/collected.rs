@@ -29,7 +29,28 @@ impl CollectedArchive {
     pub(crate) fn assert_no_secrets(&self, secrets: &[&str]) {
         for (name, text) in &self.0 {
             let mut lines = text.lines().chain([name.as_str()]);
-            assert_eq!(lines.find(|line| secrets.iter().any(|secret| line.contains(secret))), None, "{name}");
+            assert_eq!(lines.find(|line| secrets.iter().any(|secret| contains_secret(line, secret))), None, "{name}");
         }
     }
+}
+
+/// Returns whether `line` contains `secret` other than as some of the digits of a hexadecimal number.
+///
+/// A host name such as `db1` consists of hexadecimal digits, so the random UUIDs of a real server contain it by chance.
+fn contains_secret(line: &str, secret: &str) -> bool {
+    let is_hexadecimal = |text: &str| text.chars().all(|character| character.is_ascii_hexdigit());
+    if !is_hexadecimal(secret) {
+        return line.contains(secret);
+    }
+    let mut words = line.split(|character: char| !character.is_ascii_alphanumeric());
+    words.any(|word| word == secret || (word.contains(secret) && !is_hexadecimal(word)))
+}
+
+#[test]
+fn host_name_is_found_except_in_the_digits_of_a_uuid() {
+    for line in ["on db1", "db1.example.org", "shop-db1", "shopdb1", "/var/log/db1_error.log"] {
+        assert!(contains_secret(line, "db1"), "{line}");
+    }
+    assert!(!contains_secret("state UUID: ca5dc7a3-05b9-11f2-8e65-bb5064e87db1", "db1"));
+    assert!(contains_secret("state UUID: ca5dc7a3-05b9-11f2-8e65-bb5064e87db1", "-11f2-"));
 }
