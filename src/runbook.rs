@@ -154,7 +154,8 @@ fn run_on_logs(options: &RunbookArgs) -> Result<u8> {
              logs to see them",
         ),
         _ if !is_conclusive => terminal::print_message(
-            "no recovery steps follow from these logs, but they do not prove that the cluster is healthy",
+            "no recovery steps follow from these logs, but they do not prove that the cluster is healthy; if clients \
+             fail, run galera-rca collect on all nodes before any bootstrap, and pass its archive to galera-rca runbook",
         ),
         RunbookFormat::Markdown => runbook::write_markdown(&mut output, plans.first())?,
         RunbookFormat::Text => {

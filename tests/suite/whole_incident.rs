@@ -1178,8 +1178,8 @@ fn rounding_is_no_clock_offset() {
 
 #[test]
 fn stale_log_does_not_hide_a_copied_name() {
-    let expected = ["which was db2 before", "At default weights"];
-    assert_screen("copied-name-after-a-stale-log", &expected, &[]);
+    let expected = ["which was db2 before", "db4 was 1 of 6 members", "from db1 to db2 failed"];
+    assert_screen("copied-name-after-a-stale-log", &expected, &["from db1 to db3 failed", "the request from db3"]);
 }
 
 #[test]
@@ -1198,4 +1198,40 @@ fn ban_lets_a_plan_end_maintenance_mode() {
 fn arbitrator_loads_its_repair_before_the_quorum_returns() {
     let expected = ["3. Restart garbd on garb."];
     assert_screen("arbitrator-rejects-a-member", &expected, &[]);
+}
+
+#[test]
+fn later_tls_failure_does_not_correct_a_cluster_name() {
+    let expected = ["set wsrep_cluster_name to 'shop'"];
+    assert_screen("cluster-name-before-an-expired-certificate", &expected, &["a peer's certificate"]);
+}
+
+#[test]
+fn journal_shows_that_pacemaker_was_stopped() {
+    let expected = ["Pacemaker was stopped on db3", "pcs cluster start"];
+    assert_screen("stopped-pacemaker-in-logs", &expected, &["may be waiting for the attempts"]);
+}
+
+#[test]
+fn lines_of_the_agent_are_merged_at_their_own_time() {
+    let expected = ["by 06:02:07 db1 died"];
+    assert_screen("agent-logs-long-after-the-controller", &expected, &["some time after its last line"]);
+}
+
+#[test]
+fn option_file_of_a_container_has_its_path_on_the_host() {
+    let expected = ["mounted from /run/lab/desk/db2/zz-typo.cnf"];
+    assert_screen("typos-in-bind-mounts", &expected, &[]);
+}
+
+#[test]
+fn loss_of_quorum_is_not_attributed_to_an_earlier_death() {
+    let expected = ["db2 was made primary"];
+    assert_screen("quorum-lost-after-an-earlier-death", &expected, &["lost contact with it. db2 was 1 of 2"]);
+}
+
+#[test]
+fn unlogged_deaths_outrank_the_advice_of_a_warning() {
+    let expected = ["Clients probably cannot write", "bootstrap the one with the highest seqno"];
+    assert_screen("all-killed-during-a-start", &expected, &["db3 is up"]);
 }

@@ -238,20 +238,13 @@ impl ReportWriter<'_> {
 
     /// Returns the statement about a stopped cluster whose last member has got an older copy of its data.
     fn restore_of_last_member(&self) -> Option<DataStatement> {
-        let nodes = self.model.data_nodes_of(self.cluster).filter(|_| !self.history.is_running);
-        let mut last_members = nodes.filter(|node| self.model.was_last_data_node(node.log.as_slice()));
-        let (name, older) = last_members.find_map(|node| Some((node.name, self.model.older_data(node)?)))?;
-        // The last seqno may only be the view in which the other member has left.
-        let mut others = self.history.nodes.iter().filter(|other| other.name != name);
-        if others.any(|other| other.exact_seqno() >= Some(older.shutdown.gtid.seqno.saturating_sub(1))) {
-            return None;
-        }
+        let (name, shutdown) = self.history.replaced_last_member.as_ref()?;
         let text = format!(
             "{name} was the last member, and had reached seqno {} before its files were replaced. Look for those files, \
              because a bootstrap from a lower seqno loses any transactions in between.",
-            older.shutdown.gtid.seqno
+            shutdown.gtid.seqno
         );
-        Some(self.statement(DataAnswer::MayBeLost, &[name], &text, [older.shutdown.line].into_iter(), true))
+        Some(self.statement(DataAnswer::MayBeLost, &[name], &text, [shutdown.line].into_iter(), true))
     }
 
     /// Says where the lost transactions of the nodes called `names` may survive. `loss` is the latest of their losses.

@@ -81,6 +81,10 @@ pub fn add_plan(document: &mut Document, open: OpenFaults, observed: &ClusterSta
         Some(headline) if headline.is_resolved() && needs_starts(document, headline) => {
             outline.or_else(|| headline.fix.clone())
         }
+        // The servers that have died without a line matter more than a warning.
+        Some(headline) if headline.severity < Severity::Error && document.has_unlogged_deaths() => {
+            outline.or_else(|| headline.fix.clone())
+        }
         Some(headline) => headline.fix.clone(),
         None => outline,
     };
@@ -94,7 +98,7 @@ fn needs_starts(document: &Document, resolved: &Diagnosis) -> bool {
     let has_repair = resolved.remedy.iter().any(|remedy| remedy.kind == RemedyKind::Fix);
     (document.has_every_node_left() && !has_repair)
         || !document.stopped_members().is_empty()
-        || document.now.iter().any(|node| node.missed_loss.is_some())
+        || document.has_unlogged_deaths()
 }
 
 /// Makes the next check of an open failure one that works in the present state and asks for nothing in the input. On a

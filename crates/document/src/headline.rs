@@ -161,6 +161,11 @@ impl Headline {
 }
 
 impl Document {
+    /// Returns whether a node has probably died, because its log ends without the loss of another member.
+    pub fn has_unlogged_deaths(&self) -> bool {
+        self.now.iter().any(|node| node.missed_loss.is_some())
+    }
+
     /// Returns whether an outage of the whole cluster lasts until the end of the evidence.
     pub fn is_cluster_down(&self) -> bool {
         self.cluster_outage.is_some_and(|outage| outage.to.is_none())

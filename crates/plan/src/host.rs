@@ -8,7 +8,7 @@ use galera_rca_model::facts::LogFact;
 use galera_rca_model::log::Log;
 use galera_rca_model::platform::detect_platform;
 use galera_rca_node::configuration::{ProviderOptionSet, ServerSettings};
-use galera_rca_node::container::Container;
+use galera_rca_node::container::{Container, Mount, MountSource};
 use galera_rca_rules::command::platform::Platform;
 use galera_rca_rules::schema::CaptureType;
 use galera_rca_rules::tables::platform::Manager;
@@ -55,6 +55,8 @@ pub struct Host {
     pub bootstrap_settings: Vec<BootstrapSetting>,
     /// The path of each TLS file that the evidence shows, with the name of its placeholder.
     pub tls_files: Vec<(&'static str, String)>,
+    /// The mounts of its container, if that was collected.
+    pub mounts: Vec<Mount>,
     /// The path of the provider library.
     pub provider: Option<String>,
     /// Whether the server is new enough to have the wsrep provider plugin, or its version is unknown.
@@ -226,6 +228,15 @@ impl<'a> ServerOptions<'a> {
 }
 
 impl Host {
+    /// Returns the escaped path on the container's host of a `file` in the container, if a bind mount contains it.
+    pub(crate) fn bind_mount_source(&self, file: &str) -> Option<String> {
+        let containing = self.mounts.iter().filter(|mount| Path::new(file).starts_with(&mount.destination));
+        let mount = containing.max_by_key(|mount| mount.destination.len()).filter(|mount| mount.sub_path.is_none())?;
+        let MountSource::HostPath(source) = &mount.source else { return None };
+        let rest = file.strip_prefix(mount.destination.trim_end_matches('/'))?;
+        Some(sanitize(&format!("{}{rest}", source.trim_end_matches('/'))))
+    }
+
     /// Reads the paths from a node's log and from its options, which take precedence. `collected_datadir` is the
     /// directory that `collect` has found.
     pub(crate) fn from_log(log: &Log, options: ServerOptions<'_>, collected_datadir: Option<&str>) -> Self {
@@ -268,6 +279,7 @@ impl Host {
             complete_binary_logs: binary_logs.filter(|_| logs_write_sets).map(without_indexes),
             bootstrap_settings,
             tls_files,
+            mounts: options.container.map(|container| container.mounts.clone()).unwrap_or_default(),
             provider: log.facts.get(LogFact::Provider).and_then(usable_directory),
             may_have_provider_plugin: version.is_none_or(|version| version >= Version(11, 0, 0)),
         }

@@ -114,7 +114,7 @@ pub(crate) fn describe_each_node(document: &Document) -> impl Iterator<Item = St
 
 /// Returns whether the cluster is unavailable at the end of the logs because every node was shut down cleanly.
 pub(crate) fn is_cluster_shut_down(document: &Document) -> bool {
-    document.cluster_outage.is_some_and(|outage| outage.to.is_none())
+    document.is_cluster_down()
         && !document.now.is_empty()
         && document.now.iter().all(|node| node.state == OperationalState::Stopped && !node.is_in_restart_loop)
 }
@@ -262,17 +262,18 @@ pub(crate) fn describe_start(document: &Document, diagnosis: &Diagnosis) -> Opti
     }
     let quoted = diagnosis.evidence.iter().find(|line| line.role == EvidenceRole::Decisive);
     let quoted_at = quoted.and_then(|line| line.time).map(ReportTimestamp::truncated_to_second);
+    let format = |at: ReportTimestamp| at.format_relative_to(document.end_time().unwrap_or(at));
     let (at, statement) = match death.filter(|_| diagnosis.tags.contains(&Tag::ServerDeath)) {
         Some(death) if death.is_noticed_death => (death.at?, "It was noticed at"),
         Some(death) => (death.at?, "The last sign of life was at"),
         None if diagnosis.source != Source::Log => return None,
+        // The earlier lines are those of a symptom, which can have had another cause.
         None if diagnosis.first_seen.map(ReportTimestamp::truncated_to_second) < quoted_at => {
-            (diagnosis.first_seen?, "The first sign was at")
+            return Some(format!("Logged at {}.", format(quoted?.time?)));
         }
         // A conclusion from several logs cites only the latest start, although earlier ones may have the same line.
         None => (diagnosis.first_seen?, if diagnosis.count > 1 { "First logged at" } else { "Logged at" }),
     };
-    let format = |at: ReportTimestamp| at.format_relative_to(document.end_time().unwrap_or(at));
     let (time, latest_start) = (format(at), diagnosis.latest.map(|(start, _)| start).filter(|_| death.is_none()));
     let again = match diagnosis.began.zip(latest_start) {
         Some((first, latest)) if latest - first > SAME_TIME_WINDOW => {

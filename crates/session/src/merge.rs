@@ -191,6 +191,8 @@ impl<'a> MergeSourceReader<'a> {
             }
             Some(prefix) => (MergeLineKind::Server(prefix.timestamp), prefix.timestamp),
             None if host_boot(text).is_some() => (MergeLineKind::Boot, self.current_metadata().envelope_time),
+            // A startup script and the agent of Pacemaker write no prefix, and can log long after the program that ran them.
+            None if self.follows_other_program => (MergeLineKind::OtherProgram, self.current_metadata().envelope_time),
             None => (MergeLineKind::Continuation, None),
         };
         self.second = self.second.max(timestamp.and_then(|timestamp| timestamp.time.with_nanosecond(0)));
@@ -386,10 +388,6 @@ impl<'a> LogMerger<'a> {
         }
         match line {
             MergeLineKind::Boot => return self.last_server_time.is_some(),
-            // The error of a startup script has no prefix, and follows the line with which systemd starts the service.
-            MergeLineKind::Continuation if self.open[index].follows_other_program => {
-                return !self.is_long_before_server_log(index) && self.matches_rule(index) && self.record_if_new(index);
-            }
             MergeLineKind::Continuation if self.open[index].keeps_record.is_none() => {
                 // The tail of a log can begin in the middle of a record. It is a duplicate if the following record is
                 // one.
@@ -424,7 +422,7 @@ impl<'a> LogMerger<'a> {
         let (text, time) = (self.open[index].current_line(), self.open[index].current_metadata().envelope_time);
         // Pacemaker names only the resource, which can have any name.
         let is_operation = text.starts_with(b"pacemaker-")
-            && ["Result of promote ", "Result of monitor ", "_promote_0 on "]
+            && ["Result of promote ", "Result of monitor ", "_promote_0 on ", "Disconnected from Corosync"]
                 .iter()
                 .any(|part| memchr::memmem::find(text, part.as_bytes()).is_some());
         let is_relevant =

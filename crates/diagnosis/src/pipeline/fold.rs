@@ -24,6 +24,9 @@ const CONFIRMED_CONFIDENCE: f64 = 0.99;
 /// Maximum confidence of a fault that its checks have refuted.
 const REFUTED_CONFIDENCE: f64 = 0.01;
 
+/// A refused connection is tried again every 1.5 seconds, so a start makes at least this many attempts to reach a peer.
+const MIN_ATTEMPTS_PER_START: u64 = 5;
+
 /// A root finding with the findings of other sources that belong to it. It becomes one diagnosis.
 pub(super) struct Fault<'a> {
     /// The stable id of the diagnosis.
@@ -327,11 +330,9 @@ fn fold_other_ends(faults: &mut Vec<Fault<'_>>) {
         };
         let (None, Some(at_fault)) = (&complaint.root.observed.node, &decided.root.observed.node) else { return false };
         let is_blamed_by_several = decided.root.is_open() && decided.root.observed.observed_by.len() > 1;
-        // A node also dials its own address. A complaint about the peer would have continued once that peer answered.
-        let ended = complaint.root.observed.latest.map(|(_, end)| end + SAME_EVENT_WINDOW);
+        // A node dials its own address once per start, but a peer again and again.
         let is_about_itself = decided.root.is_open()
-            && ended.is_some()
-            && ended < decided.root.observed.last_seen.map(ReportTimestamp::instant);
+            && complaint.root.observed.count * MIN_ATTEMPTS_PER_START <= decided.root.observed.count;
         let is_decided =
             decided.is_corrected || !decided.confirmations.is_empty() || is_blamed_by_several || is_about_itself;
         let is_same = failed.prerequisite().is_mutual && failed.overlaps(known) && complaint.confirmations.is_empty();

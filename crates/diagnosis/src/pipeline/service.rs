@@ -40,8 +40,7 @@ fn describe_absent_hosts(model: &ClusterModel<'_>) -> Option<String> {
 }
 
 fn describe_writes(model: &ClusterModel<'_>, document: &Document) -> Option<String> {
-    let is_down = document.cluster_outage.is_some_and(|outage| outage.to.is_none());
-    if is_down || !(document.is_open_failure() || raises_doubt_about_service(document)) {
+    if document.is_cluster_down() || !(document.is_open_failure() || raises_doubt_about_service(document)) {
         return None;
     }
     if let Some(survivor) = unseen_survivor_of_two(model, document) {
@@ -215,7 +214,7 @@ fn raises_doubt_about_service(document: &Document) -> bool {
     let was_synced = document.now.iter().any(|status| status.displayed_state() == OperationalState::Synced);
     let has_warning = document.verdict == Verdict::Warning && has_state(OperationalState::Synced);
     let lacks_member = has_state(OperationalState::Stopped) || has_state(OperationalState::Disconnected);
-    is_about_present && (has_warning || (was_synced && lacks_member))
+    is_about_present && (has_warning || document.has_unlogged_deaths() || (was_synced && lacks_member))
 }
 
 /// Says whether clients can write if no node is known to be Synced. A node without evidence of its own may still be.

@@ -529,6 +529,7 @@ impl<'a> ClusterEvents<'a> {
                 _ if donor == Some(joiner) || model.logs.iter().any(|log| has_taken_name(log, joiner)) => {}
                 TransferOutcome::Failed | TransferOutcome::NoDonor | TransferOutcome::JoinerLeft => {
                     let line = Moment::new(model.logs, log, timed.position());
+                    let joiner = model.node_that_copied_name(&model.logs[log], joiner).unwrap_or(joiner);
                     let event = ChainEvent::new(vec![joiner], Change::TransferFailed(transfer), line);
                     self.shared.push(ChainEvent { until: facts.ended, count, ..event });
                 }

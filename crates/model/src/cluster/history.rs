@@ -22,7 +22,7 @@ use replay::{NodeState, Replay};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::positions::FinalPosition;
+use super::positions::{FinalPosition, LoggedPosition};
 use super::{Basis, ClusterModel, Moment};
 use crate::facts::LogFact;
 use crate::identity::id::{first_group, is_nil_uuid};
@@ -65,6 +65,9 @@ pub struct DataHistory {
     pub losses: Vec<Loss>,
     /// The primary components that no member survived, oldest first.
     pub crashes: Vec<TotalCrash>,
+    /// The last member of a stopped cluster and its position at its shutdown, if its files have been replaced by an older
+    /// copy since, and no other node is known to have its transactions.
+    pub replaced_last_member: Option<(String, LoggedPosition)>,
     /// The reasons why the evidence cannot rule out a further loss.
     pub doubts: Vec<Doubt>,
     /// The lines at which doubts arose. A doubt that is not listed applies to the whole period.
@@ -360,7 +363,8 @@ impl DataHistory {
         let risks = self.nodes.iter().filter_map(|node| self.risk(node));
         let otherwise = if self.doubts.is_empty() { DataAnswer::NoneLost } else { DataAnswer::Unknown };
         let losses = self.losses.iter().map(Loss::answer).chain(self.crashes.iter().map(TotalCrash::answer));
-        risks.chain(losses).fold(otherwise, DataAnswer::min)
+        let replacement = self.replaced_last_member.as_ref().map(|_| DataAnswer::MayBeLost);
+        risks.chain(losses).chain(replacement).fold(otherwise, DataAnswer::min)
     }
 
     /// Returns [`DataAnswer::AboutToBeLost`] or [`DataAnswer::MayDiffer`] if the node's data is at risk now.
@@ -442,6 +446,7 @@ impl ClusterModel<'_> {
         let mut history = replay.finish(main_view, sides, &with_file);
         self.add_unlogged_evidence(cluster, saved, &mut history);
         self.add_discarded_history(&mut history);
+        history.replaced_last_member = self.replaced_last_member(&history);
         history
     }
 

@@ -25,6 +25,19 @@ impl ClusterModel<'_> {
         node.has_user_databases() == Some(false) && self.has_never_had_state(node)
     }
 
+    /// Returns whether the log of a node begins with its installation, and no log or state file shows it in a cluster since.
+    pub(super) fn has_never_joined(&self, node: &NodeHistory<'_>) -> bool {
+        let is_installed = |log: &Log| {
+            !log.identity.was_in_primary
+                && log.processes.iter().any(|process| process.is_unused)
+                && log.last_process().is_some_and(|last| last.availability.has_dialed_peers)
+        };
+        let mut saved = self.saved_positions.iter().filter(|saved| saved.node == node.name);
+        self.log_of(node).is_some_and(is_installed)
+            && node.primary_entries.is_empty()
+            && saved.all(|saved| &*saved.gtid.uuid == NIL_STATE_UUID)
+    }
+
     /// Returns whether a node has databases that no cluster is known to have given it. An SST would delete them.
     pub(super) fn has_data_of_its_own(&self, node: &NodeHistory<'_>) -> bool {
         // A server that runs without Galera takes writes, and only a listing can show that it has had none.

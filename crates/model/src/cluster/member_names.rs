@@ -65,6 +65,12 @@ impl<'a> ClusterModel<'a> {
         })
     }
 
+    /// Returns the real name of a node without a current log that `log` has seen join under the `name` of another member.
+    pub fn node_that_copied_name(&self, log: &Log, name: &str) -> Option<&'a str> {
+        let mut ids = log.identity.namesakes.iter().filter(|(id, _)| self.names.name_of_id(log, id) == Some(name));
+        ids.find_map(|(id, _)| self.misnamed_members.get(&(log.cluster, first_group(id))).copied())
+    }
+
     /// Returns the host from which a peer last saw the node connect, whatever address the node itself advertises.
     pub fn address_seen_by_peers(&self, node: &NodeHistory<'_>) -> Option<&'a str> {
         self.names.last_host(node.cluster, node.name).filter(|host| is_specific_host(host))

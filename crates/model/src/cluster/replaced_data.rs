@@ -7,6 +7,7 @@
 use chrono::{DateTime, TimeDelta};
 use galera_rca_log::parse::event::Gtid;
 
+use super::history::DataHistory;
 use super::positions::LoggedPosition;
 use super::{Basis, ClusterModel, Moment, NodeHistory};
 use crate::ids::logs_with_ids;
@@ -47,8 +48,19 @@ impl ClusterModel<'_> {
         is_older.then_some(OlderData { shutdown, seqno })
     }
 
-    /// Returns the highest seqno that a recovery has read from the data of a stopped or waiting node, and the lower position
-    /// that the last one has read. Recovered data is durable, so it has been replaced in between.
+    /// Returns the value of [`DataHistory::replaced_last_member`].
+    pub(super) fn replaced_last_member(&self, history: &DataHistory) -> Option<(String, LoggedPosition)> {
+        let nodes = self.data_nodes_of(history.cluster).filter(|_| !history.is_running);
+        let mut last_members = nodes.filter(|node| self.was_last_data_node(node.log.as_slice()));
+        let (name, older) = last_members.find_map(|node| Some((node.name, self.older_data(node)?)))?;
+        // The last seqno may only be the view in which the other member has left.
+        let last_transaction = Some(older.shutdown.gtid.seqno.saturating_sub(1));
+        let has_copy = history.nodes.iter().any(|other| other.name != name && other.exact_seqno() >= last_transaction);
+        (!has_copy).then(|| (name.to_owned(), older.shutdown))
+    }
+
+    /// Returns the highest seqno that `--wsrep-recover` has reported for a node, and the position that it has reported last,
+    /// if that is lower. Recovered data is durable, so the files have been replaced in between.
     pub fn decreased_position(&self, node: &NodeHistory<'_>) -> Option<(i64, LoggedPosition)> {
         let (position, _) = self.own_final_position(node.log.as_slice());
         let (highest, last) = position.recovered.zip(position.stored)?;

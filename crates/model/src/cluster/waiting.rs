@@ -29,6 +29,8 @@ pub struct RecoveryWait<'a> {
     pub view: Option<&'a EvidenceLine>,
     /// The latest connection attempt that timed out, if any did since the node's last view.
     pub timeout: Option<&'a EvidenceLine>,
+    /// Whether the host of any peer has refused a connection.
+    pub was_refused: bool,
     /// The members of the saved view that are not connected, sorted by name.
     pub missing: Vec<MissingMember<'a>>,
     /// The names of all members of the saved view.
@@ -200,7 +202,16 @@ impl<'a> ClusterModel<'a> {
             missing.sort_by_key(|member| member.name);
             let outsiders = unmatched.into_iter().map(|id| self.member_name(log, id)).collect();
             let (start, view, timeout) = (&record.start, record.view.as_ref(), record.timeout.as_ref());
-            waits.push(RecoveryWait { log: id, start, view, timeout, missing, members, outsiders });
+            waits.push(RecoveryWait {
+                log: id,
+                start,
+                view,
+                timeout,
+                was_refused: record.was_refused,
+                missing,
+                members,
+                outsiders,
+            });
         }
         waits
     }

@@ -9,7 +9,7 @@
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
-use chrono::NaiveDateTime;
+use chrono::{NaiveDateTime, SubsecRound, Timelike};
 use smallvec::SmallVec;
 
 use super::union_find::UnionFind;
@@ -129,7 +129,11 @@ fn differences(
         times[number as usize] = Some(clock.correct(anchor.time));
     }
     let difference = |(anchor, &number): (&&ClockAnchor, &u32)| {
-        let (own, other) = (anchor.time, times[number as usize]?);
+        let (mut own, mut other) = (anchor.time, times[number as usize]?);
+        // garbd logs milliseconds and the server does not. The missing digits are no difference between their clocks.
+        if own.nanosecond() == 0 || other.nanosecond() == 0 {
+            (own, other) = (own.trunc_subsecs(0), other.trunc_subsecs(0));
+        }
         Some((own, if own == other { 0.0 } else { other.signed_duration_since(own).as_seconds_f64() }))
     };
     let mut offsets: Vec<_> = own.0.iter().zip(own.1).filter_map(difference).collect();
@@ -264,6 +268,14 @@ mod tests {
         assert!(clocks[0].segments.iter().all(|segment| segment.offset_seconds == 0.0));
         assert_eq!(clocks[1].correct(at(3750)), at(150));
         assert!(clocks[1].segments[0].spread_seconds <= 1.0);
+    }
+
+    #[test]
+    fn milliseconds_of_one_log_are_no_offset() {
+        let server = log(&[("a", 100), ("b", 200)]);
+        let mut arbitrator = server.clone();
+        arbitrator.iter_mut().for_each(|anchor| anchor.time += chrono::TimeDelta::milliseconds(600));
+        assert!(aligned(&[server.clone(), server, arbitrator]).iter().all(ClockCorrection::is_zero));
     }
 
     #[test]

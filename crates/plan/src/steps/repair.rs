@@ -7,15 +7,31 @@ use galera_rca_rules::schema::{CaptureType, Risk};
 use galera_rca_rules::tables::RunbookStage;
 use galera_rca_rules::tables::platform::Operation;
 
-use super::Steps;
+use super::{Steps, list};
 use crate::shell::{Shell, paths};
 use crate::{Action, NodeRole, Step};
 use galera_rca_text::fill::CommandValues;
 
 impl Steps<'_> {
+    /// Returns a sentence, after a space, with the paths at which the option file of stopped containers can be edited.
+    fn describe_files_on_host(self, repair: &Repair) -> Option<String> {
+        let (Change::SetOption(OptionEdit { file, .. })
+        | Change::ChooseValue { file, .. }
+        | Change::RenameGroup { file, .. }
+        | Change::AddGroupHeader { file }) = &repair.change
+        else {
+            return None;
+        };
+        let mut sources =
+            Vec::from_iter(repair.nodes.iter().filter_map(|node| self.shell(node).host.bind_mount_source(file)));
+        sources.dedup();
+        (!sources.is_empty()).then(|| format!(" The file is mounted from {}.", list(&sources)))
+    }
+
     pub(crate) fn repair(self, repair: &Repair, stage: RunbookStage) -> Step {
         let (change, shell) = (&repair.change, self.shell(repair.nodes.first().map_or("", String::as_str)));
-        let step = Step::new(stage, Action::Fix, change.describe()).on(NodeRole::Faulty, &repair.nodes);
+        let text = change.describe() + &self.describe_files_on_host(repair).unwrap_or_default();
+        let step = Step::new(stage, Action::Fix, text).on(NodeRole::Faulty, &repair.nodes);
         let step = Step { repair: Some(repair.clone()), paste: change.paste().to_owned(), risk: Risk::Low, ..step };
         let changing = |step: Step, operation, check, values: CommandValues| {
             step.then(&shell, operation, values.clone()).chained().printing(&shell, check, "", values, "changed")

@@ -144,8 +144,8 @@ pub(super) fn describe_idle_pacemaker(document: &Document) -> Option<String> {
     names.retain(|name| of_agent.iter().all(|found| !found.node.contains(name)));
     if document.has_every_node_left() && names.len() == nodes.len() {
         return Some(
-            "All servers were stopped in order, and Pacemaker has started none again. Unless it is about to, the resource \
-             was probably disabled. Bans, standby or a stop of Pacemaker look the same; pcs status shows which."
+            "All servers were stopped in order, and Pacemaker has started none again. If no restart is in progress, the \
+             resource was probably disabled. Bans, standby or a stop of Pacemaker look the same; pcs status shows which."
                 .to_owned(),
         );
     }
@@ -174,7 +174,7 @@ pub(super) fn describe_unlogged_deaths(document: &Document) -> Option<String> {
     let silent =
         document.now.iter().filter(|node| node.missed_loss.is_some() && node.available_state_at_log_end().is_some());
     let names = Vec::from_iter(silent.map(|node| node.node.as_str()));
-    (!names.is_empty() && document.is_open_failure() && document.has_only_logs()).then(|| {
+    (!names.is_empty() && document.has_only_logs()).then(|| {
         format!(
             "{} stopped logging without a shutdown, as after a power loss, a kill or a freeze.",
             format_name_list(&names)

@@ -483,8 +483,8 @@ impl<'a> FirstScreen<'a> {
         let is_at_risk = document.diagnoses.iter().any(|diagnosis| diagnosis.effect == Some(Effect::DataAtRisk));
         let answer = of_incident.map(|data| data.answer).or(document.data.as_ref().map(|data| data.answer));
         if !is_at_risk && matches!(answer, Some(DataAnswer::NoneLost | DataAnswer::Unknown)) {
-            let may_all_have_died = document.now.iter().any(|node| node.missed_loss.is_some());
-            let text = if may_all_have_died { POSSIBLE_LOSS_IN_CRASH } else { "No sign of a loss so far." };
+            let text =
+                if document.has_unlogged_deaths() { POSSIBLE_LOSS_IN_CRASH } else { "No sign of a loss so far." };
             self.layout.add_text("DATA", if is_urgent { Fact } else { Explanation }, text);
         }
     }
@@ -509,7 +509,11 @@ impl<'a> FirstScreen<'a> {
     /// Adds a read-only command, how to fill in its missing values, and how to interpret its output.
     fn add_check(&mut self, check: &DiagnosisCheck) {
         let markers = Vec::from_iter(check.missing.iter().map(|name| format!("<{name}>")));
-        let hint = if markers.is_empty() { String::new() } else { format!(" (replace {})", markers.join(", ")) };
+        let hint = match markers[..] {
+            [] if check.node_variants.is_empty() => String::new(),
+            [] => " (adapt the names)".to_owned(),
+            _ => format!(" (replace {})", markers.join(", ")),
+        };
         let lead_in = format!("On {}{hint}:", describe_location(&check.on));
         self.layout.add("CHECK", Fact, Paragraph::command(&lead_in, &check.run));
         self.layout.add_text("CHECK", Explanation, check.confirmation());
@@ -658,8 +662,10 @@ impl<'a> FirstScreen<'a> {
                 self.layout.add("NOTE", Stock, Paragraph::command(&lead_in, &node.run));
             }
         }
-        let mut signs = document.now.iter().filter(|node| node.own_log).map(|node| node.alive).peekable();
-        if !has_headline && signs.peek().is_some() && signs.all(|sign| sign == Some(Liveness::Peer)) {
+        let signs = Vec::from_iter(document.now.iter().filter(|node| node.own_log).map(|node| node.alive));
+        let are_all_in_service = document.now.iter().all(|node| node.displayed_state().is_available());
+        let is_unconfirmed = |sign: &Option<Liveness>| sign.map_or(are_all_in_service, |sign| sign == Liveness::Peer);
+        if !has_headline && signs.len() > 1 && signs.iter().all(is_unconfirmed) {
             let note = "The present state is not confirmed: a later kill or power failure of all nodes leaves no line. If \
                         clients fail, check that the servers are running, and run galera-rca collect before any bootstrap.";
             self.layout.add_text("NOTE", Explanation, note);

@@ -166,7 +166,10 @@ impl<'a> Causality<'a> {
         // The peers know a joiner by its present wsrep_node_name, which may have been copied from another node.
         let log = &self.model.logs()[self.rule_matches[cause].log];
         let is_own_transfer = at_fault.contains(log.name()) && self.rule(cause).is_some_and(|rule| rule.transfer);
-        let is_alias = |name: &str| is_own_transfer && log.identity.own_names().any(|own| own.value == name);
+        let is_alias = |name: &str| {
+            (is_own_transfer && log.identity.own_names().any(|own| own.value == name))
+                || self.model.node_that_copied_name(log, name).is_some_and(|node| at_fault.contains(node))
+        };
         let takes_part = |name: &str| at_fault.contains(name) || parties.contains(&Some(name)) || is_alias(name);
         let observer = self.observer(effect);
         if takes_part(observer) {

@@ -377,6 +377,11 @@ impl<'a> FaultScope<'a> {
         node: &NodeHistory<'_>,
         faults: &[FaultScope<'_>],
     ) -> Option<Moment> {
+        // Each start logs its cluster name, even if it fails before a peer can reject that. Collected files decide on their own.
+        let is_name_refused = self.rule.blame == Blame::Peer && self.rule.subject == "wsrep_cluster_name";
+        if is_name_refused && model.saved_positions().is_empty() && model.wrong_cluster_name(node).is_some() {
+            return None;
+        }
         let (log_id, log) = node.log.zip(model.log_of(node))?;
         let stage =
             |process: &ServerProcess| (process.provider_loaded.is_some(), !process.availability.awaits_first_primary);

@@ -373,7 +373,9 @@ fn write(model: &ClusterModel<'_>, link: &Link<'_>) -> KeyEvent {
         0 | 1 => String::new(),
         _ if has_details => format!(" (the first of {count} times)"),
         // Further ones may be told as failed starts.
-        _ if matches!(event.change, Change::Crashed | Change::Unreachable { .. }) => format!(" ({count}+ times)"),
+        _ if matches!(event.change, Change::Crashed | Change::Left | Change::Unreachable { .. }) => {
+            format!(" ({count}+ times)")
+        }
         _ => format!(" ({count} times)"),
     };
     let lost_seqnos = match &event.change {

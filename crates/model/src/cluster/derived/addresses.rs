@@ -52,26 +52,33 @@ fn loopback_addresses(model: &ClusterModel<'_>) -> Vec<DerivedEvent> {
 }
 
 /// Returns an event for each server that has not joined, and whose cluster name is not that of the last primary component.
-/// If no node has that name any more, the cluster is being renamed.
 fn other_cluster_names(model: &ClusterModel<'_>) -> Vec<DerivedEvent> {
     let mut events = Vec::new();
-    let is_in_use =
-        |name: &&str| model.logs().iter().any(|log| log.facts.get(LogFact::ClusterName).is_none_or(|own| own == *name));
-    let Some(expected) = model.last_cluster_name().filter(is_in_use) else { return events };
-    for node in model.data_nodes_of(ClusterId::MAIN).filter(|node| !node.is_serving()) {
+    for node in model.data_nodes_of(ClusterId::MAIN) {
         let Some((id, log)) = node.log.zip(model.log_of(node)) else { continue };
+        let Some((name, expected)) = model.wrong_cluster_name(node) else { continue };
         let Some((phase, line)) = log.last_connection_attempt.clone() else { continue };
-        let Some(name) = log.facts.get(LogFact::ClusterName).filter(|name| *name != expected) else { continue };
-        let mut members = model.nodes().filter(|other| other.is_serving()).filter_map(|member| model.log_of(member));
-        if members.any(|member| member.facts.get(LogFact::ClusterName) == Some(name)) {
-            continue;
-        }
         if log.process(phase.process).is_some_and(|process| process.availability.awaits_first_primary) {
             let event = Event::OtherClusterName { group: name.into(), expected: expected.into() };
             events.push(DerivedEvent { log: id, phase, line, event, occurrence: Occurrence::AtLine });
         }
     }
     events
+}
+
+impl ClusterModel<'_> {
+    /// Returns the cluster name with which a node that is out of service was last started, and that of the last primary
+    /// component, if they differ. Returns `None` if the cluster is being renamed: no node has the old name any more, or a
+    /// member has the new one.
+    pub fn wrong_cluster_name(&self, node: &NodeHistory<'_>) -> Option<(&str, &str)> {
+        let own = self.log_of(node).filter(|_| !node.is_serving())?.facts.get(LogFact::ClusterName)?;
+        let expected = self.last_cluster_name().filter(|expected| *expected != own)?;
+        let is_in_use =
+            self.logs().iter().any(|log| log.facts.get(LogFact::ClusterName).is_none_or(|name| name == expected));
+        let mut members = self.nodes().filter(|other| other.is_serving()).filter_map(|member| self.log_of(member));
+        let is_adopted = members.any(|member| member.facts.get(LogFact::ClusterName) == Some(own));
+        (is_in_use && !is_adopted).then_some((own, expected))
+    }
 }
 
 /// Returns an event for each member that accepts plaintext, while another one accepts only TLS.

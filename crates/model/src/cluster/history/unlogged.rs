@@ -142,6 +142,8 @@ impl ClusterModel<'_> {
                 continue;
             } else if let Some(reason) = compare_with_snapshots(saved_position(saved, node.name), &members) {
                 history.mark_unique(node.name, reason, true);
+            } else if self.has_never_joined(node) {
+                continue;
             } else if lacks_last_member && (is_corroborated || self.was_last_member(node)) {
                 history.mark_unique(node.name, Reason::AheadOfCluster, false);
             } else if has_left_while_running(node) {

@@ -83,7 +83,12 @@ impl<'a> QuorumAnswers<'a> {
             moments.any(|moment| non_primary.iter().any(|span| contains(*span, moment)))
                 || (rule.severity >= Severity::Error && self.has_removed_member(diagnosis, lines, loss))
         };
-        if let Some(loss) = self.losses.iter().rfind(is_related) {
+        // A member that had died before the last primary view has no part in the arithmetic.
+        let is_death = diagnosis.node_known && diagnosis.tags.contains(&Tag::ServerDeath);
+        let counts_node = |loss: &&QuorumLoss<'_>| {
+            !is_death || loss.members.iter().any(|member| diagnosis.node.contains(&sanitize(member.voter.name)))
+        };
+        if let Some(loss) = self.losses.iter().filter(counts_node).rfind(is_related) {
             append_loss(diagnosis, loss);
         }
         let waiting = tagged(&[Tag::WaitsForSavedView]);

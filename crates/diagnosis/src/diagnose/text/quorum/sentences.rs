@@ -23,21 +23,25 @@ pub(crate) fn quorum_loss(loss: &QuorumLoss<'_>) -> String {
     let voters = || loss.members.iter().map(|member| member.voter);
     let are_defaults = voters().all(|voter| voter.weight() == 1)
         && voters().any(|voter| voter.known_weight.is_none() && !voter.is_arbitrator);
-    let assumption = if are_defaults { "At default weights, " } else { "" };
-    let share = format!("{assumption}{names} had a weight of {weight} out of {total}");
+    // The logs do not show a weight that an option file sets, but they do show the number of members.
+    let share = match are_defaults {
+        true => format!("{names} {} {weight} of {total} members", by_number(weight as usize, "was", "were")),
+        false => format!("{names} had a weight of {weight} out of {total}"),
+    };
     let mut sentences = vec![match &loss.kind {
         _ if are_weights_wrong => {
             format!("Of the {} members, {names} remained.", loss.members.len())
         }
         LossKind::EvenSplit => format!("{share}, but quorum requires more than half."),
         LossKind::Disagreement(_) => format!("{share}, which is a majority."),
+        _ if are_defaults => format!("{share}, too few for quorum."),
         _ => format!("{share}, too little for quorum."),
     }];
     let fates: BTreeSet<Fate> =
         loss.members.iter().map(|member| member.fate).filter(|fate| *fate != remaining).collect();
     for fate in fates {
         let (names, outcome) = (group_name(loss, fate), describe_fate(fate, loss.members_with(fate).count()));
-        sentences.push(if are_weights_wrong || fate == Fate::LeftGracefully {
+        sentences.push(if are_weights_wrong || are_defaults || fate == Fate::LeftGracefully {
             format!("{names} {outcome}.")
         } else {
             format!("{names}, with weight {}, {outcome}.", loss.weight_of(fate))
@@ -167,6 +171,9 @@ pub(super) fn recovery_wait(wait: &RecoveryWait<'_>, node: Option<&str>) -> Stri
         let state = match absence {
             Absence::Down => by_number(count, "is down", "are down"),
             Absence::Unreachable => by_number(count, "was last seen running", "were last seen running"),
+            Absence::Unknown if wait.timeout.is_some() && !wait.was_refused => {
+                "cannot be reached: connections time out, as with a blocked port 4567, a frozen server or a host that is off"
+            }
             Absence::Unknown => "may be down or unreachable",
         };
         clauses.push(format!("{names}, which {state}"));
