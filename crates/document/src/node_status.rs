@@ -159,7 +159,9 @@ impl NodeStatus {
             .since
             .filter(|_| !is_unknown)
             .map(|since| end.map_or_else(|| since.format_date_time(), |end| since.format_relative_to(end)));
-        let bound = if self.may_have_begun_earlier { " or earlier" } else { "" };
+        // The view without an unreachable node is installed some seconds after its last message.
+        let bound =
+            if self.may_have_begun_earlier || self.state == OperationalState::Unreachable { " or earlier" } else { "" };
         let since = time.map_or_else(String::new, |time| format!(" {preposition} {time}{bound}"));
         format!("{}{since}{}", self.state_name(), parenthesized(&self.qualifier()))
     }
@@ -169,7 +171,7 @@ impl NodeStatus {
     pub fn describe_last_sighting(&self, end: Option<ReportTimestamp>) -> Option<String> {
         let without_quorum = self.last_state.filter(|last| !self.own_log && *last == OperationalState::NonPrimary);
         let last = self.state_seen_by_peer().or(without_quorum)?.display_parts().0;
-        let time = self.since.map(|at| format!(" at {}", at.format_relative_to(end.unwrap_or(at))));
+        let time = self.since.map(|at| format!(" around {}", at.format_relative_to(end.unwrap_or(at))));
         Some(format!("state unknown (no log; a peer saw it {last}{})", time.unwrap_or_default()))
     }
 

@@ -525,7 +525,7 @@ impl Planner<'_> {
         };
         let looping: Vec<Node> = self.select(|node| is_looping(node) && !self.has_planned(Action::Stop, node));
         for node in looping {
-            let reason = ", because it fails to start and may keep restarting automatically";
+            let reason = ", so that no further start fails during the repair";
             let mut step = steps.stop_starting(&node, RunbookStage::Isolate, reason);
             if node.condition == Condition::Joining {
                 step = step
@@ -1219,8 +1219,8 @@ impl Planner<'_> {
         let is_left_behind = |node: &Node| node.condition == Condition::Unknown && node.is_missing_from_cluster;
         for node in self.select(is_left_behind) {
             let text = format!(
-                "Check {}, which is not in the running cluster and may have newer data. Do not start it yet: \
-                 `galera-rca runbook` with its files rejoins it.",
+                "Check {}, which is not in the running cluster. If it is down, do not start it yet: \
+                 `galera-rca runbook` with its files checks for newer data, and plans its rejoin.",
                 node.name
             );
             let step = Step::new(RunbookStage::Rejoin, Action::Protect, text).on(NodeRole::Joiner, &[node.name]);
@@ -1488,7 +1488,7 @@ fn describe_nodes(nodes: &[Node]) -> String {
         (Condition::Detached, "running outside the cluster"),
         (Condition::Joining, "starting"),
         (Condition::Down, "down"),
-        (Condition::Unreachable, "not in the cluster"),
+        (Condition::Unreachable, "out of contact with the others"),
         (Condition::Unknown, "in an unknown state"),
     ];
     let mut sentences = Vec::new();

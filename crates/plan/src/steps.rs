@@ -467,7 +467,7 @@ impl<'a> Steps<'a> {
 
     pub(crate) fn stop_arbitrator(self, node: &Node) -> Step {
         let shell = self.shell(&node.name);
-        let text = "Stop garbd. It would keep the old primary component alive, and never join the new one.";
+        let text = "Stop garbd. If it runs, it could stay in the old component, and never join the new one.";
         let step =
             Step::new(Rejoin, Action::Stop, text).outlined("Stop garbd on {nodes}.").on_node(NodeRole::Member, node);
         let step = step.performing(&shell, Operation::Stop, Risk::Low);

@@ -169,7 +169,12 @@ pub(crate) fn describe_outage(document: &Document) -> Option<String> {
         }
         Some(_) if seconds == 0 => format!("The whole cluster was briefly unavailable at {start}."),
         Some(to) => {
-            format!("The whole cluster was unavailable for {duration} ({start} to {}).", to.format_relative_to(from))
+            let has_earlier = document.incidents.iter().filter(|other| !other.cluster_outages.is_empty()).count() > 1;
+            let last = if has_earlier { " last" } else { "" };
+            format!(
+                "The whole cluster was{last} unavailable for {duration} ({start} to {}).",
+                to.format_relative_to(from)
+            )
         }
         None if seconds >= MIN_ONGOING_OUTAGE_SECONDS => {
             format!("The whole cluster has been unavailable for at least {duration}, since {start}.")
@@ -264,12 +269,12 @@ pub(crate) fn describe_start(document: &Document, diagnosis: &Diagnosis) -> Opti
     let quoted_at = quoted.and_then(|line| line.time).map(ReportTimestamp::truncated_to_second);
     let format = |at: ReportTimestamp| at.format_relative_to(document.end_time().unwrap_or(at));
     let (at, statement) = match death.filter(|_| diagnosis.tags.contains(&Tag::ServerDeath)) {
-        Some(death) if death.is_noticed_death => (death.at?, "It was noticed at"),
+        Some(death) if death.is_noticed_death => (death.at?, "It had happened by"),
         Some(death) => (death.at?, "The last sign of life was at"),
         None if diagnosis.source != Source::Log => return None,
-        // The earlier lines are those of a symptom, which can have had another cause.
+        // The first of the earlier lines may be a symptom with another cause, so its time is not given.
         None if diagnosis.first_seen.map(ReportTimestamp::truncated_to_second) < quoted_at => {
-            return Some(format!("Logged at {}.", format(quoted?.time?)));
+            return Some(format!("Logged at {}, after earlier signs.", format(quoted?.time?)));
         }
         // A conclusion from several logs cites only the latest start, although earlier ones may have the same line.
         None => (diagnosis.first_seen?, if diagnosis.count > 1 { "First logged at" } else { "Logged at" }),

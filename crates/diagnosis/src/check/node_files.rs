@@ -210,7 +210,7 @@ impl NodeFiles {
         observed.extend(pacemaker::findings(model));
         for gap in self.gaps.iter().filter(|gap| gap.finding().is_none() && !gap.is_server_stopped()) {
             missing.push(MissingEvidence {
-                what: printable(format!("the files that could not be collected from {}", gap.node).as_bytes()),
+                what: printable(format!("what could not be collected from {}", gap.node).as_bytes()),
                 why: printable(gap.text.as_bytes()),
             });
         }

@@ -301,7 +301,7 @@ fn describe_missing_cause(group: &[FailingMember<'_>]) -> &'static str {
     if lacks_logs && group[0].status.state == OperationalState::Disconnected {
         "The other members saw an orderly departure, as in a shutdown, and no return."
     } else if lacks_logs {
-        "Only the logs of other members were given, so the cause is uncertain."
+        "Only other members have a log in the input, so the cause is uncertain."
     } else if group[0].status.state == OperationalState::Stopped {
         "The logs show no later start."
     } else if group.iter().all(|member| has_died_unnoticed(member.node)) {

@@ -248,7 +248,7 @@ impl<'a> ClusterEvents<'a> {
                 }
                 // garbd closes its connection after a failed start too.
                 (OperationalState::Disconnected, _)
-                    if index > 0 && node.log.is_some() && is_exit(&intervals[index - 1]) =>
+                    if node.log.is_some() && has_not_joined_since_exit(node, &intervals[..index]) =>
                 {
                     continue;
                 }
@@ -374,7 +374,12 @@ impl<'a> ClusterEvents<'a> {
     /// Returns the line to cite for a death at an unknown time, with the time at which the server last logged anything.
     fn last_line_before(&self, node: &NodeHistory<'_>, death: &StateInterval) -> Option<Moment> {
         if !death.start.is_after_log() {
-            return Some(death.start);
+            // The interval begins at the line of the next start.
+            let last_output = self.model.process_of(death).and_then(ServerProcess::last_output);
+            return Some(Moment {
+                position: last_output.map_or(death.start.position, |line| line.position),
+                ..death.start
+            });
         }
         let last = node.intervals.iter().rfind(|interval| !interval.start.is_after_log())?.start;
         // The lines after a boot or an exit are those of other programs.
@@ -601,6 +606,13 @@ fn has_taken_name(log: &Log, name: &str) -> bool {
 
 fn is_exit(interval: &StateInterval) -> bool {
     interval.state.has_ended() || interval.state == OperationalState::Stopping
+}
+
+/// Returns whether `intervals` end with an exit, or with a later start that has never reached a primary component.
+fn has_not_joined_since_exit(node: &NodeHistory<'_>, intervals: &[StateInterval]) -> bool {
+    let last_entry = node.primary_entries.iter().filter_map(|entry| entry.at).max();
+    intervals.last().is_some_and(is_exit)
+        || intervals.iter().any(|interval| is_exit(interval) && interval.start.at > last_entry)
 }
 
 /// Returns whether the peers saw a node leave gracefully before its server was found not to run. It has then not died.

@@ -224,8 +224,11 @@ pub(crate) fn record_error(log: &mut Log, position: LinePosition, text: &[u8]) {
 /// Turns the seqno that Pacemaker's agent has recovered into a position. The agent omits the state UUID, which is known only
 /// if the server was in service until it died.
 pub(super) fn complete_agent_position(log: &Log, event: &mut Event) {
+    // The agent also reports a position beside a joiner that has survived its stop.
+    let has_died =
+        |last: &ServerProcess| last.ending != ProcessEnding::Shutdown && (last.has_ended() || last.absence.is_some());
     if let Event::AgentPosition { seqno: seqno @ 1.. } = *event
-        && log.processes.last().is_some_and(|last| last.synced && last.ending != ProcessEnding::Shutdown)
+        && log.processes.last().is_some_and(|last| last.synced && has_died(last))
         && let Some(uuid) = log.facts.get(LogFact::StateUuid)
     {
         *event = Event::RecoveredPosition { uuid: uuid.into(), seqno };

@@ -299,7 +299,7 @@ impl Planner<'_> {
         };
         let mut first = vec![notice];
         if self.planned.iter().any(|step| starts_or_stops(step) || step.stage == RunbookStage::Verify) {
-            let release = steps.release_resource();
+            let release = steps.release_resource(false);
             // Pacemaker kills a server that does not stop in time, so a frozen one is resumed first.
             let is_frozen =
                 |name: &String| self.state.nodes.iter().any(|node| node.name == *name && node.may_be_frozen());

@@ -422,8 +422,8 @@ impl Steps<'_> {
     }
 
     /// Lets Pacemaker act on the resource again, after a ban of each server that only a later step may start. Returns
-    /// `None` if nothing keeps it from acting.
-    pub(crate) fn release_resource(self) -> Option<Step> {
+    /// `None` if nothing keeps it from acting. `is_none_primary` means that earlier steps have checked that on all nodes.
+    pub(crate) fn release_resource(self, is_none_primary: bool) -> Option<Step> {
         const RELEASES: [(Hold, Operation, &str); 4] = [
             (
                 Hold::ClusterMaintenance,
@@ -442,7 +442,7 @@ impl Steps<'_> {
                 let is_out = matches!(node.condition, Condition::Down | Condition::NonPrimary)
                     || node.was_dropped
                     || node.may_be_frozen();
-                is_out && !node.are_holds_known && !node.is_in_bootstrap_loop
+                (is_out || is_none_primary) && !node.are_holds_known && !node.is_in_bootstrap_loop
             });
         let (mut releases, mut changes, mut held) = (Vec::new(), Vec::new(), None);
         for (hold, operation, change) in RELEASES {
@@ -460,11 +460,12 @@ impl Steps<'_> {
             changes.join(" and ")
         };
         releases.dedup();
-        let outside = nodes.iter().filter(|node| !node.condition.is_member() && node.condition != Condition::Unknown);
+        let is_outside = |node: &&Node| !node.condition.is_member() && node.condition != Condition::Unknown;
+        let outside = nodes.iter().filter(|node| is_none_primary || is_outside(node));
         let banned_nodes = outside.clone().map(|node| node.name.clone()).collect();
         let bans = outside.flat_map(|node| self.shell(&node.name).commands(Operation::Ban));
-        let text = "Let Pacemaker manage the resource again, unless somebody is still working on the cluster. The servers \
-                    that are out of service stay stopped until their own steps.";
+        let text = "Let Pacemaker manage the resource again, unless somebody is still working on the cluster. Bans keep the \
+                    servers that are out of service stopped until their own steps.";
         let step = Step::new(Isolate, Action::Fix, text)
             .summarized(format!("Ban the stopped servers, and then {changes}."))
             .on_node(NodeRole::Member, held?);

@@ -251,6 +251,9 @@ impl<'a> FirstScreen<'a> {
         let bound = match event.kind {
             EventKind::Kill if event.is_noticed_death => "by ",
             EventKind::Kill => "after ",
+            // The view that shows the loss follows some seconds later.
+            EventKind::Unreachable if event.count == 1 => "by ",
+            _ if event.count > 1 => "from ",
             _ => "",
         };
         let is_one_failure =
@@ -470,7 +473,8 @@ impl<'a> FirstScreen<'a> {
             return;
         }
         if let Some((at, loss)) = document.data.as_ref().and_then(|data| data.recent_loss(document.end_time()?)) {
-            let text = format!("In an earlier incident, at {}: {}", self.format_time(at), loss.text);
+            let text =
+                format!("{} That was in an earlier incident, and was noticed at {}.", loss.text, self.format_time(at));
             return self.layout.add_text("DATA", Fact, text);
         }
         if is_urgent && items().any(|item| matches!(item.action, Action::Decide | Action::StopWrites)) {
@@ -485,6 +489,9 @@ impl<'a> FirstScreen<'a> {
         if !is_at_risk && matches!(answer, Some(DataAnswer::NoneLost | DataAnswer::Unknown)) {
             let text =
                 if document.has_unlogged_deaths() { POSSIBLE_LOSS_IN_CRASH } else { "No sign of a loss so far." };
+            let only_copy =
+                document.only_serving_node().map(|node| format!(" New writes exist only on {}.", node.node));
+            let text = format!("{text}{}", only_copy.unwrap_or_default());
             self.layout.add_text("DATA", if is_urgent { Fact } else { Explanation }, text);
         }
     }
@@ -622,7 +629,7 @@ impl<'a> FirstScreen<'a> {
         summaries.dedup();
         let count = summaries.len();
         for (index, summary) in summaries.into_iter().take(MAX_LISTED).enumerate() {
-            let total = if index == 0 && count > 1 { format!(" (1 of {count})") } else { String::new() };
+            let total = if index == 0 && count > 1 { format!(" ({} more)", count - 1) } else { String::new() };
             let text = format!("{}{total}", truncate_chars(&summary, MAX_SENTENCE_CHARS));
             self.layout.add_text("ALSO", if index == 0 { Fact } else { Stock }, text);
         }

@@ -34,7 +34,7 @@ pub(crate) fn missing_member_logs(logs: &[Log], first: &Diagnosis) -> Vec<Missin
         .into_iter()
         .map(|name| MissingEvidence {
             what: format!("the error log of {name}{span}"),
-            why: format!("{name} was a cluster member, and the cause may appear only in its log"),
+            why: format!("{name} was a cluster member, and a fault may appear only in its log"),
         })
         .collect()
 }

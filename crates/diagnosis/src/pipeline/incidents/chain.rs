@@ -366,16 +366,17 @@ fn endangers_data(event: &ChainEvent<'_>) -> bool {
 fn write(model: &ClusterModel<'_>, link: &Link<'_>) -> KeyEvent {
     let Link { event, diagnosis, count } = link;
     let place = log_position(&model.logs()[event.line.log], event.line.position);
-    // A repetition can have another position or donor.
-    let has_details =
-        event.seqno.is_some() || matches!(event.change, Change::TransferFailed(Transfer { donor: Some(_), .. }));
-    let times = match count {
-        0 | 1 => String::new(),
-        _ if has_details => format!(" (the first of {count} times)"),
-        // Further ones may be told as failed starts.
-        _ if matches!(event.change, Change::Crashed | Change::Left | Change::Unreachable { .. }) => {
-            format!(" ({count}+ times)")
+    let times = match (count, &event.change) {
+        (0 | 1, _) => String::new(),
+        // A repetition can have another donor or position, and the last one may be an event of its own.
+        (_, Change::TransferFailed(Transfer { donor: Some(_), .. })) => {
+            format!(" (the first of {count} failed transfers)")
         }
+        _ if event.seqno.is_some() => format!(" (the first of {count}+ times)"),
+        // The departures of a node without a log are only estimated from its transfers.
+        (_, Change::Left) => " (repeatedly)".to_owned(),
+        // Further ones may be told as failed starts.
+        (_, Change::Crashed | Change::Unreachable { .. }) => format!(" ({count}+ times)"),
         _ => format!(" ({count} times)"),
     };
     let lost_seqnos = match &event.change {

@@ -127,7 +127,8 @@ impl<'a> QuorumAnswers<'a> {
         let mut names = self.model.members_restarted_with(log, death.process);
         names.retain(|name| !diagnosis.node.contains(&sanitize(name)));
         names.sort_unstable();
-        (!names.is_empty()).then(|| format!("The views show that {} died too.", format_name_list(&names)))
+        (!names.is_empty())
+            .then(|| format!("The views show that {} died too, then or later.", format_name_list(&names)))
     }
 
     /// Returns whether `diagnosis` is about what took one of the lost members down just before `loss`.

@@ -119,9 +119,11 @@ fn describe_fate(fate: Fate, count: usize) -> &'static str {
     match fate {
         Fate::NonPrimary(_) => "formed another component",
         Fate::StayedPrimary => "stayed Primary",
-        Fate::LeftGracefully => {
-            by_number(count, "left gracefully and was not counted", "left gracefully and were not counted")
-        }
+        Fate::LeftGracefully => by_number(
+            count,
+            "was leaving gracefully, which gives up its vote",
+            "were leaving gracefully, which gives up their votes",
+        ),
         Fate::LeftUncounted => "left during the view change",
         Fate::Killed => "died",
         Fate::Crashed => "crashed",
