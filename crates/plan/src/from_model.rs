@@ -333,6 +333,7 @@ impl NodeReader<'_> {
             node.may_lack_galera_options = settings.is_none()
                 && log.processes.iter().any(|process| process.is_unused)
                 && log.facts.get(LogFact::Provider).is_none();
+            node.has_never_joined = self.model.has_never_joined(history);
             node.is_new = self.model.is_new(history);
             node.has_unused_rsync_sst = self.model.has_unused_rsync_sst(history);
             node.has_placeholder_name = !log.is_named_after_host();

@@ -1488,14 +1488,19 @@ fn describe_nodes(nodes: &[Node]) -> String {
         (Condition::Detached, "running outside the cluster"),
         (Condition::Joining, "starting"),
         (Condition::Down, "down"),
-        (Condition::Unreachable, "out of contact with the others"),
+        (Condition::Unreachable, "not known to be in the cluster"),
         (Condition::Unknown, "in an unknown state"),
     ];
+    let members = Vec::from_iter(nodes.iter().filter(|node| node.condition == Condition::Member));
+    let is_on_other_side = |node: &&Node| matches!(node.reason(), Some(Reason::OtherComponent | Reason::OtherUuid));
+    let is_split = members.iter().any(is_on_other_side) && members.iter().any(|node| !node.runs_with(members[0]));
     let mut sentences = Vec::new();
     for (condition, description) in DESCRIPTIONS {
         let names: Vec<&str> =
             nodes.iter().filter(|node| node.condition == condition).map(|node| &*node.name).collect();
         if !names.is_empty() {
+            let description =
+                if condition == Condition::Member && is_split { "in separate primary components" } else { description };
             sentences.push(format!("{} {} {description}.", list(&names), if names.len() == 1 { "is" } else { "are" }));
         }
     }

@@ -111,6 +111,8 @@ pub struct Node {
     pub position: Position,
     /// The seqno of its last shutdown, if its files are from an earlier time, as after a restore.
     pub seqno_before_restore: Option<i64>,
+    /// Its log begins with its installation, and nothing shows it in a cluster since.
+    pub has_never_joined: bool,
     /// Whether `grastate.dat` has `safe_to_bootstrap: 1`.
     pub is_marked_safe: bool,
     /// Whether `collect` has found no `grastate.dat` on the stopped node.

@@ -314,7 +314,7 @@ impl<'a> Steps<'a> {
     }
 
     pub(crate) fn keep_running(self, node: &Node) -> Step {
-        let text = "Do not stop or restart the server until another node has joined. It is the last running member, and \
+        let text = "Do not stop or restart the server until another node has joined. No other server is in service, and \
                     it cannot start again without a bootstrap.";
         Step::new(Isolate, Action::Protect, text)
             .outlined("Keep {nodes} running.")
@@ -495,7 +495,7 @@ impl<'a> Steps<'a> {
 
     /// Checks that the cluster is running on `node`, or on any other member if none is known.
     pub(crate) fn check_primary(self, node: Option<&Node>) -> Step {
-        let mut text = "Check that the cluster is running. The logs do not show whether it is.".to_owned();
+        let mut text = "Check that the cluster is running. The logs do not prove that it is running now.".to_owned();
         let is_unproven = |node: &&Node| {
             let is_outside = !node.condition.is_member() && node.condition != Condition::Unknown;
             is_outside
@@ -503,6 +503,7 @@ impl<'a> Steps<'a> {
                 && node.host.is_some()
                 && !node.is_data_in_cluster
                 && !node.may_lack_galera_options
+                && !node.has_never_joined
         };
         let unproven = Vec::from_iter(self.state.nodes.iter().filter(is_unproven).map(|node| &node.name));
         if !unproven.is_empty() {
@@ -569,7 +570,7 @@ impl<'a> Steps<'a> {
 
     /// Checks that a node which is about to be stopped for a bootstrap has not become Primary after its log ends.
     pub(crate) fn check_not_primary(self, node: &Node) -> Step {
-        let text = "Check that the server is not Primary. It may have become so after its log ended.";
+        let text = "Check that the server is not Primary. The evidence may not show its present state.";
         let step = Step::new(Rejoin, Action::Inspect, text).on_node(NodeRole::Joiner, node);
         let (expected_words, forbidden_words) = (Vec::new(), vec!["Primary".to_owned()]);
         let postcondition =
@@ -1360,7 +1361,7 @@ impl<'a> Steps<'a> {
     pub(crate) fn wait_for_join(self, node: &Node) -> Step {
         let progress =
             node.transfer.as_ref().and_then(describe_progress).filter(|_| node.condition == Condition::Joining);
-        let text = "Wait for the node to join. Do not interrupt its state transfer.";
+        let text = "Wait for the node to join. Do not interrupt a state transfer.";
         if node.condition == Condition::Joining && node.last_transfer == LastTransfer::Unfinished && !node.is_collected
         {
             let stall = "If its data directory does not grow, open TCP ports 4444 and 4568 for the donor.";
@@ -1378,7 +1379,7 @@ impl<'a> Steps<'a> {
     /// Waits until a member is no longer the donor of an aborted transfer. Its script does not notice that the joiner was
     /// stopped, and would send its backup into the next transfer.
     pub(crate) fn wait_for_donor(self, member: &Node) -> Step {
-        let text = "Wait until the donor has ended the failed SST, so that it does not interfere with the next one.";
+        let text = "Wait until it is no donor of an earlier transfer, which would interfere with the next one.";
         let step = Step::new(Rejoin, Action::Wait, text).omitted_from_outline().on_node(NodeRole::Member, member);
         step.until_synced(&self.shell(&member.name))
     }
@@ -1482,7 +1483,7 @@ fn describe_unknown_data(node: &Node) -> Option<&'static str> {
         );
     }
     node.has_partial_log.then_some(
-        "The history of its data is incomplete. If the server has run without Galera or in another primary component, or if \
+        "The logs may not show the whole history of its data. If the server has run without Galera or in another primary component, or if \
          the cluster was bootstrapped without it, save its data first.",
     )
 }

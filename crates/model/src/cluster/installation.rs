@@ -26,7 +26,7 @@ impl ClusterModel<'_> {
     }
 
     /// Returns whether the log of a node begins with its installation, and no log or state file shows it in a cluster since.
-    pub(super) fn has_never_joined(&self, node: &NodeHistory<'_>) -> bool {
+    pub fn has_never_joined(&self, node: &NodeHistory<'_>) -> bool {
         let is_installed = |log: &Log| {
             !log.identity.was_in_primary
                 && log.processes.iter().any(|process| process.is_unused)

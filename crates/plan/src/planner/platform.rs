@@ -46,7 +46,7 @@ impl Planner<'_> {
         };
         for node in self.select(|node| is_at_risk(node) && !self.has_planned(Action::Stop, node)) {
             if self.is_restarted_by_manager(&node) {
-                let reason = " at once, before Pacemaker restarts it and an SST replaces its data";
+                let reason = " at once, or keep it stopped. If Pacemaker restarts it, an SST can replace its data";
                 self.push(self.steps.stop_starting(&node, RunbookStage::Isolate, reason));
             }
         }

@@ -223,7 +223,7 @@ fn check_ca_rotation(nodes: &[&ParsedTlsFiles], window: ValidityWindow) -> Optio
     }
     preparations.push(manual_repair(
         nodes,
-        "Run FLUSH SSL. Continue only when every member has loaded both CAs; garbd needs a restart.",
+        "Run FLUSH SSL. Continue only when every member has loaded both CAs; any garbd needs a restart.",
     ));
     let unchanged = Vec::from_iter(nodes.iter().copied().filter(|node| !uses_new(node)));
     for node in &unchanged {
@@ -232,7 +232,7 @@ fn check_ca_rotation(nodes: &[&ParsedTlsFiles], window: ValidityWindow) -> Optio
             None => manual_repair(&[node], &format!("Install a certificate from '{}'.", newest.subject)),
         });
     }
-    preparations.push(manual_repair(nodes, "Run FLUSH SSL again; garbd needs a restart."));
+    preparations.push(manual_repair(nodes, "Run FLUSH SSL again; any garbd needs a restart."));
     let finding = holder.files.finding("certificate-authority-change");
     let finding = CheckFinding { node: node_names(nodes.iter().copied()), preparations, ..finding }
         .with_value("old", &oldest.subject, CaptureType::Text)

@@ -99,7 +99,7 @@ impl<'a> Causes<'a> {
             }
         }
         events.dedup_by(|later, earlier| later.description == earlier.description);
-        let events = combine_shutdowns(events);
+        let events = combine_shutdowns(combine_crashes(events, chain));
         let mut trigger =
             Vec::from_iter(select_events(&events, MAX_EVENTS).into_iter().map(|index| events[index].clone()));
         let first_fault = faults.first().and_then(|fault| began(fault));
@@ -237,6 +237,33 @@ fn is_repeated_fault(event: &KeyEvent, explanation: Option<&Diagnosis>, faults: 
     let is_outdated =
         explanation.is_some_and(Diagnosis::is_resolved) && faults.iter().all(|fault| !fault.is_resolved());
     (event.reason.is_none() || is_outdated) && event.nodes.iter().all(has_fault)
+}
+
+/// Tells the crash loop of a node in one event. Its `chain` has each cycle as a crash, a failed start or a loss of contact,
+/// depending on how far the server got, so none of those counts is that of the loop.
+fn combine_crashes(events: Vec<KeyEvent>, chain: &[KeyEvent]) -> Vec<KeyEvent> {
+    let loops = chain.iter().filter(|event| event.kind == EventKind::Crash && event.count > 1);
+    let looping = BTreeSet::from_iter(loops.flat_map(|event| &event.nodes));
+    let is_cycle = |event: &KeyEvent| {
+        matches!(event.kind, EventKind::Crash | EventKind::FailedStart | EventKind::Unreachable)
+            && event.nodes.iter().all(|node| looping.contains(node))
+    };
+    let (mut combined, mut told) = (Vec::new(), BTreeSet::new());
+    for mut event in events {
+        if is_cycle(&event) {
+            event.nodes.retain(|node| event.kind == EventKind::Crash && told.insert(node.clone()));
+            let Some(node) = event.nodes.first() else { continue };
+            event.at =
+                chain.iter().find(|first| is_cycle(first) && first.nodes.contains(node)).and_then(|first| first.at);
+            let names = format_name_list(&Vec::from_iter(event.nodes.iter().map(String::as_str)));
+            (event.description, event.count) = (format!("{names} crashed repeatedly"), event.count.max(2));
+        }
+        combined.push(event);
+    }
+    if !told.is_empty() {
+        combined.sort_by_key(|event| event.at.map(ReportTimestamp::truncated_to_second));
+    }
+    combined
 }
 
 /// Tells shutdowns that follow each other closely in one event, which keeps their order and their positions.

@@ -244,29 +244,29 @@ impl<'a> FirstScreen<'a> {
             let cause = self.document.selected_incident().and_then(|incident| incident.cause.as_deref());
             self.layout.add_text("CAUSE", Fact, cause.unwrap_or_default());
         }
-        self.layout.add("LATER", Fact, causes.later.iter().map(|event| self.describe_event(event)).collect());
+        self.layout.add("EVENTS", Fact, causes.later.iter().map(|event| self.describe_event(event)).collect());
     }
 
     fn describe_event(&self, event: &KeyEvent) -> Paragraph {
-        let bound = match event.kind {
-            EventKind::Kill if event.is_noticed_death => "by ",
-            EventKind::Kill => "after ",
+        let second = |at: Option<ReportTimestamp>| at.map(ReportTimestamp::truncated_to_second);
+        let is_spread = event.nodes.len() > 1 && second(event.at) < second(event.until);
+        let last = event.until.or(event.at);
+        let (bound, at) = match event.kind {
+            EventKind::Kill if event.is_noticed_death => ("by ", last),
+            EventKind::Kill => ("after ", event.at),
+            _ if event.count > 1 => ("from ", event.at),
+            EventKind::Stop if is_spread => ("from ", event.at),
             // The view that shows the loss follows some seconds later.
-            EventKind::Unreachable if event.count == 1 => "by ",
-            _ if event.count > 1 => "from ",
-            _ => "",
+            EventKind::Unreachable => ("by ", last),
+            _ if is_spread => ("by ", last),
+            EventKind::FailedStart | EventKind::FailedTransfer => ("", last),
+            _ => ("", event.at),
         };
-        let is_one_failure =
-            matches!(event.kind, EventKind::FailedStart | EventKind::FailedTransfer) && event.count == 1;
-        let at = if event.is_noticed_death || is_one_failure { event.until.or(event.at) } else { event.at };
         let time = at.map(|at| format!("{bound}{} ", self.format_time(at))).unwrap_or_default();
         // The logs of one side of a partition do not show whether the other side was cut off or died.
         let is_one_side = event.kind == EventKind::Partition && event.nodes.len() > 1;
         let mut text = if is_one_side { event.description.clone() } else { event.with_reason() };
-        if let Some(last) =
-            event.until.filter(|_| event.kind == EventKind::Stop && event.nodes.len() > 1 && event.count == 1)
-            && event.at.map(ReportTimestamp::truncated_to_second) < Some(last.truncated_to_second())
-        {
+        if let Some(last) = last.filter(|_| is_spread && event.kind == EventKind::Stop && event.count == 1) {
             text += &format!(", the last at {}", self.format_time(last));
         }
         Paragraph::new(TextKind::Prose, time, text)
@@ -299,7 +299,9 @@ impl<'a> FirstScreen<'a> {
         }
         // The note of a status row introduces it. Before a log message, a note would look like part of the message.
         let (label, remark) = match line.note.as_str() {
-            "" => (String::new(), describe_repeats(fault.count)),
+            // The count includes other logs, and other messages of the same rule.
+            "" if fault.count > 2 => (String::new(), format!(" ({}+ related)", fault.count - 1)),
+            "" => Default::default(),
             note if fault.stall.is_some() => (format!("{note}: "), String::new()),
             note => (String::new(), format!(" ({note})")),
         };
@@ -642,7 +644,8 @@ impl<'a> FirstScreen<'a> {
 
     /// Formats the time, status and title of a diagnosis, as in `07:49:14 [resolved] TITLE`.
     fn summarize_diagnosis(&self, diagnosis: &Diagnosis) -> String {
-        let when = diagnosis.last_seen.map(|at| format!("{} ", self.format_time(at)));
+        let bound = if diagnosis.nodes().count() > 1 { "by " } else { "" };
+        let when = diagnosis.last_seen.map(|at| format!("{bound}{} ", self.format_time(at)));
         let status = match diagnosis.severity {
             _ if diagnosis.is_refuted() => "ruled out",
             Severity::Info => "info",

@@ -295,5 +295,5 @@ fn stage_heading(stage: RunbookStage) -> &'static str {
 /// Describes the state of the nodes, and the time up to which it is known.
 fn describe_situation(plan: &Plan) -> String {
     let Some(end) = plan.evidence_end else { return plan.situation.clone() };
-    format!("{} The evidence ends at {}.", plan.situation, end.format_date_time()).trim_start().to_owned()
+    format!("{} The last relevant evidence is from {}.", plan.situation, end.format_date_time()).trim_start().to_owned()
 }
