@@ -40,7 +40,7 @@ fn events_of(incident: &Value) -> &[Value] {
 fn stale_bootstrap_is_told_with_the_stops_and_their_positions() {
     let phrases = [
         "Clients can write on db1",
-        "CAUSE 1. 17:12:25 db1 (at 22), then db3 (at 46), then db2 (at 53) were shut down",
+        "CAUSE 1. from 17:12:25 db1 (at 22), then db3 (at 46), then db2 (at 53) were shut down",
         "2. db1 was bootstrapped (--wsrep-new-cluster) at seqno 22, behind db2, db3",
         "Logged at 17:12:54.",
         "FIX 1. Keep db1 running. 2. Keep clients away from db1.",

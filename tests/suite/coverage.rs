@@ -202,7 +202,7 @@ fn a_minority_is_not_made_primary_while_members_are_known_only_by_uuid() {
     let plan = output_for(&["runbook"], "tail-of-an-isolated-node");
     assert_says(
         &plan,
-        &["do not force a primary component", "The evidence ends at 2026-04-07 14:20:14"],
+        &["do not force a primary component", "The last relevant evidence is from 2026-04-07 14:20:14"],
         &["pc.bootstrap"],
     );
 }

@@ -211,8 +211,8 @@ fn quorum_loss_has_its_time_and_reason() {
     assert_eq!(losses.len(), 1);
     assert_eq!(losses[0]["at"], "2026-11-24T08:10:09");
     let arithmetic = format!(
-        "At default weights, {} had a weight of 1 out of 3, too little for quorum. \
-         {} and {}, with weight 2, stayed Primary",
+        "{} was 1 of 3 members, too few for quorum. \
+         {} and {} stayed Primary",
         ids[0], ids[1], ids[2]
     );
     assert_eq!(losses[0]["reason"], format!("{arithmetic}."));

@@ -51,10 +51,8 @@ fn killed_node_is_the_cause_and_its_weight_explains_the_outage() {
 
 #[test]
 fn majority_with_mixed_timeouts_is_not_a_split() {
-    let phrases = [
-        "fra1, fra2 and nyc1 had a weight of 3 out of 4, which is a majority",
-        "PT30S on fra1 and fra2, but PT5S on nyc1",
-    ];
+    let phrases =
+        ["fra1, fra2 and nyc1 were 3 of 4 members, which is a majority", "PT30S on fra1 and fra2, but PT5S on nyc1"];
     let document = assert_cause("mixed-timeouts-one-node-lost", "quorum-lost-by-disagreement", &phrases);
     assert_contains(&remedies(&document), &["Set the same evs.suspect_timeout"]);
     let arbitrator = document["now"].as_array().and_then(|nodes| nodes.iter().find(|node| node["node"] == "garb"));
@@ -63,10 +61,9 @@ fn majority_with_mixed_timeouts_is_not_a_split() {
 
 #[test]
 fn members_without_a_log_are_counted() {
-    let document =
-        assert_cause("three-members-lost-and-recovered", "member-out-of-service", &["had a weight of 2 out of 5"]);
-    let sentence = "nyc1 and nyc2 in segment 2 had a weight of 2 out of 5, too little for quorum. fra1, fra2 and \
-                    garb (arbitrator) in segment 1, with weight 3,";
+    let document = assert_cause("three-members-lost-and-recovered", "member-out-of-service", &["were 2 of 5 members"]);
+    let sentence = "nyc1 and nyc2 in segment 2 were 2 of 5 members, too few for quorum. fra1, fra2 and \
+                    garb (arbitrator) in segment 1 ";
     assert_contains(last_loss(&document)["reason"].as_str().expect("a text"), &[sentence]);
     assert_contains(&remedies(&document), &["The arbitrator garb is in segment 1"]);
 }
@@ -244,7 +241,7 @@ fn assert_loss(document: &Value, kind: &str, phrase: &str) {
 fn losses_are_successive_only_if_they_are_apart() {
     let lost = view(30, ("NON_PRIM", 3), &[1, 2], &[], &[3, 4, 5]);
     let together = after_view_of(5, &[suspect(15, 4), suspect(15, 5), suspect(16, 3), lost.clone()]);
-    assert_loss(&together, "minority", "had a weight of 2 out of 5");
+    assert_loss(&together, "minority", "were 2 of 5 members");
     let apart = after_view_of(5, &[suspect(15, 4), suspect(15, 5), suspect(25, 3), lost]);
     assert_loss(&apart, "successive-losses", "db3 was lost before a view without db4 and db5");
 }
@@ -252,14 +249,14 @@ fn losses_are_successive_only_if_they_are_apart() {
 #[test]
 fn equal_sites_are_named_under_prevention() {
     let document = after_view_of(4, &[view(9, ("NON_PRIM", 3), &[1, 2], &[], &[3, 4])]);
-    assert_loss(&document, "even-split", "had a weight of 2 out of 4, but quorum requires more than half");
+    assert_loss(&document, "even-split", "were 2 of 4 members, but quorum requires more than half");
     assert_contains(&remedies(&document), &["Segments 1 and 2 had the same weight"]);
 }
 
 #[test]
 fn graceful_leave_lowers_the_total() {
     let document = after_view_of(5, &[view(9, ("NON_PRIM", 3), &[1, 2], &[5], &[3, 4])]);
-    assert_loss(&document, "even-split", "db5 left gracefully and was not counted");
+    assert_loss(&document, "even-split", "db5 was leaving gracefully, which gives up its vote");
     assert_eq!(last_loss(&document)["total_weight"], 4);
 }
 
@@ -274,7 +271,7 @@ fn weight_that_no_log_shows_is_not_invented() {
 fn weight_that_is_set_during_the_view_change_does_not_count() {
     let change = |stage: &str| line(8, &format!("{0} changing node {0} weight ({stage}) 1 -> 2", id(1)));
     let lost = view(9, ("NON_PRIM", 3), &[1, 2], &[], &[3, 4, 5]);
-    assert_loss(&after_view_of(5, &[change("trans"), lost.clone()]), "minority", "had a weight of 2 out of 5");
+    assert_loss(&after_view_of(5, &[change("trans"), lost.clone()]), "minority", "were 2 of 5 members");
     assert_loss(&after_view_of(5, &[change("reg"), lost]), "even-split", "had a weight of 3 out of 6");
     let ended = line(8, "Weight changing trans install leads to non-prim");
     let document = after_view_of(5, &[ended, view(9, ("NON_PRIM", 3), &[1, 2, 3], &[], &[4, 5])]);

@@ -211,7 +211,7 @@ fn rotated_log_belongs_to_the_member_after_which_its_container_is_named() {
 
 #[test]
 fn repeated_outages_and_shutdowns_have_their_own_times() {
-    let expected = ["unavailable at least 19 times", "bootstrapped at seqno 29 (the first of 18 times)"];
+    let expected = ["unavailable at least 19 times", "bootstrapped at seqno 29 (the first of 18+ times)"];
     assert_screen("health-check-loop-in-logs", &expected, &["It began at"]);
     assert_screen("power-cut-is-no-split-brain", &["were shut down, the last at 22:56:07"], &[]);
 }
@@ -318,7 +318,11 @@ fn rotated_log_does_not_undo_the_loss_that_the_peers_have_logged() {
 #[test]
 fn stopped_members_lead_the_screen_after_several_past_failures() {
     let wrong = ["no failure is open", "The cluster needs no repair"];
-    assert_screen("members-stopped-after-several-failures", &["STOPPED", "Start db2 and db3"], &wrong);
+    assert_screen(
+        "members-stopped-after-several-failures",
+        &["FAILURE Pacemaker was stopped on db3", "Start db2 and db3"],
+        &wrong,
+    );
 }
 
 #[test]
@@ -914,7 +918,7 @@ fn damaged_node_that_is_ahead_is_named() {
 
 #[test]
 fn refused_connection_is_no_partition() {
-    let expected = ["a peer saw it non-Primary", ", died."];
+    let expected = ["a peer saw it non-Primary", "db3 died."];
     assert_screen("killed-peer-without-a-reconnect-line", &expected, &["The network is partitioned"]);
 }
 
@@ -1209,7 +1213,7 @@ fn later_tls_failure_does_not_correct_a_cluster_name() {
 #[test]
 fn journal_shows_that_pacemaker_was_stopped() {
     let expected = ["Pacemaker was stopped on db3", "pcs cluster start"];
-    assert_screen("stopped-pacemaker-in-logs", &expected, &["may be waiting for the attempts"]);
+    assert_screen("stopped-pacemaker-beside-a-failing-node", &expected, &["may be waiting for the attempts"]);
 }
 
 #[test]
@@ -1234,4 +1238,47 @@ fn loss_of_quorum_is_not_attributed_to_an_earlier_death() {
 fn unlogged_deaths_outrank_the_advice_of_a_warning() {
     let expected = ["Clients probably cannot write", "bootstrap the one with the highest seqno"];
     assert_screen("all-killed-during-a-start", &expected, &["db3 is up"]);
+}
+
+#[test]
+fn bootstrap_by_pacemaker_is_not_interrupted() {
+    let expected = ["FIX 1. Wait two minutes"];
+    assert_screen("pacemaker-recovers-after-a-power-cut", &expected, &["Pacemaker may be stopped"]);
+}
+
+#[test]
+fn death_of_all_servers_outranks_an_earlier_freeze() {
+    let expected = ["container-killed", "db3 at tcp"];
+    assert_screen("all-killed-after-a-freeze", &expected, &[]);
+}
+
+#[test]
+fn power_cut_of_a_failing_node_is_told() {
+    let expected = ["The host of db3 went down", "New writes exist only on db1"];
+    assert_screen("power-cut-of-a-failing-node", &expected, &[]);
+}
+
+#[test]
+fn firewall_is_no_symptom_of_a_refused_handshake() {
+    let expected = ["Firewall rules on db2"];
+    assert_screen("firewall-beside-an-untrusted-certificate", &expected, &[]);
+}
+
+#[test]
+fn stop_of_pacemaker_ends_with_its_next_start() {
+    let stop = "2027-01-01T05:39:51+0000 db3 galera(shop)[2392]: INFO: attempting to detect last commit version\n\
+                2027-01-01T05:39:51+0000 db3 pacemaker-controld[908]:  notice: Disconnected from Corosync\n";
+    let start = "2027-01-01T05:42:10+0000 db3 pacemaker-controld[2690]:  notice: Starting Pacemaker controller\n";
+    for (journal, rule) in [(stop.to_owned(), Some("pacemaker-was-stopped")), (format!("{stop}{start}"), None)] {
+        let sandbox = Sandbox::new();
+        let path = sandbox.write("journal.log", journal).display().to_string();
+        assert_eq!(sandbox.run_at_root(&["--json", &path]).first_rule().as_deref(), rule);
+    }
+}
+
+#[test]
+fn manual_bootstrap_under_pacemaker_ends_maintenance_mode_first() {
+    let runbook = Sandbox::new().run_at_root(&["runbook", &incident("pacemaker-recovers-after-a-power-cut")]).text();
+    let release = runbook.find("Let Pacemaker manage the resource again").expect("a step that ends maintenance mode");
+    assert!(Some(release) < runbook.find("Start a new primary component"), "{runbook}");
 }

@@ -161,14 +161,25 @@ impl Headline {
 }
 
 impl Document {
-    /// Returns the node that serves clients, if there are other nodes and each of them is known to be down.
+    /// Returns the node that serves clients, if there are other nodes and each of them is down or has no quorum.
     pub fn only_serving_node(&self) -> Option<&NodeStatus> {
-        let is_down =
-            |node: &&NodeStatus| node.own_log && node.state.has_ended() && node.state != OperationalState::Unreachable;
-        let [only] = Vec::from_iter(self.now.iter().filter(|node| !is_down(node)))[..] else { return None };
+        let is_out = |node: &&NodeStatus| {
+            let is_down = node.state.has_ended() && node.state != OperationalState::Unreachable;
+            node.own_log && (is_down || node.awaits_primary || node.state == OperationalState::NonPrimary)
+        };
+        let [only] = Vec::from_iter(self.now.iter().filter(|node| !is_out(node)))[..] else { return None };
         let is_data_node = self.repairs.state.nodes.iter().any(|node| node.name == only.node);
         let has_all_nodes = self.now.len() > 1 && !self.repairs.state.has_unseen_members;
         (has_all_nodes && is_data_node && only.state == OperationalState::Synced).then_some(only)
+    }
+
+    /// Returns whether all nodes have a log and are Synced, and most of them had no part in the incident of the headline.
+    pub fn has_recovered_without_outage(&self) -> bool {
+        let Some(incident) = self.headline_incident().filter(|incident| !incident.split_brain) else { return false };
+        let unaffected = self.now.iter().filter(|node| incident.outages.iter().all(|outage| outage.node != node.node));
+        self.now.iter().all(|node| node.own_log && node.state == OperationalState::Synced)
+            && self.incidents.last().is_some_and(|last| last.number == incident.number)
+            && unaffected.count() * 2 > self.now.len()
     }
 
     /// Returns whether a node has probably died, because its log ends without the loss of another member.

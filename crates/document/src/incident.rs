@@ -138,6 +138,9 @@ pub struct KeyEvent {
     /// True if `at` is when a death was noticed, rather than the last sign of life.
     #[serde(skip)]
     pub is_noticed_death: bool,
+    /// True if the server died because its whole host went down.
+    #[serde(skip)]
+    pub is_host_failure: bool,
     pub input: String,
     pub line: u64,
     /// The message of that line, or a part of it, if the line is decisive.

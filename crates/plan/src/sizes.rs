@@ -102,8 +102,10 @@ impl SaveTarget {
     pub(crate) fn describe_sizes(&self) -> String {
         let [size, free] = [self.size, self.free].map(|bytes| bytes.map(|bytes| format_bytes(bytes as f64)));
         match (size, free) {
-            (Some(size), Some(free)) => format!(" The data has about {size}, and {free} were free."),
-            (Some(size), None) => format!(" The data has about {size}."),
+            (Some(size), Some(free)) => {
+                format!(" Without the gcache, the data has about {size}, and {free} were free.")
+            }
+            (Some(size), None) => format!(" Without the gcache, the data has about {size}."),
             (None, Some(free)) => format!(" When the evidence was collected, {free} were free."),
             (None, None) => String::new(),
         }

@@ -378,6 +378,19 @@ impl ClusterState {
             && outside_files.any(|set| set.kind == FileKind::RedoLog)
     }
 
+    /// Returns whether all servers with a log have died under Pacemaker, which has begun to compare their positions. It then
+    /// bootstraps the cluster by itself, unless a node does not report.
+    pub fn may_pacemaker_recover(&self) -> bool {
+        let mut logged = self.nodes.iter().filter_map(|node| Some((node, node.host.as_ref()?))).peekable();
+        logged.peek().is_some()
+            && self.nodes.iter().all(|node| node.unique.is_none() && node.holds.is_empty())
+            && logged.all(|(node, host)| {
+                host.platform.restarts_servers()
+                    && node.condition == Condition::Down
+                    && node.runs.is_position_read_after_death
+            })
+    }
+
     /// Returns whether a check of `grastate.dat` can rule out that the nodes which left earlier have formed a cluster. A
     /// single node marks its file when it does, but several that crash together leave no trace.
     pub(crate) fn can_rule_out_second_cluster(&self) -> bool {

@@ -255,6 +255,13 @@ pub(crate) fn short_file_name<'a>(document: &Document, input: &'a str) -> &'a st
     input.rmatch_indices('/').map(|(at, _)| &input[at + 1..]).find(is_unique).unwrap_or(input)
 }
 
+/// Returns the line that proves a fault. Of several nodes that have logged it, the subject of its cause is preferred.
+pub(crate) fn quoted_line(diagnosis: &Diagnosis) -> Option<&Evidence> {
+    let subject = diagnosis.cause.split(' ').next().filter(|name| !diagnosis.node.contains(name));
+    let decisive = diagnosis.evidence.iter().filter(|line| line.role == EvidenceRole::Decisive);
+    decisive.min_by_key(|line| Some(line.node.as_str()) != subject)
+}
+
 /// Says when a fault was first logged, or when a server died. Returns `None` if that is unknown, or if the cause already
 /// tells it.
 ///
@@ -265,11 +272,14 @@ pub(crate) fn describe_start(document: &Document, diagnosis: &Diagnosis) -> Opti
     if death.is_none() && diagnosis.evidence.first().is_some_and(|line| !line.note.is_empty()) {
         return None;
     }
-    let quoted = diagnosis.evidence.iter().find(|line| line.role == EvidenceRole::Decisive);
+    let quoted = quoted_line(diagnosis);
     let quoted_at = quoted.and_then(|line| line.time).map(ReportTimestamp::truncated_to_second);
     let format = |at: ReportTimestamp| at.format_relative_to(document.end_time().unwrap_or(at));
     let (at, statement) = match death.filter(|_| diagnosis.tags.contains(&Tag::ServerDeath)) {
-        Some(death) if death.is_noticed_death => (death.at?, "It had happened by"),
+        Some(death) if death.is_noticed_death => {
+            let deaths = document.events_of(diagnosis).filter(|event| event.is_noticed_death);
+            (deaths.filter_map(|event| event.until.or(event.at)).max()?, "It had happened by")
+        }
         Some(death) => (death.at?, "The last sign of life was at"),
         None if diagnosis.source != Source::Log => return None,
         // The first of the earlier lines may be a symptom with another cause, so its time is not given.

@@ -422,9 +422,15 @@ impl<'a> LogMerger<'a> {
         let (text, time) = (self.open[index].current_line(), self.open[index].current_metadata().envelope_time);
         // Pacemaker names only the resource, which can have any name.
         let is_operation = text.starts_with(b"pacemaker-")
-            && ["Result of promote ", "Result of monitor ", "_promote_0 on ", "Disconnected from Corosync"]
-                .iter()
-                .any(|part| memchr::memmem::find(text, part.as_bytes()).is_some());
+            && [
+                "Result of promote ",
+                "Result of monitor ",
+                "_promote_0 on ",
+                "Starting Pacemaker controller",
+                "Disconnected from Corosync",
+            ]
+            .iter()
+            .any(|part| memchr::memmem::find(text, part.as_bytes()).is_some());
         let is_relevant =
             is_operation || mentions_database(text) || text.starts_with(b"kernel: ") || text.starts_with(b"kubelet: ");
         let block = || Block { text: text.to_vec(), ..Block::default() };

@@ -134,6 +134,7 @@ fn events(trace: &Trace<'_>, model: &ClusterModel<'_>) -> Vec<KeyEvent> {
         reason: None,
         endangers_data: false,
         is_noticed_death: false,
+        is_host_failure: false,
         input,
         line,
         quote: None,

@@ -447,7 +447,10 @@ fn add_handshake_obstacle<'a>(faults: &mut Vec<Fault<'a>>, check: Finding<'a>, r
     }
     let is_split = |other: &mut Fault<'_>| {
         let needs_bootstrap = other.root.scope.prevents_bootstrap && !readiness.trust.has_running_server;
-        !needs_bootstrap && refusals.iter().any(|refusal| is_split_by(&other.root, &refusal.root))
+        // A firewall that the files show is a fault of its own.
+        !needs_bootstrap
+            && other.obstacle().is_none()
+            && refusals.iter().any(|refusal| is_split_by(&other.root, &refusal.root))
     };
     let splits = Vec::from_iter(faults.extract_if(.., is_split));
     let Some(mut fault) = refusals.pop() else { return faults.push(Fault::new(check)) };

@@ -159,7 +159,14 @@ fn ranked_effect(fault: &Fault<'_>, all: &[Fault<'_>]) -> Option<Effect> {
     let is_earlier_cause = |other: &&Fault<'_>| {
         let cause = &other.root;
         let is_earlier = cause.observed.began <= symptom.observed.began;
-        cause.role == Some(Role::Cause) && cause.scope.incident == symptom.scope.incident && is_earlier
+        // Restoring the contact with a server would not help after it has died with the others.
+        let is_ended_by_death = symptom.scope.tags.contains(&Tag::ServerDeath)
+            && cause.scope.resolved_by == Some(ResolvedBy::Reconnect)
+            && cause.nodes().all(|node| symptom.nodes().any(|dead| dead == node));
+        !is_ended_by_death
+            && cause.role == Some(Role::Cause)
+            && cause.scope.incident == symptom.scope.incident
+            && is_earlier
     };
     if symptom.source != Source::Log || (symptom.role == Some(Role::Cause) && !symptom.observed.follows_error) {
         return fault.effect;

@@ -158,7 +158,9 @@ fn describe_writes(model: &ClusterModel<'_>, document: &Document) -> Option<Stri
     let is_out = |status: &NodeStatus| status.own_log && !status.displayed_state().is_available();
     let is_alone = nodes.iter().filter(|(_, status)| !is_out(status)).count() == 1;
     let risk = match sizes.min().filter(|_| is_reduced) {
-        Some(size) if serving.len() == 1 && (size == 1 || is_alone) => " only. If it fails, all writes stop",
+        size if is_reduced && serving.len() == 1 && (size == Some(1) || is_alone) => {
+            " only. If it fails, all writes stop"
+        }
         Some(..=MAX_MEMBERS_WITHOUT_RESERVE) => ". Another loss can stop writes",
         _ => "",
     };

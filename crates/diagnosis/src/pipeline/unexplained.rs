@@ -306,6 +306,8 @@ fn describe_missing_cause(group: &[FailingMember<'_>]) -> &'static str {
         "The logs show no later start."
     } else if group.iter().all(|member| has_died_unnoticed(member.node)) {
         "The logs end without a shutdown or an error, as after a kill or a power failure, and show no later start."
+    } else if group.iter().any(|member| has_died_unnoticed(member.node)) {
+        "The logs show no error that explains this."
     } else {
         "The logs do not show why."
     }

@@ -1,6 +1,7 @@
 //! Determines how the latest starts of a node's server went.
 
 use chrono::NaiveDateTime;
+use galera_rca_log::parse::event::Event;
 use galera_rca_log::parse::vocabulary::ProcessEnding;
 
 use super::{Basis, ClusterModel, NodeHistory, StateInterval};
@@ -45,6 +46,8 @@ pub struct ServerRuns {
     pub has_interrupted_sst_script: bool,
     /// The position of the data was recovered after the last run.
     pub ends_with_recovery: bool,
+    /// The last server has died, and a supervisor has read the position of its data since, as it does before a start.
+    pub is_position_read_after_death: bool,
 }
 
 impl LastRun {
@@ -134,6 +137,14 @@ impl<'a> ClusterModel<'a> {
             has_tried_bootstrap: log.has_tried_bootstrap()
                 || (last_start.is_none() && log.facts.get(LogFact::BootstrapCommand).is_some()),
             has_interrupted_sst_script: log.has_interrupted_sst_script(),
+            is_position_read_after_death: log
+                .processes
+                .last()
+                .is_some_and(|last| last.synced && !last.stopping && last.absence.is_some())
+                && log
+                    .last_process_events()
+                    .next()
+                    .is_some_and(|last| matches!(last.event, Event::RecoveredPosition { .. })),
             ends_with_recovery: log.processes.last().is_some_and(|process| process.ending == ProcessEnding::Recovery),
         }
     }

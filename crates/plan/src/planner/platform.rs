@@ -298,6 +298,7 @@ impl Planner<'_> {
             return;
         };
         let mut first = vec![notice];
+        first.extend(self.state.may_pacemaker_recover().then(Steps::let_pacemaker_recover));
         if self.planned.iter().any(|step| starts_or_stops(step) || step.stage == RunbookStage::Verify) {
             let release = steps.release_resource(false);
             // Pacemaker kills a server that does not stop in time, so a frozen one is resumed first.

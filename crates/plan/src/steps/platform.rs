@@ -358,6 +358,13 @@ impl Steps<'_> {
         Some(Step::new(Isolate, Action::Protect, text))
     }
 
+    /// Keeps the reader from interrupting a bootstrap that Pacemaker has begun.
+    pub(crate) fn let_pacemaker_recover() -> Step {
+        let text = "Wait two minutes: Pacemaker has recovered positions, and bootstraps the highest seqno by itself. \
+                    Continue only if pcs status then shows no node as Promoted.";
+        Step::new(Isolate, Action::Protect, text).summarized(text.to_owned())
+    }
+
     /// Puts the commands that undo the holds of `node` before those that start it. A stop also ends a server that somebody
     /// has started with its unit.
     pub(crate) fn releasing_holds(self, step: Step, node: &Node) -> Step {

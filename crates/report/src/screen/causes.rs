@@ -79,7 +79,9 @@ impl<'a> Causes<'a> {
             // Ending a server that has already failed is a reaction.
             let explanation = event.diagnosis.and_then(|rank| document.diagnosis_with_rank(rank));
             let is_irrelevant = is_irrelevant
-                || (event.kind == EventKind::Kill && explanation.is_some_and(|death| death.follows_error));
+                || (event.kind == EventKind::Kill
+                    && !event.is_host_failure
+                    && explanation.is_some_and(|death| death.follows_error));
             let is_told = is_fault(event) || cause.is_some_and(is_fault);
             // A loss of data or the length of a loop is a fact of its own, even if a fault explains it.
             if event.kind == EventKind::DataLoss
@@ -114,6 +116,14 @@ impl<'a> Causes<'a> {
         Self { trigger, faults, later }
     }
 
+    /// Returns whether one of the later events is the death of a node that is still out of service, and so a cause too.
+    pub(super) fn has_later_death(&self, document: &Document) -> bool {
+        let is_out = |name: &String| {
+            document.now.iter().any(|node| node.node == *name && !node.displayed_state().is_available())
+        };
+        self.later.iter().any(|event| event.kind == EventKind::Kill && event.nodes.iter().any(is_out))
+    }
+
     /// Returns the weights by which the trigger has cost the running nodes their quorum, unless a fault gives them.
     pub(super) fn describe_quorum_loss(&self, document: &'a Document) -> Option<&'a str> {
         let loss = document.history.quorum_losses.last()?;
@@ -127,6 +137,9 @@ impl<'a> Causes<'a> {
 /// Says that Pacemaker has not tried to start the servers that are down, unless a diagnosis or its own state says why.
 pub(super) fn describe_idle_pacemaker(document: &Document) -> Option<String> {
     let nodes = &document.repairs.state.nodes;
+    if document.repairs.state.may_pacemaker_recover() {
+        return None;
+    }
     let is_of_agent = |found: &Diagnosis| !found.is_resolved() && found.tags.contains(&Tag::PacemakerAgent);
     // The agent starts no server of a stopped cluster until all nodes have reported their positions.
     let have_all_stopped =

@@ -15,9 +15,7 @@ use galera_rca_document::incident::{EventKind, IncidentKind, KeyEvent};
 use galera_rca_document::node_status::{Liveness, NodeStatus};
 use galera_rca_document::printable::truncate_chars;
 use galera_rca_document::timestamp::ReportTimestamp;
-use galera_rca_document::{
-    Diagnosis, DiagnosisCheck, Document, Effect, EvidenceRole, Source, UnexplainedSummary, Verdict,
-};
+use galera_rca_document::{Diagnosis, DiagnosisCheck, Document, Effect, Source, UnexplainedSummary, Verdict};
 use galera_rca_log::parse::line_prefix::Level;
 use galera_rca_model::state::OperationalState;
 use galera_rca_plan::{Action, OutlineItem};
@@ -169,7 +167,7 @@ impl<'a> FirstScreen<'a> {
             None if document.is_open_failure() => Some("The input does not show whether clients can write."),
             service => service.as_deref(),
         };
-        let priority = if is_down || document.is_open_failure() { Fact } else { Explanation };
+        let priority = if is_down || self.needs_repair() { Fact } else { Explanation };
         self.layout.add_text("STATUS", priority, service.unwrap_or_default());
         if let Some(earlier) = summary::describe_range_end(document) {
             self.layout.add_text("STATUS", Fact, earlier);
@@ -212,6 +210,14 @@ impl<'a> FirstScreen<'a> {
         }
     }
 
+    /// Returns whether the reader is about to change the cluster, and so must know about its service and its data.
+    fn needs_repair(&self) -> bool {
+        let document = self.document;
+        let is_unfinished =
+            document.headline_diagnosis().is_some_and(|first| first.tags.contains(&Tag::UnfinishedChange));
+        document.is_open_failure() || document.has_unlogged_deaths() || is_unfinished
+    }
+
     fn format_time(&self, at: ReportTimestamp) -> String {
         at.format_relative_to(self.document.end_time().unwrap_or(at))
     }
@@ -228,6 +234,10 @@ impl<'a> FirstScreen<'a> {
         }
         entries.extend(causes::describe_unlogged_deaths(self.document).map(|text| vec![Paragraph::prose(text)]));
         entries.extend(causes.faults.iter().take(MAX_FAULTS).map(|fault| self.describe_fault(fault)));
+        let mut later = Vec::from_iter(causes.later.iter().map(|event| self.describe_event(event)));
+        if causes.has_later_death(self.document) {
+            entries.push(std::mem::take(&mut later));
+        }
         entries.extend(causes::describe_idle_pacemaker(self.document).map(|text| vec![Paragraph::prose(text)]));
         self.has_several_causes = entries.len() > 1;
         for (number, mut paragraphs) in (1..).zip(entries) {
@@ -244,7 +254,7 @@ impl<'a> FirstScreen<'a> {
             let cause = self.document.selected_incident().and_then(|incident| incident.cause.as_deref());
             self.layout.add_text("CAUSE", Fact, cause.unwrap_or_default());
         }
-        self.layout.add("EVENTS", Fact, causes.later.iter().map(|event| self.describe_event(event)).collect());
+        self.layout.add("EVENTS", Fact, later);
     }
 
     fn describe_event(&self, event: &KeyEvent) -> Paragraph {
@@ -289,7 +299,7 @@ impl<'a> FirstScreen<'a> {
         let time = summary::describe_start(document, fault).map(|time| format!(" {time}")).unwrap_or_default();
         let setting = fault.cause_in_files.as_ref().map(|setting| format!(" {setting}")).unwrap_or_default();
         let mut paragraphs = vec![Paragraph::prose(format!("{node}{text}{time}{setting}"))];
-        let Some(line) = fault.evidence.iter().find(|line| line.role == EvidenceRole::Decisive) else {
+        let Some(line) = summary::quoted_line(fault) else {
             return paragraphs;
         };
         let place = summary::cite(document, line);
@@ -300,7 +310,7 @@ impl<'a> FirstScreen<'a> {
         // The note of a status row introduces it. Before a log message, a note would look like part of the message.
         let (label, remark) = match line.note.as_str() {
             // The count includes other logs, and other messages of the same rule.
-            "" if fault.count > 2 => (String::new(), format!(" ({}+ related)", fault.count - 1)),
+            "" if fault.count > 2 => (String::new(), format!(" ({}+ matches)", fault.count)),
             "" => Default::default(),
             note if fault.stall.is_some() => (format!("{note}: "), String::new()),
             note => (String::new(), format!(" ({note})")),
@@ -429,6 +439,8 @@ impl<'a> FirstScreen<'a> {
         if let Some(node) = document.repairs.state.nodes.iter().find(|node| node.is_in_bootstrap_loop) {
             self.layout.add_text("DATA", Fact, format!("Any writes during the loop exist only on {}.", node.name));
         }
+        let only_copy = document.only_serving_node().map(|node| format!(" New writes exist only on {}.", node.node));
+        let only_copy = only_copy.unwrap_or_default();
         let is_only_doubt = |statement: &DataStatement| {
             statement.answer == DataAnswer::Unknown && statement.scope != DataScope::CachedWriteSets
         };
@@ -450,15 +462,19 @@ impl<'a> FirstScreen<'a> {
                     true => POSSIBLE_LOSS_IN_CRASH,
                     false => "No loss is proven, but the evidence is incomplete.",
                 };
-                self.layout.add_text("DATA", Fact, text);
+                self.layout.add_text("DATA", Fact, format!("{text}{only_copy}"));
                 self.layout.add_text("DATA", Fact, self.describe_last_positions().unwrap_or_default());
+            } else if is_only_doubt(statement) && statements.len() == 1 && document.has_recovered_without_outage() {
+                self.layout.add_text("DATA", Fact, "No sign of a loss: the other members stayed in service.");
+            } else if statement.answer == DataAnswer::NoneLost {
+                self.layout.add_text("DATA", Fact, format!("{}{only_copy}", statement.text));
             } else {
                 self.layout.add_text("DATA", Fact, &statement.text);
             }
         }
         let has_obstacle =
             document.headline_diagnosis().is_some_and(Diagnosis::is_obstacle) && !document.now.is_empty();
-        let is_urgent = document.is_open_failure() || has_obstacle || self.has_several_causes;
+        let is_urgent = self.needs_repair() || has_obstacle || self.has_several_causes;
         let is_answered = statements.iter().any(|statement| statement.answer != DataAnswer::Unknown);
         if is_answered || !(is_urgent || document.service.is_some()) {
             return;
@@ -491,9 +507,7 @@ impl<'a> FirstScreen<'a> {
         if !is_at_risk && matches!(answer, Some(DataAnswer::NoneLost | DataAnswer::Unknown)) {
             let text =
                 if document.has_unlogged_deaths() { POSSIBLE_LOSS_IN_CRASH } else { "No sign of a loss so far." };
-            let only_copy =
-                document.only_serving_node().map(|node| format!(" New writes exist only on {}.", node.node));
-            let text = format!("{text}{}", only_copy.unwrap_or_default());
+            let text = format!("{text}{only_copy}");
             self.layout.add_text("DATA", if is_urgent { Fact } else { Explanation }, text);
         }
     }
@@ -562,7 +576,7 @@ impl<'a> FirstScreen<'a> {
         let name = &node.node;
         if !node.run.is_empty() && self.document.has_only_logs() {
             let meaning = if node.state == OperationalState::Stopped {
-                "The output shows when the server was stopped and whether it is running again."
+                "The output shows whether the server is running again."
             } else if node.suppressed_lines.is_some() || node.alive.is_some() {
                 "If it prints Synced, the node is healthy. Otherwise, check the logs of the other nodes."
             } else {

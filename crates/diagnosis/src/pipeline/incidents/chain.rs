@@ -11,7 +11,7 @@ use galera_rca_document::incident::{EventKind, Incident, IncidentKind, KeyEvent,
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{Diagnosis, Evidence, EvidenceRole, Source};
 use galera_rca_log::parse::line_prefix::parse_line_prefix;
-use galera_rca_model::cluster::chain::{ChainEvent, Change, ClusterEvents, Mechanism, Transfer};
+use galera_rca_model::cluster::chain::{ChainEvent, Change, ClusterEvents, Death, Mechanism, Transfer};
 use galera_rca_model::cluster::history::{Formation, Reason, Writes};
 use galera_rca_model::cluster::{ClusterModel, Moment};
 use galera_rca_model::ids::ClusterId;
@@ -410,6 +410,7 @@ fn write(model: &ClusterModel<'_>, link: &Link<'_>) -> KeyEvent {
         reason: reason.map(|diagnosis| diagnosis.title.clone()),
         endangers_data: endangers_data(event),
         is_noticed_death: matches!(event.change, Change::Killed { is_time_unknown: false, .. }),
+        is_host_failure: matches!(event.change, Change::Killed { manner: Death::WithHost, .. }),
         input,
         line,
         quote: decisive.map(message_of).or_else(|| quote_formation(model, event)),
@@ -459,6 +460,7 @@ fn fault_event(diagnosis: &Diagnosis, incident: &Incident) -> Option<KeyEvent> {
         reason: None,
         endangers_data: false,
         is_noticed_death: false,
+        is_host_failure: false,
         input: line.input.clone(),
         line: line.line,
         quote: Some(message_of(line)),

@@ -758,10 +758,8 @@ impl<'m, 'a> Replay<'m, 'a> {
         let position = node.data.position().filter(|_| node.data.is_exact()).map(|position| position.seqno);
         match standing {
             Standing::Unique(divergence) if divergence.writes == Writes::None => {}
-            // A component that has merged again continues from a member that has outlived the node in its last view.
-            Standing::Unique(Divergence { reason: Reason::AheadOfBootstrap, is_likely: false, point, .. })
-                if node.data.pieces.is_empty()
-                    || point.as_ref().is_some_and(|point| point.formation == Formation::Merge) =>
+            Standing::Unique(Divergence { reason: Reason::AheadOfBootstrap, is_likely: false, .. })
+                if node.data.pieces.is_empty() =>
             {
                 self.doubt_position(index, Some(line));
             }

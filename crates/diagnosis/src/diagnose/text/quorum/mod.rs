@@ -97,7 +97,10 @@ impl<'a> QuorumAnswers<'a> {
             !wait.missing.is_empty() && waiting.iter().any(|span| start.is_above(span.last))
         };
         let waits = Vec::from_iter(self.recovery_waits.iter().filter(is_waiting));
-        let recovery = waits.iter().min_by_key(|wait| wait.missing.len()).map(|wait| {
+        let has_ended = |wait: &RecoveryWait<'_>| {
+            self.model.node_of_log(wait.log).and_then(NodeHistory::present_state).is_some_and(|state| state.has_ended())
+        };
+        let recovery = waits.iter().min_by_key(|wait| (has_ended(wait), wait.missing.len())).map(|wait| {
             let is_shared = waits
                 .iter()
                 .all(|other| other.missing.iter().map(|own| own.name).eq(wait.missing.iter().map(|own| own.name)));

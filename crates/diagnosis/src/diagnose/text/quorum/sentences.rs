@@ -54,7 +54,9 @@ pub(crate) fn quorum_loss(loss: &QuorumLoss<'_>) -> String {
     } else if loss.has_surviving_primary() {
         Some("That is possible only with pc.ignore_sb, pc.ignore_quorum or a higher pc.weight than the logs show.")
     } else {
-        Some("With equal weights, quorum would not have been lost, so a pc.weight must differ from what the logs show.")
+        Some(
+            "With equal weights, quorum would not have been lost, so some node has a pc.weight that the logs do not show.",
+        )
     };
     sentences.extend(remark.map(str::to_owned));
     sentences.extend(describe_kind(loss));
