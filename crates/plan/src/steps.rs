@@ -585,7 +585,8 @@ impl<'a> Steps<'a> {
         // Nothing else in FIX says that the stop of such a node has a condition.
         if node.was_dropped || node.was_seen_without_quorum || node.is_unseen_and_out() {
             step.outlined("Check that {nodes} is not Primary. If it is, do not continue.")
-        } else if self.state.nodes.iter().any(Node::may_be_frozen) {
+        } else if self.platform().restarts_servers() && self.state.nodes.iter().any(Node::may_be_frozen) {
+            // There the frozen server is resumed first, which can restore the quorum.
             step.outlined("Check that no node is Primary. If one is, do not continue.")
         } else {
             step

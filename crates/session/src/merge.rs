@@ -53,6 +53,8 @@ pub(crate) struct MergeSourceReader<'a> {
     keeps_record: Option<bool>,
     /// Whether the last line with a prefix came from another program.
     follows_other_program: bool,
+    /// Whether the lines so far show that Pacemaker was stopped, and not started again.
+    has_pacemaker_stopped: bool,
     /// How often this source had each record in the current second, keyed by fingerprint.
     record_counts: HashMap<u64, u32>,
     /// Whether no line of the current file has been emitted yet.
@@ -89,6 +91,7 @@ impl<'a> MergeSourceReader<'a> {
             second,
             keeps_record: None,
             follows_other_program: false,
+            has_pacemaker_stopped: false,
             record_counts,
             is_new_file: true,
             assumed_offset: None,
@@ -421,20 +424,22 @@ impl<'a> LogMerger<'a> {
     fn matches_rule(&mut self, index: usize) -> bool {
         let (text, time) = (self.open[index].current_line(), self.open[index].current_metadata().envelope_time);
         // Pacemaker names only the resource, which can have any name.
-        let is_operation = text.starts_with(b"pacemaker-")
-            && [
-                "Result of promote ",
-                "Result of monitor ",
-                "_promote_0 on ",
-                "Starting Pacemaker controller",
-                "Disconnected from Corosync",
-            ]
-            .iter()
-            .any(|part| memchr::memmem::find(text, part.as_bytes()).is_some());
+        let is_of_pacemaker =
+            |part: &str| text.starts_with(b"pacemaker-") && memchr::memmem::find(text, part.as_bytes()).is_some();
+        let is_stop = is_of_pacemaker("Disconnected from Corosync");
+        // Any other start of Pacemaker follows a boot, and would look like a sign of life of the server that has died.
+        let ends_stop = self.open[index].has_pacemaker_stopped && is_of_pacemaker("Starting Pacemaker controller");
+        let is_operation = is_stop
+            || ends_stop
+            || ["Result of promote ", "Result of monitor ", "_promote_0 on "].into_iter().any(is_of_pacemaker);
         let is_relevant =
             is_operation || mentions_database(text) || text.starts_with(b"kernel: ") || text.starts_with(b"kubelet: ");
         let block = || Block { text: text.to_vec(), ..Block::default() };
-        is_relevant && time.is_some() && !self.scanner.scan(block(), &mut self.scratch).hits.is_empty()
+        let is_match = is_relevant && time.is_some() && !self.scanner.scan(block(), &mut self.scratch).hits.is_empty();
+        if is_stop || ends_stop {
+            self.open[index].has_pacemaker_stopped = is_stop;
+        }
+        is_match
     }
 
     /// Counts the current record and returns whether no other source has supplied it yet. A record that the server

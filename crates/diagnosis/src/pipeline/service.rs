@@ -289,7 +289,7 @@ fn describe_without_synced_node(model: &ClusterModel<'_>, nodes: &[(&NodeHistory
         )
     } else if have_left_in_order {
         format!(
-            "Clients can write at most on {} (no log), which stayed Primary to the end, and may alone have the newest writes.",
+            "Clients can write at most on {} (no log), which outlasted the rest, and may alone have the newest writes.",
             names(&last_members)
         )
     } else if last_members.len() >= seen.len() {

@@ -3,6 +3,7 @@
 use std::ops::ControlFlow::{self, Break};
 
 use galera_rca_node::supervision::Hold;
+use galera_rca_rules::schema::RemedyKind;
 use galera_rca_rules::tables::platform::Operation;
 use galera_rca_rules::tables::{RunbookStage, TakesEffect};
 
@@ -298,7 +299,9 @@ impl Planner<'_> {
             return;
         };
         let mut first = vec![notice];
-        first.extend(self.state.may_pacemaker_recover().then(Steps::let_pacemaker_recover));
+        let needs_repair =
+            self.faults.iter().flat_map(|fault| &fault.remedies).any(|remedy| remedy.kind == RemedyKind::Fix);
+        first.extend((self.state.may_pacemaker_recover() && !needs_repair).then(Steps::let_pacemaker_recover));
         if self.planned.iter().any(|step| starts_or_stops(step) || step.stage == RunbookStage::Verify) {
             let release = steps.release_resource(false);
             // Pacemaker kills a server that does not stop in time, so a frozen one is resumed first.
