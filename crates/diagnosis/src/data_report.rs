@@ -311,7 +311,8 @@ impl ReportWriter<'_> {
         let mut names: Vec<&str> = doubts.iter().filter_map(|doubt| doubt.node()).collect();
         names.sort_unstable();
         names.dedup();
-        let may_be_ahead = doubts.iter().any(|doubt| matches!(doubt, Doubt::UnknownPosition(_)));
+        let may_be_ahead =
+            doubts.iter().any(|doubt| matches!(doubt, Doubt::UnknownPosition(_) | Doubt::UncomparedData(_)));
         let text = format!(
             "the logs show no loss, but cannot rule one out. {request}{}",
             crash.map_or("", |_| crashes::LAST_SECOND)

@@ -78,13 +78,7 @@ pub fn add_plan(document: &mut Document, open: OpenFaults, observed: &ClusterSta
         diagnosis.fix = fix_for(diagnosis);
     }
     document.fix = match document.headline_diagnosis() {
-        Some(headline) if headline.is_resolved() && needs_starts(document, headline) => {
-            outline.or_else(|| headline.fix.clone())
-        }
-        // The servers that have died without a line matter more than a warning.
-        Some(headline) if headline.severity < Severity::Error && document.has_unlogged_deaths() => {
-            outline.or_else(|| headline.fix.clone())
-        }
+        Some(headline) if needs_starts(document, headline) => outline.or_else(|| headline.fix.clone()),
         Some(headline) => headline.fix.clone(),
         None => outline,
     };
@@ -92,13 +86,15 @@ pub fn add_plan(document: &mut Document, open: OpenFaults, observed: &ClusterSta
     (document.plan, document.repairs) = (plan, repairs);
 }
 
-/// Returns whether FIX must start the servers that are down, instead of giving the advice of a fault that is over. After a
-/// shutdown of the whole cluster, a repair that may still be due matters more.
-fn needs_starts(document: &Document, resolved: &Diagnosis) -> bool {
-    let has_repair = resolved.remedy.iter().any(|remedy| remedy.kind == RemedyKind::Fix);
-    (document.has_every_node_left() && !has_repair)
-        || !document.stopped_members().is_empty()
-        || document.has_unlogged_deaths()
+/// Returns whether FIX must start the servers that are down, instead of giving the advice of a warning or of a fault that
+/// is over. After a shutdown of the whole cluster, a repair that may still be due matters more.
+fn needs_starts(document: &Document, headline: &Diagnosis) -> bool {
+    if !headline.is_resolved() {
+        return headline.severity < Severity::Error && document.has_unlogged_deaths();
+    }
+    let has_repair = headline.remedy.iter().any(|remedy| remedy.kind == RemedyKind::Fix);
+    let has_departures = document.has_every_node_left() || !document.departed_members().is_empty();
+    (has_departures && !has_repair) || !document.stopped_members().is_empty() || document.has_unlogged_deaths()
 }
 
 /// Makes the next check of an open failure one that works in the present state and asks for nothing in the input. On a

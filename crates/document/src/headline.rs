@@ -173,15 +173,6 @@ impl Document {
         (has_all_nodes && is_data_node && only.state == OperationalState::Synced).then_some(only)
     }
 
-    /// Returns whether all nodes have a log and are Synced, and most of them had no part in the incident of the headline.
-    pub fn has_recovered_without_outage(&self) -> bool {
-        let Some(incident) = self.headline_incident().filter(|incident| !incident.split_brain) else { return false };
-        let unaffected = self.now.iter().filter(|node| incident.outages.iter().all(|outage| outage.node != node.node));
-        self.now.iter().all(|node| node.own_log && node.state == OperationalState::Synced)
-            && self.incidents.last().is_some_and(|last| last.number == incident.number)
-            && unaffected.count() * 2 > self.now.len()
-    }
-
     /// Returns whether a node has probably died, because its log ends without the loss of another member.
     pub fn has_unlogged_deaths(&self) -> bool {
         self.now.iter().any(|node| node.missed_loss.is_some())

@@ -33,7 +33,7 @@ pub struct Availability {
     pub changes: Vec<StateChange>,
     /// The provider has logged a member state, so the process runs with Galera.
     pub in_group: bool,
-    /// The log contains the start of the process, and the process has not been in a primary component since.
+    /// The log shows that the process is starting, and has not been in a primary component yet.
     pub awaits_first_primary: bool,
     /// The process has begun to connect to the group.
     pub has_dialed_peers: bool,
@@ -46,6 +46,7 @@ pub struct Availability {
     pub post_processing: Option<LinePosition>,
     /// The process is an arbitrator.
     pub(crate) is_arbitrator: bool,
+    first_event: Option<LinePosition>,
     sst_detector: SstDetector,
 }
 
@@ -91,12 +92,16 @@ impl Availability {
         self.has_dialed_peers |= matches!(event, Event::Connecting { .. });
         self.has_non_primary_view |=
             matches!(event, Event::NonPrimary | Event::GcommView { status: ViewStatus::NonPrimary, .. });
-        // A rotated log can begin with the first view of a start, which looks like a loss of quorum until this line.
-        if matches!(event, Event::StatusChange { from: ServerStatus::Disconnected, to: ServerStatus::Connected })
-            && self.changes.iter().all(|change| !change.in_primary)
-            && let Some(view) = self.changes.last_mut().filter(|last| last.state == OperationalState::NonPrimary)
-        {
-            (view.state, self.awaits_first_primary) = (OperationalState::Joining, true);
+        let first_event = *self.first_event.get_or_insert(position);
+        // A rotated log can begin during a start, whose first view would look like a loss of quorum.
+        if is_part_of_start(event) && !self.is_arbitrator && self.changes.iter().all(|change| !change.in_primary) {
+            let (state, reason) = (OperationalState::Joining, "server started");
+            match self.changes.last_mut() {
+                Some(view) if view.state == OperationalState::NonPrimary => view.state = state,
+                Some(_) => {}
+                None => self.changes.push(StateChange { state, position: first_event, reason, in_primary: false }),
+            }
+            self.awaits_first_primary = true;
         }
         let Some((state, reason)) = self.next_state(event) else { return };
         let in_primary = state.is_available() || (state == OperationalState::Joining && enters_primary(event));
@@ -181,6 +186,16 @@ impl Availability {
             _ => return None,
         })
     }
+}
+
+/// Returns whether a server logs this event only before it first enters a primary component.
+fn is_part_of_start(event: &Event) -> bool {
+    matches!(
+        event,
+        Event::Connecting { .. }
+            | Event::PrimaryNotReached
+            | Event::StatusChange { from: ServerStatus::Disconnected, to: ServerStatus::Connected }
+    )
 }
 
 /// Returns whether a node that is joining must be in a primary component to log this event.

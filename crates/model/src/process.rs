@@ -142,6 +142,12 @@ pub struct ServerProcess {
 const MAX_EVIDENCE_BYTES: usize = 300;
 
 impl ServerProcess {
+    /// Returns whether the log shows a part of the start of the process, and the process has never served clients.
+    pub fn has_only_started(&self) -> bool {
+        let is_seen_starting = self.availability.awaits_first_primary && !self.availability.is_arbitrator;
+        (self.start_seen || is_seen_starting) && !self.synced
+    }
+
     /// Creates the process that may already be running when a log begins. Nothing is known about it.
     pub fn before_log() -> Self {
         Self {

@@ -273,12 +273,14 @@ impl NodeReader<'_> {
             last_view: if self.has_serving_node { LastView::default() } else { self.model.last_view_of(history) },
             is_missing_from_cluster: !present.has_own_evidence
                 && (present.state, present.last_state) == (OperationalState::Unknown, None),
+            depends_on_crashed_peers: !self.model.crashed_peers_of_only_member(history).is_empty(),
             is_in_bootstrap_loop: self.model.is_in_bootstrap_loop(history),
             is_host_unreachable: self.sources.unreachable_hosts.contains(&history.name),
             ..Node::default()
         };
         (node.storage, node.transfer) = (storage_of(history), self.model.transfer_sizes(history));
         let mut saved = self.model.saved_positions().iter().filter(|saved| saved.node == history.name);
+        node.has_saved_seqno = saved.clone().any(|saved| saved.gtid.seqno >= 0);
         node.has_nil_state_uuid = saved.any(|saved| &*saved.gtid.uuid == NIL_STATE_UUID);
         let data = self.data_history(history).and_then(|data| data.node(history.name));
         node.has_outvoted_write = data.is_none_or(|data| data.outvoted_at.is_some()) || history.log.is_none();

@@ -512,18 +512,23 @@ impl Planner<'_> {
         self.stop_before_manager_restarts();
         // Pods are then stopped all at once, or not at all.
         let is_left_to_platform = self.stops_all_pods() || self.bans_all_nodes() || self.is_left_to_manager();
+        let dependent_member = self.member_that_depends_on_crash_loop();
         let is_looping = |node: &Node| {
-            let has_given_up =
-                node.condition == Condition::Down && node.unit.as_ref().is_some_and(|unit| !unit.is_active);
             // The bootstrap stops a waiting server, after a check that it has not become Primary.
             let is_stopped_later = node.is_waiting() && self.situation == Situation::Stopped;
-            node.needs.is_failing_to_start
+            (node.needs.is_failing_to_start || dependent_member.is_some())
                 && !node.condition.is_member()
                 && !is_stopped_later
-                && !has_given_up
+                && !node.has_inactive_unit()
                 && !is_left_to_platform
         };
         let looping: Vec<Node> = self.select(|node| is_looping(node) && !self.has_planned(Action::Stop, node));
+        // Somebody may have repaired and bootstrapped one of them since the evidence was gathered.
+        if matches!(self.situation, Situation::Stopped | Situation::HostsMissing | Situation::EvidenceMissing) {
+            for node in &looping {
+                self.push(Step { stage: RunbookStage::Isolate, ..steps.check_not_primary(node) });
+            }
+        }
         for node in looping {
             let reason = ", so that no further start fails during the repair";
             let mut step = steps.stop_starting(&node, RunbookStage::Isolate, reason);
@@ -532,6 +537,9 @@ impl Planner<'_> {
                     .unless("If you have already fixed the cause, let the current start finish instead.", Vec::new());
             }
             self.push(step);
+        }
+        if let Some(member) = dependent_member {
+            self.push(steps.keep_quorum(&member, &self.select(|node| node.name != member.name)));
         }
         let must_stop_writes = |node: &Node| match is_undecided {
             true if node.condition.is_member() => stops_writes_for_choice(node, &state.nodes),
@@ -1332,8 +1340,15 @@ impl Planner<'_> {
             let fixes = Vec::from_iter(self.offline_fixes.extract_if(.., |fix| fix.nodes.contains(&node.name)));
             if fixes.is_empty() && !node.needs.has_pending_change {
                 // The flag becomes a danger once other nodes have joined.
-                let has_flag = steps.shell(&node.name).host.platform.has_bootstrap_flag == Some(true);
-                if has_flag && node.last_service == LastService::LastMember && !steps.has_stateful_set() {
+                let has_flag = match steps.shell(&node.name).host.platform.has_bootstrap_flag {
+                    Some(has_flag) => has_flag,
+                    None => {
+                        node.last_service == LastService::LastMember
+                            && steps.shell(&node.name).may_have_bootstrap_flag()
+                    }
+                };
+                let has_joiners = self.state.nodes.iter().any(must_rejoin);
+                if has_flag && has_joiners && !steps.has_stateful_set() {
                     self.remove_bootstrap_flag(&node, RunbookStage::Rejoin);
                 }
                 continue;

@@ -241,10 +241,10 @@ fn is_failing_to_start(node: &Node, is_at_fault: bool, failures: &[Fault]) -> bo
         }
         Condition::Joining if failed_starts >= 2 => causes.next().is_some(),
         // A rotated log has lost the start line of this server, which still waits with the settings that it had then.
-        Condition::Joining if node.awaits_primary && node.runs.started_at.is_none() => {
-            let mut remedies = causes.flat_map(|fault| &fault.remedies);
-            remedies.any(|remedy| remedy.then.is_some() && remedy.nodes.contains(&node.name))
-        }
+        Condition::Joining if node.awaits_primary && node.runs.started_at.is_none() => causes.any(|fault| {
+            fault.replaces_tls_files_of(&node.name)
+                || fault.remedies.iter().any(|remedy| remedy.then.is_some() && remedy.nodes.contains(&node.name))
+        }),
         // A joiner keeps asking for a donor until one is free.
         Condition::Joining if node.last_transfer != LastTransfer::WithoutDonor => {
             let Some(start) = node.runs.started_at else { return false };

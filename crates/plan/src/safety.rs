@@ -49,7 +49,15 @@ pub fn check(state: &ClusterState, steps: &[Step]) -> Result<(), Violation> {
 pub fn check_continuation(state: &ClusterState, plan: &Plan) -> Result<(), Violation> {
     match plan.steps.iter().position(|step| step.offers_continuation) {
         _ if plan.continuation.is_empty() => Ok(()),
-        Some(offer) => check(state, &[&plan.steps[..offer], &plan.continuation].concat()),
+        Some(offer) => {
+            // These steps read the position of every node, so an old log that the plan ignores is no worse than none.
+            let is_ignored = |name: &String| {
+                state.nodes.iter().any(|node| node.name == *name && node.host.is_none() && node.unique.is_none())
+            };
+            let mut gaps = state.gaps.clone();
+            gaps.retain(|gap| !matches!(gap, EvidenceGap::StaleLog { node } if is_ignored(node)));
+            check(&ClusterState { gaps, ..state.clone() }, &[&plan.steps[..offer], &plan.continuation].concat())
+        }
         None => {
             Err(Violation { index: plan.steps.len(), missing: "No step leads to the manual bootstrap.".to_owned() })
         }
@@ -250,6 +258,8 @@ impl<'a> Simulation<'a> {
         let name = &target.node.name;
         let cannot_be_primary = |other: &SimulatedNode<'_>| match action {
             Action::Bootstrap => other.condition == Condition::Down,
+            // A component that is primary ignores `pc.bootstrap`.
+            _ if other.node.name == *name && other.node.depends_on_crashed_peers => true,
             _ => {
                 !other.condition.is_member() && !matches!(other.condition, Condition::Unknown | Condition::Unreachable)
             }

@@ -113,6 +113,8 @@ pub struct Node {
     pub seqno_before_restore: Option<i64>,
     /// Its log begins with its installation, and nothing shows it in a cluster since.
     pub has_never_joined: bool,
+    /// Whether the collected `grastate.dat` has a seqno other than -1.
+    pub has_saved_seqno: bool,
     /// Whether `grastate.dat` has `safe_to_bootstrap: 1`.
     pub is_marked_safe: bool,
     /// Whether `collect` has found no `grastate.dat` on the stopped node.
@@ -145,6 +147,8 @@ pub struct Node {
     pub last_view: LastView,
     /// Whether its log ends in service, but lacks the loss of a member that has died.
     pub has_missed_death: bool,
+    /// Whether it is the only member in service, and its quorum may depend on peers that have crashed.
+    pub depends_on_crashed_peers: bool,
     pub last_transfer: LastTransfer,
     /// Whether its server ended while it was a member and has not been started since, so that it still has the view
     /// that pc.recovery needs.
@@ -460,6 +464,11 @@ impl Node {
     pub(crate) fn has_stopped_behind(&self, other: &Self) -> bool {
         let is_behind = self.position.at_stop().is_some_and(|own| own.seqno >= 0 && Some(own.seqno) <= other.seqno());
         self.condition == Condition::Down && self.is_observed && is_behind
+    }
+
+    /// Returns whether the server is down, and systemd does not start it again.
+    pub(crate) fn has_inactive_unit(&self) -> bool {
+        self.condition == Condition::Down && self.unit.as_ref().is_some_and(|unit| !unit.is_active)
     }
 
     /// Returns whether the node had left the last primary component, and no log shows that it has not been bootstrapped since.

@@ -283,7 +283,7 @@ fn describe_divergence(node: &Node) -> &'static str {
             "it is ahead of the position from which the cluster was bootstrapped"
         }
         Reason::AheadOfBootstrap | Reason::AheadOfCluster => {
-            "it may be ahead of the position from which the cluster was bootstrapped"
+            "the evidence does not prove that the cluster has continued from its position"
         }
         Reason::DiscardedHistory => "it left before the part of the history that could be kept in memory",
         Reason::NoPosition => "it joined without a position or a state transfer",
@@ -614,6 +614,8 @@ impl<'a> Steps<'a> {
     /// based. Returns `None` if the evidence has no such position.
     pub(crate) fn check_position(self, node: &Node) -> Option<Step> {
         let shell = self.shell(&node.name);
+        // Nothing starts such a server but a person, so a later -1 is the trace of a run.
+        let is_file_final = node.has_saved_seqno && node.has_inactive_unit();
         let (operation, arguments, word, check) = match &node.position {
             // The recovery of a position fails for the same reason as the start.
             Position::Recovered(_) if node.needs.is_failing_to_start && node.needs.data != Suspicion::None => {
@@ -623,7 +625,9 @@ impl<'a> Steps<'a> {
                 (Operation::PrintRecoveredPosition, String::new(), gtid.to_string(), format!("it prints {gtid}"))
             }
             // A start that fails can reset the seqno in the file without changing the data.
-            Position::Saved(Gtid { seqno, .. }) if node.runs.last != LastRun::Stopped && node.host.is_some() => {
+            Position::Saved(Gtid { seqno, .. })
+                if node.runs.last != LastRun::Stopped && node.host.is_some() && !is_file_final =>
+            {
                 let check = format!("it prints the seqno {seqno} or -1");
                 (Operation::PrintSavedSeqno, format!("({seqno}|-1)"), "seqno:".to_owned(), check)
             }
@@ -1091,7 +1095,8 @@ impl<'a> Steps<'a> {
     /// Returns the check that keeps a new node from coming up as a standalone server.
     pub(crate) fn check_galera_options(node: &Node) -> Step {
         let text = "Make sure that `sudo my_print_defaults --mysqld` lists wsrep_on=ON, and wsrep_provider, \
-                    wsrep_cluster_name and wsrep_cluster_address as on a member. No attempt has loaded Galera so far.";
+                    wsrep_cluster_name and wsrep_cluster_address as on a member. No logged start has loaded \
+                    Galera. If somebody has stored data on this node, save it first, because the SST deletes it.";
         let step = Step::new(Rejoin, Action::Inspect, text).on_node(NodeRole::Joiner, node);
         step.outlined("Make sure that wsrep_on=ON and the other wsrep options are set on {nodes}.")
     }
@@ -1330,6 +1335,19 @@ impl<'a> Steps<'a> {
         step.requiring(Precondition::AllStopped).until_synced(&shell)
     }
 
+    /// Checks that the only member has kept its quorum after the stop of its crashing `peers`, and restores it otherwise.
+    pub(crate) fn keep_quorum(self, member: &Node, peers: &[Node]) -> Step {
+        let text = "Wait 15 seconds, and check that the server is still Primary. Its quorum may have depended on the \
+                    servers that crashed.";
+        let mut force = Vec::from_iter(peers.iter().map(|peer| self.check_stopped(peer, NodeRole::Joiner)));
+        force.push(self.force_primary(member));
+        Step::new(Isolate, Action::Inspect, text)
+            .outlined("If {nodes} is then non-Primary, and no other server runs, set pc.bootstrap on it.")
+            .on_node(NodeRole::Member, member)
+            .until_synced(&self.shell(&member.name))
+            .or_else("If it is non-Primary:", force)
+    }
+
     pub(crate) fn force_primary(self, node: &Node) -> Step {
         let shell = self.shell(&node.name);
         let text = "Make this node's component primary. It is the most advanced of the running nodes. Check first that \
@@ -1382,7 +1400,8 @@ impl<'a> Steps<'a> {
     /// Waits until a member is no longer the donor of an aborted transfer. Its script does not notice that the joiner was
     /// stopped, and would send its backup into the next transfer.
     pub(crate) fn wait_for_donor(self, member: &Node) -> Step {
-        let text = "Wait until it is no donor of an earlier transfer, which would interfere with the next one.";
+        let text =
+            "Wait until any earlier state transfer from this node has ended, because it would disturb the next one.";
         let step = Step::new(Rejoin, Action::Wait, text).omitted_from_outline().on_node(NodeRole::Member, member);
         step.until_synced(&self.shell(&member.name))
     }
@@ -1399,11 +1418,11 @@ impl<'a> Steps<'a> {
             step.text = format!("{action} {warning}");
         }
         if self.state.choices.keep.is_none()
-            && self
-                .state
-                .nodes
-                .iter()
-                .any(|other| other.condition == Condition::Member && !other.is_refused_by_supervisor)
+            && self.state.nodes.iter().any(|other| {
+                other.condition == Condition::Member
+                    && !other.is_refused_by_supervisor
+                    && !other.depends_on_crashed_peers
+            })
         {
             step = step.outlined(match self.state.nodes.iter().any(|other| other.is_observed) {
                 true => "Start {nodes}. Do not bootstrap: the cluster is running.",

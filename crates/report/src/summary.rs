@@ -159,7 +159,10 @@ pub(crate) fn describe_outage(document: &Document) -> Option<String> {
         });
     }
     // No outage begins with a start, so the log of that node has lost the end of the server before it.
-    let is_start = |node: &NodeStatus| (node.awaits_primary || node.may_have_begun_earlier) && node.since == Some(from);
+    let is_start = |node: &NodeStatus| {
+        let is_failed_start = node.startup_failed && node.may_have_begun_earlier && node.since >= Some(from);
+        is_failed_start || ((node.awaits_primary || node.may_have_begun_earlier) && node.since == Some(from))
+    };
     Some(match to {
         None if document.now.iter().any(is_start) => {
             format!("The whole cluster has been unavailable since {start} or earlier.")

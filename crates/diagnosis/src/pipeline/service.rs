@@ -153,6 +153,14 @@ fn describe_writes(model: &ClusterModel<'_>, document: &Document) -> Option<Stri
             "Clients may be unable to write: no line from {names} since {since}, although {starter} was started."
         ));
     }
+    if let [(only, _)] = serving[..]
+        && let crashed @ [_, ..] = &model.crashed_peers_of_only_member(only)[..]
+    {
+        let crashed = sanitize(&format_name_list(crashed));
+        return Some(format!(
+            "Clients can write at most on {names}, which can lose quorum with each crash of {crashed}."
+        ));
+    }
     let sizes = serving.iter().filter_map(|(node, _)| model.log_of(node)?.primary_component_size());
     let is_reduced = serving.len() < nodes.len() || document.now.iter().any(|status| status.state.has_ended());
     let is_out = |status: &NodeStatus| status.own_log && !status.displayed_state().is_available();

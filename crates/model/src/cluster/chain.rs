@@ -565,11 +565,14 @@ impl<'a> ClusterModel<'a> {
                 || (node.live.status().is_some() && node.is_serving());
             let is_founder = point.founders.iter().any(|founder| founder == node.name);
             // A log that begins later may be that of another server process.
+            let first_own = node.intervals.iter().find(|interval| interval.basis == Basis::OwnLog);
             let begins_later = self.log_of(node).is_none_or(|log| {
                 log.cluster_time(log.files.iter().find_map(|file| file.first_time)).is_none_or(|begins| begins > at)
             });
+            let is_other_process = history.node(node.name).is_some_and(|data| data.is_member)
+                || !first_own.map_or(node.is_serving(), |first| first.state != OperationalState::Joining);
             let has_lived_on = history.sides.iter().flatten().any(|name| name == node.name)
-                || (has_lived_on && !(begins_later && history.node(node.name).is_some_and(|data| data.is_member)));
+                || (has_lived_on && !(begins_later && is_other_process));
             if !is_founder && has_lived_on && is_serving(at - CLOCK_SKEW) && is_serving(at + CLOCK_SKEW) {
                 names.push(node.name);
             }

@@ -112,6 +112,22 @@ impl<'a> ClusterModel<'a> {
         })
     }
 
+    /// Returns the peers that have crashed, if `member` alone is in service and its view still has other members. It then
+    /// loses its quorum with each crash, unless its weight suffices, and gets it back only when they run again.
+    pub fn crashed_peers_of_only_member(&self, member: &NodeHistory<'_>) -> Vec<&str> {
+        let Some(log) = self.log_of(member).filter(|_| member.is_serving()) else { return Vec::new() };
+        let size = member.live.status().and_then(|status| status.cluster_size).or(log.primary_component_size());
+        let peers = || self.nodes_of(member.cluster).filter(|peer| peer.name != member.name);
+        if size <= Some(1) || peers().any(|peer| peer.log.is_none() || peer.is_serving()) {
+            return Vec::new();
+        }
+        let has_crashed = |peer: &&NodeHistory<'_>| {
+            let intervals = peer.open_outage().map_or(&[][..], |outage| peer.intervals_of(outage));
+            intervals.iter().any(|interval| interval.state == OperationalState::Crashed)
+        };
+        peers().filter(has_crashed).map(|peer| peer.name).collect()
+    }
+
     /// Returns whether another node with a log may have been serving clients when a node logged `line`.
     pub fn may_have_running_peer(&self, line: Moment) -> bool {
         let own_log = &self.logs[line.log];
@@ -119,19 +135,12 @@ impl<'a> ClusterModel<'a> {
             let Some(log) = self.log_of(node).filter(|log| log.name() != own_log.name()) else { return false };
             let has_missed_own_death = own_log.last_process().is_some_and(|last| last.follows_unclean_end)
                 && log.end_time().map(|end| end + EvsTimeouts::of(log).suspect) < line.at
-                && self.is_in_last_view(log, own_log.name()) == Some(true);
+                && self.is_in_last_view(log, own_log.name()) != Some(false);
             let died_unnoticed = log.end_time() < line.at && (self.has_missed_death(log) || has_missed_own_death);
             let is_out = node
                 .outage_of(line, TimeDelta::zero())
                 .is_some_and(|outage| outage.start.at <= line.at || outage.has_failure);
-            // The server of a log that begins later, with a start, had ended at some time before that.
-            let first_own = node.intervals.iter().find(|interval| interval.basis == Basis::OwnLog);
-            let is_restarted_later = first_own.is_some_and(|first| {
-                let is_soon =
-                    first.start.at.zip(line.at).is_some_and(|(start, at)| at < start && start - at < INCIDENT_GAP);
-                is_soon && first.state == OperationalState::Joining
-            });
-            !died_unnoticed && !is_out && !is_restarted_later
+            !died_unnoticed && !is_out && !may_have_ended_unlogged(node, line)
         })
     }
 
@@ -153,8 +162,9 @@ impl<'a> ClusterModel<'a> {
                     || (interval.state == OperationalState::Unreachable && self.sign_of_freeze(node).is_some())
             })
         };
+        let has_log = |node: &NodeHistory<'_>| node.log.is_some() && !may_have_ended_unlogged(node, line);
         !peers.is_empty()
-            && peers.iter().all(|node| (node.log.is_some() || has_left(node)) && !is_listening(node))
+            && peers.iter().all(|node| (has_log(node) || has_left(node)) && !is_listening(node))
             && !self.may_have_running_peer(line)
     }
 
@@ -235,4 +245,13 @@ fn has_activity_after_last_view(log: &Log) -> bool {
     let view_time = last_view(log).and_then(|(record, _)| log.cluster_time(record.position.time));
     let continues = view_time.zip(log.end_time()).is_none_or(|(view, end)| end - view >= EvsTimeouts::of(log).suspect);
     log.is_growing || is_journal || continues
+}
+
+/// Returns whether the server of a node has ended in the lines that its rotated log lacks, before or after `line`.
+fn may_have_ended_unlogged(node: &NodeHistory<'_>, line: Moment) -> bool {
+    let Some(first) = node.intervals.iter().find(|interval| interval.basis == Basis::OwnLog) else {
+        return node.live.is_not_running();
+    };
+    let is_soon = first.start.at.zip(line.at).is_some_and(|(start, at)| at < start && start - at < INCIDENT_GAP);
+    is_soon && first.state == OperationalState::Joining
 }

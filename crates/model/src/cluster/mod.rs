@@ -319,15 +319,29 @@ impl<'a> ClusterModel<'a> {
         failures.filter_map(|departure| self.name_of_id(log, &departure.id)).collect()
     }
 
+    /// Returns whether the log of a node is missing, or begins after the cluster time `at`.
+    fn lacks_log_at(&self, node: &NodeHistory<'_>, at: NaiveDateTime) -> bool {
+        self.log_of(node).is_none_or(|log| {
+            log.files.iter().all(|file| log.cluster_time(file.first_time).is_none_or(|first| first > at))
+        })
+    }
+
+    /// Returns the name of the only member that has no log for the time of a line, if it or the node of that line was out
+    /// of service. The two were then trying to connect.
+    pub fn only_unlogged_peer(&self, line: Moment) -> Option<&'a str> {
+        let (at, observer) = line.at.zip(self.node_of_log(line.log))?;
+        let unlogged = Vec::from_iter(self.nodes_of(observer.cluster).filter(|node| self.lacks_log_at(node, at)));
+        let [peer] = unlogged[..] else { return None };
+        let is_out = |node: &NodeHistory<'_>| node.interval_at(at).is_some_and(|own| !own.state.is_available());
+        let has_just_left = is_out(peer) && peer.interval_at(at)?.start.at >= Some(at - thresholds::INCIDENT_GAP);
+        (has_just_left || is_out(observer)).then_some(peer.name)
+    }
+
     /// Returns the name of the only member whose log is missing or begins later, if it left shortly before a line and all
     /// others were in service or down. A log of that time would show whether it was trying to return.
     pub fn only_absent_member(&self, line: Moment) -> Option<&'a str> {
         let at = line.at?;
-        let lacks_log = |node: &NodeHistory<'_>| {
-            self.log_of(node).is_none_or(|log| {
-                log.files.iter().all(|file| log.cluster_time(file.first_time).is_none_or(|first| first > at))
-            })
-        };
+        let lacks_log = |node: &NodeHistory<'_>| self.lacks_log_at(node, at);
         let mut candidates = Vec::new();
         for node in self.nodes_of(self.logs[line.log].cluster) {
             // The peers can log the departure of a restarted node just after its first new connection.

@@ -73,7 +73,7 @@ impl<'a> ClusterModel<'a> {
     pub fn failed_starts(&self, log: LogId) -> usize {
         let processes = self.server_processes(log).into_iter().rev().filter(|(_, process)| !process.is_auxiliary());
         let mut starts = processes
-            .take_while(|(_, process)| process.start_seen && !process.synced)
+            .take_while(|(_, process)| process.has_only_started())
             .map(|(index, process)| (self.process_end(log, index).0, process.omitted_failed_starts))
             .peekable();
         // A restart loop is often in the middle of an attempt when its log is read.
@@ -123,7 +123,7 @@ impl<'a> ClusterModel<'a> {
 
     /// Returns whether an interval belongs to a server that never served clients.
     pub fn is_of_failed_start(&self, interval: &StateInterval) -> bool {
-        self.process_of(interval).is_some_and(|process| process.start_seen && !process.synced)
+        self.process_of(interval).is_some_and(ServerProcess::has_only_started)
     }
 
     /// Describes the latest server processes in a log.

@@ -337,7 +337,7 @@ fn join_former_members(logs: &[&mut Log], sets: &mut UnionFind) {
     let collected = || logs.iter().enumerate().filter(|(_, log)| log.is_collected);
     for (index, log) in collected() {
         let is_alone = log.identity.member_names().iter().all(|name| *name == log.name());
-        let is_unique = logs.iter().filter(|other| other.name() == log.name()).count() == 1;
+        let is_unique = collected().all(|(peer, other)| other.name() != log.name() || sets.are_joined(peer, index));
         let knew_it = |other: &Log| {
             other.cluster_label == log.cluster_label
                 && compose_project(log).is_some()

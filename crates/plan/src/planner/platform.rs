@@ -320,6 +320,13 @@ impl Planner<'_> {
             // The release bans the nodes, which would stop one that has become Primary.
             let checks = self.planned.extract_if(.., |step| release.is_some() && step.rules_out_primary);
             first.extend(checks.map(|check| Step { stage: RunbookStage::Isolate, ..check }));
+            let has_member = self.state.nodes.iter().any(|node| node.condition == Condition::Member);
+            for node in self.state.nodes.iter().filter(|node| node.condition == Condition::Unreachable) {
+                let check = Step { stage: RunbookStage::Isolate, ..steps.check_not_primary(node) };
+                if release.is_some() && !has_member && !first.iter().any(|earlier| earlier.covers(&check)) {
+                    first.push(check);
+                }
+            }
             first.extend(release);
         }
         let is_suspended = self.planned.iter().any(starts_or_stops) && !self.is_left_to_manager();

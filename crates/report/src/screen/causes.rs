@@ -263,13 +263,18 @@ fn combine_crashes(events: Vec<KeyEvent>, chain: &[KeyEvent]) -> Vec<KeyEvent> {
     };
     let (mut combined, mut told) = (Vec::new(), BTreeSet::new());
     for mut event in events {
+        // The process list was taken between two cycles.
+        if event.kind == EventKind::Kill && !event.is_host_failure && event.nodes.iter().all(|node| told.contains(node))
+        {
+            continue;
+        }
         if is_cycle(&event) {
             event.nodes.retain(|node| event.kind == EventKind::Crash && told.insert(node.clone()));
             let Some(node) = event.nodes.first() else { continue };
             event.at =
                 chain.iter().find(|first| is_cycle(first) && first.nodes.contains(node)).and_then(|first| first.at);
             let names = format_name_list(&Vec::from_iter(event.nodes.iter().map(String::as_str)));
-            (event.description, event.count) = (format!("{names} crashed repeatedly"), event.count.max(2));
+            (event.description, event.count) = (format!("{names} kept starting and crashing"), event.count.max(2));
         }
         combined.push(event);
     }

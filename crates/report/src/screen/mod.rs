@@ -464,8 +464,6 @@ impl<'a> FirstScreen<'a> {
                 };
                 self.layout.add_text("DATA", Fact, format!("{text}{only_copy}"));
                 self.layout.add_text("DATA", Fact, self.describe_last_positions().unwrap_or_default());
-            } else if is_only_doubt(statement) && statements.len() == 1 && document.has_recovered_without_outage() {
-                self.layout.add_text("DATA", Fact, "No sign of a loss: the other members stayed in service.");
             } else if statement.answer == DataAnswer::NoneLost {
                 self.layout.add_text("DATA", Fact, format!("{}{only_copy}", statement.text));
             } else {

@@ -47,5 +47,5 @@ pub(crate) fn build_remedy(remedy: &Remedy, values: &dyn Placeholders) -> Remedy
 fn list_files_with(option: &str) -> String {
     // An option file may write the name with hyphens.
     let pattern = option.replace(|letter: char| !letter.is_ascii_alphanumeric(), ".");
-    format!("sudo grep -rlsE '^[^#]*({pattern}|wsrep.provider *=)' /etc/mysql /etc/my.cnf*  # lists the files to edit")
+    format!("sudo grep -rlsE '^[^#]*({pattern}|wsrep.provider *=)' /etc/mysql /etc/my.cnf*  # lists the option files")
 }

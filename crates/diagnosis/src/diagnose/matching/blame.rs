@@ -69,10 +69,17 @@ fn peer_at_fault(model: &ClusterModel<'_>, table: &RuleTable, rule_match: &RuleM
     }
     let only_lost = lost.first().filter(|_| lost.len() == 1).map(|name| (*name).to_owned());
     let only_absent = || Some(model.only_absent_member(rule_match.span(model)?.first)?.to_owned());
+    // The rule would have named any peer with a log by its own line.
+    let only_unlogged = || {
+        table.rule(rule_match.rule).filter(|compiled| compiled.evidence.iter().any(|condition| condition.names))?;
+        Some(model.only_unlogged_peer(rule_match.span(model)?.first)?.to_owned())
+    };
     // Members that are connected make no handshakes, so a refused one is not that of a member that is lost afterward.
     let rule = table.rule(rule_match.rule).map(|compiled| &compiled.rule);
     let by_membership = || match rule {
-        Some(rule) if rule.known_tags().any(|tag| tag == Tag::Tls) => only_absent().or(only_lost),
+        Some(rule) if rule.known_tags().any(|tag| tag == Tag::Tls) => {
+            only_absent().or_else(only_unlogged).or(only_lost)
+        }
         Some(rule) if rule.fails.is_some() => only_absent(),
         _ => only_lost.or_else(only_absent),
     };

@@ -217,9 +217,8 @@ fn status_with_log(model: &ClusterModel<'_>, node: &NodeHistory<'_>, log: &Log, 
         }
         (OperationalState::Aborted, _) => {
             // A start that fails before the server runs has no process of its own, and follows a shutdown.
-            let is_start = |process: &ServerProcess| {
-                (process.start_seen && !process.synced) || process.ending == ProcessEnding::Shutdown
-            };
+            let is_start =
+                |process: &ServerProcess| process.has_only_started() || process.ending == ProcessEnding::Shutdown;
             let first = model.down_since(node).unwrap_or(current);
             let startup_failed = log.last_process().is_some_and(is_start) || first.state == OperationalState::Killed;
             let NodeStatus { since, may_have_begun_earlier, .. } = status_from_interval(model, node, first);

@@ -15,6 +15,7 @@ use galera_rca_document::{ClusterOutage, Diagnosis, Source};
 use galera_rca_model::cluster::incidents::IncidentId;
 use galera_rca_model::cluster::{ClusterModel, NodeHistory, Outage};
 use galera_rca_model::ids::ClusterId;
+use galera_rca_model::state::OperationalState;
 use galera_rca_model::thresholds::{CLOCK_SKEW, DISK_FULL_RETRY, MAX_CONNECT_TIME};
 use galera_rca_rules::schema::Severity;
 use galera_rca_rules::table::RuleTable;
@@ -136,7 +137,9 @@ impl ListedIncident<'_> {
     /// Returns by how many seconds the incident may have begun after its first line, if it begins with an unnoticed death.
     fn uncertain_seconds(&self, model: &ClusterModel<'_>) -> Option<i64> {
         let (node, first) = self.outages.first()?;
-        let start = first.start.at?;
+        // The line that is cited for a death is the last sign of life, which can precede the outage.
+        let has_died = node.intervals_of(first).first()?.state == OperationalState::Killed;
+        let start = self.from.filter(|_| has_died).or(first.start.at)?;
         // This spares most incidents the search of all their outages.
         model.latest_start(node, first).filter(|latest| *latest > start)?;
         let latest = self.outages.iter().filter_map(|(node, outage)| model.latest_start(node, outage)).min()?;

@@ -477,6 +477,10 @@ impl<'m, 'a> Replay<'m, 'a> {
         let (Some(last), Some(at)) = (node.events.iter().rev().find_map(|event| event.line.at), line.at) else {
             return node.events.is_empty();
         };
+        // An old copy can end a moment before the next view.
+        if node.is_in_view && node.next_event == node.events.len() {
+            return true;
+        }
         if at <= last + CLOCK_SKEW {
             // The journal of the host may begin long before a rotated log of the server.
             let mut earlier = node.events.iter().take_while(|event| event.line.at < Some(at));
