@@ -1282,3 +1282,63 @@ fn manual_bootstrap_under_pacemaker_ends_maintenance_mode_first() {
     let release = runbook.find("Let Pacemaker manage the resource again").expect("a step that ends maintenance mode");
     assert!(Some(release) < runbook.find("Start a new primary component"), "{runbook}");
 }
+
+#[test]
+fn rotated_log_of_a_joiner_shows_no_second_primary() {
+    let expected = ["db3 was bootstrapped at seqno 124"];
+    assert_screen("rotated-joiner-after-power-cut", &expected, &["was Primary"]);
+}
+
+#[test]
+fn backup_logs_do_not_make_a_recreated_container_a_cluster() {
+    let expected = ["Save and clear the data of db1, db2 and db3", "Remove --wsrep-new-cluster"];
+    assert_screen("recreated-container-with-backup-logs", &expected, &["CLUSTER 1 of 2"]);
+}
+
+#[test]
+fn only_node_without_a_log_has_the_refused_certificate() {
+    let expected = ["db3's certificate", "Reload the TLS files on db3"];
+    assert_screen("expired-certificate-of-unseen-member", &expected, &["Another node"]);
+}
+
+#[test]
+fn log_that_begins_during_a_start_shows_no_lost_quorum() {
+    let expected = ["db1 tried to join the cluster"];
+    assert_screen("rotated-during-failed-start", &expected, &["lost quorum", "db1 crashed"]);
+}
+
+#[test]
+fn peer_with_a_rotated_log_is_not_known_to_be_down() {
+    let expected = ["shop-prod on db2"];
+    assert_screen("rotated-peer-may-have-served", &expected, &["db2 tried to join the cluster, but no other node"]);
+}
+
+#[test]
+fn unseen_node_is_the_other_side_of_conflicting_primaries() {
+    let expected = ["Save and clear the data of db1"];
+    assert_screen("unseen-node-in-second-primary", &expected, &["rebuilds db3"]);
+}
+
+#[test]
+fn records_of_pacemaker_show_a_loop_that_a_rotated_log_lacks() {
+    let expected = ["fails the health check", "only for seconds"];
+    assert_screen("rotated-log-in-restart-loop", &expected, &["has not reported its position"]);
+}
+
+#[test]
+fn closed_socket_of_a_running_server_shows_a_new_start() {
+    let expected = ["was started again", "bootstrap the highest seqno"];
+    assert_screen("restart-missing-from-rotated-log", &expected, &["db2: unreachable", "kill -CONT"]);
+}
+
+#[test]
+fn refused_cluster_name_rules_out_a_missing_route() {
+    let expected = ["shop-prod on db2"];
+    assert_screen("cluster-name-beside-stopped-container", &expected, &["no route to host"]);
+}
+
+#[test]
+fn shutdown_by_the_package_does_not_hide_unresolved_names() {
+    let expected = ["do not resolve on db2"];
+    assert_screen("unresolved-names-at-installation", &expected, &["The reason is in the first error"]);
+}

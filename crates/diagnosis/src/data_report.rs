@@ -495,7 +495,7 @@ fn describe_loss(names: &[&str], loss: &Loss) -> String {
     let state = match (reason, seqno) {
         (Reason::Standalone, _) => "had run without Galera".to_owned(),
         (Reason::LostVote { .. }, _) => "had lost an inconsistency vote".to_owned(),
-        (Reason::OtherUuid, _) => "had data from another cluster".to_owned(),
+        (Reason::OtherUuid, _) => "had another state UUID than the cluster".to_owned(),
         (Reason::NoPosition, _) => "had joined without a position".to_owned(),
         (Reason::OtherComponent, Some(seqno)) => format!("had reached seqno {seqno} in another primary component"),
         (_, Some(seqno)) => format!("had reached seqno {seqno}"),

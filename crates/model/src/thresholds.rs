@@ -50,6 +50,10 @@ pub const MIN_SPLIT_OVERLAP: TimeDelta = TimeDelta::seconds(10);
 /// `pc.wait_prim_timeout`.
 pub const MAX_CONNECT_TIME: TimeDelta = TimeDelta::seconds(60);
 
+/// A refused connection is tried again every 1.5 seconds, so a start makes at least this many attempts to reach a peer. It
+/// dials its own address only once.
+pub const MIN_ATTEMPTS_PER_START: u64 = 5;
+
 /// An operation whose error keeps recurring for this long makes no progress, and counts as a failure. It is the default
 /// `pc.wait_prim_timeout`, after which the provider itself stops waiting for its peers.
 pub const MAX_RETRY_TIME: TimeDelta = TimeDelta::seconds(30);

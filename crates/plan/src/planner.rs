@@ -112,6 +112,8 @@ pub fn unchecked_plan(repairs: &Repairs) -> Option<Plan> {
         offline_fixes: Vec::new(),
         obstacles: Vec::new(),
     };
+    let presumed_primary = planner.presumed_primary().filter(|_| planner.situation == Situation::PresumedRunning);
+    let presumed_primary = presumed_primary.map(|node| node.name.clone());
     planner.isolate();
     planner.dump_nodes();
     // Service comes first, so whatever its return does not need waits until the cluster runs again.
@@ -147,7 +149,7 @@ pub fn unchecked_plan(repairs: &Repairs) -> Option<Plan> {
         planner.examine_members_left_behind();
         planner.verify();
     }
-    planner.respect_manager();
+    planner.respect_manager(presumed_primary.as_ref());
     let headline = faults.first();
     let title = match planner.situation {
         Situation::Running | Situation::PresumedRunning => "Rejoin the nodes that are not in the cluster",
@@ -658,7 +660,12 @@ impl Planner<'_> {
         let node = self.presumed_primary().filter(|_| self.situation == Situation::PresumedRunning)?;
         let mut others = self.nodes.iter().filter(|other| other.name != node.name);
         let is_out = |other: &Node| match other.host {
-            Some(_) => is_absent(other) || other.awaits_primary || other.has_missed_death,
+            Some(_) => {
+                is_absent(other)
+                    || other.condition == Condition::NonPrimary
+                    || other.awaits_primary
+                    || other.has_missed_death
+            }
             None => node.has_missed_death,
         };
         let is_in_doubt = node.host.is_none() || node.has_missed_death || node.may_be_frozen();
@@ -1202,8 +1209,9 @@ impl Planner<'_> {
 
     /// Has a person look for what keeps a node out, if no input is from it and no step repairs or examines it.
     fn examine_if_unexplained(&mut self, node: &Node) {
-        let is_unseen =
-            self.state.nodes.iter().any(|observed| observed.name == node.name && observed.is_unseen_and_out());
+        let is_unseen = self.state.nodes.iter().any(|observed| {
+            observed.name == node.name && (observed.is_unseen_and_out() || observed.was_seen_without_quorum)
+        });
         // A death does not explain why the server has not come back.
         let is_diagnosed = self.faults.iter().any(|fault| {
             let is_only_start = |remedy: &RemedyStep| {

@@ -278,7 +278,7 @@ fn describe_divergence(node: &Node) -> &'static str {
     match reason {
         Reason::Standalone => "it ran without Galera",
         Reason::OtherComponent => "it ran in another primary component",
-        Reason::OtherUuid => "it has data from another cluster, with a different state UUID",
+        Reason::OtherUuid => "its data has another state UUID than the cluster",
         Reason::AheadOfBootstrap | Reason::AheadOfCluster if is_likely => {
             "it is ahead of the position from which the cluster was bootstrapped"
         }
@@ -1521,4 +1521,15 @@ fn describe_sst(donors: Option<&[String]>) -> String {
 /// Returns the end of a sentence that says where the steps of a bootstrap are.
 fn refer_to_bootstrap(is_in_plan: bool) -> &'static str {
     if is_in_plan { ", as described by galera-rca runbook" } else { ", with a new plan from the files of all nodes" }
+}
+
+/// The nodes that are banned before Pacemaker manages the resource again.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Ban<'a> {
+    /// Earlier steps have checked that no node is Primary.
+    All,
+    OutOfService {
+        /// The node that the plan presumes to be Primary.
+        except: Option<&'a String>,
+    },
 }

@@ -163,9 +163,13 @@ pub(crate) fn describe_outage(document: &Document) -> Option<String> {
         let is_failed_start = node.startup_failed && node.may_have_begun_earlier && node.since >= Some(from);
         is_failed_start || ((node.awaits_primary || node.may_have_begun_earlier) && node.since == Some(from))
     };
+    let exception = match &document.departed_members()[..] {
+        [] => String::new(),
+        unseen => format!(", unless {} (no log) was bootstrapped", join_as_prose(unseen)),
+    };
     Some(match to {
         None if document.now.iter().any(is_start) => {
-            format!("The whole cluster has been unavailable since {start} or earlier.")
+            format!("The whole cluster has been unavailable since {start} or earlier{exception}.")
         }
         Some(to) if count > 1 => {
             format!("The whole cluster was unavailable twice, last from {start} to {}.", to.format_relative_to(from))
@@ -180,9 +184,9 @@ pub(crate) fn describe_outage(document: &Document) -> Option<String> {
             )
         }
         None if seconds >= MIN_ONGOING_OUTAGE_SECONDS => {
-            format!("The whole cluster has been unavailable for at least {duration}, since {start}.")
+            format!("The whole cluster has been unavailable for at least {duration}, since {start}{exception}.")
         }
-        None => format!("The whole cluster has been unavailable since {start}."),
+        None => format!("The whole cluster has been unavailable since {start}{exception}."),
     })
 }
 

@@ -29,9 +29,7 @@ pub(super) fn findings(model: &ClusterModel<'_>) -> Vec<CheckFinding> {
     let mut findings = Vec::new();
     for node in model.nodes() {
         let Some(supervision) = node.live.supervision else {
-            findings.extend(
-                failed_start_of_uncollected_node(model, node).or_else(|| hold_of_uncollected_node(model, node)),
-            );
+            findings.extend(unlogged_failed_start(model, node).or_else(|| hold_of_uncollected_node(model, node)));
             continue;
         };
         let Some(resource) = &supervision.pacemaker else { continue };
@@ -44,7 +42,7 @@ pub(super) fn findings(model: &ClusterModel<'_>) -> Vec<CheckFinding> {
             };
             groups.entry((check_id, *hold)).or_default().push(member);
         }
-        findings.extend(timed_out_promotion(model, member));
+        findings.extend(timed_out_promotion(model, member).or_else(|| unlogged_failed_start(model, node)));
         if let Some(process) = supervision.process.as_ref().filter(|process| process.is_in_server_unit()) {
             findings.push(finding_for("pacemaker-server-in-unit", model, &[member], |_| {
                 supervision.cite(&process.control_group)
@@ -69,9 +67,10 @@ fn hold_of_uncollected_node(model: &ClusterModel<'_>, node: &NodeHistory<'_>) ->
     Some(CheckFinding { prevents_start: true, ..finding.with_text("reason", describe(hold)) })
 }
 
-/// Reports that Pacemaker fails to start a node which was not collected, according to its records on another host.
-fn failed_start_of_uncollected_node(model: &ClusterModel<'_>, node: &NodeHistory<'_>) -> Option<CheckFinding> {
-    let (supervision, record) = model.pacemaker_record(node).filter(|_| node.log.is_none())?;
+/// Reports that Pacemaker fails to start a node whose log is missing or rotated, according to its records.
+fn unlogged_failed_start(model: &ClusterModel<'_>, node: &NodeHistory<'_>) -> Option<CheckFinding> {
+    let (supervision, record) =
+        model.pacemaker_record(node).filter(|_| node.log.is_none() || model.has_unlogged_restart_loop(node))?;
     let (member, failure) =
         (Member { node, supervision, resource: supervision.pacemaker.as_ref()? }, record.failed_start()?);
     timed_out_promotion(model, member).or_else(|| {

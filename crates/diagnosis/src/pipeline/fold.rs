@@ -10,7 +10,7 @@ use galera_rca_document::id::{cluster_key, short_hash};
 use galera_rca_document::node_names::NodeNames;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{CheckOutcome, CheckResult, ClusterInfo, DiagnosisCheck, Effect, Resolution, Source};
-use galera_rca_model::thresholds::{MAX_CAUSE_TO_STALL_GAP, SAME_EVENT_WINDOW};
+use galera_rca_model::thresholds::{MAX_CAUSE_TO_STALL_GAP, MIN_ATTEMPTS_PER_START, SAME_EVENT_WINDOW};
 use galera_rca_readiness::{MissingFact, Obstacle, Readiness, Stage, Status};
 use galera_rca_rules::schema::{ResolvedBy, Role, Severity};
 use galera_rca_rules::tables::{Handshake, Prerequisite, Proof};
@@ -23,9 +23,6 @@ use crate::verify::verdict::{combined_outcome, confirms_claim};
 const CONFIRMED_CONFIDENCE: f64 = 0.99;
 /// Maximum confidence of a fault that its checks have refuted.
 const REFUTED_CONFIDENCE: f64 = 0.01;
-
-/// A refused connection is tried again every 1.5 seconds, so a start makes at least this many attempts to reach a peer.
-const MIN_ATTEMPTS_PER_START: u64 = 5;
 
 /// A root finding with the findings of other sources that belong to it. It becomes one diagnosis.
 pub(super) struct Fault<'a> {

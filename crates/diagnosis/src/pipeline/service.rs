@@ -33,9 +33,18 @@ fn describe_absent_hosts(model: &ClusterModel<'_>) -> Option<String> {
     let [(_, history)] = model.data_histories() else { return None };
     let first = history.bootstraps.first().filter(|point| point.seqno <= Some(0) && history.is_running)?;
     let known = model.nodes().count().max(model.logs()[first.line.log].largest_primary_view()?);
-    let listed = model.logs().iter().filter_map(Log::configured_member_count).max().filter(|listed| *listed > known)?;
+    // A server that is bootstrapped does not log its cluster address.
+    let in_files = model.nodes().filter_map(|node| Some(node.live.cluster_address?.len()));
+    let listed = model
+        .logs()
+        .iter()
+        .filter_map(Log::configured_member_count)
+        .chain(in_files)
+        .max()
+        .filter(|listed| *listed > known)?;
+    let have = if known == 1 { "has" } else { "have" };
     Some(format!(
-        "wsrep_cluster_address lists {listed} hosts, but only {known} have joined or have a log. Run galera-rca collect on all of them."
+        "wsrep_cluster_address lists {listed} hosts, but only {known} {have} joined or {have} a log. Run galera-rca collect on all of them."
     ))
 }
 

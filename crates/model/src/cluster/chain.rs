@@ -242,7 +242,11 @@ impl<'a> ClusterEvents<'a> {
                 }
                 // A rotated log has lost the start, whose first view is never primary.
                 (OperationalState::NonPrimary, _)
-                    if index > 0 && intervals[index - 1].state == OperationalState::Disconnected =>
+                    if intervals[..index].last().is_some_and(|before| {
+                        before.state == OperationalState::Disconnected
+                            || (self.model.is_death_seen_by_peer(node, before)
+                                && before.start.at.is_some_and(|at| self.model.lacks_log_at(node, at)))
+                    }) =>
                 {
                     continue;
                 }

@@ -387,13 +387,16 @@ impl<'a> ClusterModel<'a> {
     fn observe_closed_socket(&self, node: &mut NodeHistory<'a>) {
         let Some(current) = node.current().filter(|_| node.log.is_some()) else { return };
         let has_left = (current.state, current.basis) == (OperationalState::Disconnected, Basis::PeerLog);
+        let is_seen_gone = current.basis == Basis::PeerLog && current.state.has_ended();
         let is_new_start = match (node.live.unit, node.live.container) {
             (_, Some(container)) if current.basis == Basis::PeerLog => {
                 container.state == ContainerState::Running && current.state.has_ended()
             }
+            // A frozen server would still accept the connection.
+            _ if is_seen_gone && node.live.supervision.is_some_and(|supervision| supervision.process.is_some()) => true,
             (Some((unit, _)), _) => {
-                unit.is_active
-                    && (current.state.has_ended() || (unit.is_starting && (current.state.is_available() || has_left)))
+                let was_member = current.state.is_available() || current.state == OperationalState::NonPrimary;
+                unit.is_active && (current.state.has_ended() || (unit.is_starting && (was_member || has_left)))
             }
             (None, _) => false,
         };

@@ -327,14 +327,18 @@ impl<'a> ClusterModel<'a> {
     }
 
     /// Returns the name of the only member that has no log for the time of a line, if it or the node of that line was out
-    /// of service. The two were then trying to connect.
-    pub fn only_unlogged_peer(&self, line: Moment) -> Option<&'a str> {
+    /// of service. The two were then trying to connect. `attempts` is how often that server has logged the line.
+    pub fn only_unlogged_peer(&self, line: Moment, attempts: u64) -> Option<&'a str> {
         let (at, observer) = line.at.zip(self.node_of_log(line.log))?;
         let unlogged = Vec::from_iter(self.nodes_of(observer.cluster).filter(|node| self.lacks_log_at(node, at)));
         let [peer] = unlogged[..] else { return None };
-        let is_out = |node: &NodeHistory<'_>| node.interval_at(at).is_some_and(|own| !own.state.is_available());
-        let has_just_left = is_out(peer) && peer.interval_at(at)?.start.at >= Some(at - thresholds::INCIDENT_GAP);
-        (has_just_left || is_out(observer)).then_some(peer.name)
+        let is_observer_out = observer.interval_at(at).is_some_and(|own| !own.state.is_available());
+        let has_just_left = peer
+            .interval_at(at + thresholds::CLOCK_SKEW)
+            .is_some_and(|seen| !seen.state.is_available() && seen.start.at >= Some(at - thresholds::INCIDENT_GAP));
+        let is_connecting =
+            if is_observer_out { attempts >= thresholds::MIN_ATTEMPTS_PER_START } else { has_just_left };
+        is_connecting.then_some(peer.name)
     }
 
     /// Returns the name of the only member whose log is missing or begins later, if it left shortly before a line and all

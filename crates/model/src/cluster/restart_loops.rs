@@ -12,9 +12,10 @@ const MIN_STOPS_IN_LOOP: usize = 3;
 impl ClusterModel<'_> {
     /// Returns whether the node's server keeps reaching service, and Pacemaker keeps stopping it again.
     pub fn is_in_restart_loop(&self, node: &NodeHistory<'_>) -> bool {
-        let Some((log, end)) = self.log_of(node).zip(self.end_time()) else {
-            return self.pacemaker_record(node).is_some_and(|(_, record)| record.keeps_failing_first_check());
-        };
+        if self.has_unlogged_restart_loop(node) {
+            return true;
+        }
+        let Some((log, end)) = self.log_of(node).zip(self.end_time()) else { return false };
         let stops = node.outages.iter().rev().filter_map(|outage| outage.start.at);
         if stops.take_while(|at| end - *at <= SAME_EVENT_WINDOW).count() < MIN_STOPS_IN_LOOP {
             return false;
@@ -25,11 +26,18 @@ impl ClusterModel<'_> {
         }
     }
 
+    /// Returns whether only the records of Pacemaker show a restart loop, because no log of the node has a whole start.
+    pub fn has_unlogged_restart_loop(&self, node: &NodeHistory<'_>) -> bool {
+        let mut processes = self.log_of(node).into_iter().flat_map(|log| log.processes.iter());
+        !processes.any(|process| process.start_seen && process.synced)
+            && self.pacemaker_record(node).is_some_and(|(_, record)| record.keeps_failing_first_check())
+    }
+
     /// Returns whether each start in the node's restart loop is a bootstrap. The agent does that only while it finds no
     /// node in a primary component, and the node accepts writes each time.
     pub fn is_in_bootstrap_loop(&self, node: &NodeHistory<'_>) -> bool {
         self.is_in_restart_loop(node)
-            && match node.log {
+            && match node.log.filter(|_| !self.has_unlogged_restart_loop(node)) {
                 Some(log) => self.was_last_data_node(&[log]),
                 None => self.pacemaker_record(node).is_some_and(|(_, record)| record.is_bootstrap_node()),
             }

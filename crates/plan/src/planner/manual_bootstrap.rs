@@ -10,7 +10,7 @@ use galera_rca_rules::tables::platform::Operation;
 
 use super::{Planner, Situation, is_trusted};
 use crate::state::{Condition, LastService, Node};
-use crate::steps::Steps;
+use crate::steps::{Ban, Steps};
 use crate::{Action, NodeRole, Step};
 
 impl Planner<'_> {
@@ -104,7 +104,7 @@ impl Planner<'_> {
                 || (self.is_restarted_by_manager(node) && !self.has_planned(Action::Stop, node))
         });
         may_run.iter().for_each(|node| self.push(steps.check_not_primary(node)));
-        self.planned.extend(steps.release_resource(true));
+        self.planned.extend(steps.release_resource(Ban::All));
         for node in &may_run {
             let node = self.state.nodes.iter().find(|observed| observed.name == node.name).unwrap_or(node);
             let stop = if node.condition.accepts_connections() { Steps::stop } else { Steps::stop_starting };

@@ -88,7 +88,8 @@ fn is_in_the_way(obstacle: &Obstacle, step: &Step, is_on_member: bool) -> bool {
     }
 }
 
-/// Returns whether a member has the same mistake that keeps another node out, with an exact edit for its next start.
+/// Returns whether a member has a mistake with an exact edit for its next start, and the same one keeps another node
+/// out, or may do so unseen.
 fn repeats_fault(obstacle: &Obstacle, repairs: &Repairs, earlier: &[Step]) -> bool {
     let is_repaired = |other: &Obstacle| {
         (obstacle.is_latent && !other.is_latent)
@@ -96,7 +97,8 @@ fn repeats_fault(obstacle: &Obstacle, repairs: &Repairs, earlier: &[Step]) -> bo
     };
     repairs.state.nodes.iter().any(|node| obstacle.is_on(&node.name) && node.condition.accepts_connections())
         && matches!(obstacle.repair.change, Change::SetOption(_))
-        && repairs.obstacles.iter().any(|other| other.check_id == obstacle.check_id && is_repaired(other))
+        && (repairs.obstacles.iter().any(|other| other.check_id == obstacle.check_id && is_repaired(other))
+            || repairs.state.nodes.iter().any(Node::is_unseen_and_out))
 }
 
 /// Returns whether a node is in the primary component after the steps `earlier`.

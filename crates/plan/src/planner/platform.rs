@@ -9,7 +9,7 @@ use galera_rca_rules::tables::{RunbookStage, TakesEffect};
 
 use super::{Planner, Situation, is_trusted, must_rejoin};
 use crate::state::{Condition, LastTransfer, Node, Origin, Side, UniqueData};
-use crate::steps::Steps;
+use crate::steps::{Ban, Steps};
 use crate::{Action, NodeRole, Outline, Step};
 
 impl Planner<'_> {
@@ -293,7 +293,8 @@ impl Planner<'_> {
     }
 
     /// Names the manager at the beginning of the plan, and suspends it for as long as the plan starts and stops servers.
-    pub(super) fn respect_manager(&mut self) {
+    /// `presumed_primary` is the node on which the plan checks that the cluster is running.
+    pub(super) fn respect_manager(&mut self, presumed_primary: Option<&String>) {
         let steps = self.steps;
         let Some(notice) = steps.manager_notice().filter(|_| self.planned.iter().any(needs_manager_notice)) else {
             return;
@@ -303,7 +304,7 @@ impl Planner<'_> {
             self.faults.iter().flat_map(|fault| &fault.remedies).any(|remedy| remedy.kind == RemedyKind::Fix);
         first.extend((self.state.may_pacemaker_recover() && !needs_repair).then(Steps::let_pacemaker_recover));
         if self.planned.iter().any(|step| starts_or_stops(step) || step.stage == RunbookStage::Verify) {
-            let release = steps.release_resource(false);
+            let release = steps.release_resource(Ban::OutOfService { except: presumed_primary });
             // Pacemaker kills a server that does not stop in time, so a frozen one is resumed first.
             let is_frozen =
                 |name: &String| self.state.nodes.iter().any(|node| node.name == *name && node.may_be_frozen());
@@ -323,7 +324,8 @@ impl Planner<'_> {
             let has_member = self.state.nodes.iter().any(|node| node.condition == Condition::Member);
             for node in self.state.nodes.iter().filter(|node| node.condition == Condition::Unreachable) {
                 let check = Step { stage: RunbookStage::Isolate, ..steps.check_not_primary(node) };
-                if release.is_some() && !has_member && !first.iter().any(|earlier| earlier.covers(&check)) {
+                let is_banned = release.as_ref().is_some_and(|release| release.banned_nodes.contains(&node.name));
+                if is_banned && !has_member && !first.iter().any(|earlier| earlier.covers(&check)) {
                     first.push(check);
                 }
             }

@@ -8,7 +8,7 @@ use galera_rca_rules::tables::RunbookStage::{self, Confirm, Isolate, Rejoin, Ver
 use galera_rca_rules::tables::platform::Operation;
 use galera_rca_text::fill::{CommandValues, fill_with};
 
-use super::{Steps, role_of};
+use super::{Ban, Steps, role_of};
 use crate::shell::Shell;
 use crate::state::{Condition, Node, Position};
 use crate::{Action, NodeRole, Postcondition, Precondition, Step};
@@ -428,9 +428,9 @@ impl Steps<'_> {
             .then(|| step.on_node(NodeRole::Faulty, node))
     }
 
-    /// Lets Pacemaker act on the resource again, after a ban of each server that only a later step may start. Returns
-    /// `None` if nothing keeps it from acting. `is_none_primary` means that earlier steps have checked that on all nodes.
-    pub(crate) fn release_resource(self, is_none_primary: bool) -> Option<Step> {
+    /// Bans some nodes, so that only a later step starts their servers, and then lets Pacemaker act on the resource again.
+    /// Returns `None` if nothing keeps it from acting.
+    pub(crate) fn release_resource(self, ban: Ban<'_>) -> Option<Step> {
         const RELEASES: [(Hold, Operation, &str); 4] = [
             (
                 Hold::ClusterMaintenance,
@@ -449,7 +449,7 @@ impl Steps<'_> {
                 let is_out = matches!(node.condition, Condition::Down | Condition::NonPrimary)
                     || node.was_dropped
                     || node.may_be_frozen();
-                (is_out || is_none_primary) && !node.are_holds_known && !node.is_in_bootstrap_loop
+                (is_out || ban == Ban::All) && !node.are_holds_known && !node.is_in_bootstrap_loop
             });
         let (mut releases, mut changes, mut held) = (Vec::new(), Vec::new(), None);
         for (hold, operation, change) in RELEASES {
@@ -468,7 +468,10 @@ impl Steps<'_> {
         };
         releases.dedup();
         let is_outside = |node: &&Node| !node.condition.is_member() && node.condition != Condition::Unknown;
-        let outside = nodes.iter().filter(|node| is_none_primary || is_outside(node));
+        let outside = nodes.iter().filter(|node| match ban {
+            Ban::All => true,
+            Ban::OutOfService { except } => is_outside(node) && except != Some(&node.name),
+        });
         let banned_nodes = outside.clone().map(|node| node.name.clone()).collect();
         let bans = outside.flat_map(|node| self.shell(&node.name).commands(Operation::Ban));
         let text = "Let Pacemaker manage the resource again, unless somebody is still working on the cluster. Bans keep the \

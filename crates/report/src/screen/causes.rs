@@ -195,6 +195,19 @@ pub(super) fn describe_unlogged_deaths(document: &Document) -> Option<String> {
     })
 }
 
+/// Names the servers whose start only their hosts show, if no node is in service.
+pub(super) fn describe_unlogged_starts(document: &Document) -> Option<String> {
+    let waiting = document.repairs.state.nodes.iter().filter(|node| node.awaits_primary);
+    let mut names = Vec::from_iter(waiting.map(|node| node.name.as_str()));
+    names.retain(|name| document.now.iter().any(|status| status.node == *name && !status.awaits_primary));
+    (!names.is_empty()).then(|| {
+        format!(
+            "The server on {} went down and was started again, which its log does not show. It has joined no primary component.",
+            format_name_list(&names)
+        )
+    })
+}
+
 /// Returns whether a diagnosis is no failure yet, but FIX repairs it, or it is in the way of a node that has to join.
 fn hinders_recovery(document: &Document, diagnosis: &Diagnosis) -> bool {
     if diagnosis.effect.is_some() || diagnosis.is_resolved() {

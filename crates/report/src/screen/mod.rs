@@ -238,6 +238,7 @@ impl<'a> FirstScreen<'a> {
         if causes.has_later_death(self.document) {
             entries.push(std::mem::take(&mut later));
         }
+        entries.extend(causes::describe_unlogged_starts(self.document).map(|text| vec![Paragraph::prose(text)]));
         entries.extend(causes::describe_idle_pacemaker(self.document).map(|text| vec![Paragraph::prose(text)]));
         self.has_several_causes = entries.len() > 1;
         for (number, mut paragraphs) in (1..).zip(entries) {
@@ -468,6 +469,9 @@ impl<'a> FirstScreen<'a> {
                 self.layout.add_text("DATA", Fact, format!("{}{only_copy}", statement.text));
             } else {
                 self.layout.add_text("DATA", Fact, &statement.text);
+                if statement.answer == DataAnswer::MayBeLost && statements.len() == 1 && self.has_several_causes {
+                    self.layout.add_text("DATA", Fact, self.describe_last_positions().unwrap_or_default());
+                }
             }
         }
         let has_obstacle =

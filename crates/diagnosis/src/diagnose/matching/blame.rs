@@ -72,7 +72,7 @@ fn peer_at_fault(model: &ClusterModel<'_>, table: &RuleTable, rule_match: &RuleM
     // The rule would have named any peer with a log by its own line.
     let only_unlogged = || {
         table.rule(rule_match.rule).filter(|compiled| compiled.evidence.iter().any(|condition| condition.names))?;
-        Some(model.only_unlogged_peer(rule_match.span(model)?.first)?.to_owned())
+        Some(model.only_unlogged_peer(rule_match.span(model)?.first, rule_match.burst(model)?.count)?.to_owned())
     };
     // Members that are connected make no handshakes, so a refused one is not that of a member that is lost afterward.
     let rule = table.rule(rule_match.rule).map(|compiled| &compiled.rule);
@@ -80,7 +80,7 @@ fn peer_at_fault(model: &ClusterModel<'_>, table: &RuleTable, rule_match: &RuleM
         Some(rule) if rule.known_tags().any(|tag| tag == Tag::Tls) => {
             only_absent().or_else(only_unlogged).or(only_lost)
         }
-        Some(rule) if rule.fails.is_some() => only_absent(),
+        Some(rule) if rule.fails.is_some() => only_absent().or_else(only_unlogged),
         _ => only_lost.or_else(only_absent),
     };
     let name = captured.or_else(|| transfer_counterpart(table, model, rule_match)).or_else(by_membership);

@@ -222,8 +222,10 @@ fn status_with_log(model: &ClusterModel<'_>, node: &NodeHistory<'_>, log: &Log, 
             let first = model.down_since(node).unwrap_or(current);
             let startup_failed = log.last_process().is_some_and(is_start) || first.state == OperationalState::Killed;
             let NodeStatus { since, may_have_begun_earlier, .. } = status_from_interval(model, node, first);
-            let may_have_begun_earlier =
-                may_have_begun_earlier || model.is_of_failed_start(first) || first.basis == Basis::Host;
+            let may_have_begun_earlier = may_have_begun_earlier
+                || model.is_of_failed_start(first)
+                || first.basis == Basis::Host
+                || model.begins_after_departure(node);
             NodeStatus { startup_failed, since, may_have_begun_earlier, ..status }
         }
         // This line shows how far the node got, whereas the first line of the state shows only that it began to join.

@@ -73,8 +73,9 @@ impl ClusterModel<'_> {
     pub fn wrong_cluster_name(&self, node: &NodeHistory<'_>) -> Option<(&str, &str)> {
         let own = self.log_of(node).filter(|_| !node.is_serving())?.facts.get(LogFact::ClusterName)?;
         let expected = self.last_cluster_name().filter(|expected| *expected != own)?;
-        let is_in_use =
-            self.logs().iter().any(|log| log.facts.get(LogFact::ClusterName).is_none_or(|name| name == expected));
+        let is_in_use = self.nodes().any(|other| {
+            self.log_of(other).and_then(|log| log.facts.get(LogFact::ClusterName)).is_none_or(|name| name == expected)
+        });
         let mut members = self.nodes().filter(|other| other.is_serving()).filter_map(|member| self.log_of(member));
         let is_adopted = members.any(|member| member.facts.get(LogFact::ClusterName) == Some(own));
         (is_in_use && !is_adopted).then_some((own, expected))

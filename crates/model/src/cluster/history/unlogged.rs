@@ -68,6 +68,16 @@ impl ClusterModel<'_> {
         (is_compared || self.begins_with_departure(node)) && !begins_in_join && !self.begins_after_departure(node)
     }
 
+    /// Returns whether one of the `members` has met another primary component while a node was out and had no log.
+    fn may_be_other_primary(&self, node: &NodeHistory<'_>, members: &[&NodeHistory<'_>]) -> bool {
+        let Some(outage) = node.open_outage() else { return false };
+        members.iter().filter_map(|member| self.log_of(member)).any(|log| {
+            let meetings = log.event_log.of_kinds(&["primaries-met"]);
+            let last = meetings.last().and_then(|(_, timed)| log.cluster_time(timed.time));
+            last.is_some_and(|at| outage.start.at < Some(at) && self.lacks_log_at(node, at))
+        })
+    }
+
     fn ends_with_recovery(&self, node: &NodeHistory<'_>) -> bool {
         node.log.is_some_and(|log| self.server_runs(log).ends_with_recovery)
     }
@@ -127,6 +137,7 @@ impl ClusterModel<'_> {
         // A primary component ends with its last member, so one that runs without that node has been bootstrapped since.
         let lacks_last_member =
             others.iter().any(|other| self.was_last_member(other) && !history.is_contained(other.name));
+        let has_other_component = history.nodes.iter().filter_map(NodeData::divergence).any(|known| known.is_likely);
         for node in others {
             if history.node(node.name).is_some_and(|data| data.divergence().is_some()) {
                 continue;
@@ -138,6 +149,8 @@ impl ClusterModel<'_> {
                 data.outvoted_at = may_be_right.then_some(ballot.gtid.seqno);
             } else if node.live.status().is_some_and(|status| status.is_inconsistent) {
                 history.mark_unique(node.name, Reason::LostVote { is_disputed: false }, false);
+            } else if !has_other_component && self.may_be_other_primary(node, &members) {
+                history.mark_unique(node.name, Reason::OtherComponent, false);
             } else if members.is_empty() || history.is_contained(node.name) {
                 continue;
             } else if let Some(reason) = compare_with_snapshots(saved_position(saved, node.name), &members) {
