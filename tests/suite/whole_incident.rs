@@ -1342,3 +1342,33 @@ fn shutdown_by_the_package_does_not_hide_unresolved_names() {
     let expected = ["do not resolve on db2"];
     assert_screen("unresolved-names-at-installation", &expected, &["The reason is in the first error"]);
 }
+
+#[test]
+fn unknown_uuid_without_quorum_is_the_only_unseen_member() {
+    let expected = ["last seen without quorum", "An unfinished SST has left db1 without data"];
+    assert_screen("unseen-node-restarted-without-quorum", &expected, &["Check that db2 is Primary"]);
+}
+
+#[test]
+fn wait_without_its_timeout_shows_a_death() {
+    let expected = ["db5: probably down (the log ends during a start)"];
+    assert_screen("killed-during-a-start", &expected, &["db3, db5: waiting"]);
+}
+
+#[test]
+fn restart_of_the_last_member_is_told_after_other_shutdowns() {
+    let expected = ["as the last member, and started without a bootstrap"];
+    assert_screen("last-member-restarted-after-vote", &expected, &[]);
+}
+
+#[test]
+fn advice_does_not_hide_the_last_outage() {
+    let expected = ["The cluster needs no repair", "were shut down, the last at"];
+    assert_screen("advice-after-a-full-restart", &expected, &[]);
+}
+
+#[test]
+fn rotated_log_with_a_wrong_cluster_name_blames_no_member() {
+    let expected = ["On db3, set wsrep_cluster_name to 'shop'"];
+    assert_screen("cluster-name-only-in-handshakes", &expected, &["set wsrep_cluster_name to 'shop-prod'"]);
+}

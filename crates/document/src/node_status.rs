@@ -39,6 +39,9 @@ pub struct NodeStatus {
     /// For `joining`: true if the server has found only nodes without quorum, or none at all.
     #[serde(skip)]
     pub awaits_primary: bool,
+    /// For `joining`: true if the log lacks the timeout of that wait, although the other logs continue past it.
+    #[serde(skip)]
+    pub has_missed_end_of_wait: bool,
     /// True if Pacemaker keeps starting and stopping the server, so that `state` is only that of one moment.
     #[serde(skip)]
     pub is_in_restart_loop: bool,
@@ -88,6 +91,7 @@ impl NodeStatus {
             since,
             may_have_begun_earlier: false,
             awaits_primary: false,
+            has_missed_end_of_wait: false,
             is_in_restart_loop: false,
             missed_loss: None,
             proof,
@@ -140,7 +144,7 @@ impl NodeStatus {
     /// Describes the state, its start time and a qualifier, as in `down since 07:49:14 (crashed)`. The date is included
     /// unless it is that of `end`, the end of the logs.
     pub fn describe(&self, end: Option<ReportTimestamp>) -> String {
-        if self.is_in_restart_loop {
+        if self.is_in_restart_loop || self.has_missed_end_of_wait {
             return self.describe_briefly();
         }
         let is_unknown = self.state == OperationalState::Unknown;
@@ -160,8 +164,9 @@ impl NodeStatus {
             .filter(|_| !is_unknown)
             .map(|since| end.map_or_else(|| since.format_date_time(), |end| since.format_relative_to(end)));
         // The view without an unreachable node is installed some seconds after its last message.
-        let bound =
-            if self.may_have_begun_earlier || self.state == OperationalState::Unreachable { " or earlier" } else { "" };
+        let is_from_view = self.state == OperationalState::Unreachable
+            || (self.state == OperationalState::NonPrimary && !self.own_log);
+        let bound = if self.may_have_begun_earlier || is_from_view { " or earlier" } else { "" };
         let since = time.map_or_else(String::new, |time| format!(" {preposition} {time}{bound}"));
         format!("{}{since}{}", self.state_name(), parenthesized(&self.qualifier()))
     }
@@ -179,6 +184,9 @@ impl NodeStatus {
     pub fn describe_briefly(&self) -> String {
         if self.is_in_restart_loop {
             return "started and stopped by Pacemaker in a loop".to_owned();
+        }
+        if self.has_missed_end_of_wait {
+            return "probably down (the log ends during a start)".to_owned();
         }
         if let Some(last) = self.available_state_at_log_end() {
             return match &self.missed_loss {

@@ -382,6 +382,9 @@ impl<'a> Collector<'a> {
             Event::Connecting { .. } => {
                 self.log.last_connection_attempt = Some((phase, EvidenceLine::new(position, text)));
             }
+            Event::GroupMismatch { .. } => {
+                self.log.last_connection_attempt.get_or_insert_with(|| (phase, EvidenceLine::new(position, text)));
+            }
             _ => {}
         }
         let before = self.times.previous_time;

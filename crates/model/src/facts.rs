@@ -103,6 +103,7 @@ const EVENT_FIELD_FACTS: &[(&str, &str, LogFact)] = &[
     ("connecting", "group", LogFact::ClusterName),
     ("connecting", "peers", LogFact::ClusterAddress),
     ("channel-failed", "peers", LogFact::ClusterAddress),
+    ("group-mismatch", "mine", LogFact::ClusterName),
     ("bootstrapping", "group", LogFact::ClusterName),
     ("listening", "address", LogFact::ListenAddress),
     ("sst-run", "datadir", LogFact::Datadir),

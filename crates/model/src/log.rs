@@ -133,7 +133,8 @@ pub struct Log {
     pub platform: Option<galera_rca_rules::command::platform::Platform>,
     /// The first line of the latest primary view.
     pub last_primary_view: Option<super::process::EvidenceLine>,
-    /// The latest line that lists the peers to which a server connects, and the part of the log that it belongs to.
+    /// The latest line that lists the peers to which a server connects, and the part of the log that it belongs to. If a
+    /// rotation has removed it, the first handshake with another cluster name stands in.
     pub last_connection_attempt: Option<(Phase, super::process::EvidenceLine)>,
     /// The lines about saved positions, primary components and SSTs, oldest first.
     pub history_lines: PagedQueue<HistoryLine>,

@@ -336,6 +336,8 @@ impl NodeReader<'_> {
                 && log.processes.iter().any(|process| process.is_unused)
                 && log.facts.get(LogFact::Provider).is_none();
             node.has_never_joined = self.model.has_never_joined(history);
+            node.was_emptied_by_sst =
+                node.runs.has_interrupted_sst_script && history.has_user_databases() == Some(false);
             node.is_new = self.model.is_new(history);
             node.has_unused_rsync_sst = self.model.has_unused_rsync_sst(history);
             node.has_placeholder_name = !log.is_named_after_host();

@@ -1210,7 +1210,7 @@ impl Planner<'_> {
     /// Has a person look for what keeps a node out, if no input is from it and no step repairs or examines it.
     fn examine_if_unexplained(&mut self, node: &Node) {
         let is_unseen = self.state.nodes.iter().any(|observed| {
-            observed.name == node.name && (observed.is_unseen_and_out() || observed.was_seen_without_quorum)
+            observed.name == node.name && (observed.is_unseen_and_out() || observed.is_unseen_without_quorum())
         });
         // A death does not explain why the server has not come back.
         let is_diagnosed = self.faults.iter().any(|fault| {

@@ -123,6 +123,8 @@ pub struct Node {
     pub is_new: bool,
     /// No start since the installation has loaded the provider, and no option file shows that the next one would.
     pub may_lack_galera_options: bool,
+    /// Whether its last SST has not completed, and its data directory has no database of a user.
+    pub was_emptied_by_sst: bool,
     /// Whether its data came from an SST with rsync, and it has not been in service since.
     pub has_unused_rsync_sst: bool,
     /// Whether `grastate.dat` has the all-zero UUID.
@@ -477,6 +479,12 @@ impl Node {
         let is_explained = !self.is_marked_safe && (self.is_waiting() || self.position.at_stop().is_some());
         let lacks_log = self.host.is_none() || (self.has_partial_log && !is_explained);
         self.was_dropped || (self.last_view == LastView::LeftEarlier && lacks_log)
+    }
+
+    /// Returns whether only its peers show the node, and have last seen it without quorum.
+    pub(crate) fn is_unseen_without_quorum(&self) -> bool {
+        self.was_seen_without_quorum
+            || (self.condition == Condition::NonPrimary && self.host.is_none() && self.seqno().is_none())
     }
 
     /// Returns whether the node is out of the cluster, and no input is from it.

@@ -53,7 +53,7 @@ pub(crate) fn describe_node_groups(nodes: &[NodeStatus], logs_end: Option<Report
         (
             is_unseen,
             node.displayed_state(),
-            node.awaits_primary,
+            (node.awaits_primary, node.has_missed_end_of_wait),
             node.is_in_restart_loop,
             node.missed_loss.is_none(),
             node.last_state.filter(|_| is_unseen),

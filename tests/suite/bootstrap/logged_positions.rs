@@ -127,5 +127,5 @@ fn killed_last_member_is_named_as_likely_but_not_chosen() {
 fn rotated_log_without_a_primary_view_does_not_show_the_cluster_size() {
     let log = "tests/incidents/startup/socket-unit-holds-the-port/db3.log";
     let answer = Sandbox::new().run_at_root(&["bootstrap", "--format=json", log]).json();
-    assert!(answer["bootstrap"].is_null() && answer.to_string().contains("cluster size is unknown"), "{answer}");
+    assert!(answer["bootstrap"].is_null() && answer.to_string().contains("cluster size is not proven"), "{answer}");
 }

@@ -82,6 +82,16 @@ fn describe_writes(model: &ClusterModel<'_>, document: &Document) -> Option<Stri
     let is_split = |diagnosis: &Diagnosis| diagnosis.effect.is_some() && diagnosis.tags.contains(&Tag::SplitBrain);
     let is_split = document.diagnoses.iter().any(is_split);
     if !is_split && document.diagnoses.iter().any(fails_clients) {
+        let is_out = |status: &NodeStatus| status.state == OperationalState::Joining || status.state.has_ended();
+        if let [only] = Vec::from_iter(document.now.iter().filter(|status| !(status.own_log && is_out(status))))[..]
+            && only.state == OperationalState::Stalled
+            && document.now.len() > 1
+        {
+            return Some(format!(
+                "Clients cannot write: {} is the only member with all data, and is stalled.",
+                only.node
+            ));
+        }
         return Some("Clients may be blocked or get errors.".to_owned());
     }
     let status_of = |node: &NodeHistory<'_>| document.now.iter().find(|status| status.node == sanitize(node.name));

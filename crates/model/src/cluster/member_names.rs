@@ -34,6 +34,26 @@ impl<'a> ClusterModel<'a> {
             }
         }
         self.deduce_by_elimination(own_intervals);
+        for log in self.logs {
+            if let Some((id, name)) = self.restarted_member(log) {
+                self.deduced_names.insert((log.cluster, first_group(id)), name);
+            }
+        }
+    }
+
+    /// Returns the only unknown UUID in the last view of `log`, and the only member without a log, if that view has no
+    /// quorum. A restarted server has a new UUID, and its peers learn its name only in a primary component.
+    fn restarted_member(&self, log: &'a Log) -> Option<(&'a GaleraId, &'a str)> {
+        let (_, view) = log.membership.views().next_back().filter(|(_, view)| !view.is_primary)?;
+        let unnamed = Vec::from_iter(view.members.iter().filter(|id| self.name_of_id(log, id).is_none()));
+        let [id] = unnamed[..] else { return None };
+        let logs = || self.logs.iter().filter(|other| other.cluster == log.cluster);
+        let mut names = BTreeSet::from_iter(logs().flat_map(|other| other.identity.member_names()));
+        let are_all_known = log.configured_member_count().is_some_and(|listed| listed <= names.len());
+        names.retain(|name| !logs().any(|own| own.belongs_to(name) && own.identity.own_ids().next().is_some()));
+        let [name] = Vec::from_iter(names)[..] else { return None };
+        let is_in_view = view.members.iter().any(|member| self.name_of_id(log, member) == Some(name));
+        (are_all_known && !is_in_view).then_some((id, name))
     }
 
     /// Returns the real name and the host of a member that shares its name with another one, if no log is its own and a

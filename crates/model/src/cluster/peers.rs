@@ -322,7 +322,10 @@ fn apply_departure(
     let mut interval = observed_interval(observation, state, "missing from a peer's view");
     let Some(log_id) = node.log else {
         // The first peer that notices a failure decides, because the others may not have timed out yet.
-        if node.current().is_none_or(|current| current.state != OperationalState::Unreachable) {
+        let state = node.current().map(|current| current.state);
+        // A server that gives up its wait for quorum leaves without an announcement.
+        let has_given_up = state == Some(OperationalState::NonPrimary) && !view.is_primary;
+        if state != Some(OperationalState::Unreachable) && !has_given_up {
             node.push(interval);
         }
         return;

@@ -377,6 +377,10 @@ impl<'a> ViewEnd<'_, 'a> {
             if interval.start.at < self.installed.map(|at| at - CLOCK_SKEW) {
                 break;
             }
+            // This start is that of the member of the view, so an earlier end is that of another process.
+            if fate.is_some() && interval.state == OperationalState::Joining && interval.start.at <= self.installed {
+                break;
+            }
             fate = match interval.state {
                 OperationalState::Killed => Some(Fate::Killed),
                 OperationalState::Crashed => Some(Fate::Crashed),

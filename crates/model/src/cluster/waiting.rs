@@ -10,6 +10,7 @@ use chrono::{NaiveDateTime, TimeDelta};
 use galera_rca_log::parse::event::{Event, GaleraId};
 use galera_rca_log::parse::vocabulary::ProcessEnding;
 
+use super::runs::LastRun;
 use super::{Basis, ClusterModel, Moment, NodeHistory, Span};
 use crate::identity::id::first_group;
 use crate::ids::{ClusterId, LogId, logs_with_ids};
@@ -131,6 +132,19 @@ impl<'a> ClusterModel<'a> {
                 && process.ended.is_none_or(|end| is_recent(end.time) || process.ending == ProcessEnding::Killed)
         });
         waits_for_donor || (is_outside && matches!(last.event, Event::Connecting { .. }) && is_long_ago(last.time))
+    }
+
+    /// Returns whether the node's log ends during a wait for a primary component, which would have timed out before the
+    /// other logs end. A server that has restored its saved view waits without a limit.
+    pub fn has_missed_end_of_wait(&self, node: &NodeHistory<'_>) -> bool {
+        let Some((id, log)) = node.log.zip(self.log_of(node)).filter(|_| node.live.collection.is_none()) else {
+            return false;
+        };
+        let Some((waited, end)) = log.primary_component_wait().zip(log.end_time()) else { return false };
+        let timeout = end - waited + MAX_RETRY_TIME + CLOCK_SKEW;
+        end < timeout
+            && Some(timeout) < self.end_time()
+            && !matches!(self.server_runs(id).last, LastRun::AwaitsSavedView { .. })
     }
 
     /// Returns whether the node's server is starting, and has found only nodes without quorum, or none at all.

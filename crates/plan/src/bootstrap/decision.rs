@@ -202,7 +202,7 @@ fn missing_node_refusals(evidence: &BootstrapEvidence) -> Vec<Refusal> {
         }
         None if evidence.members.len() + evidence.exempt_members.len() < 2 => {
             refusals.push(Refusal::new(
-                "the cluster size is unknown".to_owned(),
+                "the cluster size is not proven".to_owned(),
                 "--size N with the number of nodes, or error logs that go back to when the cluster was running",
             ));
         }

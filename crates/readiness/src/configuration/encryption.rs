@@ -71,8 +71,8 @@ fn check_sst_tls(node: &NodeConfig) -> Option<CheckFinding> {
     let method = method.map_or("rsync", |setting| &setting.value);
     let mut finding = CheckFinding::new("sst-plaintext", &node.name).with_settings(line).with_text("method", method);
     if encryption.is_rsync {
-        finding = finding
-            .with_text("preparation", "First make sure that all nodes have stunnel, which rsync needs for TLS. ");
+        finding =
+            finding.with_text("preparation", "First make sure that all nodes have stunnel, which rsync needs for TLS.");
     }
     Some(lines.into_iter().fold(finding, CheckFinding::with_fix))
 }

@@ -9,7 +9,7 @@ use galera_rca_document::{Diagnosis, Document, Effect, Source};
 use galera_rca_model::state::OperationalState;
 use galera_rca_model::thresholds::SAME_EVENT_WINDOW;
 use galera_rca_plan::state::{Condition, LastService};
-use galera_rca_rules::schema::Role;
+use galera_rca_rules::schema::{Role, Severity};
 use galera_rca_rules::tag::Tag;
 use galera_rca_text::prose::format_name_list;
 
@@ -33,7 +33,10 @@ pub(super) struct Causes<'a> {
 impl<'a> Causes<'a> {
     pub(super) fn of(document: &'a Document) -> Self {
         let headline = document.headline_diagnosis();
-        let chain = document.headline_incident().map_or(&[][..], |incident| &incident.events);
+        // Advice belongs to no incident, but STATUS mentions the last outage, and so the screen must explain it.
+        let last_outage =
+            document.incidents.last().filter(|last| has_only_advice(document) && !last.cluster_outages.is_empty());
+        let chain = document.headline_incident().or(last_outage).map_or(&[][..], |incident| &incident.events);
         // The event says all that such a diagnosis does, in one line.
         let is_told_by_event = |fault: &Diagnosis| {
             fault.tags.contains(&Tag::ServerDeath)
@@ -59,13 +62,14 @@ impl<'a> Causes<'a> {
         faults.retain(|fault| described.insert((&fault.rule, &fault.cause)));
 
         let is_fault = |event: &KeyEvent| faults.iter().any(|fault| event.diagnosis == Some(fault.rank));
+        let has_bootstrap_fault = faults.iter().any(|fault| fault.tags.contains(&Tag::Bootstrap));
+        let is_untold_restart = |event: &KeyEvent| !has_bootstrap_fault && is_restart_of_last_member(document, event);
         let mut events = Vec::new();
         for (index, event) in chain.iter().enumerate() {
             let cause = event.caused_by.and_then(|cause| chain.get(cause));
             let is_loop = event.kind == EventKind::FailedTransfer && event.count >= MIN_FAILURES_IN_LOOP;
             let is_restart = begins_failed_restart(chain, index);
-            let is_told_by_fault = faults.iter().any(|fault| fault.tags.contains(&Tag::Bootstrap));
-            if is_restart && !is_told_by_fault && is_restart_of_last_member(document, event) {
+            if is_untold_restart(event) {
                 let description = format!("{} as the last member, and started without a bootstrap", event.description);
                 events.push(KeyEvent { description, ..event.clone() });
                 continue;
@@ -101,7 +105,7 @@ impl<'a> Causes<'a> {
             }
         }
         events.dedup_by(|later, earlier| later.description == earlier.description);
-        let events = combine_shutdowns(combine_crashes(events, chain));
+        let events = combine_shutdowns(combine_crashes(events, chain), is_untold_restart);
         let mut trigger =
             Vec::from_iter(select_events(&events, MAX_EVENTS).into_iter().map(|index| events[index].clone()));
         let first_fault = faults.first().and_then(|fault| began(fault));
@@ -110,7 +114,7 @@ impl<'a> Causes<'a> {
             let is_further_death =
                 event.is_noticed_death && chain.first().is_some_and(|first| first.kind == EventKind::Kill);
             let delay = if is_further_death { SAME_EVENT_WINDOW } else { TimeDelta::zero() };
-            first_fault.is_none() || event.at.map(|at| at.instant() - delay) <= first_fault
+            last_outage.is_none() && (first_fault.is_none() || event.at.map(|at| at.instant() - delay) <= first_fault)
         };
         let later = trigger.split_off(trigger.iter().take_while(|event| is_earlier(event)).count());
         Self { trigger, faults, later }
@@ -132,6 +136,13 @@ impl<'a> Causes<'a> {
         let is_told = self.faults.iter().any(|fault| is_about_votes(fault) && fault.cause.contains(&loss.reason));
         (is_in_force && is_triggered && !is_told).then_some(&loss.reason)
     }
+}
+
+/// Returns whether all nodes are Synced, and the headline is only a warning about their configuration.
+pub(super) fn has_only_advice(document: &Document) -> bool {
+    document.headline_diagnosis().is_some_and(|first| first.source == Source::Check && first.severity < Severity::Error)
+        && document.now.len() > 1
+        && document.now.iter().all(|node| node.displayed_state() == OperationalState::Synced)
 }
 
 /// Says that Pacemaker has not tried to start the servers that are down, unless a diagnosis or its own state says why.
@@ -297,12 +308,15 @@ fn combine_crashes(events: Vec<KeyEvent>, chain: &[KeyEvent]) -> Vec<KeyEvent> {
     combined
 }
 
-/// Tells shutdowns that follow each other closely in one event, which keeps their order and their positions.
-fn combine_shutdowns(events: Vec<KeyEvent>) -> Vec<KeyEvent> {
+/// Tells shutdowns that follow each other closely in one event, which keeps their order and their positions. One that
+/// `is_separate` selects keeps its own description.
+fn combine_shutdowns(events: Vec<KeyEvent>, is_separate: impl Fn(&KeyEvent) -> bool) -> Vec<KeyEvent> {
     let are_in_turn = |earlier: &KeyEvent, later: &KeyEvent| {
         let gap = earlier.at.zip(later.at).map(|(earlier, later)| later.instant() - earlier.instant());
         (earlier.kind, later.kind) == (EventKind::Stop, EventKind::Stop)
             && gap.is_some_and(|gap| gap <= SAME_EVENT_WINDOW)
+            && !is_separate(earlier)
+            && !is_separate(later)
     };
     let mut combined = Vec::new();
     for run in events.chunk_by(are_in_turn) {
@@ -336,7 +350,8 @@ fn begins_failed_restart(chain: &[KeyEvent], index: usize) -> bool {
 /// Returns whether a shutdown has begun the open outage of the cluster, and its node has only tried to join since.
 fn is_restart_of_last_member(document: &Document, stop: &KeyEvent) -> bool {
     let nodes = &document.repairs.state.nodes;
-    document.cluster_outage.is_some_and(|outage| outage.to.is_none() && Some(outage.from) == stop.at)
+    stop.kind == EventKind::Stop
+        && document.cluster_outage.is_some_and(|outage| outage.to.is_none() && Some(outage.from) == stop.at)
         && nodes.iter().any(|node| {
             stop.nodes == [node.name.as_str()]
                 && node.last_service == LastService::LastMember

@@ -15,7 +15,7 @@ use galera_rca_document::incident::{EventKind, IncidentKind, KeyEvent};
 use galera_rca_document::node_status::{Liveness, NodeStatus};
 use galera_rca_document::printable::truncate_chars;
 use galera_rca_document::timestamp::ReportTimestamp;
-use galera_rca_document::{Diagnosis, DiagnosisCheck, Document, Effect, Source, UnexplainedSummary, Verdict};
+use galera_rca_document::{Diagnosis, DiagnosisCheck, Document, Effect, UnexplainedSummary, Verdict};
 use galera_rca_log::parse::line_prefix::Level;
 use galera_rca_model::state::OperationalState;
 use galera_rca_plan::{Action, OutlineItem};
@@ -356,13 +356,12 @@ impl<'a> FirstScreen<'a> {
             let command = Paragraph::command(&summary::introduce_success_check(check), &check.run);
             self.layout.add("CHECK", Explanation, command);
         }
-        let is_in_service = self.document.now.len() > 1
-            && self.document.now.iter().all(|node| node.displayed_state() == OperationalState::Synced);
-        let is_advice = diagnosis.source == Source::Check && diagnosis.severity < Severity::Error && is_in_service;
-        self.add_fix(if is_advice {
-            "All nodes are in service. Change one node at a time, and wait for Synced."
-        } else {
-            ""
+        let is_optional =
+            self.document.plan.is_none() && self.document.repairs.obstacles.is_empty() && !self.needs_repair();
+        self.add_fix(match (causes::has_only_advice(self.document), is_optional) {
+            (true, true) => "The cluster needs no repair. To remove the warning, change one node at a time.",
+            (true, false) => "All nodes are in service. Change one node at a time, and wait for Synced.",
+            (false, _) => "",
         });
         if let Some(stall) = &diagnosis.stall {
             self.layout.add_text("AVOID", Fact, &stall.avoid);
@@ -439,6 +438,13 @@ impl<'a> FirstScreen<'a> {
         }
         if let Some(node) = document.repairs.state.nodes.iter().find(|node| node.is_in_bootstrap_loop) {
             self.layout.add_text("DATA", Fact, format!("Any writes during the loop exist only on {}.", node.name));
+        }
+        let nodes = &document.repairs.state.nodes;
+        // Beside a member with a log, that is only a detail of a failed join.
+        if !nodes.iter().any(|node| node.condition.is_member() && node.host.is_some()) {
+            for node in nodes.iter().filter(|node| node.was_emptied_by_sst) {
+                self.layout.add_text("DATA", Fact, format!("An unfinished SST has left {} without data.", node.name));
+            }
         }
         let only_copy = document.only_serving_node().map(|node| format!(" New writes exist only on {}.", node.node));
         let only_copy = only_copy.unwrap_or_default();
@@ -518,9 +524,12 @@ impl<'a> FirstScreen<'a> {
     fn describe_last_positions(&self) -> Option<String> {
         let positions = &self.document.data.as_ref()?.positions;
         let mut serving = self.document.now.iter().filter(|node| node.displayed_state().is_available()).peekable();
-        let have_all_died = serving.peek().is_some() && serving.all(|node| node.missed_loss.is_some());
-        let is_down =
-            self.document.is_cluster_down() || have_all_died || self.document.repairs.state.last_member.is_some();
+        let has_serving = serving.peek().is_some();
+        let have_all_died = has_serving && serving.all(|node| node.missed_loss.is_some());
+        let is_down = (self.has_several_causes && !has_serving)
+            || self.document.is_cluster_down()
+            || have_all_died
+            || self.document.repairs.state.last_member.is_some();
         let highest = positions.iter().max_by_key(|position| position.seqno)?;
         let mut seqnos = Vec::new();
         for DataPosition { node, seqno, is_exact, uuid, .. } in positions.iter().take(MAX_FAULTS) {

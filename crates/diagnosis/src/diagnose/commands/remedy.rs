@@ -23,7 +23,8 @@ pub(crate) fn build_remedy(remedy: &Remedy, values: &dyn Placeholders) -> Remedy
     }
     let mut example = remedy.example.clone();
     if example.is_empty() && remedy.run.is_empty() && remedy.kind == RemedyKind::Fix {
-        example.extend(remedy.option.as_deref().map(list_files_with));
+        // A repair for which the server must be stopped concerns its data directory.
+        example.extend(remedy.option.as_deref().filter(|_| !remedy.offline).map(list_files_with));
     }
     RemedyStep {
         then: remedy.then.map(|action| Start {

@@ -234,7 +234,12 @@ fn status_with_log(model: &ClusterModel<'_>, node: &NodeHistory<'_>, log: &Log, 
             let proof = QuotedLine { node: node_name(source), place: log_position(source, position), text };
             NodeStatus { proof: Some(proof), ..status }
         }
-        (OperationalState::Joining, _) => NodeStatus { awaits_primary: model.awaits_primary(node), ..status },
+        (OperationalState::Joining, _) => {
+            let awaits_primary = model.awaits_primary(node);
+            let has_missed_end_of_wait =
+                awaits_primary && node.live.probe.is_none() && model.has_missed_end_of_wait(node);
+            NodeStatus { awaits_primary, has_missed_end_of_wait, ..status }
+        }
         _ => status,
     }
 }

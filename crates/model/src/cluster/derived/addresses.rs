@@ -58,7 +58,8 @@ fn other_cluster_names(model: &ClusterModel<'_>) -> Vec<DerivedEvent> {
         let Some((id, log)) = node.log.zip(model.log_of(node)) else { continue };
         let Some((name, expected)) = model.wrong_cluster_name(node) else { continue };
         let Some((phase, line)) = log.last_connection_attempt.clone() else { continue };
-        if log.process(phase.process).is_some_and(|process| process.availability.awaits_first_primary) {
+        let availability = log.process(phase.process).map(|process| &process.availability);
+        if availability.is_some_and(|own| own.awaits_first_primary || own.changes.is_empty()) {
             let event = Event::OtherClusterName { group: name.into(), expected: expected.into() };
             events.push(DerivedEvent { log: id, phase, line, event, occurrence: Occurrence::AtLine });
         }
