@@ -80,7 +80,7 @@ fn recovery_tells_unreachable_members_from_stopped_ones() {
     assert_cause(
         "site-boots-without-its-link",
         "primary-recovery-cut-off",
-        &["nyc1 and nyc2, which were last seen running"],
+        &["nyc1 and nyc2, which were running during the wait"],
     );
 }
 
@@ -250,7 +250,7 @@ fn losses_are_successive_only_if_they_are_apart() {
 fn equal_sites_are_named_under_prevention() {
     let document = after_view_of(4, &[view(9, ("NON_PRIM", 3), &[1, 2], &[], &[3, 4])]);
     assert_loss(&document, "even-split", "were 2 of 4 members, but quorum requires more than half");
-    assert_contains(&remedies(&document), &["Segments 1 and 2 had the same weight"]);
+    assert_contains(&remedies(&document), &["If segments 1 and 2 have the same weight"]);
 }
 
 #[test]

@@ -1372,3 +1372,21 @@ fn rotated_log_with_a_wrong_cluster_name_blames_no_member() {
     let expected = ["On db3, set wsrep_cluster_name to 'shop'"];
     assert_screen("cluster-name-only-in-handshakes", &expected, &["set wsrep_cluster_name to 'shop-prod'"]);
 }
+
+#[test]
+fn member_that_served_during_the_wait_was_cut_off() {
+    let expected = ["db2, which was running during the wait", "Restore the network path"];
+    assert_screen("cut-off-member-stopped-later", &expected, &["db3 is waiting"]);
+}
+
+#[test]
+fn logs_of_a_collection_get_a_check_and_one_cause_for_the_own_address() {
+    let expected = ["including 192.0.2.11", "CHECK"];
+    assert_screen("cluster-address-is-own-ip-address", &expected, &["single name"]);
+}
+
+#[test]
+fn cluster_address_names_the_hosts_that_no_log_shows() {
+    let expected = ["lists db1 and db2"];
+    assert_screen("only-a-recreated-container", &expected, &[]);
+}

@@ -62,6 +62,7 @@ impl ClusterState {
         rule_out_empty_nodes(model, &mut unique);
         state.add_platforms(model);
         state.add_nodes(model, sources, &unique);
+        state.add_crash_loops(model);
         state.recovery_blockers = model.blocked_recovery().map(|blocked| {
             blocked.outsiders.iter().copied().filter(|_| blocked.are_outsiders_behind).map(sanitize).collect()
         });
@@ -151,6 +152,20 @@ impl ClusterState {
         let is_intact = may_be_one && members.iter().all(|name| !unique.contains_key(name));
         let recommended = members.into_iter().next().filter(|_| is_intact);
         self.gaps.push(EvidenceGap::SeveralClusters { clusters, may_be_one, recommended });
+    }
+
+    /// Records whose quorum depends on servers that keep crashing. Such a server is no member to rely on.
+    fn add_crash_loops(&mut self, model: &ClusterModel<'_>) {
+        let Some((member, looping)) = model.member_among_crash_loops() else { return };
+        if self.nodes.iter().any(|node| node.unique.is_some()) {
+            return;
+        }
+        for node in &mut self.nodes {
+            node.depends_on_crashed_peers = node.name == sanitize(member);
+            if node.condition.is_member() && looping.iter().any(|name| sanitize(name) == node.name) {
+                (node.condition, node.is_desynced) = (Condition::Joining, false);
+            }
+        }
     }
 
     fn add_platforms(&mut self, model: &ClusterModel<'_>) {
@@ -273,7 +288,6 @@ impl NodeReader<'_> {
             last_view: if self.has_serving_node { LastView::default() } else { self.model.last_view_of(history) },
             is_missing_from_cluster: !present.has_own_evidence
                 && (present.state, present.last_state) == (OperationalState::Unknown, None),
-            depends_on_crashed_peers: !self.model.crashed_peers_of_only_member(history).is_empty(),
             is_in_bootstrap_loop: self.model.is_in_bootstrap_loop(history),
             is_host_unreachable: self.sources.unreachable_hosts.contains(&history.name),
             ..Node::default()
@@ -296,7 +310,10 @@ impl NodeReader<'_> {
             let candidates = self.sources.decision.map_or(&[][..], |decision| &decision.nodes);
             let candidate = candidates.iter().find(|candidate| candidate.name == node.name);
             live_state = observed_state(history);
-            (node.is_observed, node.is_collected) = (live_state.is_some(), log.is_collected);
+            node.is_observed = live_state.is_some();
+            // Somebody may have kept only the logs of a collection.
+            node.is_collected = log.is_collected
+                && (history.live.collection.is_some() || history.live.container.is_some() || settings.is_some());
             let options =
                 ServerOptions { settings: settings.map(|(_, settings)| *settings), container: history.live.container };
             node.host = Some(Host::from_log(log, options, node.storage.datadir.as_deref()));

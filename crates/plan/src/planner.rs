@@ -1492,14 +1492,17 @@ fn names(nodes: &[Node]) -> Vec<String> {
 /// Says how to find the nodes that the steps name only by their role. Returns `None` if there are none.
 fn describe_unnamed_nodes(steps: &[Step]) -> Option<String> {
     const DESCRIPTIONS: [(NodeRole, &str); 3] = [
-        (NodeRole::Peer, "The peer is the node that is missing from wsrep_incoming_addresses on a running member."),
+        (
+            NodeRole::Peer,
+            "The peer is the other end of the failing connection. For a member, that is the node that is missing from wsrep_incoming_addresses.",
+        ),
         (NodeRole::Joiner, "The joiner is the node in the last line 'requested state transfer' of any member's log."),
         (NodeRole::Donor, "The donor is the node that follows 'Selected' in the last line 'requested state transfer'."),
     ];
     let is_unnamed = |role: NodeRole| steps.iter().any(|step| step.role == role && step.nodes.is_empty());
     let sentences =
         Vec::from_iter(DESCRIPTIONS.into_iter().filter(|(role, _)| is_unnamed(*role)).map(|(_, text)| text));
-    (!sentences.is_empty()).then(|| format!("These logs do not name every node. {}", sentences.join(" ")))
+    (!sentences.is_empty()).then(|| format!("The logs do not show the node for every step. {}", sentences.join(" ")))
 }
 
 /// Describes the state of the nodes, as in `db1 and db2 are in a primary component. db3 is down.`

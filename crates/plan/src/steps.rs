@@ -1337,15 +1337,18 @@ impl<'a> Steps<'a> {
 
     /// Checks that the only member has kept its quorum after the stop of its crashing `peers`, and restores it otherwise.
     pub(crate) fn keep_quorum(self, member: &Node, peers: &[Node]) -> Step {
-        let text = "Wait 15 seconds, and check that the server is still Primary. Its quorum may have depended on the \
-                    servers that crashed.";
+        let text = "Wait until the server has noticed that the others are gone, and check that it is still Primary. Its \
+                    quorum may have depended on the servers that crashed.";
         let mut force = Vec::from_iter(peers.iter().map(|peer| self.check_stopped(peer, NodeRole::Joiner)));
         force.push(self.force_primary(member));
-        Step::new(Isolate, Action::Inspect, text)
-            .outlined("If {nodes} is then non-Primary, and no other server runs, set pc.bootstrap on it.")
+        // The server reports Primary until `evs.suspect_timeout` has passed, but with the size of its old view.
+        let mut is_alone = self.shell(&member.name).is_synced();
+        is_alone.expected_words.push("1".to_owned());
+        let check = "the status is Primary and Synced, with a cluster size of 1".to_owned();
+        Step { check, postcondition: Some(is_alone), ..Step::new(Isolate, Action::Inspect, text) }
+            .outlined("If {nodes} then becomes non-Primary, and no other server runs, set pc.bootstrap on it.")
             .on_node(NodeRole::Member, member)
-            .until_synced(&self.shell(&member.name))
-            .or_else("If it is non-Primary:", force)
+            .or_else("If it becomes non-Primary:", force)
     }
 
     pub(crate) fn force_primary(self, node: &Node) -> Step {

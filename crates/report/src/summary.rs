@@ -79,7 +79,13 @@ pub(crate) fn describe_node_groups(nodes: &[NodeStatus], logs_end: Option<Report
             }
             None => describe_state(group, index == 0, logs_end),
         };
-        descriptions.extend(state.map(|state| format!("{}: {state}", join_as_label(group))));
+        let unseen = Vec::from_iter(group.iter().copied().filter(|node| !node.own_log));
+        let cites_logs = may_be_outdated || group.iter().any(|node| node.available_state_at_log_end().is_some());
+        let remark = match cites_logs && !unseen.is_empty() && group[0].displayed_state().is_available() {
+            true => format!(" ({} according to peers)", join_as_prose(&unseen)),
+            false => String::new(),
+        };
+        descriptions.extend(state.map(|state| format!("{}: {state}{remark}", join_as_label(group))));
     }
     descriptions
 }

@@ -29,6 +29,7 @@ pub const FACTS: &[(&str, CaptureType)] = &[
     ("member_provider", CaptureType::Path),
     ("seen_address", CaptureType::Host),
     ("address_owner", CaptureType::Text),
+    ("ended_tense", CaptureType::Text),
     ("unproven_death", CaptureType::Text),
     ("intended", CaptureType::Identifier),
     ("listen_address", CaptureType::Address),

@@ -24,7 +24,11 @@ const MAX_NAMED_NODES: usize = 4;
 /// Returns the sentences for a document that has its verdict and its node states. Returns `None` if the evidence shows no
 /// answer, or if the outage of the whole cluster or its health already gives it.
 pub(super) fn service(model: &ClusterModel<'_>, document: &Document) -> Option<String> {
-    let sentences = Vec::from_iter(describe_writes(model, document).into_iter().chain(describe_absent_hosts(model)));
+    let sentences = Vec::from_iter(
+        describe_writes(model, document)
+            .into_iter()
+            .chain(describe_absent_hosts(model).or_else(|| describe_unseen_hosts(model))),
+    );
     (!sentences.is_empty()).then(|| sentences.join(" "))
 }
 
@@ -46,6 +50,17 @@ fn describe_absent_hosts(model: &ClusterModel<'_>) -> Option<String> {
     Some(format!(
         "wsrep_cluster_address lists {listed} hosts, but only {known} {have} joined or {have} a log. Run galera-rca collect on all of them."
     ))
+}
+
+/// Names the hosts in the cluster address, if the only known node is down and its log shows no other member.
+fn describe_unseen_hosts(model: &ClusterModel<'_>) -> Option<String> {
+    let [only] = Vec::from_iter(model.nodes())[..] else { return None };
+    let hosts = only.live.cluster_address.filter(|hosts| hosts.len() > 1 && only.live.is_not_running())?;
+    Some(sanitize(&format!(
+        "Clients cannot write on {}. wsrep_cluster_address lists {}. Collect them all, because another may have newer data.",
+        only.name,
+        format_name_list(&Vec::from_iter(hosts.iter().map(String::as_str)))
+    )))
 }
 
 fn describe_writes(model: &ClusterModel<'_>, document: &Document) -> Option<String> {
@@ -172,13 +187,11 @@ fn describe_writes(model: &ClusterModel<'_>, document: &Document) -> Option<Stri
             "Clients may be unable to write: no line from {names} since {since}, although {starter} was started."
         ));
     }
-    if let [(only, _)] = serving[..]
-        && let crashed @ [_, ..] = &model.crashed_peers_of_only_member(only)[..]
-    {
-        let crashed = sanitize(&format_name_list(crashed));
-        return Some(format!(
-            "Clients can write at most on {names}, which can lose quorum with each crash of {crashed}."
-        ));
+    if let Some((member, looping)) = model.member_among_crash_loops() {
+        let looping = format_name_list(&looping);
+        return Some(sanitize(&format!(
+            "Clients can write only at times: {member} can lose quorum with each crash of {looping}."
+        )));
     }
     let sizes = serving.iter().filter_map(|(node, _)| model.log_of(node)?.primary_component_size());
     let is_reduced = serving.len() < nodes.len() || document.now.iter().any(|status| status.state.has_ended());

@@ -112,22 +112,6 @@ impl<'a> ClusterModel<'a> {
         })
     }
 
-    /// Returns the peers that have crashed, if `member` alone is in service and its view still has other members. It then
-    /// loses its quorum with each crash, unless its weight suffices, and gets it back only when they run again.
-    pub fn crashed_peers_of_only_member(&self, member: &NodeHistory<'_>) -> Vec<&str> {
-        let Some(log) = self.log_of(member).filter(|_| member.is_serving()) else { return Vec::new() };
-        let size = member.live.status().and_then(|status| status.cluster_size).or(log.primary_component_size());
-        let peers = || self.nodes_of(member.cluster).filter(|peer| peer.name != member.name);
-        if size <= Some(1) || peers().any(|peer| peer.log.is_none() || peer.is_serving()) {
-            return Vec::new();
-        }
-        let has_crashed = |peer: &&NodeHistory<'_>| {
-            let intervals = peer.open_outage().map_or(&[][..], |outage| peer.intervals_of(outage));
-            intervals.iter().any(|interval| interval.state == OperationalState::Crashed)
-        };
-        peers().filter(has_crashed).map(|peer| peer.name).collect()
-    }
-
     /// Returns whether another node with a log may have been serving clients when a node logged `line`.
     pub fn may_have_running_peer(&self, line: Moment) -> bool {
         let own_log = &self.logs[line.log];

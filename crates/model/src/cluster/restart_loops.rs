@@ -1,9 +1,10 @@
-//! Finds the servers that Pacemaker keeps starting and stopping. Their last state is only that of one moment.
+//! Finds the servers that keep starting and stopping or crashing. Their last state is only that of one moment.
 
 use galera_rca_rules::tables::platform::Manager;
 
 use super::{ClusterModel, NodeHistory};
 use crate::platform::detect_platform;
+use crate::state::OperationalState;
 use crate::thresholds::SAME_EVENT_WINDOW;
 
 /// A node that has left service this often just before the end of the evidence is in a restart loop.
@@ -24,6 +25,23 @@ impl ClusterModel<'_> {
             Some(_) => node.live.is_refused_by_supervisor(),
             None => detect_platform(log).manager == Some(Manager::Pacemaker),
         }
+    }
+
+    /// Returns the only member that stays in service, and its peers that keep crashing. It loses its quorum when they crash
+    /// together, unless its weight suffices, and gets it back only when they run again. One of them can be Synced at the
+    /// moment of the evidence.
+    pub fn member_among_crash_loops(&self) -> Option<(&str, Vec<&str>)> {
+        let since = self.end_time()? - SAME_EVENT_WINDOW;
+        let keeps_crashing = |node: &&NodeHistory<'_>| {
+            let recent = node.intervals.iter().rev().take_while(|interval| interval.start.at >= Some(since));
+            recent.filter(|interval| interval.state == OperationalState::Crashed).count() >= MIN_STOPS_IN_LOOP
+        };
+        let (looping, mut others): (Vec<_>, Vec<_>) = self.nodes().partition(keeps_crashing);
+        others.retain(|node| node.log.is_none() || node.is_serving());
+        let [member] = others[..] else { return None };
+        let is_in_force =
+            member.log.is_some() && !member.is_arbitrator && looping.iter().any(|node| !node.is_serving());
+        is_in_force.then(|| (member.name, looping.iter().map(|node| node.name).collect()))
     }
 
     /// Returns whether only the records of Pacemaker show a restart loop, because no log of the node has a whole start.

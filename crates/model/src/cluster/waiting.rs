@@ -10,7 +10,6 @@ use chrono::{NaiveDateTime, TimeDelta};
 use galera_rca_log::parse::event::{Event, GaleraId};
 use galera_rca_log::parse::vocabulary::ProcessEnding;
 
-use super::runs::LastRun;
 use super::{Basis, ClusterModel, Moment, NodeHistory, Span};
 use crate::identity::id::first_group;
 use crate::ids::{ClusterId, LogId, logs_with_ids};
@@ -137,14 +136,12 @@ impl<'a> ClusterModel<'a> {
     /// Returns whether the node's log ends during a wait for a primary component, which would have timed out before the
     /// other logs end. A server that has restored its saved view waits without a limit.
     pub fn has_missed_end_of_wait(&self, node: &NodeHistory<'_>) -> bool {
-        let Some((id, log)) = node.log.zip(self.log_of(node)).filter(|_| node.live.collection.is_none()) else {
+        let Some(log) = self.log_of(node).filter(|_| node.live.collection.is_none()) else {
             return false;
         };
         let Some((waited, end)) = log.primary_component_wait().zip(log.end_time()) else { return false };
         let timeout = end - waited + MAX_RETRY_TIME + CLOCK_SKEW;
-        end < timeout
-            && Some(timeout) < self.end_time()
-            && !matches!(self.server_runs(id).last, LastRun::AwaitsSavedView { .. })
+        end < timeout && Some(timeout) < self.end_time() && log.quorum.recovery.is_none()
     }
 
     /// Returns whether the node's server is starting, and has found only nodes without quorum, or none at all.
@@ -285,6 +282,17 @@ impl<'a> ClusterModel<'a> {
         let Some((current, own_log)) = node.and_then(|node| node.current().zip(self.log_of(node))) else {
             return if record.was_refused && !has_timeouts { Absence::Down } else { Absence::Unknown };
         };
+        // A member that went on serving was cut off, even if it has ended since.
+        let started = log.cluster_time(record.start.line.position.time).filter(|_| has_timeouts);
+        if let Some((node, from)) = node.zip(started)
+            && [from, from + MAX_RETRY_TIME]
+                .iter()
+                .all(|at| node.interval_at(*at).is_some_and(|own| own.state.is_available()))
+            && own_log.end_time().min(log.end_time()) > Some(from + MAX_RETRY_TIME)
+            && node.primary_entries.iter().any(|entry| entry.at > saved_at.map(|at| at + CLOCK_SKEW))
+        {
+            return Absence::Unreachable;
+        }
         // `collect` has found a process that does not answer, so the refusals are those of another member.
         let has_process = current.basis == Basis::Live;
         if current.state == OperationalState::Unreachable && (has_process || !record.was_refused) {

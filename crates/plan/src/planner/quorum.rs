@@ -57,12 +57,14 @@ fn node_to_force<'n>(state: &ClusterState, nodes: &'n [Node]) -> Option<&'n Node
 impl Planner<'_> {
     /// Returns the only member, if it can lose its quorum for good when the plan stops the servers that keep crashing.
     pub(super) fn member_that_depends_on_crash_loop(&self) -> Option<Node> {
-        let is_known = !self.state.has_unseen_members && self.nodes.iter().all(|node| node.unique.is_none());
         // Pacemaker restarts a server without quorum, and a StatefulSet cannot keep single pods stopped.
         let is_managed = self.steps.platform().restarts_servers() || self.steps.has_stateful_set();
-        let has_loop = self.nodes.iter().any(|node| node.needs.is_failing_to_start);
         let member = self.nodes.iter().find(|node| node.depends_on_crashed_peers && node.condition.is_member())?;
-        (is_known && has_loop && !is_managed && !member.has_missed_death).then(|| member.clone())
+        (self.situation.has_primary_component()
+            && !self.state.has_unseen_members
+            && !is_managed
+            && !member.has_missed_death)
+            .then(|| member.clone())
     }
 
     /// Brings back the members of the last primary view, which loses nothing. Uses `pc.bootstrap` if that cannot succeed.

@@ -79,7 +79,12 @@ impl Placeholders for MatchPlaceholders<'_> {
             "member_addresses" => {
                 let address_of = |log: &'_ Log| {
                     let seen = self.model.address_seen_by_peers(self.model.node(log.cluster, log.name())?);
-                    seen.or(log.facts.get(LogFact::NodeAddress).filter(|own| is_specific_host(own))).map(str::to_owned)
+                    // Virtual machines can all have the same address on their first interface.
+                    let is_unique = |own: &&str| {
+                        let mut others = self.logs.iter().filter(|other| other.name() != log.name());
+                        is_specific_host(own) && others.all(|other| other.facts.get(LogFact::NodeAddress) != Some(*own))
+                    };
+                    seen.or(log.facts.get(LogFact::NodeAddress).filter(is_unique)).map(str::to_owned)
                 };
                 let addresses = self.other_members().filter_map(address_of);
                 let list = Vec::from_iter(BTreeSet::from_iter(addresses)).join(",");
@@ -96,6 +101,10 @@ impl Placeholders for MatchPlaceholders<'_> {
                     false => self.peer()?.to_string(),
                 };
                 Some((owner, CaptureType::Text))
+            }
+            "ended_tense" => {
+                let state = self.model.node_of_log(self.rule_match.log)?.present_state()?;
+                state.has_ended().then(|| ("was".to_owned(), CaptureType::Text))
             }
             "unproven_death" => {
                 let state = self.model.node_of_log(self.rule_match.log)?.present_state()?;

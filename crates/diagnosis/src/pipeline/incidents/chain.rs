@@ -370,7 +370,7 @@ fn write(model: &ClusterModel<'_>, link: &Link<'_>) -> KeyEvent {
         (0 | 1, _) => String::new(),
         // A repetition can have another donor or position, and the last one may be an event of its own.
         (_, Change::TransferFailed(Transfer { donor: Some(_), .. })) => {
-            format!(" (the first of {count} failed transfers)")
+            format!(" (the first of {count}+ failed transfers)")
         }
         _ if event.seqno.is_some() => format!(" (the first of {count}+ times)"),
         // The departures of a node without a log are only estimated from its transfers.

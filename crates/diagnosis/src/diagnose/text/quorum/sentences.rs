@@ -139,7 +139,7 @@ fn describe_fate(fate: Fate, count: usize) -> &'static str {
 pub(super) fn prevention(flaw: &LayoutFlaw<'_>) -> String {
     sanitize(&match flaw {
         LayoutFlaw::EqualSites(first, second) => format!(
-            "Segments {first} and {second} had the same weight, so losing either one or the link between them stops the \
+            "If segments {first} and {second} have the same weight, losing either one or the link between them stops the \
              cluster. Keep an arbitrator (garbd) running at a third site."
         ),
         LayoutFlaw::ArbitratorInSite { arbitrator, segment } => format!(
@@ -174,7 +174,7 @@ pub(super) fn recovery_wait(wait: &RecoveryWait<'_>, node: Option<&str>) -> Stri
         let count = members().count();
         let state = match absence {
             Absence::Down => by_number(count, "is down", "are down"),
-            Absence::Unreachable => by_number(count, "was last seen running", "were last seen running"),
+            Absence::Unreachable => by_number(count, "was running during the wait", "were running during the wait"),
             Absence::Unknown if wait.timeout.is_some() && !wait.was_refused => {
                 "cannot be reached: connections time out, as with a blocked port 4567, a frozen server or a host that is off"
             }
