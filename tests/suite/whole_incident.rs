@@ -1390,3 +1390,15 @@ fn cluster_address_names_the_hosts_that_no_log_shows() {
     let expected = ["lists db1 and db2"];
     assert_screen("only-a-recreated-container", &expected, &[]);
 }
+
+#[test]
+fn certificate_of_a_stopped_peer_does_not_explain_a_failed_start() {
+    let expected = ["a start without a bootstrap creates none"];
+    assert_screen("restart-of-all-beside-other-ca", &expected, &["failed to start: db1 cannot join"]);
+}
+
+#[test]
+fn joiner_with_old_options_is_started_again() {
+    let expected = ["If the server exits, start it again"];
+    assert_screen("misspelled-option-during-blocked-sst", &expected, &["33 MiB"]);
+}

@@ -168,7 +168,9 @@ impl Document {
             node.own_log && (is_down || node.awaits_primary || node.state == OperationalState::NonPrimary)
         };
         let [only] = Vec::from_iter(self.now.iter().filter(|node| !is_out(node)))[..] else { return None };
-        let is_data_node = self.repairs.state.nodes.iter().any(|node| node.name == only.node);
+        // Servers that keep crashing still receive the writes in between.
+        let is_data_node =
+            self.repairs.state.nodes.iter().any(|node| node.name == only.node && !node.depends_on_crashed_peers);
         let has_all_nodes = self.now.len() > 1 && !self.repairs.state.has_unseen_members;
         (has_all_nodes && is_data_node && only.state == OperationalState::Synced).then_some(only)
     }

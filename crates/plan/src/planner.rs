@@ -1296,9 +1296,14 @@ impl Planner<'_> {
             }
             let step = match node.condition {
                 _ if !is_trusted(node) => steps.start(node, Some(&self.known_donors())),
-                Condition::Joining if node.needs.restart => steps
-                    .wait_for_join(node)
-                    .or_else("If the server has exited, or its transfer has failed:", vec![steps.restart(node)]),
+                Condition::Joining
+                    if node.needs.restart || self.faults.iter().any(|fault| fault.edits_options_of(&node.name)) =>
+                {
+                    steps
+                        .wait_for_join(node)
+                        .with_restart_in_outline()
+                        .or_else("If the server has exited, or its transfer has failed:", vec![steps.restart(node)])
+                }
                 Condition::Joining => steps.wait_for_join(node),
                 Condition::NonPrimary if !node.needs.restart => steps
                     .wait(node, "Wait for the node to reconnect to the primary component.")

@@ -165,6 +165,14 @@ impl Step {
         Self { precondition, ..self }
     }
 
+    /// Adds to the outline of a wait that a server with the old options may have to be restarted.
+    pub(crate) fn with_restart_in_outline(mut self) -> Self {
+        if let Outline::Sentence(sentence) = &mut self.outline {
+            sentence.push_str(" If the server exits, start it again.");
+        }
+        self
+    }
+
     fn until_synced(self, shell: &Shell) -> Self {
         Self { check: "the status is Primary and Synced".to_owned(), postcondition: Some(shell.is_synced()), ..self }
     }
@@ -1397,7 +1405,8 @@ impl<'a> Steps<'a> {
             return self.wait(node, text).outlined("Wait for {nodes} to join. Do not interrupt a state transfer.");
         };
         let step = self.wait(node, &format!("{text} {progress} To see how far it is, run `galera-rca collect` again."));
-        step.summarized(format!("{text} {progress}"))
+        let is_growing = node.transfer.is_some_and(|sizes| sizes.rate.is_some() || sizes.is_making_progress());
+        step.summarized(if is_growing { format!("{text} {progress}") } else { text.to_owned() })
     }
 
     /// Waits until a member is no longer the donor of an aborted transfer. Its script does not notice that the joiner was

@@ -4,7 +4,6 @@ use galera_rca_rules::tables::platform::Manager;
 
 use super::{ClusterModel, NodeHistory};
 use crate::platform::detect_platform;
-use crate::state::OperationalState;
 use crate::thresholds::SAME_EVENT_WINDOW;
 
 /// A node that has left service this often just before the end of the evidence is in a restart loop.
@@ -34,7 +33,10 @@ impl ClusterModel<'_> {
         let since = self.end_time()? - SAME_EVENT_WINDOW;
         let keeps_crashing = |node: &&NodeHistory<'_>| {
             let recent = node.intervals.iter().rev().take_while(|interval| interval.start.at >= Some(since));
-            recent.filter(|interval| interval.state == OperationalState::Crashed).count() >= MIN_STOPS_IN_LOOP
+            let ended =
+                recent.filter(|interval| interval.state.has_ended()).filter_map(|interval| self.process_of(interval));
+            let crashed = ended.filter(|process| process.crash.is_some());
+            crashed.map(|process| 1 + process.omitted_failed_starts).sum::<usize>() >= MIN_STOPS_IN_LOOP
         };
         let (looping, mut others): (Vec<_>, Vec<_>) = self.nodes().partition(keeps_crashing);
         others.retain(|node| node.log.is_none() || node.is_serving());

@@ -15,6 +15,7 @@ use galera_rca_model::cluster::chain::{ChainEvent, Change, ClusterEvents, Death,
 use galera_rca_model::cluster::history::{Formation, Reason, Writes};
 use galera_rca_model::cluster::{ClusterModel, Moment};
 use galera_rca_model::ids::ClusterId;
+use galera_rca_model::state::OperationalState;
 use galera_rca_model::thresholds::{CLOCK_SKEW, EvsTimeouts, SAME_EVENT_WINDOW};
 use galera_rca_rules::schema::Severity;
 use galera_rca_rules::tag::Tag;
@@ -28,6 +29,8 @@ const MAX_EVENTS: usize = 20;
 
 /// The same thing happened to several nodes at once if it happened to them within this time.
 const SIMULTANEOUS: TimeDelta = TimeDelta::seconds(5);
+
+const NO_BOOTSTRAP: &str = "no primary component was found, and a start without a bootstrap creates none";
 
 /// An event of a chain before it is written.
 #[derive(Clone)]
@@ -393,7 +396,8 @@ fn write(model: &ClusterModel<'_>, link: &Link<'_>) -> KeyEvent {
             || diagnosis.source == Source::Model
             || endangers_data(event)
     };
-    let reason = diagnosis.filter(|diagnosis| !is_restated(diagnosis));
+    let lacks_bootstrap = diagnosis.is_some_and(|fault| has_only_met_fault(model, event, fault));
+    let reason = diagnosis.filter(|diagnosis| !is_restated(diagnosis) && !lacks_bootstrap);
     let decisive = reason.and_then(|diagnosis| decisive_line(diagnosis));
     let (input, line) = decisive.map_or((place.input, place.line), |line| (line.input.clone(), line.line));
     KeyEvent {
@@ -407,7 +411,9 @@ fn write(model: &ClusterModel<'_>, link: &Link<'_>) -> KeyEvent {
         description: sanitize(&format!("{}{times}", sentences::describe(event))),
         caused_by: None,
         diagnosis: diagnosis.map(|diagnosis| diagnosis.rank),
-        reason: reason.map(|diagnosis| diagnosis.title.clone()),
+        reason: reason
+            .map(|diagnosis| diagnosis.title.clone())
+            .or_else(|| lacks_bootstrap.then(|| NO_BOOTSTRAP.to_owned())),
         endangers_data: endangers_data(event),
         is_noticed_death: matches!(event.change, Change::Killed { is_time_unknown: false, .. }),
         is_host_failure: matches!(event.change, Change::Killed { manner: Death::WithHost, .. }),
@@ -415,6 +421,21 @@ fn write(model: &ClusterModel<'_>, link: &Link<'_>) -> KeyEvent {
         line,
         quote: decisive.map(message_of).or_else(|| quote_formation(model, event)),
     }
+}
+
+/// Returns whether a start has waited in vain while no node with a log served, and `fault` is that of other such nodes.
+fn has_only_met_fault(model: &ClusterModel<'_>, event: &ChainEvent<'_>, fault: &Diagnosis) -> bool {
+    let (Change::StartFailed, Some(at)) = (&event.change, event.until) else { return false };
+    let process =
+        model.node_of_log(event.line.log).and_then(|node| model.process_of(node.interval_at(event.line.at?)?));
+    let logged = || model.nodes().filter(|node| node.log.is_some());
+    let is_other_node =
+        |name: &str| logged().any(|node| sanitize(node.name) == name && !event.nodes.contains(&node.name));
+    process.is_some_and(|own| own.availability.awaits_first_primary && own.availability.has_non_primary_view)
+        && fault.nodes().all(is_other_node)
+        && logged().all(|node| {
+            node.interval_at(at).is_some_and(|own| own.state.has_ended() || own.state == OperationalState::Joining)
+        })
 }
 
 /// Returns the words of the line with which a person started a primary component.
