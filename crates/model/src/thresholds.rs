@@ -54,6 +54,9 @@ pub const MAX_CONNECT_TIME: TimeDelta = TimeDelta::seconds(60);
 /// dials its own address only once.
 pub const MIN_ATTEMPTS_PER_START: u64 = 5;
 
+/// The crashes of a loop are counted within this time. One cycle took 8 to 22 seconds on real servers under systemd.
+pub const CRASH_LOOP_WINDOW: TimeDelta = TimeDelta::seconds(120);
+
 /// An operation whose error keeps recurring for this long makes no progress, and counts as a failure. It is the default
 /// `pc.wait_prim_timeout`, after which the provider itself stops waiting for its peers.
 pub const MAX_RETRY_TIME: TimeDelta = TimeDelta::seconds(30);

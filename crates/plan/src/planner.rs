@@ -541,7 +541,9 @@ impl Planner<'_> {
             self.push(step);
         }
         if let Some(member) = dependent_member {
-            self.push(steps.keep_quorum(&member, &self.select(|node| node.name != member.name)));
+            let peers = self.select(|node| node.name != member.name);
+            // `push` would treat the wait as a rejoin.
+            append(&mut self.planned, steps.keep_quorum(&member, &peers));
         }
         let must_stop_writes = |node: &Node| match is_undecided {
             true if node.condition.is_member() => stops_writes_for_choice(node, &state.nodes),

@@ -1353,7 +1353,7 @@ impl<'a> Steps<'a> {
         let mut is_alone = self.shell(&member.name).is_synced();
         is_alone.expected_words.push("1".to_owned());
         let check = "the status is Primary and Synced, with a cluster size of 1".to_owned();
-        Step { check, postcondition: Some(is_alone), ..Step::new(Isolate, Action::Inspect, text) }
+        Step { check, postcondition: Some(is_alone), ..Step::new(Isolate, Action::Wait, text) }
             .outlined("If {nodes} then becomes non-Primary, and no other server runs, set pc.bootstrap on it.")
             .on_node(NodeRole::Member, member)
             .or_else("If it becomes non-Primary:", force)

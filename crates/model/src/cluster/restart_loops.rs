@@ -4,7 +4,7 @@ use galera_rca_rules::tables::platform::Manager;
 
 use super::{ClusterModel, NodeHistory};
 use crate::platform::detect_platform;
-use crate::thresholds::SAME_EVENT_WINDOW;
+use crate::thresholds::{CRASH_LOOP_WINDOW, SAME_EVENT_WINDOW};
 
 /// A node that has left service this often just before the end of the evidence is in a restart loop.
 const MIN_STOPS_IN_LOOP: usize = 3;
@@ -30,7 +30,7 @@ impl ClusterModel<'_> {
     /// together, unless its weight suffices, and gets it back only when they run again. One of them can be Synced at the
     /// moment of the evidence.
     pub fn member_among_crash_loops(&self) -> Option<(&str, Vec<&str>)> {
-        let since = self.end_time()? - SAME_EVENT_WINDOW;
+        let since = self.end_time()? - CRASH_LOOP_WINDOW;
         let keeps_crashing = |node: &&NodeHistory<'_>| {
             let recent = node.intervals.iter().rev().take_while(|interval| interval.start.at >= Some(since));
             let ended =
