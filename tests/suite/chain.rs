@@ -53,7 +53,7 @@ fn stale_bootstrap_is_told_with_the_stops_and_their_positions() {
 #[test]
 fn single_fault_has_a_time_and_no_story() {
     let screen = Sandbox::new().run_at_root(&["--brief", "--width=120", "samples/tls-untrusted-ca"]).text();
-    assert!(screen.contains("First logged at 07:48:") && !screen.contains("STORY"), "{screen}");
+    assert!(screen.contains("Logged at 07:48:") && !screen.contains("STORY"), "{screen}");
     assert!(screen.contains("write on node1 and node2. Another loss can stop writes."), "{screen}");
 }
 

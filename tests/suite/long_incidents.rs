@@ -327,14 +327,14 @@ fn the_data_of_a_replaced_member_remains_at_risk() {
 #[test]
 fn screens_of_long_incidents_tell_what_still_holds() {
     for (case, present, absent) in [
-        ("first-failure-of-a-loop", &["First logged at 07:52:14", "500+ "][..], "since 08:"),
+        ("first-failure-of-a-loop", &["Logged at 07:52:14", "500+ "][..], "since 08:"),
         ("dead-node-returns-to-synced", &["node3: down", "(the first of 500+ failed transfers)"], "regained quorum"),
         ("split-brain-after-two-weeks", &["2026-12-26"], "No problems"),
         ("power-loss-after-quiet-weeks", &["07:33:3"], "21d"),
         ("down-for-longer-than-the-window", &["db2: down"], "permission"),
         (
             "start-timeout-after-15-minutes",
-            &["port 4567", "needs db1, which was running during the wait. First logged at 13:04:20."],
+            &["port 4567", "needs db1, which was running during the wait. Logged at 13:04:20."],
             "TimeoutStartSec",
         ),
     ] {

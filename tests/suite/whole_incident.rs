@@ -1402,3 +1402,9 @@ fn joiner_with_old_options_is_started_again() {
     let expected = ["If the server exits, start it again"];
     assert_screen("misspelled-option-during-blocked-sst", &expected, &["33 MiB"]);
 }
+
+#[test]
+fn waits_between_failed_promotions_are_no_cause() {
+    let expected = ["keeps failing to promote"];
+    assert_screen("promotions-of-unseen-node-fail", &expected, &["has not reported its position"]);
+}

@@ -275,7 +275,7 @@ pub(crate) fn quoted_line(diagnosis: &Diagnosis) -> Option<&Evidence> {
     decisive.min_by_key(|line| Some(line.node.as_str()) != subject)
 }
 
-/// Says when a fault was first logged, or when a server died. Returns `None` if that is unknown, or if the cause already
+/// Says when a fault was logged, or when a server died. Returns `None` if that is unknown, or if the cause already
 /// tells it.
 ///
 /// A log does not show when a fault began: an option file can have been wrong long before the start that failed.
@@ -299,8 +299,8 @@ pub(crate) fn describe_start(document: &Document, diagnosis: &Diagnosis) -> Opti
         None if diagnosis.first_seen.map(ReportTimestamp::truncated_to_second) < quoted_at => {
             return Some(format!("Logged at {}, after earlier signs.", format(quoted?.time?)));
         }
-        // A conclusion from several logs cites only the latest start, although earlier ones may have the same line.
-        None => (diagnosis.first_seen?, if diagnosis.count > 1 { "First logged at" } else { "Logged at" }),
+        // It need not be the first such line, because an earlier one may belong to another start or diagnosis.
+        None => (diagnosis.first_seen?, "Logged at"),
     };
     let (time, latest_start) = (format(at), diagnosis.latest.map(|(start, _)| start).filter(|_| death.is_none()));
     let again = match diagnosis.began.zip(latest_start) {

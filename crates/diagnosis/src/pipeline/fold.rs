@@ -236,6 +236,14 @@ fn fold_reactions(faults: &mut Vec<Fault<'_>>) {
         cause.is_open_error() && !is_reaction(cause) && (is_logged || cause.scope.prevents_start)
     };
     fold_consequences(faults, is_reaction, |cause, _| prevents_start(cause));
+    // After each failed promotion of a peer, the agents wait for all positions again.
+    let is_wait = |finding: &Finding<'_>| is_reaction(finding) && finding.scope.prevents_bootstrap;
+    fold_consequences(faults, is_wait, |promotion, wait| {
+        let is_of_peer = promotion.nodes().all(|node| promotion.observed.observed_by.iter().all(|own| own != node));
+        let ends = promotion.observed.latest.zip(wait.observed.latest);
+        let continues = ends.is_some_and(|((_, failed), (_, waited))| waited - failed <= SAME_EVENT_WINDOW);
+        promotion.is_open_error() && is_reaction(promotion) && is_of_peer && continues
+    });
 }
 
 /// Folds the wait of a node for a primary component under a fault that keeps it from connecting to the members.
