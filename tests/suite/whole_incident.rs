@@ -1399,7 +1399,7 @@ fn certificate_of_a_stopped_peer_does_not_explain_a_failed_start() {
 
 #[test]
 fn joiner_with_old_options_is_started_again() {
-    let expected = ["If the server exits, start it again"];
+    let expected = ["Stop db2 and db3"];
     assert_screen("misspelled-option-during-blocked-sst", &expected, &["33 MiB"]);
 }
 
@@ -1407,4 +1407,14 @@ fn joiner_with_old_options_is_started_again() {
 fn waits_between_failed_promotions_are_no_cause() {
     let expected = ["keeps failing to promote"];
     assert_screen("promotions-of-unseen-node-fail", &expected, &["has not reported its position"]);
+}
+
+#[test]
+fn two_repairs_of_the_provider_options_paste_the_same_line() {
+    let expected = ["\"gcache.size=16M; socket.ssl=yes"];
+    assert_screen(
+        "tls-and-typo-in-one-line",
+        &expected,
+        &["\"gcache.sise=16M; gcache.size=16M; socket", "= \"gcache.size=16M\" "],
+    );
 }

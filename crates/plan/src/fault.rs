@@ -261,6 +261,12 @@ impl Fault {
         Self { remedies, ..self }
     }
 
+    /// Returns whether its repair opens ports on `node`, so that a transfer to it has not begun.
+    pub(crate) fn opens_ports_of(&self, node: &String) -> bool {
+        let mut repairs = self.remedies.iter().filter_map(|remedy| remedy.repair.as_ref());
+        repairs.any(|repair| matches!(repair.change, Change::OpenPorts { .. }) && repair.nodes.contains(node))
+    }
+
     /// Returns whether its repair is an exact edit on `node`, which a start in progress has not read.
     pub(crate) fn edits_options_of(&self, node: &String) -> bool {
         let mut repairs = self.remedies.iter().filter_map(|remedy| remedy.repair.as_ref());

@@ -1303,7 +1303,6 @@ impl Planner<'_> {
                 {
                     steps
                         .wait_for_join(node)
-                        .with_restart_in_outline()
                         .or_else("If the server has exited, or its transfer has failed:", vec![steps.restart(node)])
                 }
                 Condition::Joining => steps.wait_for_join(node),

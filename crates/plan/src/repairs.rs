@@ -231,7 +231,8 @@ fn is_failing_to_start(node: &Node, is_at_fault: bool, failures: &[Fault]) -> bo
         // Whatever has failed before, a stop would discard what has arrived.
         Condition::Joining if node.transfer.is_some_and(|sizes| sizes.is_making_progress()) => false,
         Condition::Joining
-            if node.transfer.is_none() && failures.iter().any(|fault| fault.edits_options_of(&node.name)) =>
+            if (node.transfer.is_none() || failures.iter().any(|fault| fault.opens_ports_of(&node.name)))
+                && failures.iter().any(|fault| fault.edits_options_of(&node.name)) =>
         {
             true
         }

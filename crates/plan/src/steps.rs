@@ -165,14 +165,6 @@ impl Step {
         Self { precondition, ..self }
     }
 
-    /// Adds to the outline of a wait that a server with the old options may have to be restarted.
-    pub(crate) fn with_restart_in_outline(mut self) -> Self {
-        if let Outline::Sentence(sentence) = &mut self.outline {
-            sentence.push_str(" If the server exits, start it again.");
-        }
-        self
-    }
-
     fn until_synced(self, shell: &Shell) -> Self {
         Self { check: "the status is Primary and Synced".to_owned(), postcondition: Some(shell.is_synced()), ..self }
     }

@@ -232,6 +232,7 @@ impl NodeFiles {
         let (tls_findings, trust) =
             tls::nodes::analyze(evidence, ValidityWindow { now: now.unwrap_or_default(), min_validity });
         findings.extend(tls_findings);
+        nodes.iter().for_each(|node| configuration::share_pasted_provider_options(node, &mut findings));
         document.tls = trust.channels.iter().any(|channel| channel.has_refusal()).then(|| trust.clone());
         missing.dedup();
 

@@ -17,8 +17,11 @@ mod timeout;
 pub use gcache::GcacheTargets;
 pub use port::listening_ports;
 
+use galera_rca_text::printable::sanitize;
+
 use super::finding::{CheckFinding, ProviderOptionChange};
 use crate::node_config::NodeConfig;
+use crate::repair::Change;
 
 /// Returns all findings about the configuration of one node. Checks that matter only in a cluster run only if Galera is
 /// enabled.
@@ -77,6 +80,27 @@ fn set_provider_options_fixes(node: &NodeConfig, findings: &mut [CheckFinding]) 
         let combined = finding.changes.iter().filter(|change| !shared.contains(change)).chain(&shared);
         let changes: Vec<_> = combined.map(|change| (change.key.as_str(), change.value.as_deref())).collect();
         finding.fix = vec![node.provider.render_with_changes(&changes)];
+    }
+}
+
+/// Gives the errors of a node one line to paste, if one of them enables TLS in `wsrep_provider_options`. Each line replaces
+/// the whole setting, so the second would undo the first.
+pub fn share_pasted_provider_options(node: &NodeConfig, findings: &mut [CheckFinding]) {
+    let is_own = |finding: &&mut CheckFinding| {
+        finding.node.single() == Some(&node.name) && finding.is_error() && !finding.changes.is_empty()
+    };
+    let own = Vec::from_iter(findings.iter_mut().filter(is_own));
+    if !own.iter().any(|finding| matches!(finding.change, Some(Change::Manual { .. }))) {
+        return;
+    }
+    let changes = own.iter().flat_map(|finding| &finding.changes);
+    let changes = Vec::from_iter(changes.map(|change| (change.key.as_str(), change.value.as_deref())));
+    let line = node.provider.render_with_changes(&changes);
+    for finding in own {
+        match &mut finding.change {
+            Some(Change::Manual { paste, .. }) => *paste = sanitize(&line),
+            _ => finding.fix = vec![line.clone()],
+        }
     }
 }
 

@@ -87,7 +87,12 @@ pub(super) fn group_findings(members: &[Member<'_>]) -> Vec<CheckFinding> {
     let model = strict.iter().find_map(|other| other.configuration);
     for member in plain.into_iter().filter(|_| runs_tls || !keeps_plaintext) {
         let check_id = if member.is_running() { "tls-missing-on-member" } else { "tls-on-some-nodes" };
-        findings.push(CheckFinding { change: Some(enable_tls(member, model)), ..finding(check_id, member) });
+        let enabling = CheckFinding { change: Some(enable_tls(member, model)), ..finding(check_id, member) };
+        findings.push(
+            tls_options(member, model)
+                .into_iter()
+                .fold(enabling, |finding, (key, value)| finding.with_change(key, value)),
+        );
     }
     findings
 }

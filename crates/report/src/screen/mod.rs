@@ -141,7 +141,10 @@ impl<'a> FirstScreen<'a> {
     /// Adds the rule of the headline, and its recovery. There, it cannot be mistaken for the end of a cluster outage.
     fn add_rule_and_recovery(&mut self, diagnosis: &Diagnosis) {
         self.layout.add_text("", Fact, summary::describe_rule(diagnosis));
-        let Some(mut recovery) = diagnosis.recovery_note() else { return };
+        // While other nodes are probably down, the end of one fault is not that of the incident.
+        let Some(mut recovery) = diagnosis.recovery_note().filter(|_| !self.document.has_unlogged_deaths()) else {
+            return;
+        };
         if let Some(incident) = self.document.incident_of(diagnosis)
             && !incident.is_open
             && !incident.outages.is_empty()

@@ -138,7 +138,10 @@ impl ListedIncident<'_> {
     fn uncertain_seconds(&self, model: &ClusterModel<'_>) -> Option<i64> {
         let (node, first) = self.outages.first()?;
         // The line that is cited for a death is the last sign of life, which can precede the outage.
-        let has_died = node.intervals_of(first).first()?.state == OperationalState::Killed;
+        let mut simultaneous = self.outages.iter().take_while(|(_, outage)| outage.start.at == first.start.at);
+        let has_died = simultaneous.any(|(node, outage)| {
+            node.intervals_of(outage).iter().take(2).any(|interval| interval.state == OperationalState::Killed)
+        });
         let start = self.from.filter(|_| has_died).or(first.start.at)?;
         // This spares most incidents the search of all their outages.
         model.latest_start(node, first).filter(|latest| *latest > start)?;
