@@ -50,12 +50,15 @@ const EXCEPTIONS: &[(&str, &str)] = &[
     ("sst-certificates-expired-on-all", NO_CERTIFICATES),
     ("stale-log-of-a-starting-server", NO_CERTIFICATES),
     ("power-cut-of-a-failing-node", NO_CERTIFICATES),
+    ("restart-of-all-beside-other-ca", NO_CERTIFICATES),
+    ("rotated-joiner-after-power-cut", NO_ADDRESSES),
     ("certificate-name-in-request", "The rule matches the secret in the SST request, which is redacted."),
     ("donor-passed-on-its-gap", NO_STATEMENTS),
     ("statement-fails-again-on-another-node", NO_STATEMENTS),
     ("definitions-differ-without-an-error", "Only the catalogs show the difference, and they are never shared."),
     ("two-joiners-refuse-their-donor", "Only the catalog shows that the account is missing, and it is never shared."),
-    ("recreated-container-is-bootstrapped", "Only the name of its project links the container, and it is redacted."),
+    ("recreated-container-is-bootstrapped", NO_PROJECT),
+    ("recreated-container-with-backup-logs", NO_PROJECT),
     ("pacemaker-waits-for-a-lost-host", HOST_JOURNAL),
 ];
 
@@ -63,6 +66,8 @@ const NO_STATEMENTS: &str = "The text of the skipped statement is redacted, so i
 
 const HOST_JOURNAL: &str =
     "In a node directory, the journal is merged with the error log, which then shows the power loss that came first.";
+
+const NO_PROJECT: &str = "Only the name of its project links the container, and it is redacted.";
 
 const NO_CERTIFICATES: &str = "The first diagnosis rests on certificate files, which are never shared.";
 
@@ -290,7 +295,14 @@ impl Recording {
         };
         let ran = run(&["report", "--bundle", &bundle], &self.arguments);
         assert!(Path::new(&bundle).exists(), "{}: {}", self.name, ran.stderr);
-        [&self.arguments[..], &[bundle]].map(|inputs| outline(&run(&["analyze", "--json"], inputs).json()))
+        [&self.arguments[..], &[bundle]].map(|inputs| {
+            // Each cluster has a document of its own.
+            let output = run(&["analyze", "--json"], inputs);
+            let documents = serde_json::Deserializer::from_slice(&output.stdout).into_iter::<Value>();
+            let outlines = Vec::from_iter(documents.map(|document| outline(&document.expect("a JSON document"))));
+            assert!(!outlines.is_empty(), "{}: {}", self.name, output.stderr);
+            Value::from(outlines)
+        })
     }
 }
 
