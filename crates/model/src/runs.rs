@@ -1,7 +1,7 @@
 //! Answers questions about the server processes of one log, so that no other crate has to search its events.
 
 use galera_rca_log::parse::event::Event;
-use galera_rca_log::parse::vocabulary::{MemberState, SstMethod};
+use galera_rca_log::parse::vocabulary::{ComponentStatus, MemberState, SstMethod};
 
 use crate::facts::LogFact;
 use crate::log::Log;
@@ -118,6 +118,13 @@ impl Log {
     pub fn has_interrupted_sst_script(&self) -> bool {
         let last = self.event_log.events.iter().rfind(|timed| matches!(timed.event, Event::SstRun { .. }));
         last.is_some_and(|script| !self.was_synced_from(script.process))
+    }
+
+    /// Returns whether no member of the last primary view had a complete state, as when a donor leaves its joiner behind.
+    /// Group communication calls such a view primary, but it takes no writes (`gcs/src/gcs_state_msg.cpp`).
+    pub(crate) fn has_last_quorum_failed(&self) -> bool {
+        let last = self.event_log.events.iter().rfind(|timed| matches!(timed.event, Event::Quorum { .. }));
+        last.is_some_and(|timed| !matches!(timed.event, Event::Quorum { component: ComponentStatus::Primary, .. }))
     }
 
     /// Returns whether the last start was a bootstrap, or was refused as one.

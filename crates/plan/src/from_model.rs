@@ -156,13 +156,13 @@ impl ClusterState {
 
     /// Records whose quorum depends on servers that keep crashing. Such a server is no member to rely on.
     fn add_crash_loops(&mut self, model: &ClusterModel<'_>) {
-        let Some((member, looping)) = model.member_among_crash_loops() else { return };
+        let Some(crash_loop) = model.crash_loop() else { return };
         if self.nodes.iter().any(|node| node.unique.is_some()) {
             return;
         }
         for node in &mut self.nodes {
-            node.depends_on_crashed_peers = node.name == sanitize(member);
-            if node.condition.is_member() && looping.iter().any(|name| sanitize(name) == node.name) {
+            node.depends_on_crashed_peers = crash_loop.members.iter().any(|name| sanitize(name) == node.name);
+            if node.condition.is_member() && crash_loop.looping.iter().any(|name| sanitize(name) == node.name) {
                 (node.condition, node.is_desynced) = (Condition::Joining, false);
             }
         }

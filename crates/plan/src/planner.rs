@@ -257,11 +257,23 @@ fn stops_writes_for_choice(node: &Node, nodes: &[Node]) -> bool {
         _ => false,
     };
     let component_size = nodes.iter().filter(|other| other.name == node.name || node.runs_with(other)).count();
-    // A side that is no larger and has closed its provider takes no writes, and is not worth an outage.
+    // A side that is no larger is not worth an outage if it has closed its provider, or is the one that has split off.
     let other_side = Vec::from_iter(nodes.iter().filter(|other| is_split(other)));
-    let has_prevailed =
-        other_side.len() <= component_size && other_side.iter().all(|other| other.condition == Condition::Detached);
+    let has_prevailed = other_side.len() <= component_size
+        && other_side
+            .iter()
+            .all(|other| other.condition == Condition::Detached || was_bootstrapped_beside(other, node));
     node.condition.is_member() && !has_prevailed && 2 * component_size <= nodes.len()
+}
+
+/// Returns whether `node` has formed a second primary component by a bootstrap, while `member` kept running in the first.
+fn was_bootstrapped_beside(node: &Node, member: &Node) -> bool {
+    node.reason() == Some(Reason::OtherComponent)
+        && node.runs.has_tried_bootstrap
+        && member.runs.started_at.is_some_and(|started| Some(started) < node.runs.started_at)
+        && member.condition.is_member()
+        && member.unique.is_none()
+        && !member.has_missed_death
 }
 
 /// The state of the primary component, which determines how it is restored.
@@ -983,7 +995,7 @@ impl Planner<'_> {
     }
 
     /// Returns the side that people keep unless they know better: the cluster's own, if all others have failed to apply one
-    /// of its write-sets, are second components that have ended, or have fewer writes of their own.
+    /// of its write-sets, are second components that have ended or have one bootstrapped node, or have fewer writes of their own.
     /// Among nodes without a position, it is any.
     fn usual_choice<'s>(&self, sides: &'s [Node]) -> Option<&'s Node> {
         if sides.iter().all(|side| side.reason() == Some(Reason::NoPosition)) {
@@ -997,8 +1009,12 @@ impl Planner<'_> {
             Some(Reason::OtherComponent) => own.condition == Condition::Member,
             _ => false,
         };
+        let has_split_off_alone = |side: &Node| {
+            was_bootstrapped_beside(side, own)
+                && self.nodes.iter().all(|node| node.name == side.name || node.side() != side.side())
+        };
         let mut others = sides.iter().filter(|side| side.name != own.name);
-        others.all(|side| has_ended(side) && !side.condition.is_member()).then_some(own)
+        others.all(|side| (has_ended(side) && !side.condition.is_member()) || has_split_off_alone(side)).then_some(own)
     }
 
     /// Ends the plan because no node is known to have usable data.

@@ -258,8 +258,8 @@ impl<'a> Simulation<'a> {
         let name = &target.node.name;
         let cannot_be_primary = |other: &SimulatedNode<'_>| match action {
             Action::Bootstrap => other.condition == Condition::Down,
-            // A component that is primary ignores `pc.bootstrap`.
-            _ if other.node.name == *name && other.node.depends_on_crashed_peers => true,
+            // A component that is primary ignores `pc.bootstrap`, and these nodes are in one component.
+            _ if target.node.depends_on_crashed_peers && other.node.depends_on_crashed_peers => true,
             _ => {
                 !other.condition.is_member() && !matches!(other.condition, Condition::Unknown | Condition::Unreachable)
             }

@@ -149,7 +149,7 @@ pub struct Node {
     pub last_view: LastView,
     /// Whether its log ends in service, but lacks the loss of a member that has died.
     pub has_missed_death: bool,
-    /// Whether it is the only member in service, and its quorum may depend on peers that keep crashing.
+    /// Whether it stays in service, and its quorum may depend on peers that keep crashing.
     pub depends_on_crashed_peers: bool,
     pub last_transfer: LastTransfer,
     /// Whether its server ended while it was a member and has not been started since, so that it still has the view

@@ -611,7 +611,7 @@ impl<'a> Steps<'a> {
     }
 
     /// Checks that the data of a stopped node is still at the position on which the choice of the bootstrap node is
-    /// based. Returns `None` if the evidence has no such position.
+    /// based. Without such a position, checks that the node has not run alone. Returns `None` if neither can be checked.
     pub(crate) fn check_position(self, node: &Node) -> Option<Step> {
         let shell = self.shell(&node.name);
         // Nothing starts such a server but a person, so a later -1 is the trace of a run.
@@ -634,6 +634,10 @@ impl<'a> Steps<'a> {
             Position::Saved(Gtid { seqno, .. }) => {
                 let check = format!("it prints the seqno {seqno}");
                 (Operation::PrintSavedSeqno, seqno.to_string(), "seqno:".to_owned(), check)
+            }
+            // Its peers have shown that it left earlier, which says nothing about a bootstrap after the collection.
+            _ if node.is_collected && !node.is_marked_safe && node.unique.is_none() && !node.is_damaged() => {
+                return Some(self.check_never_bootstrapped(node).omitted_from_outline());
             }
             _ => return None,
         };
@@ -870,7 +874,7 @@ impl<'a> Steps<'a> {
         let advantage = if is_fork { "has more writes of its own" } else { "stayed Primary" };
         let advice = format!("Keep the data of {name}, whose side {advantage}, unless you know it to be wrong.");
         let summary = format!(
-            "Do not start or restart {} yet, because an SST would replace data that may exist nowhere else. {advice} \
+            "Do not start or restart {} yet, because an SST would replace any data that exists nowhere else. {advice} \
              `galera-rca runbook --keep {}` prints that plan.",
             list(&others),
             node_argument(name)
@@ -908,7 +912,7 @@ impl<'a> Steps<'a> {
         let members = self.state.nodes.iter().filter(|node| node.condition.is_member() && node.unique.is_none());
         let members = Vec::from_iter(members.map(|node| &node.name));
         let warning = format!(
-            "Do not start or restart {at_risk} yet, because an SST would replace data that may exist nowhere else."
+            "Do not start or restart {at_risk} yet, because an SST would replace any data that exists nowhere else."
         );
         let ahead = has_reason(Reason::AheadOfBootstrap).find(|node| !node.condition.is_member());
         if let Some(ahead) = ahead.filter(|_| !members.is_empty()) {
@@ -1159,7 +1163,7 @@ impl<'a> Steps<'a> {
         // A log need not name every member, and collecting only from the known nodes could lead to this plan again.
         let may_lack_nodes = match choices.size {
             Some(size) => known.len() < size,
-            None if !self.state.platforms.is_empty() => false,
+            None if !self.state.platforms.is_empty() => known.len() == 1 && !self.has_stateful_set(),
             None => {
                 known.len() == 1
                     || self.state.has_unseen_members
@@ -1335,18 +1339,25 @@ impl<'a> Steps<'a> {
         step.requiring(Precondition::AllStopped).until_synced(&shell)
     }
 
-    /// Checks that the only member has kept its quorum after the stop of its crashing `peers`, and restores it otherwise.
+    /// Checks that `member` has kept its quorum after the stop of the crashing ones of its `peers`, and restores it otherwise.
     pub(crate) fn keep_quorum(self, member: &Node, peers: &[Node]) -> Step {
         let text = "Wait until the server has noticed that the others are gone, and check that it is still Primary. Its \
                     quorum may have depended on the servers that crashed.";
-        let mut force = Vec::from_iter(peers.iter().map(|peer| self.check_stopped(peer, NodeRole::Joiner)));
+        let mut force = Vec::new();
+        for peer in peers {
+            force.push(match peer.condition.is_member() {
+                true => Step { branches: Vec::new(), ..self.check_not_primary(peer) },
+                false => self.check_stopped(peer, NodeRole::Joiner),
+            });
+        }
         force.push(self.force_primary(member));
         // The server reports Primary until `evs.suspect_timeout` has passed, but with the size of its old view.
-        let mut is_alone = self.shell(&member.name).is_synced();
-        is_alone.expected_words.push("1".to_owned());
-        let check = "the status is Primary and Synced, with a cluster size of 1".to_owned();
-        Step { check, postcondition: Some(is_alone), ..Step::new(Isolate, Action::Wait, text) }
-            .outlined("If {nodes} then becomes non-Primary, and no other server runs, set pc.bootstrap on it.")
+        let size = 1 + peers.iter().chain(&self.state.arbitrators).filter(|peer| peer.condition.is_member()).count();
+        let mut has_new_view = self.shell(&member.name).is_synced();
+        has_new_view.expected_words.push(size.to_string());
+        let check = format!("the status is Primary and Synced, with a cluster size of {size}");
+        Step { check, postcondition: Some(has_new_view), ..Step::new(Isolate, Action::Wait, text) }
+            .outlined("If {nodes} then becomes non-Primary, and no other node is Primary, set pc.bootstrap on it.")
             .on_node(NodeRole::Member, member)
             .or_else("If it becomes non-Primary:", force)
     }

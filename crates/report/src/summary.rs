@@ -293,11 +293,11 @@ pub(crate) fn describe_start(document: &Document, diagnosis: &Diagnosis) -> Opti
             let deaths = document.events_of(diagnosis).filter(|event| event.is_noticed_death);
             (deaths.filter_map(|event| event.until.or(event.at)).max()?, "It had happened by")
         }
-        Some(death) => (death.at?, "The last sign of life was at"),
+        Some(death) => (death.at?, "It happened after"),
         None if diagnosis.source != Source::Log => return None,
         // The first of the earlier lines may be a symptom with another cause, so its time is not given.
         None if diagnosis.first_seen.map(ReportTimestamp::truncated_to_second) < quoted_at => {
-            return Some(format!("Logged at {}, after earlier signs.", format(quoted?.time?)));
+            return Some(format!("Logged at {}.", format(quoted?.time?)));
         }
         // It need not be the first such line, because an earlier one may belong to another start or diagnosis.
         None => (diagnosis.first_seen?, "Logged at"),

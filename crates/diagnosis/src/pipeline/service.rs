@@ -187,10 +187,10 @@ fn describe_writes(model: &ClusterModel<'_>, document: &Document) -> Option<Stri
             "Clients may be unable to write: no line from {names} since {since}, although {starter} was started."
         ));
     }
-    if let Some((member, looping)) = model.member_among_crash_loops() {
-        let looping = format_name_list(&looping);
+    if let Some(crash_loop) = model.crash_loop() {
+        let (members, looping) = (format_name_list(&crash_loop.members), format_name_list(&crash_loop.looping));
         return Some(sanitize(&format!(
-            "Clients can write only at times: {member} can lose quorum with each crash of {looping}."
+            "Clients can write only at times: {members} can lose quorum with each exit of {looping}."
         )));
     }
     let sizes = serving.iter().filter_map(|(node, _)| model.log_of(node)?.primary_component_size());

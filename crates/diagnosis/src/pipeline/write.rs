@@ -333,7 +333,8 @@ fn write_fault(fault: Fault<'_>) -> Diagnosis {
     let are_all_obstacles = fault.confirmations.iter().all(|check| is_proof(check) && check.scope.obstacle.is_some());
     let is_only_one = fault.confirmations.len() == 1 && diagnosis.nodes().count() == 1;
     let has_obstacle_on_each_node = are_all_obstacles && (is_only_one || diagnosis.nodes().all(is_confirmed_on));
-    let setting = fault.confirmations.iter().position(|check| is_proof(check) && effect == Some(Effect::DataAtRisk));
+    let concerns_data = effect == Some(Effect::DataAtRisk) || diagnosis.tags.contains(&Tag::Bootstrap);
+    let setting = fault.confirmations.iter().position(|check| is_proof(check) && concerns_data);
     let mut checks = Vec::from_iter(fault.confirmations.into_iter().map(write_finding));
     if let Some(nodes) = adopted_nodes {
         adopt_cause(&mut diagnosis, &mut checks, nodes);

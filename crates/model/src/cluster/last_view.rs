@@ -51,7 +51,7 @@ impl<'a> ClusterModel<'a> {
         for log in self.data_nodes_of(cluster).filter_map(|node| self.log_of(node)) {
             let logged = log.quorum.last_primary.as_ref().and_then(|view| Some((view, view.position?)));
             let lost = log.quorum.losses.iter().next_back().map(|loss| (&loss.primary, loss.view.line.position));
-            let Some((view, line)) = logged.or(lost) else { continue };
+            let Some((view, line)) = logged.or(lost).filter(|_| !log.has_last_quorum_failed()) else { continue };
             views.push((log.cluster_time(line.time)?, log, view));
         }
         // A bootstrap restarts the sequence numbers, so they decide only where the clocks cannot.

@@ -134,7 +134,7 @@ impl ClusterModel<'_> {
                 }
             };
             let arbitrators = view.names.iter().filter(|(_, name)| self.is_arbitrator(log.cluster, name));
-            return view.members.len() == 1 + arbitrators.count();
+            return view.members.len() == 1 + arbitrators.count() && !log.has_last_quorum_failed();
         }
         false
     }
@@ -211,7 +211,9 @@ impl FinalPosition {
                 self.safe_to_bootstrap = safe.map(|safe| safe == 1);
                 (self.at_shutdown, self.has_failed_start) = (None, true);
                 if is_nil_uuid(uuid) {
-                    self.stored = None;
+                    // The loss of the state file does not undo what a recovery has found in the data.
+                    let recovered = self.stored.take().filter(|stored| Some(stored.gtid.uuid) == self.history);
+                    self.at_least = self.at_least.max(recovered.map(|stored| stored.gtid.seqno));
                 } else if *seqno >= 0 {
                     self.stored = logged(*uuid, *seqno, true);
                 }

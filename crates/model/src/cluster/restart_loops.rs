@@ -2,12 +2,22 @@
 
 use galera_rca_rules::tables::platform::Manager;
 
-use super::{ClusterModel, NodeHistory};
+use super::{ClusterModel, NodeHistory, StateInterval};
 use crate::platform::detect_platform;
+use crate::state::OperationalState;
 use crate::thresholds::{CRASH_LOOP_WINDOW, SAME_EVENT_WINDOW};
 
 /// A node that has left service this often just before the end of the evidence is in a restart loop.
 const MIN_STOPS_IN_LOOP: usize = 3;
+
+/// Servers that keep joining and failing, and the members whose quorum may depend on them.
+#[derive(Debug)]
+pub struct CrashLoop<'a> {
+    /// The data nodes that keep running. There is at least one.
+    pub members: Vec<&'a str>,
+    /// The nodes that keep failing. One of them can be Synced at the moment of the evidence.
+    pub looping: Vec<&'a str>,
+}
 
 impl ClusterModel<'_> {
     /// Returns whether the node's server keeps reaching service, and Pacemaker keeps stopping it again.
@@ -26,24 +36,33 @@ impl ClusterModel<'_> {
         }
     }
 
-    /// Returns the only member that stays in service, and its peers that keep crashing. It loses its quorum when they crash
-    /// together, unless its weight suffices, and gets it back only when they run again. One of them can be Synced at the
-    /// moment of the evidence.
-    pub fn member_among_crash_loops(&self) -> Option<(&str, Vec<&str>)> {
+    /// Returns the servers that keep failing as members, if the quorum of the others may depend on them. Those lose it with
+    /// such a failure, unless their weight suffices, and get it back only when the failed servers run again.
+    pub fn crash_loop(&self) -> Option<CrashLoop<'_>> {
         let since = self.end_time()? - CRASH_LOOP_WINDOW;
-        let keeps_crashing = |node: &&NodeHistory<'_>| {
-            let recent = node.intervals.iter().rev().take_while(|interval| interval.start.at >= Some(since));
-            let ended =
-                recent.filter(|interval| interval.state.has_ended()).filter_map(|interval| self.process_of(interval));
-            let crashed = ended.filter(|process| process.crash.is_some());
-            crashed.map(|process| 1 + process.omitted_failed_starts).sum::<usize>() >= MIN_STOPS_IN_LOOP
+        let count_recent = |node: &NodeHistory<'_>, count: &dyn Fn(&StateInterval) -> usize| -> usize {
+            node.intervals.iter().rev().take_while(|interval| interval.start.at >= Some(since)).map(count).sum()
         };
-        let (looping, mut others): (Vec<_>, Vec<_>) = self.nodes().partition(keeps_crashing);
-        others.retain(|node| node.log.is_none() || node.is_serving());
-        let [member] = others[..] else { return None };
-        let is_in_force =
-            member.log.is_some() && !member.is_arbitrator && looping.iter().any(|node| !node.is_serving());
-        is_in_force.then(|| (member.name, looping.iter().map(|node| node.name).collect()))
+        let quorum_losses = |interval: &StateInterval| usize::from(interval.state == OperationalState::NonPrimary);
+        let keeps_losing_quorum = self.nodes().any(|node| node.is_serving() && count_recent(node, &quorum_losses) > 1);
+        let failures = |interval: &StateInterval| match self.process_of(interval) {
+            Some(process) if interval.state.has_ended() => {
+                // Most aborts leave the group in order, so only their effect shows those that do not.
+                let is_unannounced =
+                    process.crash.is_some() || (keeps_losing_quorum && interval.state == OperationalState::Aborted);
+                if is_unannounced { 1 + process.omitted_failed_starts } else { 0 }
+            }
+            _ => 0,
+        };
+        let (looping, mut stable): (Vec<_>, Vec<_>) =
+            self.nodes().partition(|node| count_recent(node, &failures) >= MIN_STOPS_IN_LOOP);
+        stable.retain(|node| node.log.is_none() || node.is_serving());
+        let members = Vec::from_iter(stable.iter().filter(|node| !node.is_arbitrator).map(|node| node.name));
+        let is_in_force = (stable.len() == 1 || keeps_losing_quorum)
+            && !members.is_empty()
+            && stable.iter().all(|node| node.log.is_some())
+            && looping.iter().any(|node| !node.is_serving());
+        is_in_force.then(|| CrashLoop { members, looping: looping.iter().map(|node| node.name).collect() })
     }
 
     /// Returns whether only the records of Pacemaker show a restart loop, because no log of the node has a whole start.

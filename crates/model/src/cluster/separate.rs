@@ -129,6 +129,12 @@ impl<'a> ClusterModel<'a> {
     /// display name. A log counts only if its node has no later one in another cluster.
     pub fn related_nodes(&self, is_excluded: impl Fn(&str) -> bool) -> Vec<RelatedNodes<'a>> {
         let logs = self.logs;
+        // A name from the option file of another host does not show that the two have met.
+        let mut copied_names = BTreeSet::new();
+        for log in logs.iter().filter(|log| log.is_collected) {
+            let is_of_other_host = |name: &&str| *name != log.name() && logs.iter().any(|other| other.name() == *name);
+            copied_names.extend(log.identity.own_names().map(|name| name.value.as_str()).filter(is_of_other_host));
+        }
         let mut clusters: Vec<RelatedNodes<'a>> = Vec::new();
         for log in logs.iter().filter(|log| log.is_member() && !is_excluded(log.name())) {
             let is_later = |other: &Log| other.name() == log.name() && other.end_time() > log.end_time();
@@ -136,8 +142,9 @@ impl<'a> ClusterModel<'a> {
                 continue;
             }
             let mut members: BTreeSet<&'a str> = log.identity.member_names();
-            members.insert(log.name());
             members.extend(log.identity.own_name());
+            members.retain(|name| !copied_names.contains(name));
+            members.insert(log.name());
             let state_uuids = log.facts.get(LogFact::StateUuid).into_iter().collect();
             let mut own = RelatedNodes { id: log.cluster, members, state_uuids };
             let mut others = Vec::new();

@@ -55,7 +55,7 @@ fn node_to_force<'n>(state: &ClusterState, nodes: &'n [Node]) -> Option<&'n Node
 }
 
 impl Planner<'_> {
-    /// Returns the only member, if it can lose its quorum for good when the plan stops the servers that keep crashing.
+    /// Returns one of the members, if they can lose their quorum for good when the plan stops the servers that keep crashing.
     pub(super) fn member_that_depends_on_crash_loop(&self) -> Option<Node> {
         // Pacemaker restarts a server without quorum, and a StatefulSet cannot keep single pods stopped.
         let is_managed = self.steps.platform().restarts_servers() || self.steps.has_stateful_set();

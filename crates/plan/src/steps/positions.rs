@@ -37,7 +37,7 @@ impl Steps<'_> {
         step.ruling_out_newer_data(format!("{recover} | {compare}"), "included")
     }
 
-    /// Checks that a stopped node without a log has not been a primary component of its own since it left the cluster.
+    /// Checks that a stopped node has not been a primary component of its own since it left the cluster.
     pub(crate) fn check_never_bootstrapped(self, node: &Node) -> Step {
         let text = "Check that grastate.dat does not have safe_to_bootstrap: 1. That would suggest that the node has run \
                     alone since it left, and has other data.";

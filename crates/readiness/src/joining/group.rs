@@ -2,6 +2,7 @@
 
 use galera_rca_model::facts::LogFact;
 use galera_rca_node::configuration::address::{HostAndPort, is_loopback};
+use galera_rca_rules::tables::config_check;
 
 use super::member::{Member, format_address, has_address, is_same_address, possible_donors, resolve};
 use crate::CheckFinding;
@@ -68,18 +69,33 @@ fn check_cluster_address(member: &Member<'_>, members: &[Member<'_>]) -> Option<
     if has_connected && !has_no_entry_answered {
         return None;
     }
-    let as_entry = |member: &Member<'_>| {
-        Some(format_address(
-            member.address_for_peers()?,
-            Some(member.ports()[0]).filter(|port| *port != DEFAULT_GROUP_PORT),
-        ))
-    };
-    if let Some(mut right) = members.iter().map(as_entry).collect::<Option<Vec<String>>>() {
-        right.sort();
-        let line = format!("{CLUSTER_ADDRESS} = gcomm://{}", right.join(","));
+    if let Some(line) = cluster_address_of(members) {
         finding.change = Change::set_option(config, CLUSTER_ADDRESS, &line);
     }
     Some(finding.with_text("members", Vec::from_iter(donors.iter().map(|donor| donor.name())).join(" or ")))
+}
+
+/// Returns the option that lists all `members`, or `None` if an address is unknown.
+fn cluster_address_of(members: &[Member<'_>]) -> Option<String> {
+    let mut entries = Vec::new();
+    for member in members {
+        let port = Some(member.ports()[0]).filter(|port| *port != DEFAULT_GROUP_PORT);
+        entries.push(format_address(member.address_for_peers()?, port));
+    }
+    entries.sort();
+    Some(format!("{CLUSTER_ADDRESS} = gcomm://{}", entries.join(",")))
+}
+
+/// Gives the findings that have only an example of a cluster address the addresses of the `members`.
+pub(super) fn replace_example_addresses(findings: &mut [CheckFinding], members: &[Member<'_>]) {
+    let are_all_known =
+        members.len() > 1 && members.iter().all(|member| member.config.cluster.members.len() <= members.len());
+    let Some(line) = cluster_address_of(members).filter(|_| are_all_known) else { return };
+    for finding in findings.iter_mut().filter(|finding| finding.fix.is_empty() && finding.change.is_none()) {
+        if config_check(finding.check_id).is_some_and(|check| check.fix.starts_with(CLUSTER_ADDRESS)) {
+            finding.fix = vec![line.clone()];
+        }
+    }
 }
 
 /// Returns whether the latest start reached a primary component with these entries, for example through a load balancer.
@@ -97,8 +113,14 @@ fn has_no_entry_answered(member: &Member<'_>) -> bool {
     let is_unanswered = |address: &&str| {
         identity.target_hosts.facts_for(address).next().is_some() && identity.peers.facts_for(address).next().is_none()
     };
-    let mut entries = member.config.cluster.members.iter();
-    entries.all(|entry| resolve(member.config, &entry.host).is_some_and(|found| found.iter().any(is_unanswered)))
+    let resolves_to = |entry: &HostAndPort, is_wanted: &dyn Fn(&&str) -> bool| {
+        resolve(member.config, &entry.host).is_some_and(|found| found.iter().any(is_wanted))
+    };
+    // The server does not keep dialing itself.
+    let is_own = |address: &&str| has_address(member.config, address) == Some(true);
+    let entries = &member.config.cluster.members;
+    entries.iter().any(|entry| resolves_to(entry, &is_unanswered))
+        && entries.iter().all(|entry| resolves_to(entry, &is_unanswered) || resolves_to(entry, &is_own))
 }
 
 /// Reports a node that its peers dial on IPv6, while it has the default listener, which is one of IPv4.

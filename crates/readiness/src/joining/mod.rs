@@ -38,6 +38,7 @@ pub fn add_findings(
         findings.retain(|earlier| !own.iter().any(|finding| finding.supersedes(earlier)));
         findings.extend(own);
     }
+    group::replace_example_addresses(findings, &members);
     for member in &members {
         findings.extend(firewall::findings(member, &members));
         findings.extend(transfer::findings(member, &members));

@@ -315,6 +315,7 @@ fn combine_shutdowns(events: Vec<KeyEvent>, is_separate: impl Fn(&KeyEvent) -> b
         let gap = earlier.at.zip(later.at).map(|(earlier, later)| later.instant() - earlier.instant());
         (earlier.kind, later.kind) == (EventKind::Stop, EventKind::Stop)
             && gap.is_some_and(|gap| gap <= SAME_EVENT_WINDOW)
+            && earlier.nodes != later.nodes
             && !is_separate(earlier)
             && !is_separate(later)
     };
