@@ -442,7 +442,8 @@ fn is_known_ahead(node: &NodeData) -> bool {
 /// Formats a node as `db2 (seqno 53)`, or by its name alone if its position is unknown.
 fn name_with_seqno(node: &NodeData) -> String {
     match (node.exact_seqno(), node.divergence().map(|divergence| divergence.writes)) {
-        (Some(seqno), _) | (None, Some(Writes::Proven { last: seqno, .. })) => format!("{} (seqno {seqno})", node.name),
+        (Some(seqno), _) => format!("{} (seqno {seqno})", node.name),
+        (None, Some(Writes::Proven { last, .. })) => format!("{} (seqno {last} or later)", node.name),
         _ => node.name.clone(),
     }
 }

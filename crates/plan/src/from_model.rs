@@ -406,10 +406,11 @@ impl NodeReader<'_> {
                 let logged = log.facts.get(LogFact::Seqno).and_then(|seqno| seqno.parse().ok());
                 // A server that waits for its peers logs seqno 0, whatever position it has recovered.
                 let recovered = candidate.and_then(|candidate| Some(candidate.position.as_ref()?.seqno));
+                let reached = candidate.filter(|_| self.model.awaits_primary(node)).and_then(|known| known.at_least);
                 let seen =
                     self.data_history(node).and_then(|data| Some(data.node(node.name)?.position.as_ref()?.seqno));
                 logged
-                    .max(recovered)
+                    .max(recovered.or(reached))
                     .max(seen.filter(|_| node.live.is_not_running()))
                     .map_or(Position::Unknown, Position::AtLeast)
             }

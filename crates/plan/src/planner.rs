@@ -987,6 +987,9 @@ impl Planner<'_> {
             choice = self.steps.recommend(choice, best, &contested);
         } else if let Some(usual) = self.usual_choice(&sides) {
             choice = self.steps.suggest(choice, usual, &sides);
+        } else if let Some(ahead) = self.side_ahead_of_only_member(&sides) {
+            // The summary of the choice already says when to keep it.
+            choice.recommended = Some(ahead.name.clone());
         }
         // Such a node serves no clients, and would rejoin by itself if the network recovered in the meantime.
         self.stop_diverged_nodes(RunbookStage::Rejoin, |condition| condition == Condition::NonPrimary);
@@ -1015,6 +1018,12 @@ impl Planner<'_> {
         };
         let mut others = sides.iter().filter(|side| side.name != own.name);
         others.all(|side| (has_ended(side) && !side.condition.is_member()) || has_split_off_alone(side)).then_some(own)
+    }
+
+    /// Returns the side that is out of service with newer data, if the only other side is one node that was bootstrapped.
+    fn side_ahead_of_only_member<'s>(&self, sides: &'s [Node]) -> Option<&'s Node> {
+        let is_ahead = |side: &&Node| side.reason() == Some(Reason::AheadOfBootstrap) && !side.condition.is_member();
+        sides.iter().find(is_ahead).filter(|_| sides.len() == 2 && self.donors().len() == 1)
     }
 
     /// Ends the plan because no node is known to have usable data.
@@ -1480,7 +1489,13 @@ impl Planner<'_> {
         }
         self.planned.extend(steps.verify_roles());
         let mut differences = self.faults.iter().filter_map(|fault| fault.difference.as_ref());
-        self.planned.extend(differences.next().map(Steps::compare_nodes));
+        if let Some(difference) = differences.next() {
+            let complete = self.select(|node| difference.complete.contains(&node.name));
+            if !complete.is_empty() && complete.iter().all(|node| self.has_planned(Action::MoveDataAside, node)) {
+                self.planned.push(Steps::repeat_skipped_changes(&difference.complete));
+            }
+            self.planned.push(Steps::compare_nodes(difference));
+        }
         self.planned.extend(decision);
     }
 }

@@ -1339,6 +1339,16 @@ impl<'a> Steps<'a> {
         step.requiring(Precondition::AllStopped).until_synced(&shell)
     }
 
+    /// Asks for the changes that only the `rebuilt` nodes had. No comparison of the members shows them any more.
+    pub(crate) fn repeat_skipped_changes(rebuilt: &[String]) -> Step {
+        let text = format!(
+            "Run the skipped statements again on one node, because all members lack them now. The log of the node that \
+             skipped them has their text, and the saved data of {} has their result.",
+            list(rebuilt)
+        );
+        Step { outline: Outline::Text, ..Step::new(Verify, Action::Protect, text) }
+    }
+
     /// Checks that `member` has kept its quorum after the stop of the crashing ones of its `peers`, and restores it otherwise.
     pub(crate) fn keep_quorum(self, member: &Node, peers: &[Node]) -> Step {
         let text = "Wait until the server has noticed that the others are gone, and check that it is still Primary. Its \

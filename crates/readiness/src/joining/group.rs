@@ -1,6 +1,7 @@
 //! Checks that a node can open a group connection to a member of the primary component.
 
 use galera_rca_model::facts::LogFact;
+use galera_rca_model::state::OperationalState;
 use galera_rca_node::configuration::address::{HostAndPort, is_loopback};
 use galera_rca_rules::tables::config_check;
 
@@ -33,8 +34,13 @@ fn check_cluster_address(member: &Member<'_>, members: &[Member<'_>]) -> Option<
     // A member that was not collected may have any address.
     let size =
         donors.iter().filter(|donor| donor.is_serving).filter_map(|donor| donor.history?.live.status()?.cluster_size);
+    let is_in_view = |known: &&Member<'_>| {
+        let is_joining = known.history.is_some_and(|node| node.present_state() == Some(OperationalState::Joining));
+        let process = known.log.and_then(|log| log.last_process());
+        known.is_serving || (is_joining && process.is_some_and(|last| !last.availability.awaits_first_primary))
+    };
     let are_all_known =
-        size.max().map_or(entries.len() <= members.len(), |size| size <= donors.len() + usize::from(member.is_serving));
+        size.max().map_or(entries.len() <= members.len(), |size| size <= members.iter().filter(is_in_view).count());
     let mut finding =
         member.finding("cluster-address-reaches-nobody").with_settings(config.server.get(CLUSTER_ADDRESS));
     for entry in entries {

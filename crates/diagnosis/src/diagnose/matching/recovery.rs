@@ -158,6 +158,11 @@ impl<'a> FaultScope<'a> {
         if let Some(bootstrap) = self.end_of_wait_for_bootstrap(model) {
             return Some((bootstrap, Resolution::Rejoin));
         }
+        if let Some(rejoin) =
+            self.rejoin_without_donor(model).filter(|_| !own.is_empty() && own.iter().all(NodeOutage::is_intended))
+        {
+            return Some((rejoin, Resolution::Rejoin));
+        }
         if !own.is_empty() {
             let ends: Option<Vec<_>> = own.iter().map(|&tied| self.end_for_node(model, tied, faults)).collect();
             return ends?.into_iter().max_by_key(|(line, _)| line.at);
@@ -177,6 +182,13 @@ impl<'a> FaultScope<'a> {
         let restart = self.next_restart(model).filter(|_| others.is_empty()).map(|line| (line, Resolution::Restart));
         let commit = self.resumed_commits(model).filter(|_| others.is_empty()).map(|line| (line, Resolution::Status));
         restart.or(commit).or_else(|| self.expiry(model).filter(|_| may_expire && self.was_logged_in_service(model)))
+    }
+
+    /// Returns the line at which a joiner that blames its donor was in service all the same.
+    fn rejoin_without_donor(&self, model: &ClusterModel<'_>) -> Option<Moment> {
+        let joiner =
+            model.node_of_log(self.last.log).filter(|_| self.rule.transfer && self.rule.blame == Blame::Peer)?;
+        model.outage_of(joiner, self.last)?.end
     }
 
     /// Returns the first return of any node to service, if the fault is that a supervisor does not bootstrap the cluster.
