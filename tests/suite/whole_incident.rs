@@ -1418,3 +1418,81 @@ fn two_repairs_of_the_provider_options_paste_the_same_line() {
         &["\"gcache.sise=16M; gcache.size=16M; socket", "= \"gcache.size=16M\" "],
     );
 }
+
+#[test]
+fn stop_of_an_aborting_joiner_is_followed_by_a_check_of_the_quorum() {
+    let expected = ["db2 can lose quorum with each exit of db1", "set pc.bootstrap on it"];
+    assert_screen("heavy-joiner-keeps-aborting", &expected, &[]);
+}
+
+#[test]
+fn refused_start_does_not_date_the_death_before_it() {
+    let expected = ["went down between 18:32:00 and", "db2: down since 18:32:03 or earlier"];
+    assert_screen("refused-start-after-all-were-killed", &expected, &[]);
+}
+
+#[test]
+fn joiner_that_outlives_its_promotion_was_started_by_pacemaker() {
+    let expected = ["Raise the promote timeout"];
+    assert_screen("joiner-outlives-its-promotion", &expected, &["was not started by Pacemaker"]);
+}
+
+#[test]
+fn copied_name_does_not_relate_two_clusters() {
+    let expected = ["Keep clients away from db3.", "Start db3"];
+    assert_screen("copied-name-in-second-cluster", &expected, &["10.0.1.10", "Next plan"]);
+}
+
+#[test]
+fn recovered_position_counts_without_a_state_file() {
+    let expected = ["bootstrap the highest seqno"];
+    assert_screen("newest-node-has-lost-its-state-file", &expected, &["db2 has the highest known seqno"]);
+}
+
+#[test]
+fn shutdown_of_a_joiner_is_no_failed_transfer() {
+    let expected = ["shop-prod on db1"];
+    assert_screen("joiner-shut-down-after-its-transfer", &expected, &["was interrupted", "then db2 were"]);
+}
+
+#[test]
+fn joiner_without_a_state_is_not_the_last_member() {
+    let expected = ["db1 has the highest known seqno, 51"];
+    assert_screen("joiner-left-alone-by-its-donor", &expected, &[]);
+}
+
+#[test]
+fn outdated_hosts_file_is_found_while_its_node_is_joining() {
+    let expected = ["resolves db1 to 192.0.2.21"];
+    assert_screen("joiner-with-outdated-hosts-file", &expected, &[]);
+}
+
+#[test]
+fn empty_cluster_address_is_named_as_the_cause_of_a_bootstrap() {
+    let expected = ["does not list any nodes"];
+    assert_screen("empty-address-after-components-met", &expected, &[]);
+}
+
+#[test]
+fn skipped_statements_are_repeated_if_no_member_has_them() {
+    let expected = ["Run the skipped statements again"];
+    assert_screen("only-complete-node-is-down", &expected, &[]);
+}
+
+#[test]
+fn plan_continues_with_the_newer_data_after_a_stale_bootstrap() {
+    let expected = ["db3 (seqno 16 or later)", "decided to keep the data of db2", "Bootstrap db2"];
+    assert_screen("stale-bootstrap-beside-survivor", &expected, &[]);
+}
+
+#[test]
+fn shutdown_of_a_donor_is_over_when_its_joiner_has_synced() {
+    let expected = ["promote operation timed out on db2"];
+    assert_screen("donor-put-in-standby", &expected, &["cannot be completed", "Set the socket option"]);
+}
+
+#[test]
+fn status_shows_a_split_brain_that_no_log_has() {
+    let expected = ["separate sides (db1; db3)", "--keep db1"];
+    assert_screen("split-brain-only-in-status", &expected, &["the cluster is running"]);
+}

@@ -435,7 +435,10 @@ impl ClusterModel<'_> {
     /// its node is a member or has logged a higher seqno.
     fn data_history(&self, cluster: ClusterId, saved: &[SavedPosition]) -> DataHistory {
         let mut replay = Replay::run(self, cluster);
-        let sides = self.sides(cluster);
+        let mut sides = self.sides(cluster);
+        if sides.is_empty() {
+            sides = self.sides_in_snapshots(cluster);
+        }
         for name in sides.iter().flatten() {
             if !replay.arbitrators.contains(name.as_str()) {
                 replay.node_named(name);

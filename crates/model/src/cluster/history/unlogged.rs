@@ -3,6 +3,8 @@
 //! Logs are rotated, and users often pass those of only some nodes. A state file, a status snapshot or a vote in the log
 //! of a peer can then still show that a node outside the cluster may have writes that the cluster lacks.
 
+use std::cmp::Reverse;
+
 use galera_rca_log::parse::event::{Event, Gtid};
 
 use super::{DataHistory, Divergence, Doubt, NodeData, Reason, SavedPosition, Standing, Writes};
@@ -76,6 +78,31 @@ impl ClusterModel<'_> {
             let last = meetings.last().and_then(|(_, timed)| log.cluster_time(timed.time));
             last.is_some_and(|at| outage.start.at < Some(at) && self.lacks_log_at(node, at))
         })
+    }
+
+    /// Returns the nodes of each primary component, if `collect` has found more nodes in service with one history than any
+    /// of them has in its view. The largest and then the most advanced component comes first.
+    pub(super) fn sides_in_snapshots(&self, cluster: ClusterId) -> Vec<Vec<String>> {
+        let mut members = Vec::new();
+        for node in self.data_nodes_of(cluster) {
+            let status = node.live.status().filter(|status| status.follows_logs && status.state.is_available());
+            members.extend(status.and_then(|status| Some((node.name, status.cluster_size?, status))));
+        }
+        members.sort_by_key(|(_, size, status)| Reverse((*size, status.seqno)));
+        let Some(&(_, largest_size, first)) = members.first() else { return Vec::new() };
+        let has_one_history = members.iter().all(|(.., status)| status.state_uuid == first.state_uuid);
+        if !has_one_history || !(1..members.len()).contains(&largest_size) {
+            return Vec::new();
+        }
+        let mut sides: Vec<(_, Vec<String>)> = Vec::new();
+        for (name, size, status) in members {
+            let view = (size, status.view_count);
+            match sides.iter_mut().find(|(known, names)| *known == view && names.len() < size) {
+                Some((_, names)) => names.push(name.to_owned()),
+                None => sides.push((view, vec![name.to_owned()])),
+            }
+        }
+        sides.into_iter().map(|(_, names)| names).collect()
     }
 
     fn ends_with_recovery(&self, node: &NodeHistory<'_>) -> bool {
