@@ -1475,7 +1475,7 @@ fn empty_cluster_address_is_named_as_the_cause_of_a_bootstrap() {
 
 #[test]
 fn skipped_statements_are_repeated_if_no_member_has_them() {
-    let expected = ["Run the skipped statements again"];
+    let expected = ["All members now lack the skipped statements", "such as TRUNCATE"];
     assert_screen("only-complete-node-is-down", &expected, &[]);
 }
 

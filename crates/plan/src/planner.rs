@@ -246,8 +246,9 @@ fn is_absent(node: &Node) -> bool {
 
 /// Returns whether a member must stop taking writes while a person chooses between two histories. Every further write
 /// would have to be merged by hand, but a majority of the nodes stays in service.
-fn stops_writes_for_choice(node: &Node, nodes: &[Node]) -> bool {
+fn stops_writes_for_choice(node: &Node, state: &ClusterState) -> bool {
     use Reason::{AheadOfBootstrap, AheadOfCluster, NoPosition, OtherComponent, OtherUuid};
+    let nodes = &state.nodes;
     let is_split = |other: &Node| match other.unique {
         Some(UniqueData { origin: Origin::History { reason, is_likely }, is_contested: true, .. }) => match reason {
             OtherComponent | OtherUuid | NoPosition => true,
@@ -262,15 +263,15 @@ fn stops_writes_for_choice(node: &Node, nodes: &[Node]) -> bool {
     let has_prevailed = other_side.len() <= component_size
         && other_side
             .iter()
-            .all(|other| other.condition == Condition::Detached || was_bootstrapped_beside(other, node));
+            .all(|other| other.condition == Condition::Detached || was_bootstrapped_beside(other, node, state));
     node.condition.is_member() && !has_prevailed && 2 * component_size <= nodes.len()
 }
 
 /// Returns whether `node` has formed a second primary component by a bootstrap, while `member` kept running in the first.
-fn was_bootstrapped_beside(node: &Node, member: &Node) -> bool {
+fn was_bootstrapped_beside(node: &Node, member: &Node, state: &ClusterState) -> bool {
     node.reason() == Some(Reason::OtherComponent)
         && node.runs.has_tried_bootstrap
-        && member.runs.started_at.is_some_and(|started| Some(started) < node.runs.started_at)
+        && member.runs.started_at.is_some_and(|started| Some(started) < node.runs.started_at.min(state.parted_at))
         && member.condition.is_member()
         && member.unique.is_none()
         && !member.has_missed_death
@@ -558,7 +559,7 @@ impl Planner<'_> {
             append(&mut self.planned, steps.keep_quorum(&member, &peers));
         }
         let must_stop_writes = |node: &Node| match is_undecided {
-            true if node.condition.is_member() => stops_writes_for_choice(node, &state.nodes),
+            true if node.condition.is_member() => stops_writes_for_choice(node, state),
             _ => node.unique.is_some() && node.is_serving(),
         };
         for node in self.select(must_stop_writes) {
@@ -1013,7 +1014,7 @@ impl Planner<'_> {
             _ => false,
         };
         let has_split_off_alone = |side: &Node| {
-            was_bootstrapped_beside(side, own)
+            was_bootstrapped_beside(side, own, self.state)
                 && self.nodes.iter().all(|node| node.name == side.name || node.side() != side.side())
         };
         let mut others = sides.iter().filter(|side| side.name != own.name);
@@ -1023,7 +1024,9 @@ impl Planner<'_> {
     /// Returns the side that is out of service with newer data, if the only other side is one node that was bootstrapped.
     fn side_ahead_of_only_member<'s>(&self, sides: &'s [Node]) -> Option<&'s Node> {
         let is_ahead = |side: &&Node| side.reason() == Some(Reason::AheadOfBootstrap) && !side.condition.is_member();
-        sides.iter().find(is_ahead).filter(|_| sides.len() == 2 && self.donors().len() == 1)
+        let ahead = sides.iter().find(is_ahead).filter(|_| sides.len() == 2 && self.donors().len() == 1)?;
+        // Once the member has passed that position, its own writes may matter more.
+        sides.iter().all(|side| side.seqno() <= ahead.seqno()).then_some(ahead)
     }
 
     /// Ends the plan because no node is known to have usable data.
@@ -1197,7 +1200,7 @@ impl Planner<'_> {
             self.push(stop(steps, &node, RunbookStage::Rejoin, reason));
         }
         if state.choices.keep.is_some() && !state.is_keep_inferred && self.situation != Situation::Stopped {
-            let was_read_only = |node: &&Node| stops_writes_for_choice(node, &state.nodes);
+            let was_read_only = |node: &&Node| stops_writes_for_choice(node, state);
             for node in state.nodes.iter().filter(was_read_only) {
                 if self.donors().contains(&node.name) {
                     self.push(steps.allow_writes(node));

@@ -635,6 +635,7 @@ impl<'a> Steps<'a> {
                 let check = format!("it prints the seqno {seqno}");
                 (Operation::PrintSavedSeqno, seqno.to_string(), "seqno:".to_owned(), check)
             }
+            _ if self.state.choices.keep.is_some() => return None,
             // Its peers have shown that it left earlier, which says nothing about a bootstrap after the collection.
             _ if node.is_collected && !node.is_marked_safe && node.unique.is_none() && !node.is_damaged() => {
                 return Some(self.check_never_bootstrapped(node).omitted_from_outline());
@@ -915,7 +916,9 @@ impl<'a> Steps<'a> {
             "Do not start or restart {at_risk} yet, because an SST would replace any data that exists nowhere else."
         );
         let ahead = has_reason(Reason::AheadOfBootstrap).find(|node| !node.condition.is_member());
-        if let Some(ahead) = ahead.filter(|_| !members.is_empty()) {
+        if let Some(ahead) =
+            ahead.filter(|_| !members.is_empty() && has_reason(Reason::OtherComponent).next().is_none())
+        {
             return format!(
                 "{warning} Keep clients away from {}. Unless they have written there, keep the newer data: run `galera-rca \
                  runbook --keep {}`. Otherwise back up both sides first.",
@@ -1342,11 +1345,11 @@ impl<'a> Steps<'a> {
     /// Asks for the changes that only the `rebuilt` nodes had. No comparison of the members shows them any more.
     pub(crate) fn repeat_skipped_changes(rebuilt: &[String]) -> Step {
         let text = format!(
-            "Run the skipped statements again on one node, because all members lack them now. The log of the node that \
-             skipped them has their text, and the saved data of {} has their result.",
+            "All members now lack the skipped statements, whose result is in the saved data of {}. Dump their tables, and \
+             repeat them on one node. Leave out any that would remove later writes, such as TRUNCATE or DROP.",
             list(rebuilt)
         );
-        Step { outline: Outline::Text, ..Step::new(Verify, Action::Protect, text) }
+        Step { outline: Outline::Text, risk: Risk::DataLoss, ..Step::new(Verify, Action::Protect, text) }
     }
 
     /// Checks that `member` has kept its quorum after the stop of the crashing ones of its `peers`, and restores it otherwise.

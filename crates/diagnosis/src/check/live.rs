@@ -35,6 +35,13 @@ pub(crate) fn status_observations(snapshots: &[StatusSnapshot]) -> Vec<LiveObser
             is_desync_on: value("wsrep_desync").map(|value| matches!(value, "ON" | "1")),
             member_id: status.text("wsrep_gcomm_uuid").map(String::from),
             cluster_size: status.text("wsrep_cluster_size").and_then(|size| size.parse().ok()),
+            member_addresses: status
+                .text("wsrep_incoming_addresses")
+                .unwrap_or_default()
+                .split(',')
+                .filter(|address| !address.is_empty())
+                .map(String::from)
+                .collect(),
             view_count: status.seqno("wsrep_cluster_conf_id"),
             follows_logs: node_dir(&status.input).1 == Grouping::Server,
             is_committing: earlier

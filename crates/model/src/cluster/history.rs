@@ -435,10 +435,9 @@ impl ClusterModel<'_> {
     /// its node is a member or has logged a higher seqno.
     fn data_history(&self, cluster: ClusterId, saved: &[SavedPosition]) -> DataHistory {
         let mut replay = Replay::run(self, cluster);
-        let mut sides = self.sides(cluster);
-        if sides.is_empty() {
-            sides = self.sides_in_snapshots(cluster);
-        }
+        let logged_sides = self.sides(cluster);
+        let is_split_logged = !logged_sides.is_empty();
+        let sides = if is_split_logged { logged_sides } else { self.sides_in_snapshots(cluster) };
         for name in sides.iter().flatten() {
             if !replay.arbitrators.contains(name.as_str()) {
                 replay.node_named(name);
@@ -448,6 +447,9 @@ impl ClusterModel<'_> {
         let with_file = replay.apply_saved_positions(saved, main_view);
         let mut history = replay.finish(main_view, sides, &with_file);
         self.add_unlogged_evidence(cluster, saved, &mut history);
+        if !is_split_logged && !history.sides.is_empty() {
+            self.add_unlogged_split(&mut history);
+        }
         self.add_discarded_history(&mut history);
         history.replaced_last_member = self.replaced_last_member(&history);
         history

@@ -99,6 +99,8 @@ pub struct StatusReport {
     pub member_id: Option<String>,
     /// `wsrep_cluster_size`, which includes arbitrators.
     pub cluster_size: Option<usize>,
+    /// The entries of `wsrep_incoming_addresses`, without the empty ones of arbitrators.
+    pub member_addresses: Vec<String>,
     /// `wsrep_cluster_conf_id`, which counts the primary views since the cluster was last started with a bootstrap.
     pub view_count: Option<i64>,
     /// The snapshot is known to have been taken after the logs were read, as by `collect`.

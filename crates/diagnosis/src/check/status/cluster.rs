@@ -101,9 +101,13 @@ fn check_cluster_size(members: &[&StatusSnapshot]) -> Option<CheckFinding> {
     let reported_size = members.iter().filter_map(|snapshot| snapshot.number("wsrep_cluster_size")).fold(0.0, f64::max);
     let same_history = !values_differ(members, "wsrep_cluster_state_uuid");
     (same_history && reported_size > 0.0 && reported_size < members.len() as f64).then(|| {
-        CheckFinding { endangers_data: true, ..joint_finding("status-too-small", members, "wsrep_cluster_size") }
-            .with_text("size", reported_size)
-            .with_text("nodes", members.len())
+        // Larger views may be those of one component at different moments of a rolling restart.
+        CheckFinding {
+            endangers_data: reported_size < 2.0,
+            ..joint_finding("status-too-small", members, "wsrep_cluster_size")
+        }
+        .with_text("size", reported_size)
+        .with_text("nodes", members.len())
     })
 }
 

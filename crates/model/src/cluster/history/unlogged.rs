@@ -8,6 +8,7 @@ use std::cmp::Reverse;
 use galera_rca_log::parse::event::{Event, Gtid};
 
 use super::{DataHistory, Divergence, Doubt, NodeData, Reason, SavedPosition, Standing, Writes};
+use crate::cluster::live::StatusReport;
 use crate::cluster::votes::Ballot;
 use crate::cluster::{ClusterModel, NodeHistory};
 use crate::identity::id::is_nil_uuid;
@@ -80,29 +81,38 @@ impl ClusterModel<'_> {
         })
     }
 
-    /// Returns the nodes of each primary component, if `collect` has found more nodes in service with one history than any
-    /// of them has in its view. The largest and then the most advanced component comes first.
+    /// Returns the nodes of each primary component, if `collect` has found several with one history. The largest and then
+    /// the most advanced component comes first.
     pub(super) fn sides_in_snapshots(&self, cluster: ClusterId) -> Vec<Vec<String>> {
         let mut members = Vec::new();
         for node in self.data_nodes_of(cluster) {
             let status = node.live.status().filter(|status| status.follows_logs && status.state.is_available());
-            members.extend(status.and_then(|status| Some((node.name, status.cluster_size?, status))));
+            members.extend(status.map(|status| (node.name, status)));
         }
-        members.sort_by_key(|(_, size, status)| Reverse((*size, status.seqno)));
-        let Some(&(_, largest_size, first)) = members.first() else { return Vec::new() };
-        let has_one_history = members.iter().all(|(.., status)| status.state_uuid == first.state_uuid);
-        if !has_one_history || !(1..members.len()).contains(&largest_size) {
-            return Vec::new();
-        }
-        let mut sides: Vec<(_, Vec<String>)> = Vec::new();
-        for (name, size, status) in members {
-            let view = (size, status.view_count);
-            match sides.iter_mut().find(|(known, names)| *known == view && names.len() < size) {
+        members.sort_by_key(|(_, status)| Reverse((status.cluster_size, status.seqno)));
+        let mut sides: Vec<(&StatusReport, Vec<String>)> = Vec::new();
+        for (name, status) in members {
+            match sides.iter_mut().find(|(known, _)| !are_separate(known, status)) {
                 Some((_, names)) => names.push(name.to_owned()),
-                None => sides.push((view, vec![name.to_owned()])),
+                None => sides.push((status, vec![name.to_owned()])),
             }
         }
+        let has_one_history = sides.windows(2).all(|pair| pair[0].0.state_uuid == pair[1].0.state_uuid);
+        if sides.len() < 2 || !has_one_history {
+            return Vec::new();
+        }
         sides.into_iter().map(|(_, names)| names).collect()
+    }
+
+    /// Records that the nodes out of service may belong to either side of a split whose beginning no log shows. An IST from
+    /// the wrong side would leave them with other rows.
+    pub(super) fn add_unlogged_split(&self, history: &mut DataHistory) {
+        for node in self.data_nodes_of(history.cluster).filter(|node| !node.is_serving()) {
+            let standing = history.node(node.name).map(|data| &data.standing);
+            if !matches!(standing, Some(Standing::Unique(_) | Standing::Empty)) {
+                history.mark_unique(node.name, Reason::UnexplainedPosition, false);
+            }
+        }
     }
 
     fn ends_with_recovery(&self, node: &NodeHistory<'_>) -> bool {
@@ -244,6 +254,14 @@ impl NodeData {
         *is_disputed |= ballot.is_tied();
         self.vote_table = ballot.table.map(str::to_owned);
     }
+}
+
+/// Returns whether two snapshots show views without a common member. Views that merely differ may be those of one
+/// component at two moments.
+fn are_separate(left: &StatusReport, right: &StatusReport) -> bool {
+    let (own, other) = (&left.member_addresses, &right.member_addresses);
+    let are_disjoint = !own.is_empty() && !other.is_empty() && own.iter().all(|address| !other.contains(address));
+    are_disjoint || (left.cluster_size, right.cluster_size) == (Some(1), Some(1))
 }
 
 /// Returns whether the only sign of a difference is that nothing limits the position of a node.
