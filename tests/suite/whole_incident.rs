@@ -1426,12 +1426,6 @@ fn stop_of_an_aborting_joiner_is_followed_by_a_check_of_the_quorum() {
 }
 
 #[test]
-fn refused_start_does_not_date_the_death_before_it() {
-    let expected = ["went down between 18:32:00 and", "db2: down since 18:32:03 or earlier"];
-    assert_screen("refused-start-after-all-were-killed", &expected, &[]);
-}
-
-#[test]
 fn joiner_that_outlives_its_promotion_was_started_by_pacemaker() {
     let expected = ["Raise the promote timeout"];
     assert_screen("joiner-outlives-its-promotion", &expected, &["was not started by Pacemaker"]);

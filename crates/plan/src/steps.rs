@@ -635,7 +635,13 @@ impl<'a> Steps<'a> {
                 let check = format!("it prints the seqno {seqno}");
                 (Operation::PrintSavedSeqno, seqno.to_string(), "seqno:".to_owned(), check)
             }
-            _ if self.state.choices.keep.is_some() => return None,
+            _ if self.state.choices.keep.is_some()
+                || node.lacks_state_file
+                || node.is_new
+                || node.has_nil_state_uuid =>
+            {
+                return None;
+            }
             // Its peers have shown that it left earlier, which says nothing about a bootstrap after the collection.
             _ if node.is_collected && !node.is_marked_safe && node.unique.is_none() && !node.is_damaged() => {
                 return Some(self.check_never_bootstrapped(node).omitted_from_outline());

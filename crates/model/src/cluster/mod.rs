@@ -507,16 +507,6 @@ impl<'a> ClusterModel<'a> {
     pub fn record_refused_start(&mut self, key: NodeKey<'a>, line: Moment, reason: String) {
         self.record_exit(key, OperationalState::Killed, line, "started again without a shutdown".to_owned());
         let Some(node) = self.nodes.get_mut(&key) else { return };
-        // Like any death that nothing has reported, it is dated at the last sign of life.
-        if let [.., last, death] = &mut node.intervals[..]
-            && death.start == line
-            && last.basis == Basis::OwnLog
-        {
-            let membership = self.logs[line.log].membership.records.last();
-            let latest = membership.map(|record| Moment::new(self.logs, line.log, record.position));
-            let start = latest.filter(|latest| latest.at > last.start.at).unwrap_or(last.start);
-            (death.start, death.not_before, death.basis) = (start, start.at, Basis::OwnLog);
-        }
         let (state, basis, reason) = (OperationalState::Aborted, Basis::Host, reason.into());
         node.intervals.push(StateInterval { state, start: line, reason, basis, process: None, not_before: line.at });
         node.update_outages();

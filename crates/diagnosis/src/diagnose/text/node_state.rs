@@ -221,8 +221,6 @@ fn status_with_log(model: &ClusterModel<'_>, node: &NodeHistory<'_>, log: &Log, 
                 |process: &ServerProcess| process.has_only_started() || process.ending == ProcessEnding::Shutdown;
             let first = model.down_since(node).unwrap_or(current);
             let startup_failed = log.last_process().is_some_and(is_start) || first.state == OperationalState::Killed;
-            // Only the refused start shows such a death, which is dated at the last sign of life.
-            let first = if first.basis == Basis::OwnLog && first.process.is_none() { current } else { first };
             let NodeStatus { since, may_have_begun_earlier, .. } = status_from_interval(model, node, first);
             let may_have_begun_earlier = may_have_begun_earlier
                 || model.is_of_failed_start(first)
