@@ -14,6 +14,7 @@ use crate::support::{Sandbox, read_sample, repo_root, run_command};
 
 /// The incidents whose bundle has another diagnosis, by name, each with the reason.
 const EXCEPTIONS: &[(&str, &str)] = &[
+    ("joiner-with-outdated-hosts-file", NO_CATALOGS),
     ("seed-1202", NO_CERTIFICATES),
     ("seed-2002", NO_CERTIFICATES),
     ("members-have-lost-their-uuids", NO_CERTIFICATES),
@@ -70,6 +71,8 @@ const HOST_JOURNAL: &str =
 const NO_PROJECT: &str = "Only the name of its project links the container, and it is redacted.";
 
 const NO_CERTIFICATES: &str = "The first diagnosis rests on certificate files, which are never shared.";
+
+const NO_CATALOGS: &str = "The first diagnosis rests on the accounts in a catalog, which is never shared.";
 
 const NO_ADDRESSES: &str = "The first diagnosis rests on IP addresses, and a pseudonym has no family or network.";
 
