@@ -1421,7 +1421,7 @@ fn two_repairs_of_the_provider_options_paste_the_same_line() {
 
 #[test]
 fn stop_of_an_aborting_joiner_is_followed_by_a_check_of_the_quorum() {
-    let expected = ["db2 can lose quorum with each exit of db1", "set pc.bootstrap on it"];
+    let expected = ["Stop db1.", "If db2 then becomes non-Primary", "set pc.bootstrap on it"];
     assert_screen("heavy-joiner-keeps-aborting", &expected, &[]);
 }
 
