@@ -41,6 +41,23 @@ fn an_idle_cluster_is_healthy() {
 }
 
 #[test]
+fn small_views_prove_a_split_only_if_they_share_no_member() {
+    let is_split = |views: [&str; 3]| {
+        let (sandbox, files) = (crate::support::Sandbox::new(), ["db1.txt", "db2.txt", "db3.txt"]);
+        for (file, view) in files.into_iter().zip(views) {
+            let size = view.split(',').count();
+            let state = "wsrep_cluster_status\tPrimary\nwsrep_local_state_comment\tSynced\nwsrep_ready\tON";
+            sandbox.write(file, format!("{state}\nwsrep_cluster_size\t{size}\nwsrep_incoming_addresses\t{view}\n"));
+        }
+        let document = sandbox.run(&[&["check", "--format=json"][..], &files].concat()).json();
+        rules_and_nodes(&document).iter().any(|(rule, _)| rule == "status-too-small")
+    };
+    assert!(!is_split(["db1:0,db2:0", "db1:0,db2:0", "db1:0,db3:0"]), "a rolling restart");
+    assert!(is_split(["db1:0,db2:0", "db1:0,db2:0", "db3:0"]));
+    assert!(is_split(["proxy:0,proxy:0", "proxy:0,proxy:0", "proxy:0"]));
+}
+
+#[test]
 fn the_node_that_pauses_all_others_is_named() {
     let (document, status) =
         check(&["--fail-on", "warning"], &["paused-node1.txt", "paused-node2.txt", "paused-node3.txt"]);

@@ -100,8 +100,9 @@ fn check_same_view(members: &[&StatusSnapshot]) -> Option<CheckFinding> {
 fn check_cluster_size(members: &[&StatusSnapshot]) -> Option<CheckFinding> {
     let reported_size = members.iter().filter_map(|snapshot| snapshot.number("wsrep_cluster_size")).fold(0.0, f64::max);
     let same_history = !values_differ(members, "wsrep_cluster_state_uuid");
-    (same_history && reported_size > 0.0 && reported_size < members.len() as f64).then(|| {
-        // Larger views may be those of one component at different moments of a rolling restart.
+    let is_too_small = reported_size > 0.0 && reported_size < members.len() as f64;
+    (same_history && is_too_small && !have_overlapping_views(members)).then(|| {
+        // Without addresses, larger views may still be those of one component at different moments.
         CheckFinding {
             endangers_data: reported_size < 2.0,
             ..joint_finding("status-too-small", members, "wsrep_cluster_size")
@@ -109,6 +110,13 @@ fn check_cluster_size(members: &[&StatusSnapshot]) -> Option<CheckFinding> {
         .with_text("size", reported_size)
         .with_text("nodes", members.len())
     })
+}
+
+/// Returns whether every two views share a member, as those of one component do during a rolling restart.
+fn have_overlapping_views(members: &[&StatusSnapshot]) -> bool {
+    let views = Vec::from_iter(members.iter().map(|snapshot| BTreeSet::from_iter(snapshot.incoming_addresses())));
+    // A single address may be a wildcard or a proxy that all nodes report.
+    views.iter().all(|view| view.len() > 1 && views.iter().all(|other| !view.is_disjoint(other)))
 }
 
 /// Reports a node that needs an SST because no donor's gcache still holds the write-set after its last seqno, where IST
