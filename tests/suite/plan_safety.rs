@@ -283,6 +283,20 @@ fn the_safety_check_enforces_each_rule() {
 }
 
 #[test]
+fn quorum_is_forced_beside_a_member_only_if_both_depend_on_the_crashed_peers() {
+    let check = |target_depends, other_depends, third| {
+        let member =
+            |name, depends_on_crashed_peers| Node { depends_on_crashed_peers, ..node(name, Condition::Member) };
+        let nodes = vec![member("db1", target_depends), member("db2", other_depends), node("db3", third)];
+        first_unsafe_step(&ClusterState { nodes, ..ClusterState::default() }, &[(Action::ForcePrimary, "db1")])
+    };
+    assert_eq!(check(true, true, Condition::Down), None);
+    assert_eq!(check(true, false, Condition::Down), Some(0));
+    assert_eq!(check(false, true, Condition::Down), Some(0));
+    assert_eq!(check(true, true, Condition::Unreachable), Some(0), "db3 may be Primary");
+}
+
+#[test]
 fn a_masked_unit_is_unmasked_before_the_start() {
     let unit = Some(UnitState {
         name: "mariadb".to_owned(),

@@ -57,7 +57,7 @@ const EXCEPTIONS: &[(&str, &str)] = &[
     ("donor-passed-on-its-gap", NO_STATEMENTS),
     ("statement-fails-again-on-another-node", NO_STATEMENTS),
     ("definitions-differ-without-an-error", "Only the catalogs show the difference, and they are never shared."),
-    ("two-joiners-refuse-their-donor", "Only the catalog shows that the account is missing, and it is never shared."),
+    ("two-joiners-refuse-their-donor", NO_CATALOGS),
     ("recreated-container-is-bootstrapped", NO_PROJECT),
     ("recreated-container-with-backup-logs", NO_PROJECT),
     ("pacemaker-waits-for-a-lost-host", HOST_JOURNAL),

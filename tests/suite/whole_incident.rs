@@ -1421,7 +1421,7 @@ fn two_repairs_of_the_provider_options_paste_the_same_line() {
 
 #[test]
 fn stop_of_an_aborting_joiner_is_followed_by_a_check_of_the_quorum() {
-    let expected = ["Stop db1.", "If db2 then becomes non-Primary", "set pc.bootstrap on it"];
+    let expected = ["db2 can lose quorum with each exit of db1", "set pc.bootstrap on it"];
     assert_screen("heavy-joiner-keeps-aborting", &expected, &[]);
 }
 
@@ -1489,4 +1489,16 @@ fn shutdown_of_a_donor_is_over_when_its_joiner_has_synced() {
 fn status_shows_a_split_brain_that_no_log_has() {
     let expected = ["separate sides (db1; db3)", "--keep db1"];
     assert_screen("split-brain-only-in-status", &expected, &["the cluster is running"]);
+}
+
+#[test]
+fn a_side_is_not_suggested_if_another_serves_newer_data() {
+    let expected = ["`--keep db1` or `--keep db2`"];
+    assert_screen("second-bootstrap-has-newer-data", &expected, &["usual choice"]);
+}
+
+#[test]
+fn a_joiner_without_data_does_not_represent_its_cluster() {
+    let expected = ["`--keep db1` or `--keep db3`"];
+    assert_screen("empty-joiner-of-a-second-cluster", &expected, &["--keep db2"]);
 }

@@ -935,7 +935,9 @@ impl<'a> Steps<'a> {
         let options = Vec::from_iter(sides.iter().map(|node| format!("`--keep {}`", node_argument(&node.name))));
         let choice =
             format!("{warning} Back up both sides, and run `galera-rca runbook` with {}.", options.join(" or "));
-        match sides.iter().find(|side| members.contains(&&side.name)) {
+        // Being in service is no advantage over a side that is in service too, and has committed more.
+        let is_behind = |own: &Node| sides.iter().any(|side| side.condition.is_member() && side.seqno() > own.seqno());
+        match sides.iter().find(|side| members.contains(&&side.name) && !is_behind(side)) {
             Some(serving) => format!(
                 "{choice} The usual choice is {}, whose side is in service; that plan rebuilds {at_risk}.",
                 serving.name
@@ -1139,7 +1141,12 @@ impl<'a> Steps<'a> {
                 }
                 // A node that has left one cluster and founded another is listed in both.
                 let is_unique = |name: &&String| clusters.iter().filter(|nodes| nodes.contains(name)).count() == 1;
-                let firsts = clusters.iter().filter_map(|nodes| nodes.iter().find(is_unique).or(nodes.first()));
+                // A node that is out of service may be a joiner that has never received the data of its cluster.
+                let is_member = |name: &String| {
+                    self.state.nodes.iter().any(|node| node.name == *name && node.condition.is_member())
+                };
+                let rank = |name: &&String| (!is_unique(name), !is_member(name));
+                let firsts = clusters.iter().filter_map(|nodes| nodes.iter().min_by_key(rank));
                 let options = Vec::from_iter(firsts.map(|name| format!("`--keep {}`", node_argument(name))));
                 step.unless(merge, Vec::new()).summarized(format!(
                     "If these nodes are meant to be one cluster, send all clients to the side with the right data, and run \
@@ -1351,14 +1358,16 @@ impl<'a> Steps<'a> {
     /// Asks for the changes that only the `rebuilt` nodes had. No comparison of the members shows them any more.
     pub(crate) fn repeat_skipped_changes(rebuilt: &[String]) -> Step {
         let text = format!(
-            "All members now lack the skipped statements, whose result is in the saved data of {}. Dump their tables, and \
-             repeat them on one node. Leave out any that would remove later writes, such as TRUNCATE or DROP.",
+            "All members now lack the skipped statements, whose result is in the saved data of {}. Dump the affected \
+             tables, and repeat the statements on one node. Leave out any that would remove later writes, such as TRUNCATE \
+             or DROP.",
             list(rebuilt)
         );
         Step { outline: Outline::Text, risk: Risk::DataLoss, ..Step::new(Verify, Action::Protect, text) }
     }
 
-    /// Checks that `member` has kept its quorum after the stop of the crashing ones of its `peers`, and restores it otherwise.
+    /// Checks that `member` still has quorum after the crashing servers were stopped, and otherwise restores the quorum.
+    /// `peers` are all other data nodes.
     pub(crate) fn keep_quorum(self, member: &Node, peers: &[Node]) -> Step {
         let text = "Wait until the server has noticed that the others are gone, and check that it is still Primary. Its \
                     quorum may have depended on the servers that crashed.";

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use galera_rca_model::cluster::ClusterModel;
+use galera_rca_model::state::OperationalState;
 use galera_rca_node::configuration::option_file::normalize_option_name;
 use galera_rca_node::configuration::table::option_tables;
 use galera_rca_rules::tables::{
@@ -222,8 +223,8 @@ struct NodeFacts {
     /// The files were fetched together with the log, and no container adds options to them.
     is_current: bool,
     is_stopped: bool,
-    /// Its server waits for a primary component, so no statement can have set an option.
-    awaits_primary: bool,
+    /// Its server is still joining, so no statement can have set an option.
+    is_joining: bool,
     /// The options whose value in the files is not the one that the last start has logged.
     changed_options: Vec<LoggedOption>,
     /// The names of all options in its files, and of its provider options.
@@ -257,7 +258,7 @@ impl Readiness {
                 has_options: own.configuration.not_provided.is_empty() && own.is_galera_enabled(),
                 is_current: (own.is_collected() || own.is_local) && node.live.container.is_none(),
                 is_stopped: node.live.is_not_running(),
-                awaits_primary: model.awaits_primary(node),
+                is_joining: node.current().is_some_and(|current| current.state == OperationalState::Joining),
                 option_names: names.map(|name| normalize_option_name(name).into_owned()).collect(),
             };
         }
@@ -300,7 +301,7 @@ impl Readiness {
             // The server accepts prefixes and abbreviations, and may log the name without them.
             Proof::OptionRemoved => {
                 let is_set = facts.option_names.iter().any(|name| name.ends_with(subject) || subject.starts_with(name));
-                is_known(facts) && (facts.is_stopped || facts.awaits_primary) && !is_set
+                is_known(facts) && (facts.is_stopped || facts.is_joining) && !is_set
             }
             Proof::Changed(option) => facts.is_current && facts.changed_options.contains(&option),
             Proof::GaleraEnabled => is_known(facts),

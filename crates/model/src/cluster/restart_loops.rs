@@ -36,8 +36,8 @@ impl ClusterModel<'_> {
         }
     }
 
-    /// Returns the servers that keep failing as members, if the quorum of the others may depend on them. Those lose it with
-    /// such a failure, unless their weight suffices, and get it back only when the failed servers run again.
+    /// Returns the servers that keep failing as members, and the stable members whose quorum may depend on those servers.
+    /// Stable members without enough weight lose quorum with each failure, until the failed servers run again.
     pub fn crash_loop(&self) -> Option<CrashLoop<'_>> {
         let since = self.end_time()? - CRASH_LOOP_WINDOW;
         let count_recent = |node: &NodeHistory<'_>, count: &dyn Fn(&StateInterval) -> usize| -> usize {

@@ -57,7 +57,7 @@ pub enum TakesEffect {
 pub enum Proof {
     /// The file in question is among the option files that were read.
     FileRead,
-    /// The server is stopped or waits for a primary component, and no option file has the option in question.
+    /// The server is stopped or still joining, and no option file has the option in question.
     OptionRemoved,
     /// The option files enable Galera.
     GaleraEnabled,
