@@ -341,7 +341,7 @@ fn bundle_of_each_sample_has_the_same_diagnosis() {
 
 #[test]
 #[ignore = "takes minutes in a debug build"]
-fn bundle_of_each_test_incident_has_the_same_diagnosis() {
+fn long_running_bundle_of_each_test_incident_has_the_same_diagnosis() {
     assert_same_diagnoses("tests");
 }
 

@@ -265,9 +265,13 @@ impl EventLog {
     }
 
     /// Returns the events of the given kinds, each with its index in `events`. Connection events are not included.
+    ///
+    /// # Panics
+    ///
+    /// Panics if a kind is repeated or is not in [`Event::KINDS`], so `kinds` must not come from input.
     pub fn of_kinds(&self, kinds: &[&str]) -> Vec<(usize, &TimedEvent)> {
         let wanted: Vec<bool> = Event::KINDS.iter().map(|(kind, _)| kinds.contains(kind)).collect();
-        debug_assert_eq!(wanted.iter().filter(|is_wanted| **is_wanted).count(), kinds.len(), "{kinds:?}");
+        assert_eq!(wanted.iter().filter(|is_wanted| **is_wanted).count(), kinds.len(), "{kinds:?}");
         let matching = self.kinds.iter().enumerate().filter(|(_, kind)| wanted[usize::from(**kind)]);
         matching.map(|(index, _)| (index, &self.events[index])).collect()
     }
