@@ -1502,3 +1502,9 @@ fn a_joiner_without_data_does_not_represent_its_cluster() {
     let expected = ["`--keep db1` or `--keep db3`"];
     assert_screen("empty-joiner-of-a-second-cluster", &expected, &["--keep db2"]);
 }
+
+#[test]
+fn an_uncollected_member_beside_the_arbitrator_is_not_stopped() {
+    let expected = ["Clients can probably write on db3", "Check that db3 is Primary"];
+    assert_screen("only-the-arbitrator-sees-the-last-member", &expected, &["Stop db3", "Bring back db3"]);
+}

@@ -371,7 +371,8 @@ impl NodeReader<'_> {
         node.condition = node.condition_in(PresentState { state: live_state.unwrap_or(present.state), ..present });
         // Nothing is known about a host that does not answer, unless a peer would have noticed its loss.
         let is_unproven = matches!(node.condition, Condition::Unknown | Condition::PresumedMember);
-        if is_unproven && node.is_host_unreachable && !self.has_serving_node {
+        let has_observer = self.has_serving_node || self.model.has_serving_arbitrator();
+        if is_unproven && node.is_host_unreachable && !has_observer {
             node.condition = Condition::Unreachable;
         }
         let is_desync_on = history.live.status().and_then(|status| status.is_desync_on);

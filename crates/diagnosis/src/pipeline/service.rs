@@ -319,9 +319,7 @@ fn describe_without_synced_node(model: &ClusterModel<'_>, nodes: &[(&NodeHistory
         )
     } else if last_members.is_empty() {
         format!("Clients cannot write, unless {} (no log) was bootstrapped after leaving.", names(&departed))
-    } else if model.nodes().any(|node| {
-        node.is_arbitrator && node.is_serving() && model.log_of(node).is_some_and(|log| !model.has_missed_death(log))
-    }) {
+    } else if model.has_serving_arbitrator() {
         format!(
             "Clients can probably write on {} (no log), which the arbitrator last saw in service. The newest writes \
              are only there.",

@@ -54,6 +54,12 @@ impl<'a> ClusterModel<'a> {
         view_id.is_some_and(|id| self.view_index.last_before_kill.contains(&id)) || self.missed_loss(log).is_some()
     }
 
+    /// Returns whether the log of an arbitrator ends in a primary component, and has missed no death of a member.
+    pub fn has_serving_arbitrator(&self) -> bool {
+        let is_current = |node| self.log_of(node).is_some_and(|log| !self.has_missed_death(log));
+        self.nodes().any(|node| node.is_arbitrator && node.is_serving() && is_current(node))
+    }
+
     /// Returns a member of the last view of a log whose server is gone, or was started again after that log ends and has not
     /// joined its node since. A running server would have logged the loss of that member, unless its log is an old copy.
     pub fn missed_loss(&self, log: &Log) -> Option<&NodeHistory<'_>> {
