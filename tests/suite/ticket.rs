@@ -43,6 +43,7 @@ const EXCEPTIONS: &[(&str, &str)] = &[
     ("files-replaced-without-reload", NO_CERTIFICATES),
     ("old-certificate-at-the-end-of-a-rotation", NO_CERTIFICATES),
     ("one-node-of-another-ca", NO_CERTIFICATES),
+    ("only-the-arbitrator-sees-the-last-member", NO_CERTIFICATES),
     ("refused-joiner-costs-the-quorum", NO_CERTIFICATES),
     ("refused-link-behind-a-relay", NO_CERTIFICATES),
     ("refused-pair-splits-two-segments", NO_CERTIFICATES),
