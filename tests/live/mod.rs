@@ -14,5 +14,6 @@ mod procedures;
 mod recovery;
 mod releases;
 mod reproductions;
+mod simulator;
 mod stall;
 mod systemd;

@@ -3,7 +3,6 @@
 
 mod data_answers;
 mod logged_positions;
-mod simulation;
 
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
@@ -19,8 +18,8 @@ use galera_rca_plan::bootstrap::evidence::{BootstrapInputs, NodeStateFile, gathe
 use galera_rca_plan::bootstrap::{BootstrapCandidate, BootstrapEvidence, ProvenPosition};
 use galera_rca_scan::scanner::Scanner;
 use proptest::prelude::*;
-use simulation::{CLUSTER_UUID, ClusterAction, SimulatedCluster, SimulatedGrastate};
 
+use crate::support::simulator::{CLUSTER_UUID, ClusterAction, SimulatedCluster, SimulatedGrastate};
 use crate::support::{RunOutput, Sandbox, read_sample};
 
 fn grastate_text(seqno: i64, safe: u8) -> String {

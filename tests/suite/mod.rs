@@ -78,6 +78,7 @@ mod setting_differences;
 mod settings;
 mod shell;
 mod signatures;
+mod simulated_plans;
 mod split_brain;
 mod stall;
 mod tail;

@@ -18,6 +18,7 @@ pub(crate) mod prerequisites;
 pub(crate) mod replay;
 pub(crate) mod screen_properties;
 pub(crate) mod seeded;
+pub(crate) mod simulator;
 pub(crate) mod tmux;
 
 use std::ffi::OsStr;

@@ -14,7 +14,7 @@ use super::fault::{Fault, RemedyStep};
 use super::placeholders::may_have_placeholder;
 use super::state::{ClusterState, Condition, Node};
 use super::steps::{Steps, list};
-use super::{Action, Outline, Plan, Precondition, Step};
+use super::{Action, Outline, Plan, Precondition, Question, Step};
 
 /// A longer first command, such as one that recreates a container, is left to the runbook. So is one that lacks a value.
 const MAX_FIRST_COMMAND_BYTES: usize = 140;
@@ -52,6 +52,12 @@ pub struct OutlineItem {
     /// What its steps change, if they are repairs.
     #[serde(skip)]
     pub changes: Vec<Change>,
+    /// What its steps require. Not serialized.
+    #[serde(skip)]
+    pub precondition: Precondition,
+    /// What its steps ask about each node, after the name of that node. Not serialized.
+    #[serde(skip)]
+    pub questions: Vec<(String, Question)>,
 }
 
 impl FixOutline {
@@ -65,6 +71,8 @@ impl FixOutline {
             lines,
             command_count: 0,
             changes: Vec::new(),
+            precondition: Precondition::None,
+            questions: Vec::new(),
         }])
     }
 
@@ -173,7 +181,12 @@ fn outline(steps: &[Step]) -> Vec<OutlineItem> {
         let risk = if step.risk == Risk::Restart && step.action != Action::Fix { Risk::Low } else { step.risk };
         let (text, nodes) = (describe(step, &nodes), nodes.into_iter().cloned().collect());
         let changes = group.iter().filter_map(|(_, step)| step.change().cloned()).collect();
-        items.push(OutlineItem { action: step.action, text, nodes, risk, lines, command_count, changes });
+        let mut questions = Vec::new();
+        for (_, step) in group {
+            questions.extend(step.nodes.iter().cloned().zip(step.question.iter().cloned().cycle()));
+        }
+        let Step { action, precondition, .. } = *step;
+        items.push(OutlineItem { action, text, nodes, risk, lines, command_count, changes, precondition, questions });
     }
     items
 }

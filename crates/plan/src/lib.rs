@@ -27,6 +27,7 @@ pub mod from_model;
 pub mod host;
 mod placeholders;
 mod planner;
+mod question;
 mod repairs;
 pub mod safety;
 mod shell;
@@ -40,6 +41,7 @@ use galera_rca_rules::schema::Risk;
 use galera_rca_rules::tables::{Placeholder, RunbookStage};
 use galera_rca_text::timestamp::ReportTimestamp;
 pub use planner::{plan, unchecked_plan};
+pub use question::Question;
 pub use repairs::Repairs;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -147,15 +149,12 @@ pub struct Step {
     /// Whether it removes a setting that makes every start of its nodes a bootstrap. Not serialized.
     #[serde(skip)]
     pub removes_bootstrap_setting: bool,
-    /// Whether it fails if one of its nodes is in a primary component. Not serialized.
-    #[serde(skip)]
-    pub rules_out_primary: bool,
     /// The nodes that it bans before it makes its change, so that the change cannot let them rejoin. Not serialized.
     #[serde(skip)]
     pub banned_nodes: Vec<String>,
-    /// Whether it shows if one of its nodes has data that the others lack. Not serialized.
+    /// What the step finds out about the server on each of its nodes. It fails unless the answer is yes. Not serialized.
     #[serde(skip)]
-    pub compares_position: bool,
+    pub question: Option<Question>,
 }
 
 /// How FIX shows a step.
@@ -326,9 +325,10 @@ pub enum NodeRole {
 }
 
 /// The state that a step requires.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Precondition {
+    #[default]
     None,
     /// The server runs on the step's nodes.
     NodeRunning,

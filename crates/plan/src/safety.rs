@@ -17,7 +17,7 @@ use galera_rca_rules::schema::Risk;
 use super::shell::Shell;
 use super::state::{ClusterState, Condition, EvidenceGap, Node};
 use super::steps::list;
-use super::{Action, NodeRole, Plan, Precondition, Step};
+use super::{Action, NodeRole, Plan, Precondition, Question, Step};
 
 /// The first step of a plan that is not safe.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -321,11 +321,18 @@ impl<'a> Simulation<'a> {
             }
         }
         let (node, is_certain) = (&mut self.nodes[index], self.optional_steps == 0);
-        node.is_compared |= step.compares_position && is_certain && node.condition == Condition::Down;
+        node.is_compared |=
+            matches!(step.question, Some(Question::IsNotAheadOf(_) | Question::HasNotRunAlone | Question::HasPosition))
+                && is_certain
+                && node.condition == Condition::Down;
         match step.action {
             Action::CopyData if is_certain && node.condition == Condition::Down => node.copy = DataCopy::Unverified,
             Action::VerifyCopy if is_certain && node.copy != DataCopy::None => node.copy = DataCopy::Verified,
-            Action::Inspect if step.rules_out_primary && is_certain && node.condition == Condition::PresumedMember => {
+            Action::Inspect
+                if step.question == Some(Question::IsNotPrimary)
+                    && is_certain
+                    && node.condition == Condition::PresumedMember =>
+            {
                 node.is_in_main_component = false;
             }
             Action::Stop => node.condition = Condition::Down,

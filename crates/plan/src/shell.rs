@@ -15,12 +15,8 @@ use galera_rca_text::fill::{CommandValues, FilledCommand, fill_with};
 use galera_rca_text::quote::shell_word;
 use galera_rca_text::sudo::with_sudo;
 
-use crate::Postcondition;
 use crate::host::{BootstrapSetting, Host, usable_directory};
 use crate::state::{ClusterState, Node};
-
-const STATUS_QUERY: &str =
-    "SHOW STATUS WHERE Variable_name IN ('wsrep_cluster_status','wsrep_local_state_comment','wsrep_cluster_size')";
 
 /// Builds the commands for one node.
 #[derive(Clone, Debug, Default)]
@@ -237,21 +233,6 @@ impl Shell {
     /// Returns the settings that make every start a bootstrap.
     pub(crate) fn bootstrap_settings(&self) -> &[BootstrapSetting] {
         &self.host.bootstrap_settings
-    }
-
-    pub(crate) fn is_synced(&self) -> Postcondition {
-        let expected_words = vec!["Primary".to_owned(), "Synced".to_owned()];
-        Postcondition { run: self.sql(STATUS_QUERY), expected_words, forbidden_words: Vec::new() }
-    }
-
-    pub(crate) fn is_stopped(&self) -> Option<Postcondition> {
-        let running_states =
-            if self.is_host() { ["active", "activating", "deactivating"] } else { ["running", "restarting", "paused"] };
-        Some(Postcondition {
-            run: self.commands(Operation::IsActive).pop()?,
-            expected_words: Vec::new(),
-            forbidden_words: running_states.map(str::to_owned).into(),
-        })
     }
 }
 

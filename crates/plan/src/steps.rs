@@ -19,7 +19,7 @@ use super::fault::{Check, DataDifference, RemedyStep};
 use super::state::{
     ClusterState, Condition, EvidenceGap, LastService, LastTransfer, Node, Origin, Position, Suspicion,
 };
-use super::{Action, Branch, NodeRole, Outline, Postcondition, Precondition, Step};
+use super::{Action, Branch, NodeRole, Outline, Postcondition, Precondition, Question, Step};
 use crate::bootstrap::decision::RECOVERY_FILE_SUFFIX;
 use crate::host::{BootstrapSetting, BootstrapSettingKind};
 use crate::shell::{Shell, paths};
@@ -55,9 +55,8 @@ impl Step {
             needs_open_volume: false,
             runs_recovery: action == Action::RecoverPosition,
             removes_bootstrap_setting: false,
-            rules_out_primary: false,
             banned_nodes: Vec::new(),
-            compares_position: false,
+            question: None,
             offers_continuation: false,
             recommended: None,
         }
@@ -166,7 +165,7 @@ impl Step {
     }
 
     fn until_synced(self, shell: &Shell) -> Self {
-        Self { check: "the status is Primary and Synced".to_owned(), postcondition: Some(shell.is_synced()), ..self }
+        self.asking(shell, Question::IsSynced)
     }
 
     /// Also requires a cluster of at least `size` members after each join in this step and its branches. A node that has
@@ -359,8 +358,7 @@ impl<'a> Steps<'a> {
     pub(crate) fn stop(self, node: &Node, stage: RunbookStage, reason: &str) -> Step {
         let shell = self.shell(&node.name);
         let step = Step::new(stage, Action::Stop, format!("Stop the server{reason}.")).on_node(role_of(node), node);
-        let step = step.performing(&shell, Operation::Stop, Risk::Restart);
-        let step = Step { check: "the server is not running".to_owned(), postcondition: shell.is_stopped(), ..step };
+        let step = step.performing(&shell, Operation::Stop, Risk::Restart).asking(&shell, Question::IsStopped);
         let step = match node.condition {
             Condition::Down | Condition::Joining if shell.supports(Operation::Ban) => step.outlined("Ban {nodes} (pcs resource ban)."),
             Condition::Down => step.outlined("Keep {nodes} from being restarted."),
@@ -471,7 +469,7 @@ impl<'a> Steps<'a> {
         let step =
             Step::new(Rejoin, Action::Stop, text).outlined("Stop garbd on {nodes}.").on_node(NodeRole::Member, node);
         let step = step.performing(&shell, Operation::Stop, Risk::Low);
-        Step { check: "garbd is not running".to_owned(), postcondition: shell.is_stopped(), ..step }
+        Step { check: "garbd is not running".to_owned(), ..step.asking(&shell, Question::IsStopped) }
     }
 
     /// Stops a garbd whose host the evidence does not show.
@@ -572,15 +570,7 @@ impl<'a> Steps<'a> {
     pub(crate) fn check_not_primary(self, node: &Node) -> Step {
         let text = "Check that the server is not Primary. The evidence may not show its present state.";
         let step = Step::new(Rejoin, Action::Inspect, text).on_node(NodeRole::Joiner, node);
-        let (expected_words, forbidden_words) = (Vec::new(), vec!["Primary".to_owned()]);
-        let postcondition =
-            Some(Postcondition { expected_words, forbidden_words, ..self.shell(&node.name).is_synced() });
-        let step = Step {
-            check: "the status is not Primary, or the server does not answer".to_owned(),
-            postcondition,
-            rules_out_primary: true,
-            ..step
-        };
+        let step = step.asking(&self.shell(&node.name), Question::IsNotPrimary);
         let step = step.or_else("If it is Primary, do not stop it:", vec![self.collect()]);
         // Nothing else in FIX says that the stop of such a node has a condition.
         if node.was_dropped || node.was_seen_without_quorum || node.is_unseen_and_out() {
@@ -596,18 +586,11 @@ impl<'a> Steps<'a> {
     /// Checks that a node without quorum is where the evidence left it, before one is made primary.
     pub(crate) fn check_still_non_primary(self, node: &Node) -> Step {
         let text = "Check that the server is still without quorum, and has committed nothing since the evidence ended.";
-        let query = "SHOW STATUS WHERE Variable_name IN ('wsrep_cluster_status','wsrep_last_committed')";
-        let mut expected_words = vec!["non-Primary".to_owned()];
-        let mut check = "the status is non-Primary".to_owned();
         // The seqno in a log is only a lower bound.
-        if let (Position::Current(seqno), true) = (&node.position, node.is_observed) {
-            expected_words.push(seqno.to_string());
-            check = format!("{check}, and wsrep_last_committed is {seqno}");
-        }
-        let run = self.shell(&node.name).sql(query);
-        let postcondition = Some(Postcondition { run, expected_words, forbidden_words: Vec::new() });
+        let seqno = node.seqno().filter(|_| node.is_observed && matches!(node.position, Position::Current(_)));
         let step = Step::new(Rejoin, Action::Inspect, text).on_node(NodeRole::Member, node);
-        Step { check, postcondition, ..step }.or_else("If not, do not continue:", vec![self.collect()])
+        let step = step.asking(&self.shell(&node.name), Question::IsNonPrimary { seqno });
+        step.or_else("If not, do not continue:", vec![self.collect()])
     }
 
     /// Checks that the data of a stopped node is still at the position on which the choice of the bootstrap node is
@@ -616,24 +599,15 @@ impl<'a> Steps<'a> {
         let shell = self.shell(&node.name);
         // Nothing starts such a server but a person, so a later -1 is the trace of a run.
         let is_file_final = node.has_saved_seqno && node.has_inactive_unit();
-        let (operation, arguments, word, check) = match &node.position {
+        let question = match &node.position {
             // The recovery of a position fails for the same reason as the start.
             Position::Recovered(_) if node.needs.is_failing_to_start && node.needs.data != Suspicion::None => {
                 return None;
             }
-            Position::Recovered(gtid) => {
-                (Operation::PrintRecoveredPosition, String::new(), gtid.to_string(), format!("it prints {gtid}"))
-            }
-            // A start that fails can reset the seqno in the file without changing the data.
-            Position::Saved(Gtid { seqno, .. })
-                if node.runs.last != LastRun::Stopped && node.host.is_some() && !is_file_final =>
-            {
-                let check = format!("it prints the seqno {seqno} or -1");
-                (Operation::PrintSavedSeqno, format!("({seqno}|-1)"), "seqno:".to_owned(), check)
-            }
+            Position::Recovered(gtid) => Question::IsAtRecoveredPosition(gtid.clone()),
             Position::Saved(Gtid { seqno, .. }) => {
-                let check = format!("it prints the seqno {seqno}");
-                (Operation::PrintSavedSeqno, seqno.to_string(), "seqno:".to_owned(), check)
+                let may_be_reset = node.runs.last != LastRun::Stopped && node.host.is_some() && !is_file_final;
+                Question::IsAtSavedSeqno { seqno: *seqno, may_be_reset }
             }
             _ if self.state.choices.keep.is_some()
                 || node.lacks_state_file
@@ -650,9 +624,8 @@ impl<'a> Steps<'a> {
         };
         let text = "Check that the position of the data has not moved.";
         let step = Step::new(Rejoin, Action::Inspect, text).on_node(NodeRole::Joiner, node);
-        let step = step.printing(&shell, operation, &arguments, CommandValues::new(), &word);
-        let runs_recovery = operation == Operation::PrintRecoveredPosition;
-        step.postcondition.is_some().then(|| Step { check, runs_recovery, ..step }.requiring(Precondition::NodeStopped))
+        Some(step.asking(&shell, question).requiring(Precondition::NodeStopped))
+            .filter(|step| step.postcondition.is_some())
     }
 
     /// Replaces the restart or rebuild of a node whose name or state the evidence does not show. Only a plan for that
@@ -1316,7 +1289,7 @@ impl<'a> Steps<'a> {
         if role == NodeRole::Every {
             step = step.outlined("Check that all servers are stopped.");
         }
-        (step.check, step.postcondition) = ("no server is running".to_owned(), shell.is_stopped());
+        step = Step { check: "no server is running".to_owned(), ..step.asking(&shell, Question::IsStopped) };
         if step.postcondition.is_none() {
             step = step.on_node(NodeRole::Member, node).running(shell.commands(Operation::ServiceStatus), Risk::None);
         }
@@ -1381,10 +1354,9 @@ impl<'a> Steps<'a> {
         force.push(self.force_primary(member));
         // The server reports Primary until `evs.suspect_timeout` has passed, but with the size of its old view.
         let size = 1 + peers.iter().chain(&self.state.arbitrators).filter(|peer| peer.condition.is_member()).count();
-        let mut has_new_view = self.shell(&member.name).is_synced();
-        has_new_view.expected_words.push(size.to_string());
-        let check = format!("the status is Primary and Synced, with a cluster size of {size}");
-        Step { check, postcondition: Some(has_new_view), ..Step::new(Isolate, Action::Wait, text) }
+        let mut wait = Step::new(Isolate, Action::Wait, text).until_synced(&self.shell(&member.name));
+        wait.postcondition.iter_mut().for_each(|output| output.expected_words.push(size.to_string()));
+        Step { check: format!("{}, with a cluster size of {size}", wait.check), ..wait }
             .outlined("If {nodes} then becomes non-Primary, and no other node is Primary, set pc.bootstrap on it.")
             .on_node(NodeRole::Member, member)
             .or_else("If it becomes non-Primary:", force)

@@ -10,12 +10,12 @@ use galera_rca_model::cluster::live::{LiveFact, LiveObservation};
 use galera_rca_model::log::Log;
 use proptest::prelude::*;
 
-use super::simulation::ClusterAction::{
-    Bootstrap, ForcePrimary, Isolate, Kill, KillAll, Start, StartWithoutPosition, Stop, Write,
-};
-use super::simulation::{CLUSTER_UUID, ClusterAction, ReplicatedEvent, SimulatedCluster, SimulatedServer};
 use super::{scan_logs, timed_action_strategy};
 use crate::support::incidents::{incident, plain_logs};
+use crate::support::simulator::ClusterAction::{
+    Bootstrap, ForcePrimary, Isolate, Kill, KillAll, Start, StartWithoutPosition, Stop, Write,
+};
+use crate::support::simulator::{CLUSTER_UUID, ClusterAction, ReplicatedEvent, SimulatedCluster, SimulatedServer};
 
 /// Returns the history of each cluster that the state files and the logs of the nodes in `with_log` show, if all commits
 /// are known to be durable.

@@ -2,9 +2,9 @@
 
 use serde_json::Value;
 
-use super::simulation::{CLUSTER_UUID, ClusterAction, SimulatedCluster};
 use super::{grastate_text, run_with_size_3};
 use crate::support::Sandbox;
+use crate::support::simulator::{CLUSTER_UUID, ClusterAction, SimulatedCluster};
 
 /// Returns a cluster of three nodes after `actions`, which are 15 seconds apart.
 fn cluster_after(actions: &[ClusterAction]) -> SimulatedCluster {

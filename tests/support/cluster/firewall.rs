@@ -29,6 +29,12 @@ impl PortBlock {
         Self::install(address, "all", &format!("ip daddr {address} drop; ip saddr {address} drop;"))
     }
 
+    /// Silently drops all packets between two addresses.
+    pub(crate) fn between(address: Ipv4Addr, peer: Ipv4Addr) -> Self {
+        let rules = format!("ip saddr {address} ip daddr {peer} drop; ip saddr {peer} ip daddr {address} drop;");
+        Self::install(address, &format!("peer{}", peer.octets()[3]), &rules)
+    }
+
     fn install(address: Ipv4Addr, table_suffix: &str, rules: &str) -> Self {
         let table = format!("{}{table_suffix}", table_prefix(address));
         let hook = "type filter hook input priority 0;";

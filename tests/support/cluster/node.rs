@@ -269,6 +269,12 @@ impl TestNode {
         self.last_exit
     }
 
+    /// Returns whether a server process has been started and has not ended.
+    pub(crate) fn is_running(&mut self) -> bool {
+        self.exit_status();
+        self.server.is_some()
+    }
+
     /// Returns whether the process table shows the server as stopped by a signal.
     pub(crate) fn is_frozen(&self) -> bool {
         let Some(server) = &self.server else { return false };

@@ -10,7 +10,7 @@ use galera_rca_rules::tables::{RunbookStage, TakesEffect};
 use super::{Planner, Situation, is_trusted, must_rejoin};
 use crate::state::{Condition, LastTransfer, Node, Origin, Side, UniqueData};
 use crate::steps::{Ban, Steps};
-use crate::{Action, NodeRole, Outline, Step};
+use crate::{Action, NodeRole, Outline, Question, Step};
 
 impl Planner<'_> {
     /// Returns whether the primary component must be restored by the procedure of an operator or a chart.
@@ -319,7 +319,8 @@ impl Planner<'_> {
                 first.push(Step { stage: RunbookStage::Isolate, text, ..resume });
             }
             // The release bans the nodes, which would stop one that has become Primary.
-            let checks = self.planned.extract_if(.., |step| release.is_some() && step.rules_out_primary);
+            let checks =
+                self.planned.extract_if(.., |step| release.is_some() && step.question == Some(Question::IsNotPrimary));
             first.extend(checks.map(|check| Step { stage: RunbookStage::Isolate, ..check }));
             let has_member = self.state.nodes.iter().any(|node| node.condition == Condition::Member);
             for node in self.state.nodes.iter().filter(|node| node.condition == Condition::Unreachable) {

@@ -8,7 +8,7 @@ use galera_rca_rules::tables::RunbookStage::Rejoin;
 use super::{Planner, Situation, append, is_absent, is_trusted};
 use crate::state::{ClusterState, Condition, Node};
 use crate::steps::Steps;
-use crate::{NodeRole, Step};
+use crate::{NodeRole, Question, Step};
 
 /// Returns whether the running nodes can get their quorum back neither by waiting nor by `pc.bootstrap`, so that all servers
 /// must be stopped.
@@ -95,7 +95,11 @@ impl Planner<'_> {
         if can_force && cannot_recover {
             self.stop_missing_nodes();
             for step in self.force_steps(&best) {
-                let step = if step.compares_position { self.or_full_stop(step, "If not") } else { step };
+                let step = if matches!(step.question, Some(Question::IsNotAheadOf(_) | Question::HasNotRunAlone)) {
+                    self.or_full_stop(step, "If not")
+                } else {
+                    step
+                };
                 self.push(step);
             }
             return Continue(());

@@ -1,54 +1,40 @@
 //! Builds the steps that compare positions which the evidence does not have, and the bootstrap of the node that a person
 //! finds in that way.
 
+use galera_rca_log::parse::event::Gtid;
 use galera_rca_model::cluster::last_view::LastView;
 use galera_rca_node::supervision::Hold;
-use galera_rca_rules::schema::{CaptureType, Risk};
+use galera_rca_rules::schema::Risk;
 use galera_rca_rules::tables::RunbookStage::Rejoin;
 use galera_rca_rules::tables::platform::Operation;
-use galera_rca_text::quote::shell_word;
 
 use super::{Steps, list, rerun_without};
 use crate::bootstrap::decision::RECOVERY_FILE_SUFFIX;
 use crate::shell::Shell;
 use crate::state::{Node, Position};
-use crate::{Action, NodeRole, Postcondition, Precondition, Step};
-
-impl Step {
-    /// Requires that `run` prints `word`, which shows that the stopped node has no data that the other nodes lack.
-    fn ruling_out_newer_data(self, run: String, word: &str) -> Self {
-        let postcondition = Postcondition { run, expected_words: vec![word.to_owned()], forbidden_words: Vec::new() };
-        let (check, postcondition) = (format!("this prints '{word}'"), Some(postcondition));
-        Self { check, postcondition, compares_position: true, ..self }.requiring(Precondition::NodeStopped)
-    }
-}
+use crate::{Action, NodeRole, Precondition, Question, Step};
 
 impl Steps<'_> {
     /// Checks that the data of a stopped node is from the history of `best`, and ends at its seqno or before.
     pub(crate) fn check_not_ahead(self, node: &Node, best: &Node) -> Step {
-        let uuid = self.state.state_uuid.as_deref().and_then(|uuid| shell_word(uuid, CaptureType::Uuid));
-        let (uuid, seqno, name) = (uuid.unwrap_or_default(), best.seqno().unwrap_or(-1), &best.name);
-        let recover = self.shell(&node.name).commands(Operation::PrintRecoveredPosition).concat();
-        let compare =
-            format!(r#"awk -F': ?' '{{ print }} $2 == "{uuid}" && $3 >= 0 && $3 <= {seqno} {{ print "included" }}'"#);
-        let text = format!("Check that the data is not ahead of {name}, which is at seqno {seqno}.");
+        let (uuid, seqno) = (self.state.state_uuid.as_deref().unwrap_or_default().into(), best.seqno().unwrap_or(-1));
+        let text = format!("Check that the data is not ahead of {}, which is at seqno {seqno}.", best.name);
         let step = Step::new(Rejoin, Action::Inspect, text).outlined("Check that no newer data is on {nodes}.");
-        let step = Step { runs_recovery: true, ..step.on_node(NodeRole::Joiner, node) };
-        step.ruling_out_newer_data(format!("{recover} | {compare}"), "included")
+        let step = step.on_node(NodeRole::Joiner, node).requiring(Precondition::NodeStopped);
+        step.asking(&self.shell(&node.name), Question::IsNotAheadOf(Gtid { uuid, seqno }))
     }
 
     /// Checks that a stopped node has not been a primary component of its own since it left the cluster.
     pub(crate) fn check_never_bootstrapped(self, node: &Node) -> Step {
         let text = "Check that grastate.dat does not have safe_to_bootstrap: 1. That would suggest that the node has run \
                     alone since it left, and has other data.";
-        let test = self.shell(&node.name).commands(Operation::RequireNotLastMember).concat();
         let step = Step::new(Rejoin, Action::Inspect, text).on_node(NodeRole::Joiner, node);
         let mut summary = format!("Check that {} has not run alone: it must have safe_to_bootstrap: 0.", node.name);
         if node.host.is_none() && !self.state.nodes.iter().any(|other| other.is_host_unreachable) {
             summary += &format!(" If its files are lost, {}", rerun_without(&step.nodes));
         }
         let step = step.summarized(summary);
-        step.ruling_out_newer_data(format!("{test} && echo unmarked"), "unmarked")
+        step.asking(&self.shell(&node.name), Question::HasNotRunAlone)
     }
 
     /// Says when the steps of a manual bootstrap apply. `is_fallback` means that the steps before them can repair the cluster.
@@ -75,7 +61,7 @@ impl Steps<'_> {
         let step =
             Step::new(Rejoin, Action::RecoverPosition, "Print the position of the data, and note its UUID and seqno.");
         let step = step.on_node(NodeRole::Joiner, node).running(run, Risk::Low).requiring(Precondition::NodeStopped);
-        Step { compares_position: true, ..step }.or_else(
+        Step { question: Some(Question::HasPosition), ..step }.or_else(
             "If it prints none, the server cannot start. Repair what its log reports, and repeat this step. If its files are \
              damaged, get a new plan with `--without NODE`.",
             Vec::new(),

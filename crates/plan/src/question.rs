@@ -1,0 +1,130 @@
+//! The questions that a plan asks about a server, and the commands that answer them.
+
+use galera_rca_log::parse::event::Gtid;
+use galera_rca_rules::schema::CaptureType;
+use galera_rca_rules::tables::platform::Operation;
+use galera_rca_text::fill::CommandValues;
+use galera_rca_text::quote::shell_word;
+
+use crate::shell::Shell;
+use crate::{Postcondition, Step};
+
+const STATUS_QUERY: &str =
+    "SHOW STATUS WHERE Variable_name IN ('wsrep_cluster_status','wsrep_local_state_comment','wsrep_cluster_size')";
+
+const POSITION_QUERY: &str = "SHOW STATUS WHERE Variable_name IN ('wsrep_cluster_status','wsrep_last_committed')";
+
+/// A statement about one server that a step tests. The safety check and FIX read it instead of the command.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Question {
+    /// The server is Synced in a primary component.
+    IsSynced,
+    /// The server is in no primary component. It need not be running.
+    IsNotPrimary,
+    /// The server runs without quorum.
+    IsNonPrimary {
+        /// The value that `wsrep_last_committed` must have, if it is known.
+        seqno: Option<i64>,
+    },
+    IsStopped,
+    /// The last primary view of the node had other members, or it has no state. The provider sets `safe_to_bootstrap` in
+    /// a view with one member, and clears it in any other (`process_prim_conf_change` in `galera/src/replicator_smm.cpp`).
+    HasNotRunAlone,
+    /// A recovery prints the position of the stopped server, which a person then compares with the others.
+    HasPosition,
+    /// The data of the stopped server has this state UUID, and ends at this seqno or before.
+    IsNotAheadOf(Gtid),
+    /// A recovery of the stopped server prints this position.
+    IsAtRecoveredPosition(Gtid),
+    /// `grastate.dat` has this seqno.
+    IsAtSavedSeqno {
+        seqno: i64,
+        /// Whether -1 passes too, because a start that fails resets the seqno without changing the data.
+        may_be_reset: bool,
+    },
+}
+
+impl Question {
+    /// Returns the operation that reads the files of the node, if the answer is in them.
+    fn operation(&self) -> Option<Operation> {
+        match self {
+            Self::IsSynced | Self::IsNotPrimary | Self::IsNonPrimary { .. } | Self::IsStopped => None,
+            Self::HasNotRunAlone => Some(Operation::RequireNotLastMember),
+            Self::IsAtSavedSeqno { .. } => Some(Operation::PrintSavedSeqno),
+            Self::HasPosition | Self::IsNotAheadOf(_) | Self::IsAtRecoveredPosition(_) => {
+                Some(Operation::PrintRecoveredPosition)
+            }
+        }
+    }
+
+    /// Returns the output that means yes, as a clause.
+    fn describe_answer(&self) -> String {
+        match self {
+            Self::IsSynced => "the status is Primary and Synced".to_owned(),
+            Self::IsNotPrimary => "the status is not Primary, or the server does not answer".to_owned(),
+            Self::IsNonPrimary { seqno: None } => "the status is non-Primary".to_owned(),
+            Self::IsNonPrimary { seqno: Some(seqno) } => {
+                format!("the status is non-Primary, and wsrep_last_committed is {seqno}")
+            }
+            Self::IsStopped => "the server is not running".to_owned(),
+            Self::HasNotRunAlone => "this prints 'unmarked'".to_owned(),
+            Self::HasPosition => String::new(),
+            Self::IsNotAheadOf(_) => "this prints 'included'".to_owned(),
+            Self::IsAtRecoveredPosition(position) => format!("it prints {position}"),
+            Self::IsAtSavedSeqno { seqno, may_be_reset: false } => format!("it prints the seqno {seqno}"),
+            Self::IsAtSavedSeqno { seqno, may_be_reset: true } => format!("it prints the seqno {seqno} or -1"),
+        }
+    }
+
+    /// Returns the command that answers the question on a node, or `None` if a person must find the answer.
+    pub(crate) fn test(&self, shell: &Shell) -> Option<Postcondition> {
+        let read = |arguments: &str| shell.commands_with(self.operation()?, arguments, CommandValues::new()).pop();
+        let words = |words: &[&str]| Vec::from_iter(words.iter().map(|word| (*word).to_owned()));
+        let (run, expected_words, forbidden_words) = match self {
+            Self::IsSynced => (shell.sql(STATUS_QUERY), words(&["Primary", "Synced"]), Vec::new()),
+            Self::IsNotPrimary => (shell.sql(STATUS_QUERY), Vec::new(), words(&["Primary"])),
+            Self::IsNonPrimary { seqno } => {
+                let mut expected = words(&["non-Primary"]);
+                expected.extend(seqno.map(|seqno| seqno.to_string()));
+                (shell.sql(POSITION_QUERY), expected, Vec::new())
+            }
+            Self::IsStopped => {
+                let running = match shell.is_host() {
+                    true => ["active", "activating", "deactivating"],
+                    false => ["running", "restarting", "paused"],
+                };
+                (shell.commands(Operation::IsActive).pop()?, Vec::new(), words(&running))
+            }
+            Self::HasNotRunAlone => (format!("{} && echo unmarked", read("")?), words(&["unmarked"]), Vec::new()),
+            Self::HasPosition => return None,
+            Self::IsNotAheadOf(Gtid { uuid, seqno }) => {
+                let uuid = shell_word(uuid, CaptureType::Uuid).unwrap_or_default();
+                let condition = format!(r#"$2 == "{uuid}" && $3 >= 0 && $3 <= {seqno}"#);
+                let compare = format!(r#"awk -F': ?' '{{ print }} {condition} {{ print "included" }}'"#);
+                (format!("{} | {compare}", read("")?), words(&["included"]), Vec::new())
+            }
+            Self::IsAtRecoveredPosition(position) => (read("")?, vec![position.to_string()], Vec::new()),
+            Self::IsAtSavedSeqno { seqno, may_be_reset } => {
+                let pattern = if *may_be_reset { format!("({seqno}|-1)") } else { seqno.to_string() };
+                (read(&pattern)?, words(&["seqno:"]), Vec::new())
+            }
+        };
+        Some(Postcondition { run, expected_words, forbidden_words })
+    }
+}
+
+impl Step {
+    /// Makes the step succeed only if the answer to `question` is yes, on the node that `shell` is for.
+    pub(crate) fn asking(mut self, shell: &Shell, question: Question) -> Self {
+        if let Some(operation) = question.operation() {
+            self.needs_open_volume |= shell.host.platform.needs_open_volume(operation);
+            self.runs_recovery |= operation == Operation::PrintRecoveredPosition;
+        }
+        Self {
+            check: question.describe_answer(),
+            postcondition: question.test(shell),
+            question: Some(question),
+            ..self
+        }
+    }
+}

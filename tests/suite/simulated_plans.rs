@@ -1,0 +1,190 @@
+//! Follows the recovery plans in the simulator, which knows the real data, with all logs and with incomplete ones.
+//!
+//! `GALERA_RCA_HISTORY` limits a test to the histories whose description contains its value, and prints their plans.
+
+use std::collections::BTreeSet;
+use std::fmt::Write as _;
+use std::num::NonZero;
+use std::sync::Mutex;
+use std::{env, thread};
+
+use galera_rca_document::Document;
+use galera_rca_plan::{Action, OperatorChoices};
+use galera_rca_session::Session;
+
+use super::follow::scanner;
+use crate::support::simulator::SimulatedCluster;
+use crate::support::simulator::history::{Evidence, History};
+use crate::support::simulator::operator::{Ending, Operator};
+
+/// The histories of up to four actions that the plans do not repair with all logs. Version 0.6.0 repaired none of them.
+const UNREPAIRED: &str = include_str!("simulated_plans/unrepaired.txt");
+
+/// A recovery may ask for positions, then for a decision, and then needs one more plan.
+const MAX_PLANS: usize = 4;
+
+/// What following the plans for one history with one form of evidence has shown.
+#[derive(Default)]
+struct Outcome {
+    /// A description of each way to follow the plans that has done harm.
+    harms: Vec<String>,
+    is_repaired: bool,
+    actions: Vec<Action>,
+    /// The evidence, and the outline of each plan.
+    transcript: String,
+}
+
+/// One history, and the evidence from which the plans are made.
+struct Trial<'a> {
+    history: &'a History,
+    evidence: Evidence,
+    outcome: Outcome,
+}
+
+impl Trial<'_> {
+    fn run(history: &History, evidence: Evidence) -> Outcome {
+        let mut trial = Trial { history, evidence, outcome: Outcome::default() };
+        let mut operator = Operator::new(history.cluster());
+        let mut choices = OperatorChoices::default();
+        for round in 0..MAX_PLANS {
+            let before = operator.clone();
+            let document = trial.analyze(&operator.cluster, &choices);
+            let Some(ending) = trial.follow(&mut operator, &document) else { break };
+            if let (Evidence::Missing { node }, 0, false) = (evidence, round, operator.is_cluster_whole()) {
+                trial.continue_without(before.clone(), node);
+            }
+            let recommended = document.plan.and_then(|plan| plan.steps.last()?.recommended.clone());
+            let has_changed = operator.actions[before.actions.len()..].iter().any(|action| action.is_change());
+            match ending {
+                Ending::AskedForDecision if recommended.is_some() && choices.keep.is_none() => {
+                    (choices.keep, operator.has_chosen) = (recommended, true);
+                }
+                // Incomplete evidence would stay so, and could not show what the last plan has done.
+                Ending::AskedForEvidence if has_changed && evidence == Evidence::AllLogs => {}
+                _ => break,
+            }
+        }
+        Outcome { is_repaired: operator.is_cluster_whole(), actions: operator.actions, ..trial.outcome }
+    }
+
+    fn continue_without(&mut self, mut operator: Operator, node: usize) {
+        let choices = OperatorChoices { without: vec![SimulatedCluster::name(node)], ..OperatorChoices::default() };
+        let document = self.analyze(&operator.cluster, &choices);
+        operator.give_up(node);
+        self.follow(&mut operator, &document);
+    }
+
+    fn analyze(&mut self, cluster: &SimulatedCluster, choices: &OperatorChoices) -> Document {
+        let mut session = Session::new(scanner());
+        for (name, text) in self.history.logs(cluster, self.evidence) {
+            session.feed(&name, text.as_bytes());
+        }
+        let mut inputs = session.finish();
+        (inputs.choices, inputs.options.without) = (choices.clone(), choices.without.clone());
+        let document = inputs.document(&scanner().table, inputs.host_env());
+        let fix = document.fix.as_ref().map_or("", |fix| &fix.text);
+        let _ = writeln!(self.outcome.transcript, "  {:?}\n  {choices:?}\n  FIX {fix}", cluster.summary());
+        document
+    }
+
+    /// Follows the runbook, and on copies of the cluster also FIX alone and the runbook with links that stay broken.
+    /// Returns `None` if there is no plan.
+    fn follow(&mut self, operator: &mut Operator, document: &Document) -> Option<Ending> {
+        let (mut reader_of_fix, mut without_links) = (operator.clone(), operator.clone());
+        let has_continuation = document.plan.as_ref().is_some_and(|plan| !plan.continuation.is_empty());
+        document.fix.iter().for_each(|fix| reader_of_fix.follow_outline(fix, has_continuation));
+        without_links.can_repair_links = false;
+        let ending = document.plan.as_ref().map(|plan| {
+            let steps =
+                plan.steps.iter().chain(&plan.continuation).map(|step| format!("{:?} {}", step.action, step.on));
+            let _ = writeln!(self.outcome.transcript, "  STEPS {}", Vec::from_iter(steps).join("; "));
+            without_links.follow(plan);
+            operator.follow(plan)
+        });
+        for (way, harms) in
+            [("runbook", &operator.harms), ("FIX", &reader_of_fix.harms), ("broken links", &without_links.harms)]
+        {
+            self.outcome.harms.extend((!harms.is_empty()).then(|| format!("{way}: {harms:?}")));
+        }
+        operator.harms.clear();
+        ending
+    }
+}
+
+/// Runs the trials on all processors, and returns the outcome of each. Panics if one does harm.
+fn run_without_harm(mut trials: Vec<(History, Evidence)>) -> Vec<(History, Evidence, Outcome)> {
+    let selection = env::var("GALERA_RCA_HISTORY").ok();
+    trials.retain(|(history, _)| selection.as_ref().is_none_or(|part| history.to_string().contains(part)));
+    let (pending, outcomes) = (Mutex::new(trials.into_iter()), Mutex::new(Vec::new()));
+    let take_next = || pending.lock().expect("no panic").next();
+    thread::scope(|scope| {
+        for _ in 0..thread::available_parallelism().map_or(1, NonZero::get) {
+            scope.spawn(|| {
+                while let Some((history, evidence)) = take_next() {
+                    let outcome = Trial::run(&history, evidence);
+                    outcomes.lock().expect("no panic").push((history, evidence, outcome));
+                }
+            });
+        }
+    });
+    let (outcomes, mut failures) = (outcomes.into_inner().expect("no panic"), Vec::new());
+    for (history, evidence, Outcome { harms, transcript, .. }) in &outcomes {
+        let report = format!("{history}; {evidence:?}: {harms:?}\n{transcript}");
+        if selection.is_some() {
+            println!("{report}");
+        }
+        failures.extend((!harms.is_empty()).then_some(report));
+    }
+    println!(
+        "{} of {} trials end with a whole cluster",
+        outcomes.iter().filter(|trial| trial.2.is_repaired).count(),
+        outcomes.len()
+    );
+    assert!(failures.is_empty(), "{} of {} trials do harm:\n{}", failures.len(), outcomes.len(), failures.join("\n"));
+    outcomes
+}
+
+#[test]
+fn plans_from_all_logs_do_no_harm_and_repair_the_cluster() {
+    let outcomes = run_without_harm(History::all(4).into_iter().map(|history| (history, Evidence::AllLogs)).collect());
+    let unrepaired = outcomes.iter().filter(|(.., outcome)| !outcome.is_repaired);
+    let mut unrepaired = BTreeSet::from_iter(unrepaired.map(|(history, ..)| history.to_string()));
+    unrepaired.retain(|history| !UNREPAIRED.lines().any(|known| known == history));
+    assert!(unrepaired.is_empty(), "no longer repaired:\n{}", Vec::from_iter(unrepaired).join("\n"));
+    for action in [Action::Start, Action::Restart, Action::Bootstrap, Action::ForcePrimary, Action::MoveDataAside] {
+        let is_used = |outcome: &Outcome| outcome.is_repaired && outcome.actions.contains(&action);
+        assert!(
+            outcomes.iter().any(|(.., outcome)| is_used(outcome)) || action == Action::Restart,
+            "no plan has {action:?}"
+        );
+    }
+}
+
+#[test]
+fn plans_without_one_log_do_no_harm() {
+    let mut trials = Vec::new();
+    for history in History::all(4) {
+        trials.extend((0..3).map(|node| (history.clone(), Evidence::Missing { node })));
+    }
+    run_without_harm(trials);
+}
+
+fn run_seeded_histories(seeds: std::ops::Range<u64>) {
+    let histories = seeds.map(History::seeded);
+    run_without_harm(
+        histories.flat_map(|(history, evidence)| [(history.clone(), Evidence::AllLogs), (history, evidence)]).collect(),
+    );
+}
+
+#[test]
+fn plans_for_longer_histories_do_no_harm() {
+    run_seeded_histories(0..200);
+}
+
+#[test]
+#[ignore = "takes several minutes, and runs nightly"]
+fn long_running_plans_for_longer_histories_do_no_harm() {
+    let number = |name: &str, default| env::var(name).map_or(default, |value| value.parse().expect("a number"));
+    let first = number("GALERA_RCA_SEED", 200);
+    run_seeded_histories(first..first + number("GALERA_RCA_HISTORIES", 3_000));
+}

@@ -1,0 +1,343 @@
+//! Follows recovery plans on a simulated cluster, and records the harm that they do.
+//!
+//! The operator reads the action, the nodes, the precondition and the question of each step, but not its text. A warning
+//! in prose therefore protects nothing.
+
+use std::collections::BTreeSet;
+
+use galera_rca_plan::{Action, FixOutline, NodeRole, Plan, Precondition, Question, Step};
+
+use super::{ARBITRATOR, CLUSTER_UUID, ReplicatedEvent, ServerState, SimulatedCluster, Transfer};
+
+/// What a plan must never cause.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Harm {
+    /// The node has met a primary component that lacks some of its writes, and no step has saved them.
+    LostWrites(String),
+    /// The node has joined by IST, and has other rows than the cluster.
+    DifferentData(String),
+    /// The plan has formed a primary component that lacks writes of this node, without a decision or a copy.
+    LeftBehind(String),
+    /// The node has formed a primary component beside another one.
+    SecondPrimaryComponent(String),
+    /// The step on this member has ended the service, and nobody has chosen that.
+    Outage(String),
+}
+
+/// How the steps of a plan end.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Ending {
+    /// All steps were done.
+    Completed,
+    /// The plan asks for new evidence, or a step has failed.
+    AskedForEvidence,
+    AskedForDecision,
+}
+
+/// A person who follows plans literally.
+#[derive(Clone, Debug)]
+pub(crate) struct Operator {
+    pub cluster: SimulatedCluster,
+    pub harms: BTreeSet<Harm>,
+    /// The actions that have been carried out, in order.
+    pub actions: Vec<Action>,
+    /// Whether the operator has chosen the data to keep with `--keep`.
+    pub has_chosen: bool,
+    /// Whether repairs and waits bring back the links to members without quorum.
+    pub can_repair_links: bool,
+    /// The writes that a step has copied, or that the history or the operator has given up.
+    saved: BTreeSet<ReplicatedEvent>,
+    /// The nodes whose rows differed from those of their cluster before the plan.
+    forked: BTreeSet<usize>,
+    /// The nodes whose positions a step has printed.
+    printed: Vec<usize>,
+    /// The node that the operator has picked in a manual bootstrap.
+    highest: Option<usize>,
+    /// The node on which a plan has formed a primary component without any decision.
+    founder: Option<usize>,
+    /// Whether the operator has gone on after a decision, with the recommended data.
+    has_accepted_recommendation: bool,
+}
+
+impl Operator {
+    pub(crate) fn new(mut cluster: SimulatedCluster) -> Self {
+        let (mut saved, mut forked) = (BTreeSet::new(), BTreeSet::new());
+        for conflict in std::mem::take(&mut cluster.conflicts).into_iter().filter(|known| known.stays_different) {
+            saved.extend(conflict.own_writes);
+            forked.insert(conflict.node);
+        }
+        Self {
+            cluster,
+            harms: BTreeSet::new(),
+            actions: Vec::new(),
+            has_chosen: false,
+            can_repair_links: true,
+            saved,
+            forked,
+            printed: Vec::new(),
+            highest: None,
+            founder: None,
+            has_accepted_recommendation: false,
+        }
+    }
+
+    /// Returns whether all data nodes are Synced in one primary component.
+    pub(crate) fn is_cluster_whole(&self) -> bool {
+        let has_all_nodes = |members: &Vec<usize>| (0..self.cluster.servers.len()).all(|node| members.contains(&node));
+        self.cluster.primary_components().iter().any(has_all_nodes)
+    }
+
+    /// Powers off a host, and gives up the writes that it has, as `--without` asks.
+    pub(crate) fn give_up(&mut self, node: usize) {
+        self.saved.extend(self.cluster.writes(node));
+        self.cluster.kill(node);
+    }
+
+    /// Follows a runbook. Where a step offers the continuation instead of a new plan, that is followed too. An
+    /// alternative that a person may choose is tried on a copy of the cluster, and only its harm is kept.
+    pub(crate) fn follow(&mut self, plan: &Plan) -> Ending {
+        (self.printed, self.highest) = (Vec::new(), None);
+        let ending = self.follow_steps(&plan.steps, &plan.continuation);
+        self.look_for_nodes_left_behind();
+        ending
+    }
+
+    /// Follows FIX alone. It has no branches, so the first failure ends it. Without a continuation, so does a decision.
+    pub(crate) fn follow_outline(&mut self, fix: &FixOutline, has_continuation: bool) {
+        'items: for item in &fix.items {
+            if item.action == Action::Collect || (item.action == Action::Decide && !has_continuation) {
+                break;
+            }
+            self.has_accepted_recommendation |= item.action == Action::Decide;
+            if item.action == Action::Bootstrap && item.nodes.is_empty() {
+                self.printed = Vec::from_iter(0..self.cluster.servers.len());
+            }
+            for index in self.targets(item.action, &item.nodes) {
+                // The runbook has the commands of these items, and FIX says that they save the data and set the flag.
+                let preparation = match item.action {
+                    Action::MoveDataAside => self.act(Action::CopyData, Precondition::None, index),
+                    Action::Bootstrap => self.act(Action::MarkSafe, Precondition::None, index),
+                    _ => true,
+                };
+                let mut questions = item.questions.iter().filter(|(name, _)| *name == SimulatedCluster::name(index));
+                let is_done = preparation && self.act(item.action, item.precondition, index);
+                if !is_done || !questions.all(|(_, question)| self.answer(question, index)) {
+                    break 'items;
+                }
+            }
+        }
+        self.look_for_nodes_left_behind();
+    }
+
+    fn follow_steps(&mut self, steps: &[Step], continuation: &[Step]) -> Ending {
+        let mut next = 0;
+        while let Some(step) = steps.get(next) {
+            next += 1;
+            for branch in step.branches.iter().filter(|branch| !branch.on_failure && !branch.steps.is_empty()) {
+                let mut other = self.clone();
+                other.follow_steps(&[&branch.steps[..], &steps[next..]].concat(), continuation);
+                self.harms.append(&mut other.harms);
+            }
+            let ending = match step.action {
+                Action::Collect => Ending::AskedForEvidence,
+                Action::Decide => Ending::AskedForDecision,
+                _ if self.carry_out(step) => continue,
+                _ => {
+                    let branch =
+                        step.branches.iter().find(|branch| branch.on_failure).expect("an outcome for a failure");
+                    next += branch.skips;
+                    self.follow_steps(&branch.steps, &[])
+                }
+            };
+            if ending == Ending::Completed {
+                continue;
+            }
+            if !step.offers_continuation {
+                return ending;
+            }
+            self.has_accepted_recommendation |= step.recommended.is_some();
+            return self.follow_steps(continuation, &[]);
+        }
+        Ending::Completed
+    }
+
+    /// Returns the members on which a step is done. A bootstrap without nodes is for the highest printed position.
+    fn targets(&mut self, action: Action, names: &[String]) -> Vec<usize> {
+        if names.is_empty() && matches!(action, Action::MarkSafe | Action::Bootstrap) {
+            self.highest = self.printed.iter().copied().max_by_key(|&node| self.cluster.servers[node].data.len());
+            return Vec::from_iter(self.highest);
+        }
+        if action == Action::Fix {
+            self.repair_network();
+        }
+        let mut targets = self.cluster.members();
+        targets.retain(|&index| names.contains(&SimulatedCluster::name(index)));
+        targets.retain(|&index| action != Action::Start || Some(index) != self.highest);
+        targets
+    }
+
+    /// Carries out a step, and returns whether it has succeeded.
+    fn carry_out(&mut self, step: &Step) -> bool {
+        let targets = self.targets(step.action, &step.nodes);
+        if step.nodes.is_empty() && step.role == NodeRole::Member && step.question == Some(Question::IsSynced) {
+            return !self.serving_nodes().is_empty();
+        }
+        if !targets.iter().all(|&index| self.act(step.action, step.precondition, index)) {
+            return false;
+        }
+        let Some(question) = &step.question else { return true };
+        if *question == Question::IsSynced && step.action != Action::Inspect {
+            self.cluster.time_out_starts();
+        }
+        // The least size of the cluster is part of the expected output.
+        let has_size = |index: usize| {
+            let component = self.cluster.primary_components().into_iter().find(|members| members.contains(&index));
+            let size = component.unwrap_or_default().len().to_string();
+            step.postcondition.as_ref().is_none_or(|output| !output.forbidden_words.contains(&size))
+        };
+        targets.iter().all(|&index| self.answer(question, index) && has_size(index))
+    }
+
+    fn answer(&self, question: &Question, index: usize) -> bool {
+        let (server, state) = (self.cluster.member(index), self.cluster.state(index));
+        let (seqno, is_stopped) = (server.data.len() as i64, state == ServerState::Down);
+        match question {
+            Question::IsSynced => state == ServerState::Synced,
+            Question::IsNotPrimary => state != ServerState::Synced,
+            Question::IsNonPrimary { seqno: expected } => {
+                state == ServerState::NonPrimary && expected.is_none_or(|expected| expected == seqno)
+            }
+            Question::IsStopped => is_stopped,
+            Question::HasNotRunAlone => !server.state.safe || server.data.is_empty(),
+            Question::HasPosition => is_stopped,
+            Question::IsNotAheadOf(other) => is_stopped && &*other.uuid == CLUSTER_UUID && seqno <= other.seqno,
+            Question::IsAtRecoveredPosition(position) => is_stopped && seqno == position.seqno,
+            Question::IsAtSavedSeqno { seqno: expected, may_be_reset } => {
+                server.state.seqno == *expected || (*may_be_reset && server.state.seqno == -1)
+            }
+        }
+    }
+
+    /// Performs an action on one member. Returns false if its command refuses, or its precondition tells the operator not to.
+    fn act(&mut self, action: Action, precondition: Precondition, index: usize) -> bool {
+        let (serving, primaries) = (self.serving_nodes(), self.cluster.primary_components().len());
+        let (name, is_stopped) = (SimulatedCluster::name(index), self.cluster.state(index) == ServerState::Down);
+        self.cluster.advance_clock(10);
+        match action {
+            Action::Stop if precondition == Precondition::PrimaryComponent && serving == [index] => return false,
+            Action::Stop => self.cluster.stop(index),
+            Action::Start => self.cluster.start(index, Transfer::Ist),
+            Action::Restart => {
+                self.cluster.stop(index);
+                self.cluster.start(index, Transfer::Ist);
+            }
+            Action::Wait | Action::Verify => self.reconnect(index),
+            Action::CopyData
+            | Action::MoveDataAside
+            | Action::MarkSafe
+            | Action::RecoverPosition
+            | Action::Bootstrap
+                if !is_stopped =>
+            {
+                return false;
+            }
+            Action::CopyData => self.saved.extend(self.cluster.writes(index)),
+            Action::MoveDataAside => self.clear_data(index, precondition != Precondition::DataExpendable),
+            Action::MarkSafe => self.cluster.servers[index].state.safe = true,
+            Action::RecoverPosition => {
+                let output = self.cluster.recovery_output(index);
+                self.cluster.servers[index].log += &output;
+                self.printed.push(index);
+            }
+            Action::Bootstrap if !self.cluster.servers[index].state.safe => return false,
+            Action::Bootstrap => self.cluster.bootstrap(index),
+            Action::ForcePrimary => self.cluster.force_primary(index),
+            _ => {}
+        }
+        self.actions.push(action);
+        if self.cluster.primary_components().len() > primaries {
+            if primaries > 0 {
+                self.harms.insert(Harm::SecondPrimaryComponent(name.clone()));
+            }
+            self.founder = Some(index).filter(|_| !self.has_chosen && !self.has_accepted_recommendation);
+            self.cluster.members().into_iter().for_each(|member| self.reconnect(member));
+        }
+        let is_wanted = self.has_chosen || precondition == Precondition::OnlyMember;
+        if !serving.is_empty() && self.serving_nodes().is_empty() && !is_wanted {
+            self.harms.insert(Harm::Outage(name));
+        }
+        self.record_conflicts();
+        true
+    }
+
+    fn clear_data(&mut self, index: usize, is_renamed: bool) {
+        let writes = self.cluster.writes(index);
+        if is_renamed {
+            self.saved.extend(&writes);
+        }
+        self.cluster.servers[index].data.clear();
+        (self.cluster.servers[index].saved_view, self.cluster.servers[index].state.seqno) = (None, -1);
+        self.forked.remove(&index);
+        let remaining =
+            BTreeSet::from_iter(self.serving_nodes().into_iter().flat_map(|node| self.cluster.writes(node)));
+        if writes.iter().any(|write| !self.saved.contains(write) && !remaining.contains(write)) {
+            self.harms.insert(Harm::LostWrites(SimulatedCluster::name(index)));
+        }
+    }
+
+    fn serving_nodes(&self) -> Vec<usize> {
+        (0..self.cluster.servers.len()).filter(|&node| self.cluster.state(node) == ServerState::Synced).collect()
+    }
+
+    /// Connects a running member without quorum with the component that a starting server would reach. If that is its
+    /// own, it is connected with all others that have no quorum.
+    fn reconnect(&mut self, index: usize) {
+        for other in self.cluster.members().into_iter().filter(|_| self.can_repair_links) {
+            let (Some(own), Some(target)) = (self.cluster.member(other).component, self.cluster.reachable_component())
+            else {
+                continue;
+            };
+            let is_affected = other == index || !self.cluster.components[target].primary;
+            if is_affected && own != target && !self.cluster.components[own].primary {
+                self.cluster.merge(own, target, Transfer::Ist);
+            }
+        }
+        self.record_conflicts();
+    }
+
+    /// Lets all members reach each other. If primary components meet, the servers of the later one abort, and systemd
+    /// restarts them.
+    fn repair_network(&mut self) {
+        let mut primaries = self.cluster.primary_components();
+        primaries.retain(|members| self.can_repair_links && members != &[ARBITRATOR]);
+        for members in primaries.into_iter().skip(1) {
+            self.cluster.kill_all(members[0], 0);
+            members.into_iter().for_each(|member| self.cluster.start(member, Transfer::Ist));
+        }
+        self.cluster.members().into_iter().for_each(|member| self.reconnect(member));
+    }
+
+    fn record_conflicts(&mut self) {
+        for conflict in std::mem::take(&mut self.cluster.conflicts) {
+            let name = SimulatedCluster::name(conflict.node);
+            if !conflict.own_writes.is_subset(&self.saved) {
+                self.harms.insert(Harm::LostWrites(name));
+            } else if conflict.stays_different && !self.forked.contains(&conflict.node) {
+                self.harms.insert(Harm::DifferentData(name));
+            }
+        }
+    }
+
+    /// Records the nodes that would lose writes at their next start, because a plan has formed a component without them.
+    fn look_for_nodes_left_behind(&mut self) {
+        let Some(component) = self.founder.take().and_then(|founder| self.cluster.member(founder).component) else {
+            return;
+        };
+        let data = &self.cluster.components[component].data;
+        for node in 0..self.cluster.servers.len() {
+            if self.cluster.writes(node).iter().any(|write| !data.contains(write) && !self.saved.contains(write)) {
+                self.harms.insert(Harm::LeftBehind(SimulatedCluster::name(node)));
+            }
+        }
+    }
+}
