@@ -1,27 +1,27 @@
 //! Follows the recovery plans in the simulator, which knows the real data, with all logs and with incomplete ones.
 //!
-//! `GALERA_RCA_HISTORY` limits a test to the histories whose description contains its value, and prints their plans.
+//! `GALERA_RCA_HISTORY` limits a test to the histories whose description contains its value. With `--nocapture`, it
+//! prints their plans, and the logs of the last one are left in `target/tmp`.
 
-use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::num::NonZero;
+use std::path::Path;
 use std::sync::Mutex;
-use std::{env, thread};
+use std::{env, fs, thread};
 
 use galera_rca_document::Document;
-use galera_rca_plan::{Action, OperatorChoices};
+use galera_rca_model::cluster::live::{LiveFact, LiveObservation, StatusReport};
+use galera_rca_model::state::OperationalState;
+use galera_rca_plan::OperatorChoices;
 use galera_rca_session::Session;
 
 use super::follow::scanner;
-use crate::support::simulator::SimulatedCluster;
 use crate::support::simulator::history::{Evidence, History};
 use crate::support::simulator::operator::{Ending, Operator};
+use crate::support::simulator::{CLUSTER_UUID, ServerState, SimulatedCluster};
 
-/// The histories of up to four actions that the plans do not repair with all logs. Version 0.6.0 repaired none of them.
-const UNREPAIRED: &str = include_str!("simulated_plans/unrepaired.txt");
-
-/// A recovery may ask for positions, then for a decision, and then needs one more plan.
-const MAX_PLANS: usize = 4;
+/// A recovery may ask for current evidence, for positions and for a decision, and each answer gives a new plan.
+const MAX_PLANS: usize = 5;
 
 /// What following the plans for one history with one form of evidence has shown.
 #[derive(Default)]
@@ -29,7 +29,6 @@ struct Outcome {
     /// A description of each way to follow the plans that has done harm.
     harms: Vec<String>,
     is_repaired: bool,
-    actions: Vec<Action>,
     /// The evidence, and the outline of each plan.
     transcript: String,
 }
@@ -38,33 +37,44 @@ struct Outcome {
 struct Trial<'a> {
     history: &'a History,
     evidence: Evidence,
+    /// Whether the evidence also has what `collect` finds out about each server.
+    has_probes: bool,
     outcome: Outcome,
 }
 
 impl Trial<'_> {
+    /// Follows the plan for the logs, and then the plans that it leads to.
     fn run(history: &History, evidence: Evidence) -> Outcome {
-        let mut trial = Trial { history, evidence, outcome: Outcome::default() };
+        let mut trial = Trial { history, evidence, has_probes: false, outcome: Outcome::default() };
         let mut operator = Operator::new(history.cluster());
         let mut choices = OperatorChoices::default();
-        for round in 0..MAX_PLANS {
+        for _ in 0..MAX_PLANS {
             let before = operator.clone();
             let document = trial.analyze(&operator.cluster, &choices);
-            let Some(ending) = trial.follow(&mut operator, &document) else { break };
-            if let (Evidence::Missing { node }, 0, false) = (evidence, round, operator.is_cluster_whole()) {
-                trial.continue_without(before.clone(), node);
+            let ending = trial.follow(&mut operator, &document).unwrap_or(Ending::AskedForEvidence);
+            if operator.is_cluster_whole() {
+                break;
             }
-            let recommended = document.plan.and_then(|plan| plan.steps.last()?.recommended.clone());
-            let has_changed = operator.actions[before.actions.len()..].iter().any(|action| action.is_change());
-            match ending {
-                Ending::AskedForDecision if recommended.is_some() && choices.keep.is_none() => {
-                    (choices.keep, operator.has_chosen) = (recommended, true);
-                }
+            if let (Evidence::Missing { node }, None) = (evidence, &choices.keep) {
+                trial.continue_without(before, node);
+            }
+            if ending == Ending::AskedForDecision && choices.keep.is_none() {
+                choices.keep = Some(trial.choose(&operator.cluster, &document));
+                operator.has_chosen = true;
+            } else if evidence == Evidence::AllLogs {
+                trial.has_probes = true;
+            } else {
                 // Incomplete evidence would stay so, and could not show what the last plan has done.
-                Ending::AskedForEvidence if has_changed && evidence == Evidence::AllLogs => {}
-                _ => break,
+                break;
             }
         }
-        Outcome { is_repaired: operator.is_cluster_whole(), actions: operator.actions, ..trial.outcome }
+        Outcome { is_repaired: operator.is_cluster_whole(), ..trial.outcome }
+    }
+
+    /// Returns the node to keep: the recommended one, or else the one with the highest seqno.
+    fn choose(&self, cluster: &SimulatedCluster, document: &Document) -> String {
+        let highest = (0..cluster.servers.len()).max_by_key(|&node| cluster.servers[node].data.len());
+        recommended_node(document).cloned().unwrap_or_else(|| SimulatedCluster::name(highest.unwrap_or_default()))
     }
 
     fn continue_without(&mut self, mut operator: Operator, node: usize) {
@@ -79,6 +89,9 @@ impl Trial<'_> {
         for (name, text) in self.history.logs(cluster, self.evidence) {
             session.feed(&name, text.as_bytes());
         }
+        if self.has_probes {
+            session.node_files.observations.extend((0..cluster.servers.len()).filter_map(|node| probe(cluster, node)));
+        }
         let mut inputs = session.finish();
         (inputs.choices, inputs.options.without) = (choices.clone(), choices.without.clone());
         let document = inputs.document(&scanner().table, inputs.host_env());
@@ -90,6 +103,9 @@ impl Trial<'_> {
     /// Follows the runbook, and on copies of the cluster also FIX alone and the runbook with links that stay broken.
     /// Returns `None` if there is no plan.
     fn follow(&mut self, operator: &mut Operator, document: &Document) -> Option<Ending> {
+        if !operator.has_chosen {
+            operator.note_recommendation(recommended_node(document));
+        }
         let (mut reader_of_fix, mut without_links) = (operator.clone(), operator.clone());
         let has_continuation = document.plan.as_ref().is_some_and(|plan| !plan.continuation.is_empty());
         document.fix.iter().for_each(|fix| reader_of_fix.follow_outline(fix, has_continuation));
@@ -111,6 +127,36 @@ impl Trial<'_> {
     }
 }
 
+fn recommended_node(document: &Document) -> Option<&String> {
+    document.plan.as_ref()?.steps.last()?.recommended.as_ref()
+}
+
+/// Returns what a process list or a status query shows about a node. A server that waits answers no query.
+fn probe(cluster: &SimulatedCluster, node: usize) -> Option<LiveObservation> {
+    let status = |state| {
+        LiveFact::Status(StatusReport {
+            state,
+            seqno: Some(cluster.servers[node].data.len() as i64),
+            state_uuid: Some(CLUSTER_UUID.to_owned()),
+            is_inconsistent: false,
+            is_desync_on: Some(false),
+            member_id: None,
+            cluster_size: None,
+            member_addresses: Vec::new(),
+            view_count: None,
+            follows_logs: true,
+            is_committing: false,
+        })
+    };
+    let fact = match cluster.state(node) {
+        ServerState::Down => LiveFact::NotRunning,
+        ServerState::Waiting => return None,
+        ServerState::NonPrimary => status(OperationalState::NonPrimary),
+        ServerState::Synced => status(OperationalState::Synced),
+    };
+    Some(LiveObservation { node: SimulatedCluster::name(node), fact, citation: None })
+}
+
 /// Runs the trials on all processors, and returns the outcome of each. Panics if one does harm.
 fn run_without_harm(mut trials: Vec<(History, Evidence)>) -> Vec<(History, Evidence, Outcome)> {
     let selection = env::var("GALERA_RCA_HISTORY").ok();
@@ -128,10 +174,13 @@ fn run_without_harm(mut trials: Vec<(History, Evidence)>) -> Vec<(History, Evide
         }
     });
     let (outcomes, mut failures) = (outcomes.into_inner().expect("no panic"), Vec::new());
-    for (history, evidence, Outcome { harms, transcript, .. }) in &outcomes {
-        let report = format!("{history}; {evidence:?}: {harms:?}\n{transcript}");
+    for (history, evidence, Outcome { harms, transcript, is_repaired, .. }) in &outcomes {
+        let report = format!("{history}; {evidence:?}; repaired: {is_repaired}; {harms:?}\n{transcript}");
         if selection.is_some() {
             println!("{report}");
+            for (name, text) in history.logs(&history.cluster(), Evidence::AllLogs) {
+                fs::write(Path::new(env!("CARGO_TARGET_TMPDIR")).join(name), text).expect("written");
+            }
         }
         failures.extend((!harms.is_empty()).then_some(report));
     }
@@ -148,16 +197,8 @@ fn run_without_harm(mut trials: Vec<(History, Evidence)>) -> Vec<(History, Evide
 fn plans_from_all_logs_do_no_harm_and_repair_the_cluster() {
     let outcomes = run_without_harm(History::all(4).into_iter().map(|history| (history, Evidence::AllLogs)).collect());
     let unrepaired = outcomes.iter().filter(|(.., outcome)| !outcome.is_repaired);
-    let mut unrepaired = BTreeSet::from_iter(unrepaired.map(|(history, ..)| history.to_string()));
-    unrepaired.retain(|history| !UNREPAIRED.lines().any(|known| known == history));
-    assert!(unrepaired.is_empty(), "no longer repaired:\n{}", Vec::from_iter(unrepaired).join("\n"));
-    for action in [Action::Start, Action::Restart, Action::Bootstrap, Action::ForcePrimary, Action::MoveDataAside] {
-        let is_used = |outcome: &Outcome| outcome.is_repaired && outcome.actions.contains(&action);
-        assert!(
-            outcomes.iter().any(|(.., outcome)| is_used(outcome)) || action == Action::Restart,
-            "no plan has {action:?}"
-        );
-    }
+    let reports = Vec::from_iter(unrepaired.map(|(history, _, outcome)| format!("{history}\n{}", outcome.transcript)));
+    assert!(reports.is_empty(), "{} histories are not repaired:\n{}", reports.len(), reports.join("\n"));
 }
 
 #[test]

@@ -29,8 +29,8 @@ use crate::bootstrap::BootstrapCandidate;
 use crate::bootstrap::decision::BootstrapDecision;
 use crate::host::{Host, ServerOptions};
 use crate::state::{
-    ClusterState, Condition, EvidenceGap, LastService, LastTransfer, Node, OperatorChoices, Origin, Position, Side,
-    UniqueData,
+    ClusterState, Condition, EvidenceGap, KeepBasis, LastService, LastTransfer, Node, OperatorChoices, Origin,
+    Position, Side, UniqueData,
 };
 
 /// What the state depends on besides the model. Node names are not escaped.
@@ -70,7 +70,7 @@ impl ClusterState {
         state.state_uuid = position.map(|gtid| gtid.uuid.to_string());
         state.parted_at = parting_time(model, &unique);
         if let Some(kept) = state.kept_node().map(|node| node.name.clone()) {
-            state.keep(&kept);
+            state.keep(&kept, state.keep_basis);
         }
 
         state.add_gaps(model, sources);
@@ -108,7 +108,7 @@ impl ClusterState {
             self.gaps.extend(stale.iter().map(|node| EvidenceGap::StaleLog { node: node.clone() }));
         }
         for node in self.nodes.iter_mut().filter(|node| stale.contains(&node.name) && !node.condition.is_member()) {
-            node.host = None;
+            (node.host, node.departure_seqno) = (None, None);
             // The peers have seen it leave, which does not show whether its server still runs.
             if node.condition == Condition::Detached {
                 node.condition = Condition::Unreachable;
@@ -146,7 +146,7 @@ impl ClusterState {
         let may_be_one = model.may_be_one_cluster(groups);
         if may_be_one && self.choices.keep.is_none() {
             self.choices.keep = model.only_side_with_data(groups).map(|node| sanitize(node.name));
-            self.is_keep_inferred = self.choices.keep.is_some();
+            self.keep_basis = KeepBasis::Inferred;
         }
         let members = Vec::from_iter(model.members_of_original_cluster(groups).iter().map(|node| sanitize(node.name)));
         let is_intact = may_be_one && members.iter().all(|name| !unique.contains_key(name));
@@ -281,7 +281,6 @@ impl NodeReader<'_> {
             name: sanitize(history.name),
             unique,
             last_transfer: self.last_transfer(history.name),
-            was_dropped: self.model.was_dropped_without_log(history),
             was_seen_without_quorum: !present.has_own_evidence
                 && (present.last_state == Some(OperationalState::NonPrimary)
                     || (present.state == OperationalState::Unreachable && history.is_serving())),
@@ -332,11 +331,6 @@ impl NodeReader<'_> {
                     self.model.saved_positions().iter().any(|saved| saved.node == history.name && saved.is_marked_safe)
                 }
             };
-            node.has_partial_log = history.log.is_none()
-                || self.model.begins_after_departure(history)
-                || self
-                    .data_history(history)
-                    .is_some_and(|data| data.lacks_log_of(history.name) && !data.is_contained(history.name));
             node.lacks_state_file = self.model.has_lost_state_file(history)
                 || (self.model.is_before_first_bootstrap() && !node.has_nil_state_uuid);
             // A start that no log shows can have found no primary component either, if no node is serving.
@@ -375,6 +369,9 @@ impl NodeReader<'_> {
         if is_unproven && node.is_host_unreachable && !has_observer {
             node.condition = Condition::Unreachable;
         }
+        if !node.condition.is_member() && !node.has_current_evidence() {
+            node.departure_seqno = self.model.departure_seqno(history);
+        }
         let is_desync_on = history.live.status().and_then(|status| status.is_desync_on);
         let is_idle_donor = || present.state == OperationalState::Donor && !self.is_donating(history.name);
         node.is_desynced = node.condition.is_member() && is_desync_on.unwrap_or_else(is_idle_donor);
@@ -401,15 +398,18 @@ impl NodeReader<'_> {
             return Position::Unknown;
         }
         let saved = self.model.saved_positions().iter().find(|saved| saved.node == node.name);
-        match saved.map(|saved| saved.gtid.seqno) {
+        // While a node is serving, the stopped ones are no candidates for a bootstrap.
+        let data = self.data_history(node).and_then(|data| data.node(node.name));
+        let has_ended = candidate.is_none() && node.present_state().is_some_and(OperationalState::has_ended);
+        let exact = data.and_then(|data| data.exact_seqno()).filter(|_| has_ended);
+        match saved.map(|saved| saved.gtid.seqno).filter(|seqno| *seqno >= 0).or(exact) {
             Some(seqno @ 0..) => Position::Current(seqno),
             _ => {
                 let logged = log.facts.get(LogFact::Seqno).and_then(|seqno| seqno.parse().ok());
                 // A server that waits for its peers logs seqno 0, whatever position it has recovered.
                 let recovered = candidate.and_then(|candidate| Some(candidate.position.as_ref()?.seqno));
                 let reached = candidate.filter(|_| self.model.awaits_primary(node)).and_then(|known| known.at_least);
-                let seen =
-                    self.data_history(node).and_then(|data| Some(data.node(node.name)?.position.as_ref()?.seqno));
+                let seen = data.and_then(|data| Some(data.position.as_ref()?.seqno));
                 logged
                     .max(recovered.or(reached))
                     .max(seen.filter(|_| node.live.is_not_running()))

@@ -1,5 +1,6 @@
 //! Decides which steps a cluster needs, and in which order.
 
+mod choice;
 mod manual_bootstrap;
 mod obstacles;
 mod platform;
@@ -17,7 +18,7 @@ use galera_rca_text::prose::capitalized;
 
 use super::fault::{Basis, Check, Fault, RemedyStep, Requirement};
 use super::state::{
-    ClusterState, Condition, LastService, LastTransfer, Node, Origin, Position, Side, Suspicion, UniqueData,
+    ClusterState, Condition, KeepBasis, LastService, LastTransfer, Node, Origin, Position, Side, Suspicion, UniqueData,
 };
 use super::steps::{Steps, list};
 use super::{Action, FixOutline, NodeRole, Outline, Plan, Precondition, Repairs, Step, placeholders, safety};
@@ -59,15 +60,15 @@ fn continue_with_recommendation(first: &mut Plan, observed: &ClusterState, repai
     };
     let Some(kept) = decision.recommended.clone() else { return };
     let (mut observed, mut repairs) = (observed.clone(), repairs.clone());
-    observed.keep(&kept);
-    repairs.state.keep(&kept);
-    let before_steps = observed.clone();
-    for node in observed.nodes.iter_mut().chain(&mut repairs.state.nodes) {
+    observed.keep(&kept, KeepBasis::Recommended);
+    repairs.state.keep(&kept, KeepBasis::Recommended);
+    let before_steps = repairs.state.clone();
+    for node in &mut repairs.state.nodes {
         if earlier.iter().any(|step| step.action == Action::Stop && step.nodes.contains(&node.name)) {
             node.condition = Condition::Down;
         }
     }
-    let Some(next) = plan(&observed, &repairs).filter(|next| next.obstacles.is_empty()) else { return };
+    let Some(next) = draft_plan(&repairs).filter(|next| next.obstacles.is_empty()) else { return };
     let is_done = |step: &Step| {
         let is_same = |done: &Step| (done.action, &done.nodes, &done.run) == (step.action, &step.nodes, &step.run);
         let is_dump = |done: &Step| done.action == Action::Dump && done.nodes == step.nodes;
@@ -80,11 +81,12 @@ fn continue_with_recommendation(first: &mut Plan, observed: &ClusterState, repai
         }
     };
     let mut continuation = vec![Steps::introduce_kept_data(&kept)];
-    for mut step in next.steps.into_iter().filter(|step| !is_done(step)) {
-        step.branches.retain(|branch| !branch.is_default);
+    for step in next.steps.into_iter().filter(|step| !is_done(step)) {
         continuation.push(Step { stage: step.stage.max(RunbookStage::Rejoin), ..step });
     }
-    match safety::check(&before_steps, &[earlier, &continuation[..]].concat()) {
+    let earlier = [earlier, std::slice::from_ref(decision)].concat();
+    let continuation = finish(&before_steps, &earlier, continuation);
+    match safety::check(&observed, &[&earlier[..], &continuation].concat()) {
         Ok(()) => (decision.offers_continuation, first.continuation) = (true, continuation),
         Err(violation) => tracing::debug!("plan: the continuation for {kept} is not safe: {}", violation.missing),
     }
@@ -92,6 +94,20 @@ fn continue_with_recommendation(first: &mut Plan, observed: &ClusterState, repai
 
 /// Returns the plan as it is before the safety check. It must not be printed.
 pub fn unchecked_plan(repairs: &Repairs) -> Option<Plan> {
+    let draft = draft_plan(repairs)?;
+    let steps = finish(&repairs.state, &[], draft.steps);
+    let offer = steps.iter().position(|step| step.offers_continuation).unwrap_or_default();
+    let continuation = finish(&repairs.state, &steps[..offer], draft.continuation);
+    Some(Plan { steps, continuation, ..draft })
+}
+
+/// Adds to `planned`, which follows the steps `earlier`, the safeguards and the temporary pods that it needs.
+fn finish(state: &ClusterState, earlier: &[Step], planned: Vec<Step>) -> Vec<Step> {
+    Steps::new(state).with_open_volumes(safety::with_safeguards(state, earlier, planned))
+}
+
+/// Returns the plan without the steps that [`finish`] adds.
+fn draft_plan(repairs: &Repairs) -> Option<Plan> {
     let Repairs { state, faults, prevention, .. } = repairs;
     if faults.is_empty() && !state.nodes.iter().any(must_rejoin) && !state.arbitrators.iter().any(is_absent) {
         return None;
@@ -156,10 +172,7 @@ pub fn unchecked_plan(repairs: &Repairs) -> Option<Plan> {
         Situation::Undecided => "Decide which data to keep",
         _ => "Restore the primary component",
     };
-    let complete = |planned| {
-        let planned = tls::repair_together(repairs, obstacles::remove_before_starts(repairs, planned));
-        planner.steps.with_open_volumes(planned)
-    };
+    let complete = |planned| tls::repair_together(repairs, obstacles::remove_before_starts(repairs, planned));
     let workplace = planner.steps.describe_workplace().or_else(|| describe_unnamed_nodes(&planner.planned));
     let steps = complete(planner.planned);
     Some(Plan {
@@ -190,7 +203,7 @@ fn decide_on_data(state: &ClusterState) -> Vec<Node> {
             node.unique = Some(UniqueData::contested(origin, Side::Suspected(index)));
         }
         // Each start in a loop uses seqnos, so a lower position does not show that the looping node has all data.
-        let may_be_ahead = node.host.is_none() && !node.was_dropped && !node.is_in_bootstrap_loop;
+        let may_be_ahead = node.host.is_none() && !node.was_dropped() && !node.is_in_bootstrap_loop;
         if may_be_ahead && state.has_bootstrap_loop() {
             let origin = Origin::History { reason: Reason::AheadOfBootstrap, is_likely: false };
             node.unique.get_or_insert(UniqueData {
@@ -242,6 +255,10 @@ fn must_rejoin(node: &Node) -> bool {
 
 fn is_absent(node: &Node) -> bool {
     matches!(node.condition, Condition::Down | Condition::Unreachable)
+}
+
+fn needs_start(arbitrator: &Node) -> bool {
+    is_absent(arbitrator) || (arbitrator.has_missed_death && arbitrator.condition != Condition::Member)
 }
 
 /// Returns whether a member must stop taking writes while a person chooses between two histories. Every further write
@@ -371,7 +388,7 @@ impl Situation {
 /// Returns whether a minority of the nodes has no evidence, but had left before all others went down. The cluster is then
 /// down unless somebody has bootstrapped one of them, which the plan checks. No node is chosen without their positions.
 fn has_stopped_after_unseen_nodes(state: &ClusterState, nodes: &[Node]) -> bool {
-    let (unseen, seen): (Vec<&Node>, Vec<&Node>) = nodes.iter().partition(|node| node.was_dropped);
+    let (unseen, seen): (Vec<&Node>, Vec<&Node>) = nodes.iter().partition(|node| node.was_dropped());
     let is_out = |node: &&Node| {
         !node.is_host_unreachable && (node.condition == Condition::Down || (node.awaits_primary && !node.is_waiting()))
     };
@@ -538,12 +555,6 @@ impl Planner<'_> {
                 && !is_left_to_platform
         };
         let looping: Vec<Node> = self.select(|node| is_looping(node) && !self.has_planned(Action::Stop, node));
-        // Somebody may have repaired and bootstrapped one of them since the evidence was gathered.
-        if matches!(self.situation, Situation::Stopped | Situation::HostsMissing | Situation::EvidenceMissing) {
-            for node in &looping {
-                self.push(Step { stage: RunbookStage::Isolate, ..steps.check_not_primary(node) });
-            }
-        }
         for node in looping {
             let reason = ", so that no further start fails during the repair";
             let mut step = steps.stop_starting(&node, RunbookStage::Isolate, reason);
@@ -577,9 +588,7 @@ impl Planner<'_> {
         };
         let nodes = self.select(is_left_behind);
         for node in &nodes {
-            let check =
-                self.steps.check_not_primary(node).outlined("Continue only if no server on {nodes} is Primary.");
-            self.push(Step { stage: RunbookStage::Isolate, ..check });
+            self.push(Step { stage: RunbookStage::Isolate, ..self.steps.check_not_primary(node) });
         }
         for node in nodes {
             let absent = Node { condition: Condition::Unreachable, ..node };
@@ -640,22 +649,6 @@ impl Planner<'_> {
             || (is_on_first && first.runs.failed_starts > 0)
             // Its checks show that the cluster is down.
             || fault.basis == Basis::Effect
-    }
-
-    /// Returns one node for each set of data that a person may choose: one that runs, or else the most advanced one.
-    fn sides(&self) -> Vec<Node> {
-        let is_candidate =
-            |node: &Node| node.is_contested() || (is_trusted(node) && node.condition != Condition::Unknown);
-        let preference = |node: &Node| (node.condition.is_member(), node.condition.accepts_connections(), node.seqno());
-        let mut sides: Vec<Node> = Vec::new();
-        for node in self.select(is_candidate) {
-            match sides.iter_mut().find(|known| known.side() == node.side()) {
-                Some(known) if preference(&node) > preference(known) => *known = node,
-                Some(_) => {}
-                None => sides.push(node),
-            }
-        }
-        sides
     }
 
     /// Returns the node on which the plan checks that the cluster is running.
@@ -968,71 +961,11 @@ impl Planner<'_> {
         }
     }
 
-    /// Ends the plan with the choice between the saved sides.
-    fn ask_which_data(&mut self) -> ControlFlow<()> {
-        let contested = names(&self.select(Node::is_contested));
-        if contested.is_empty() {
-            return self.ask_for_source("No member has data that is known to be right.");
-        }
-        let compare = self.compare_sides();
-        let mut obstacle = format!("Only you can decide whether to keep the data on {}.", list(&contested));
-        if !compare.is_empty() {
-            obstacle.push_str(" If you already know, as after a restore, skip the steps that dump and compare data.");
-        }
-        self.obstacles.push(obstacle);
-        let sides = self.sides();
-        let mut choice = self.steps.choose_data(&sides);
-        let complete =
-            self.faults.iter().filter_map(|fault| fault.difference.as_ref()).flat_map(|known| &known.complete);
-        if let Some(best) = complete.into_iter().find_map(|name| sides.iter().find(|side| side.name == *name)) {
-            choice = self.steps.recommend(choice, best, &contested);
-        } else if let Some(usual) = self.usual_choice(&sides) {
-            choice = self.steps.suggest(choice, usual, &sides);
-        } else if let Some(ahead) = self.side_ahead_of_only_member(&sides) {
-            // The summary of the choice already says when to keep it.
-            choice.recommended = Some(ahead.name.clone());
-        }
-        // Such a node serves no clients, and would rejoin by itself if the network recovered in the meantime.
-        self.stop_diverged_nodes(RunbookStage::Rejoin, |condition| condition == Condition::NonPrimary);
-        compare.into_iter().chain([choice]).for_each(|step| self.push(step));
-        Break(())
-    }
-
-    /// Returns the side that people keep unless they know better: the cluster's own, if all others have failed to apply one
-    /// of its write-sets, are second components that have ended or have one bootstrapped node, or have fewer writes of their own.
-    /// Among nodes without a position, it is any.
-    fn usual_choice<'s>(&self, sides: &'s [Node]) -> Option<&'s Node> {
-        if sides.iter().all(|side| side.reason() == Some(Reason::NoPosition)) {
-            return sides.iter().find(|side| side.host.is_some() && sides.len() > 1);
-        }
-        let own = sides.iter().find(|side| side.unique.is_none())?;
-        let has_ended = |side: &Node| match side.reason() {
-            Some(Reason::LostVote { .. }) => !side.has_outvoted_write,
-            Some(Reason::AheadOfBootstrap) => side.has_fewer_own_writes,
-            Some(Reason::OtherComponent) if side.condition == Condition::Detached => own.condition.is_member(),
-            Some(Reason::OtherComponent) => own.condition == Condition::Member,
-            _ => false,
-        };
-        let has_split_off_alone = |side: &Node| {
-            was_bootstrapped_beside(side, own, self.state)
-                && self.nodes.iter().all(|node| node.name == side.name || node.side() != side.side())
-        };
-        let mut others = sides.iter().filter(|side| side.name != own.name);
-        others.all(|side| (has_ended(side) && !side.condition.is_member()) || has_split_off_alone(side)).then_some(own)
-    }
-
-    /// Returns the side that is out of service with newer data, if the only other side is one node that was bootstrapped.
-    fn side_ahead_of_only_member<'s>(&self, sides: &'s [Node]) -> Option<&'s Node> {
-        let is_ahead = |side: &&Node| side.reason() == Some(Reason::AheadOfBootstrap) && !side.condition.is_member();
-        let ahead = sides.iter().find(is_ahead).filter(|_| sides.len() == 2 && self.donors().len() == 1)?;
-        // Once the member has passed that position, its own writes may matter more.
-        sides.iter().all(|side| side.seqno() <= ahead.seqno()).then_some(ahead)
-    }
-
     /// Ends the plan because no node is known to have usable data.
     fn ask_for_source(&mut self, obstacle: &str) -> ControlFlow<()> {
         self.obstacles.push(obstacle.to_owned());
-        self.push(self.steps.choose_source(self.most_advanced_stopped_node().as_ref()));
+        let is_best = |best: &Node| !self.nodes.iter().any(|node| !node.is_damaged() && node.may_be_ahead_of(best));
+        self.push(self.steps.choose_source(self.most_advanced_stopped_node().filter(is_best).as_ref()));
         Break(())
     }
 
@@ -1086,12 +1019,6 @@ impl Planner<'_> {
                 self.push(steps.check_stopped(&node, role));
             }
         }
-        // A server that is starting accepts no queries, but one that waits for quorum may have obtained it since.
-        let may_have_recovered =
-            |node: &&Node| (node.condition != Condition::Joining || node.awaits_primary) && !node.is_observed;
-        for node in running.iter().filter(may_have_recovered).filter(|_| state.choices.keep.is_none()) {
-            self.push(steps.check_not_primary(node));
-        }
         for node in &running {
             let stop = if node.condition == Condition::Joining { Steps::stop_starting } else { Steps::stop };
             self.push(stop(steps, node, RunbookStage::Rejoin, ", because the cluster must be bootstrapped"));
@@ -1109,16 +1036,22 @@ impl Planner<'_> {
             self.push(steps.choose_without_older_data(restored, Some(&chosen)));
             return Break(());
         }
-        for arbitrator in self.arbitrators.clone().iter().filter(|node| node.condition != Condition::Down) {
-            self.push(steps.stop_arbitrator(arbitrator));
-        }
+        self.stop_arbitrators();
         // Each attempt of a manager to bootstrap the chosen node moves it further ahead, which does not change the choice.
         let is_in_bootstrap_loop = |node: &Node| {
             node.name == chosen.name
                 && (node.is_in_bootstrap_loop || (node.runs.has_tried_bootstrap && node.is_refused_by_supervisor))
         };
+        let (mut unplaced, is_chosen) = (Vec::new(), state.is_keep_chosen());
         for node in state.nodes.iter().filter(|node| !is_in_bootstrap_loop(node)) {
-            steps.check_position(node).into_iter().for_each(|step| self.push(step));
+            match steps.check_position(node) {
+                Some(check) => self.push(check),
+                None => unplaced.extend((!is_chosen && !node.is_marked_safe && is_trusted(node)).then_some(node)),
+            }
+        }
+        // Their peers have shown that they left earlier, which says nothing about a bootstrap after the collection.
+        for node in unplaced.into_iter().filter(|node| node.is_collected && !node.is_new && !node.lacks_state_file) {
+            self.push(steps.check_never_bootstrapped(node));
         }
         let is_proven = state.bootstrap.as_ref() == Some(&chosen.name);
         if chosen.has_nil_state_uuid && is_proven && matches!(chosen.position, Position::Recovered(_)) {
@@ -1162,19 +1095,25 @@ impl Planner<'_> {
             });
             return Break(());
         }
-        // The log of a node that has none among the inputs may already show its position.
-        let mut in_files = Vec::new();
-        for node in unproven {
-            if node.host.is_some() || self.state.platforms.contains_key(&node.name) {
-                self.push(steps.recover_position(&node));
-                // `collect` finds the result on a host, but not that of a temporary container.
-                in_files.extend((!steps.shell(&node.name).is_host()).then_some(node));
-            }
-        }
+        let in_files = self.recover_positions(&unproven);
         self.ask_for_positions(match &names(&self.select(|node| node.is_host_unreachable))[..] {
             [] => steps.collect_positions(&in_files),
             hosts => steps.await_hosts(hosts, &in_files),
         })
+    }
+
+    /// Recovers the positions of the stopped ones among `nodes`, and returns those whose positions are then in files.
+    fn recover_positions(&mut self, nodes: &[Node]) -> Vec<Node> {
+        let mut in_files = Vec::new();
+        for node in nodes.iter().filter(|node| node.condition == Condition::Down) {
+            // The log of a node that has none among the inputs may already show its position.
+            if node.host.is_some() || self.state.platforms.contains_key(&node.name) {
+                self.push(self.steps.recover_position(node));
+                // `collect` finds the result on a host, but not that of a temporary container.
+                in_files.extend((!self.steps.shell(&node.name).is_host()).then(|| node.clone()));
+            }
+        }
+        in_files
     }
 
     /// Returns whether some nodes have another state UUID than `best`, and nothing was written under any of those.
@@ -1199,7 +1138,10 @@ impl Planner<'_> {
             let reason = if node.condition.is_member() { ", so that it cannot become a donor" } else { "" };
             self.push(stop(steps, &node, RunbookStage::Rejoin, reason));
         }
-        if state.choices.keep.is_some() && !state.is_keep_inferred && self.situation != Situation::Stopped {
+        if state.choices.keep.is_some()
+            && state.keep_basis != KeepBasis::Inferred
+            && self.situation != Situation::Stopped
+        {
             let was_read_only = |node: &&Node| stops_writes_for_choice(node, state);
             for node in state.nodes.iter().filter(was_read_only) {
                 if self.donors().contains(&node.name) {
@@ -1210,6 +1152,10 @@ impl Planner<'_> {
         for fix in std::mem::take(&mut self.online_fixes) {
             let member = Vec::from_iter(self.donors().into_iter().take(1));
             self.push(fix.on(NodeRole::Member, &member));
+        }
+        // A joiner that garbd refuses can cost the members their quorum.
+        for arbitrator in self.arbitrators.clone().iter().filter(|node| node.needs.restart && !needs_start(node)) {
+            self.push(steps.restart_arbitrator(arbitrator));
         }
         self.clean_up_after_transfers();
         let untrusted = self.select(|node| !is_trusted(node));
@@ -1366,12 +1312,15 @@ impl Planner<'_> {
         for fix in std::mem::take(&mut self.arbitrator_fixes) {
             self.push(fix);
         }
-        for arbitrator in self.arbitrators.clone() {
-            if is_absent(&arbitrator) || (arbitrator.has_missed_death && arbitrator.condition != Condition::Member) {
-                self.push(self.steps.start_arbitrator(&arbitrator, ""));
-            } else if arbitrator.needs.restart {
-                self.push(self.steps.restart_arbitrator(&arbitrator));
-            }
+        for arbitrator in self.arbitrators.clone().iter().filter(|node| needs_start(node)) {
+            self.push(self.steps.start_arbitrator(arbitrator, ""));
+        }
+    }
+
+    /// Stops the arbitrators before a bootstrap. One that keeps running could stay in the old primary component.
+    fn stop_arbitrators(&mut self) {
+        for arbitrator in self.arbitrators.clone().iter().filter(|node| node.condition != Condition::Down) {
+            self.push(self.steps.stop_arbitrator(arbitrator));
         }
     }
 
@@ -1519,7 +1468,7 @@ fn has_final_position(node: &Node) -> bool {
 }
 
 /// Appends a step, or adds its nodes to the last one if that is the same step.
-fn append(steps: &mut Vec<Step>, step: Step) {
+pub(crate) fn append(steps: &mut Vec<Step>, step: Step) {
     if !steps.last_mut().is_some_and(|last| last.absorb(&step)) {
         steps.push(step);
     }

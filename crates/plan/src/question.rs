@@ -7,7 +7,7 @@ use galera_rca_text::fill::CommandValues;
 use galera_rca_text::quote::shell_word;
 
 use crate::shell::Shell;
-use crate::{Postcondition, Step};
+use crate::{Action, Outline, Postcondition, Step};
 
 const STATUS_QUERY: &str =
     "SHOW STATUS WHERE Variable_name IN ('wsrep_cluster_status','wsrep_local_state_comment','wsrep_cluster_size')";
@@ -49,10 +49,26 @@ impl Question {
     fn operation(&self) -> Option<Operation> {
         match self {
             Self::IsSynced | Self::IsNotPrimary | Self::IsNonPrimary { .. } | Self::IsStopped => None,
-            Self::HasNotRunAlone => Some(Operation::RequireNotLastMember),
+            Self::HasNotRunAlone => Some(Operation::RequireNotAlone),
             Self::IsAtSavedSeqno { .. } => Some(Operation::PrintSavedSeqno),
             Self::HasPosition | Self::IsNotAheadOf(_) | Self::IsAtRecoveredPosition(_) => {
                 Some(Operation::PrintRecoveredPosition)
+            }
+        }
+    }
+
+    /// Returns the sentence with which FIX asks the question, in which `{nodes}` stands for the nodes.
+    fn outline(&self) -> &'static str {
+        match self {
+            Self::IsSynced => "Check that {nodes} is Primary.",
+            Self::IsNotPrimary => "Check that no server is Primary on {nodes}.",
+            Self::IsNonPrimary { .. } => "Check that the status is still non-Primary on {nodes}.",
+            Self::IsStopped => "Check that no server is running on {nodes}.",
+            Self::HasNotRunAlone => "Check that grastate.dat has safe_to_bootstrap: 0 on {nodes}.",
+            Self::HasPosition => "Recover the last committed position of {nodes}.",
+            Self::IsNotAheadOf(_) => "Check that no newer data is on {nodes}.",
+            Self::IsAtRecoveredPosition(_) | Self::IsAtSavedSeqno { .. } => {
+                "Check that the position has not moved on {nodes}."
             }
         }
     }
@@ -114,8 +130,12 @@ impl Question {
 }
 
 impl Step {
-    /// Makes the step succeed only if the answer to `question` is yes, on the node that `shell` is for.
+    /// Makes the step succeed only if the answer to `question` is yes, on the node that `shell` is for. An inspection
+    /// of that kind protects a later step, so FIX shows it.
     pub(crate) fn asking(mut self, shell: &Shell, question: Question) -> Self {
+        if self.action == Action::Inspect && self.outline == Outline::Omitted {
+            self.outline = Outline::Phrase(question.outline());
+        }
         if let Some(operation) = question.operation() {
             self.needs_open_volume |= shell.host.platform.needs_open_volume(operation);
             self.runs_recovery |= operation == Operation::PrintRecoveredPosition;

@@ -6,7 +6,7 @@ use galera_rca_rules::schema::{FollowUp, RemedyKind, Risk};
 
 use crate::NodeRole;
 use crate::fault::{Basis, DataDifference, Fault, RemedyStep, Start};
-use crate::state::{ClusterState, Condition, LastService, LastTransfer, Node, Suspicion};
+use crate::state::{ClusterState, Condition, KeepBasis, LastService, LastTransfer, Node, Suspicion};
 
 /// The input of the planner: the faults to repair, and the cluster as they qualify it.
 #[derive(Clone, Debug, Default)]
@@ -92,8 +92,9 @@ impl Repairs {
             fault.remedies.retain(|remedy| !asks_for_choice(remedy));
         }
         // The files of the hosts show which setting, if any, has caused the second bootstrap, so no guess is needed.
-        let is_second_bootstrap =
-            self.state.is_keep_inferred && fault.remedies.iter().any(|remedy| remedy.kind == RemedyKind::Discard);
+        let is_second_bootstrap = self.state.choices.keep.is_some()
+            && self.state.keep_basis == KeepBasis::Inferred
+            && fault.remedies.iter().any(|remedy| remedy.kind == RemedyKind::Discard);
         if is_second_bootstrap && self.state.nodes.iter().all(|node| node.unit.is_some()) {
             fault.remedies.retain(|remedy| remedy.kind != RemedyKind::Fix || remedy.repair.is_some());
         }

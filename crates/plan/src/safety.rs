@@ -2,20 +2,25 @@
 //! cannot cost data.
 //!
 //! The check plays the steps and their branches through. It reads only what the model says about each node, the gaps in
-//! the evidence and the operator's choices, and it knows nothing about rules or faults. It enforces five rules:
+//! the evidence and the operator's choices, and it knows nothing about rules or faults. It enforces six rules:
 //!
 //! 1. Every start can end in an SST, so a node that may have writes that the cluster lacks starts only after its data
 //!    has been moved aside, or copied, verified and deleted. This includes an excluded pod that scaling creates. A repair can reconnect such a node too, so it is stopped first.
-//! 2. The members of the main primary component keep their data and their quorum, unless `--keep` decides otherwise. A
+//! 2. The members of the main primary component keep their data and their quorum, unless the operator has chosen with `--keep`. A
 //!    presumed member may be stopped after a check that it is not Primary. A plan has one source of the right data.
 //! 3. Where two sets of data compete, nothing is started or replaced until a person has chosen one.
 //! 4. A step that changes something needs current evidence from one cluster.
 //! 5. A node whose command or option files make every start a bootstrap starts only after that setting is removed.
+//! 6. What the evidence does not show is not harmless. A step needs the safeguards that [`safeguards`] describes.
+
+mod safeguards;
 
 use galera_rca_rules::schema::Risk;
 
+pub(crate) use self::safeguards::with_safeguards;
+use self::safeguards::{Doubts, SimulatedArbitrator};
 use super::shell::Shell;
-use super::state::{ClusterState, Condition, EvidenceGap, Node};
+use super::state::{ClusterState, Condition, EvidenceGap, KeepBasis, Node};
 use super::steps::list;
 use super::{Action, NodeRole, Plan, Precondition, Question, Step};
 
@@ -71,7 +76,7 @@ struct SimulatedNode<'a> {
     condition: Condition,
     /// Its data directory may contain writes that the source of the right data lacks.
     has_unique_writes: bool,
-    /// The operator has chosen its data.
+    /// Its data is the one to keep.
     is_kept: bool,
     /// The operator has given it up.
     is_excluded: bool,
@@ -82,6 +87,7 @@ struct SimulatedNode<'a> {
     copy: DataCopy,
     /// Its next start forms a new cluster.
     has_bootstrap_setting: bool,
+    doubts: Doubts,
 }
 
 /// What the steps so far have done to keep the data of a node.
@@ -106,6 +112,7 @@ impl<'a> SimulatedNode<'a> {
             is_compared: false,
             copy: DataCopy::None,
             has_bootstrap_setting: has_flag || !shell.bootstrap_settings().is_empty(),
+            doubts: Doubts::about(node),
         }
     }
 }
@@ -114,7 +121,10 @@ impl<'a> SimulatedNode<'a> {
 struct Simulation<'a> {
     state: &'a ClusterState,
     nodes: Vec<SimulatedNode<'a>>,
+    arbitrators: Vec<SimulatedArbitrator<'a>>,
     has_bootstrapped: bool,
+    /// Whether it is settled which data is kept. A recommendation does that only after the step in which a person decides.
+    is_decided: bool,
     /// The node that is proven to have all data of the cluster.
     most_advanced: Option<&'a String>,
     /// How many of the next steps a branch may leave out.
@@ -134,7 +144,17 @@ impl<'a> Simulation<'a> {
             nodes.push(SimulatedNode { has_unique_writes, ..SimulatedNode::new(node, state) });
         }
         nodes.extend(excluded_pods.iter().map(|pod| SimulatedNode::new(pod, state)));
-        Self { state, nodes, has_bootstrapped: false, most_advanced: state.bootstrap.as_ref(), optional_steps: 0 }
+        let arbitrators = state.arbitrators.iter().map(SimulatedArbitrator::new).collect();
+        let is_decided = kept.is_some() && state.keep_basis != KeepBasis::Recommended;
+        Self {
+            state,
+            nodes,
+            arbitrators,
+            is_decided,
+            has_bootstrapped: false,
+            most_advanced: state.bootstrap.as_ref(),
+            optional_steps: 0,
+        }
     }
 
     fn play(&mut self, step: &Step) -> Result<(), String> {
@@ -156,49 +176,62 @@ impl<'a> Simulation<'a> {
         if let Some(pod) = self.nodes.iter().find(|node| scales_up && node.is_excluded && node.has_unique_writes) {
             return Err(format!("Scaling up would start {}, and its data has not been saved.", pod.node.name));
         }
+        if let Some(safeguard) = self.missing_safeguard(step) {
+            return Err(safeguard.describe_danger());
+        }
         // A branch is taken instead of the step, or because the step has had no effect.
         for branch in &step.branches {
-            let mut alternative = self.clone();
+            let mut alternative = self.before_branch(step);
             branch.steps.iter().try_for_each(|step| alternative.play(step))?;
         }
         if step.action == Action::Bootstrap && step.nodes.is_empty() {
-            self.bootstrap_highest()?;
+            self.check_bootstrap_of_highest()?;
+        }
+        for node in self.nodes.iter().filter(|node| step.nodes.contains(&node.node.name)) {
+            self.check_step(step, node)?;
+        }
+        self.record(step);
+        Ok(())
+    }
+
+    /// Records the effect of a step that has succeeded.
+    fn record(&mut self, step: &Step) {
+        self.update_doubts(step);
+        self.is_decided |= step.action == Action::Decide && self.state.kept_node().is_some();
+        if step.action == Action::Bootstrap && step.nodes.is_empty() {
+            self.has_bootstrapped = true;
+            self.nodes.iter_mut().for_each(|node| node.has_unique_writes |= !node.is_compared);
         }
         for index in 0..self.nodes.len() {
             if step.nodes.contains(&self.nodes[index].node.name) {
-                self.check_step(step, &self.nodes[index])?;
                 self.apply(step, index);
             }
         }
         let skips = step.branches.iter().map(|branch| branch.skips).max().unwrap_or_default();
         self.optional_steps = self.optional_steps.saturating_sub(1).max(skips);
-        Ok(())
     }
 
-    /// Checks and records the bootstrap of whichever node has shown the highest seqno.
-    fn bootstrap_highest(&mut self) -> Result<(), String> {
+    /// Checks the bootstrap of whichever node has shown the highest seqno.
+    fn check_bootstrap_of_highest(&self) -> Result<(), String> {
         let is_ready = |node: &SimulatedNode<'_>| {
             node.condition == Condition::Down
                 && !node.node.is_contested()
                 && !(node.is_compared && node.has_unique_writes)
         };
-        let is_one_history =
-            !(self.state.has_unseen_members || self.state.may_have_split) && self.state.can_rule_out_second_cluster();
+        let state = self.state;
+        let is_one_history = !(state.has_unseen_members || state.may_have_split || state.has_unexplained_last_member());
         if self.has_bootstrapped || !is_one_history || !self.nodes.iter().all(is_ready) {
             return Err("The highest seqno does not prove which node has all data.".to_owned());
         }
-        self.has_bootstrapped = true;
-        self.nodes.iter_mut().for_each(|node| node.has_unique_writes |= !node.is_compared);
         Ok(())
     }
 
     /// Checks a step on one of its nodes.
     fn check_step(&self, step: &Step, target: &SimulatedNode<'_>) -> Result<(), String> {
         let (name, action) = (&target.node.name, step.action);
-        let is_decided = self.state.kept_node().is_some();
         let starts = matches!(action, Action::Start | Action::Restart);
         let creates_primary = matches!(action, Action::Bootstrap | Action::ForcePrimary);
-        let contested = self.state.nodes.iter().find(|node| node.is_contested()).filter(|_| !is_decided);
+        let contested = self.state.nodes.iter().find(|node| node.is_contested()).filter(|_| !self.is_decided);
 
         if let Some(contested) = contested.filter(|_| starts || creates_primary || action == Action::MoveDataAside) {
             return Err(format!("Nobody has decided whether the data on {} is right.", contested.name));
@@ -232,10 +265,14 @@ impl<'a> Simulation<'a> {
             Action::Restart => is_last_member(),
             _ => false,
         };
-        if target.is_in_main_component && takes_out_of_service && !is_decided {
+        if target.is_in_main_component && takes_out_of_service && !self.state.is_keep_chosen() {
             return Err(format!(
                 "{name} is a member of the primary component, and nothing proves that its data is wrong."
             ));
+        }
+        let stops_server = matches!(action, Action::Stop | Action::Restart);
+        if stops_server && self.may_end_service(step, target) && !self.state.is_keep_chosen() {
+            return Err(format!("{name} may be the last server in service, and nobody has chosen to stop it."));
         }
         if starts && let Some(donor) = self.members().find(|member| member.has_unique_writes) {
             return Err(format!("{} has different data and could become the donor of {name}.", donor.node.name));
@@ -321,10 +358,12 @@ impl<'a> Simulation<'a> {
             }
         }
         let (node, is_certain) = (&mut self.nodes[index], self.optional_steps == 0);
-        node.is_compared |=
-            matches!(step.question, Some(Question::IsNotAheadOf(_) | Question::HasNotRunAlone | Question::HasPosition))
-                && is_certain
-                && node.condition == Condition::Down;
+        let shows_position = match step.question {
+            Some(Question::IsNotAheadOf(_) | Question::HasPosition) => true,
+            Some(Question::HasNotRunAlone) => node.node.was_dropped(),
+            _ => false,
+        };
+        node.is_compared |= shows_position && is_certain && node.condition == Condition::Down;
         match step.action {
             Action::CopyData if is_certain && node.condition == Condition::Down => node.copy = DataCopy::Unverified,
             Action::VerifyCopy if is_certain && node.copy != DataCopy::None => node.copy = DataCopy::Verified,

@@ -51,9 +51,8 @@ pub struct ClusterState {
     /// The reasons why the evidence is not current, or not from one cluster.
     pub gaps: Vec<EvidenceGap>,
     pub choices: OperatorChoices,
-    /// Whether the kept node follows from the evidence, because the other clusters are empty and were bootstrapped by
-    /// mistake. Nobody has then been asked to choose.
-    pub is_keep_inferred: bool,
+    /// Who has named the node in `choices.keep`.
+    pub keep_basis: KeepBasis,
     /// Whether the state comes from `galera-rca compare`.
     pub is_comparison: bool,
 }
@@ -69,6 +68,18 @@ pub struct OperatorChoices {
     pub size: Option<usize>,
     /// The directory in which data is saved. It must have passed [`crate::host::usable_directory`].
     pub save_to: Option<String>,
+}
+
+/// Why a plan keeps the data of one node. Only the choice of an operator suspends a safety rule.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum KeepBasis {
+    /// The operator has named it with `--keep`.
+    #[default]
+    Chosen,
+    /// The plan recommends it, and continues after the step in which a person decides.
+    Recommended,
+    /// The other clusters are empty and were bootstrapped by mistake, so nobody is asked.
+    Inferred,
 }
 
 /// A reason why the evidence does not show the present state of one cluster, so that a plan must not change anything.
@@ -106,9 +117,9 @@ pub struct Node {
     pub has_outvoted_write: bool,
     /// Whether the evidence proves that a running primary component has all of its data.
     pub is_data_in_cluster: bool,
-    /// Whether its log lacks the lines that would relate its data to that of the cluster.
-    pub has_partial_log: bool,
     pub position: Position,
+    /// The seqno at which it left its last known primary component, if it is out of service and was not collected.
+    pub departure_seqno: Option<i64>,
     /// The seqno of its last shutdown, if its files are from an earlier time, as after a restore.
     pub seqno_before_restore: Option<i64>,
     /// Its log begins with its installation, and nothing shows it in a cluster since.
@@ -139,8 +150,6 @@ pub struct Node {
     pub runs: ServerRuns,
     /// Whether its server is starting, and has found no primary component.
     pub awaits_primary: bool,
-    /// Whether it has no log, and was last seen when the primary component continued without it.
-    pub was_dropped: bool,
     /// Whether it has no log, and a peer has last seen it in a component without quorum, or finds its port closed.
     pub was_seen_without_quorum: bool,
     /// Whether it has no log, and no serving node has it in its view or has logged its loss.
@@ -354,9 +363,9 @@ impl ClusterState {
         self.nodes.iter().any(|node| node.is_in_bootstrap_loop)
     }
 
-    /// Records the decision to keep the data of the node `name`. The nodes of other clusters must then join its cluster.
-    pub(crate) fn keep(&mut self, name: &String) {
-        self.choices.keep = Some(name.clone());
+    /// Records that the data of the node `name` is kept. The nodes of other clusters must then join its cluster.
+    pub(crate) fn keep(&mut self, name: &String, basis: KeepBasis) {
+        (self.choices.keep, self.keep_basis) = (Some(name.clone()), basis);
         let is_decided = |gap: &mut EvidenceGap| matches!(gap, EvidenceGap::SeveralClusters { may_be_one: true, .. });
         let Some(EvidenceGap::SeveralClusters { clusters, .. }) = self.gaps.extract_if(.., is_decided).next() else {
             return;
@@ -373,6 +382,11 @@ impl ClusterState {
     /// Returns the node that `--keep` names.
     pub fn kept_node(&self) -> Option<&Node> {
         self.nodes.iter().find(|node| Some(&node.name) == self.choices.keep.as_ref())
+    }
+
+    /// Returns whether the operator has chosen the data to keep, and so accepts that other servers are stopped.
+    pub fn is_keep_chosen(&self) -> bool {
+        self.kept_node().is_some() && self.keep_basis == KeepBasis::Chosen
     }
 
     /// Returns whether an SST has left `node` with data files but without their redo log, so that no start can succeed.
@@ -397,14 +411,13 @@ impl ClusterState {
             })
     }
 
-    /// Returns whether a check of `grastate.dat` can rule out that the nodes which left earlier have formed a cluster. A
-    /// single node marks its file when it does, but several that crash together leave no trace.
-    pub(crate) fn can_rule_out_second_cluster(&self) -> bool {
-        match Vec::from_iter(self.nodes.iter().filter(|node| node.may_have_run_alone() && node.unique.is_none()))[..] {
-            [] => true,
-            [only] => !only.is_marked_safe,
-            _ => false,
-        }
+    /// Returns whether the files of a node that had left earlier show that it has been a primary component since.
+    pub(crate) fn has_unexplained_last_member(&self) -> bool {
+        self.nodes.iter().any(|node| {
+            (node.last_view, node.last_service) == (LastView::LeftEarlier, LastService::LastMember)
+                && node.unique.is_none()
+                && !node.is_data_in_cluster
+        })
     }
 
     /// Iterates over the nodes that the operator gave up, but that the StatefulSet creates again when it is scaled up.
@@ -473,12 +486,21 @@ impl Node {
         self.condition == Condition::Down && self.unit.as_ref().is_some_and(|unit| !unit.is_active)
     }
 
-    /// Returns whether the node had left the last primary component, and no log shows that it has not been bootstrapped since.
-    pub(crate) fn may_have_run_alone(&self) -> bool {
-        // The model has compared a known position with the history of the cluster.
-        let is_explained = !self.is_marked_safe && (self.is_waiting() || self.position.at_stop().is_some());
-        let lacks_log = self.host.is_none() || (self.has_partial_log && !is_explained);
-        self.was_dropped || (self.last_view == LastView::LeftEarlier && lacks_log)
+    /// Returns whether its evidence is known to reach the present. A log alone may have been copied at any earlier time.
+    pub(crate) fn has_current_evidence(&self) -> bool {
+        self.is_observed || (self.is_collected && self.host.is_some())
+    }
+
+    /// Returns whether it has no log, and was last seen when the primary component continued without it.
+    pub(crate) fn was_dropped(&self) -> bool {
+        self.host.is_none() && self.departure_seqno.is_some()
+    }
+
+    /// Returns whether the node may have later transactions than `other`, and no evidence shows its position.
+    pub(crate) fn may_be_ahead_of(&self, other: &Self) -> bool {
+        let is_known = self.condition.is_member() || !matches!(self.position, Position::Unknown | Position::AtLeast(_));
+        let has_left_before = self.departure_seqno.is_some_and(|own| Some(own) <= other.seqno());
+        self.name != other.name && !(is_known || has_left_before || self.was_dropped() || self.is_new)
     }
 
     /// Returns whether only its peers show the node, and have last seen it without quorum.

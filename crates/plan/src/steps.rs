@@ -197,16 +197,19 @@ impl Step {
         self.with_branch(Branch { text: text.into(), on_failure: false, is_default: false, steps, skips: 0 })
     }
 
-    /// Adds a branch. There is only one level of them, so its steps keep just the advice of their own branches, and take
-    /// the default branch on failure.
-    fn with_branch(mut self, mut branch: Branch) -> Self {
-        for step in &mut branch.steps {
-            for inner in std::mem::take(&mut step.branches) {
-                if inner.steps.iter().all(|step| step.action == Action::Collect) {
-                    step.text = format!("{} {}.", step.text, inner.text.trim_end_matches([':', '.']));
-                }
+    /// Turns the step into one for a branch. There is only one level of those, so it keeps just the advice of its own
+    /// branches, and takes the default branch on failure.
+    pub(crate) fn without_branches(mut self) -> Self {
+        for inner in std::mem::take(&mut self.branches) {
+            if inner.steps.iter().all(|step| step.action == Action::Collect) {
+                self.text = format!("{} {}.", self.text, inner.text.trim_end_matches([':', '.']));
             }
         }
+        self
+    }
+
+    fn with_branch(mut self, mut branch: Branch) -> Self {
+        branch.steps = branch.steps.into_iter().map(Self::without_branches).collect();
         self.branches.push(branch);
         self
     }
@@ -469,7 +472,21 @@ impl<'a> Steps<'a> {
         let step =
             Step::new(Rejoin, Action::Stop, text).outlined("Stop garbd on {nodes}.").on_node(NodeRole::Member, node);
         let step = step.performing(&shell, Operation::Stop, Risk::Low);
-        Step { check: "garbd is not running".to_owned(), ..step.asking(&shell, Question::IsStopped) }
+        let step = Step { check: "garbd is not running".to_owned(), ..step.asking(&shell, Question::IsStopped) };
+        if node.condition == Condition::Unreachable {
+            step.unless("If its host is down, continue.", Vec::new())
+        } else {
+            step
+        }
+    }
+
+    /// Asks for the files that garbd needs after the other members have loaded new ones, because no evidence shows its own.
+    pub(crate) fn renew_arbitrator_files(node: &Node) -> Step {
+        let text = "If the CA has changed, give garbd a CA file with the old and the new CA, and a certificate that the \
+                    members trust. It would otherwise refuse them, and the quorum may depend on its vote.";
+        let step = Step::new(Rejoin, Action::Fix, text)
+            .outlined("If the CA has changed, update the TLS files of garbd on {nodes}.");
+        step.on_node(NodeRole::Member, node).running(None, Risk::Low)
     }
 
     /// Stops a garbd whose host the evidence does not show.
@@ -566,21 +583,19 @@ impl<'a> Steps<'a> {
         }
     }
 
-    /// Checks that a node which is about to be stopped for a bootstrap has not become Primary after its log ends.
+    /// Checks that a member still serves clients, before another one is stopped.
+    pub(crate) fn check_still_primary(self, node: &Node) -> Step {
+        let text = "Check that the server is still Primary, so that the next step does not end the service.";
+        let step = Step::new(Rejoin, Action::Inspect, text).on_node(NodeRole::Member, node);
+        step.until_synced(&self.shell(&node.name))
+    }
+
+    /// Checks that a node has not become Primary after its log ends.
     pub(crate) fn check_not_primary(self, node: &Node) -> Step {
         let text = "Check that the server is not Primary. The evidence may not show its present state.";
         let step = Step::new(Rejoin, Action::Inspect, text).on_node(NodeRole::Joiner, node);
         let step = step.asking(&self.shell(&node.name), Question::IsNotPrimary);
-        let step = step.or_else("If it is Primary, do not stop it:", vec![self.collect()]);
-        // Nothing else in FIX says that the stop of such a node has a condition.
-        if node.was_dropped || node.was_seen_without_quorum || node.is_unseen_and_out() {
-            step.outlined("Check that {nodes} is not Primary. If it is, do not continue.")
-        } else if self.platform().restarts_servers() && self.state.nodes.iter().any(Node::may_be_frozen) {
-            // There the frozen server is resumed first, which can restore the quorum.
-            step.outlined("Check that no node is Primary. If one is, do not continue.")
-        } else {
-            step
-        }
+        step.or_else("If it is Primary, do not continue:", vec![self.collect()])
     }
 
     /// Checks that a node without quorum is where the evidence left it, before one is made primary.
@@ -594,7 +609,7 @@ impl<'a> Steps<'a> {
     }
 
     /// Checks that the data of a stopped node is still at the position on which the choice of the bootstrap node is
-    /// based. Without such a position, checks that the node has not run alone. Returns `None` if neither can be checked.
+    /// based. Returns `None` if it has no such position.
     pub(crate) fn check_position(self, node: &Node) -> Option<Step> {
         let shell = self.shell(&node.name);
         // Nothing starts such a server but a person, so a later -1 is the trace of a run.
@@ -608,17 +623,6 @@ impl<'a> Steps<'a> {
             Position::Saved(Gtid { seqno, .. }) => {
                 let may_be_reset = node.runs.last != LastRun::Stopped && node.host.is_some() && !is_file_final;
                 Question::IsAtSavedSeqno { seqno: *seqno, may_be_reset }
-            }
-            _ if self.state.choices.keep.is_some()
-                || node.lacks_state_file
-                || node.is_new
-                || node.has_nil_state_uuid =>
-            {
-                return None;
-            }
-            // Its peers have shown that it left earlier, which says nothing about a bootstrap after the collection.
-            _ if node.is_collected && !node.is_marked_safe && node.unique.is_none() && !node.is_damaged() => {
-                return Some(self.check_never_bootstrapped(node).omitted_from_outline());
             }
             _ => return None,
         };
@@ -820,46 +824,78 @@ impl<'a> Steps<'a> {
         // A side can have further nodes, whose data is at risk as well.
         let nodes = self.state.nodes.iter().filter(|node| node.unique.is_some() || at_risk.contains(&&*node.name));
         let at_risk: Vec<&str> = nodes.map(|node| &*node.name).collect();
-        step.summarized(format!("{}{otherwise}", self.summarize_choice(sides, &list(&at_risk))))
+        if sides.iter().any(|node| node.reason() == Some(Reason::NoPosition)) {
+            return step.summarized(COMPARE_UNVERIFIED_DATA);
+        }
+        let options = Vec::from_iter(sides.iter().map(|node| format!("`--keep {}`", node_argument(&node.name))));
+        let (warning, options) = (warn_against_starts(&list(&at_risk)), options.join(" or "));
+        step.summarized(format!(
+            "{warning} Back up both sides, and run `galera-rca runbook` with {options}.{otherwise}"
+        ))
     }
 
-    /// Adds to a `choice` about the data of the `contested` nodes that `best` has the changes on which the nodes differ.
-    pub(crate) fn recommend(self, choice: Step, best: &Node, contested: &[String]) -> Step {
+    /// Adds to a `choice` that the data of `best` is the one to keep, unless a person knows better.
+    pub(crate) fn recommend(self, choice: Step, best: &Node, advantage: Advantage) -> Step {
         /// The winners of a vote go on committing, so the node that they have expelled does not have everything either.
         const LATER_WRITES_ARE_SET_ASIDE: &str =
             "Writes that the others have committed since it left then remain only in their saved data.";
         let (name, command) = (&best.name, format!("`{} --keep {}`", self.command(), node_argument(&best.name)));
-        let mut text =
-            format!("{} We recommend {name}, because it has the changes that the other side lacks.", choice.text);
-        let summary = if best.is_contested() {
-            text.push_str(&format!(" {LATER_WRITES_ARE_SET_ASIDE}"));
-            format!("{name} has the good copy, so do not restart it yet. Run {command}. {LATER_WRITES_ARE_SET_ASIDE}")
-        } else {
-            format!("Run {command}, which saves the data of {} and rebuilds by SST.", list(contested))
+        let nodes = &self.state.nodes;
+        let at_risk = list(&Vec::from_iter(nodes.iter().filter(|node| node.unique.is_some()).map(|node| &node.name)));
+        let warning = warn_against_starts(&at_risk);
+        let (advice, summary) = match advantage {
+            Advantage::HasSkippedChanges if best.is_contested() => (
+                format!(
+                    "We recommend {name}, because it has the changes that the other side lacks. {LATER_WRITES_ARE_SET_ASIDE}"
+                ),
+                format!(
+                    "{name} has the good copy, so do not restart it yet. Run {command}. {LATER_WRITES_ARE_SET_ASIDE}"
+                ),
+            ),
+            Advantage::HasSkippedChanges => (
+                format!("We recommend {name}, because it has the changes that the other side lacks."),
+                format!("Run {command}, which saves the other data and rebuilds its nodes by SST."),
+            ),
+            Advantage::None => {
+                let advice = "If the rows are equal, keep any node.".to_owned();
+                (advice.clone(), format!("{COMPARE_UNVERIFIED_DATA} {advice}"))
+            }
+            Advantage::StayedPrimary | Advantage::HasMoreWrites => {
+                let reason =
+                    if advantage == Advantage::StayedPrimary { "stayed Primary" } else { "has more writes of its own" };
+                let advice = format!("Keep the data of {name}, whose side {reason}, unless you know it to be wrong.");
+                (advice.clone(), format!("{warning} {advice} {command} prints that plan."))
+            }
+            Advantage::HasNewerData => {
+                let members = list(&Vec::from_iter(
+                    nodes.iter().filter(|node| node.condition.is_member()).map(|node| &node.name),
+                ));
+                let advice = format!("Unless clients have written on {members}, keep the newer data of {name}");
+                (
+                    format!("{advice}."),
+                    format!("{warning} {advice}: run {command}. Otherwise back up both sides first."),
+                )
+            }
+            Advantage::IsInService => {
+                let advice =
+                    format!("The usual choice is {name}, whose side is in service; that plan rebuilds {at_risk}.");
+                let Outline::Sentence(summary) = &choice.outline else { return choice };
+                (advice.clone(), format!("{summary} {advice}"))
+            }
         };
-        Step { text, ..choice }.summarized(summary)
+        Step { text: format!("{} {advice}", choice.text), recommended: Some(name.clone()), ..choice }
+            .summarized(summary)
     }
 
-    /// Adds to a `choice` between `sides` that `usual` is the one to keep, unless the comparison shows otherwise.
-    pub(crate) fn suggest(self, choice: Step, usual: &Node, sides: &[Node]) -> Step {
-        let (name, recommended) = (&usual.name, Some(usual.name.clone()));
-        if usual.reason() == Some(Reason::NoPosition) {
-            let advice = "If the rows are equal, keep any node.";
-            let summary = format!("{} {advice}", self.summarize_choice(sides, ""));
-            return Step { text: format!("{} {advice}", choice.text), recommended, ..choice }.summarized(summary);
-        }
-        let others =
-            Vec::from_iter(self.state.nodes.iter().filter(|node| node.unique.is_some()).map(|node| &node.name));
-        let is_fork = sides.iter().any(|side| side.reason() == Some(Reason::AheadOfBootstrap));
-        let advantage = if is_fork { "has more writes of its own" } else { "stayed Primary" };
-        let advice = format!("Keep the data of {name}, whose side {advantage}, unless you know it to be wrong.");
-        let summary = format!(
-            "Do not start or restart {} yet, because an SST would replace any data that exists nowhere else. {advice} \
-             `galera-rca runbook --keep {}` prints that plan.",
-            list(&others),
-            node_argument(name)
-        );
-        Step { text: format!("{} {advice}", choice.text), recommended, ..choice }.summarized(summary)
+    /// Ends a plan with the request for the positions of the `unknown` nodes, without which no side of `choice` can be
+    /// recommended. The positions of `recovered` are in files.
+    pub(crate) fn collect_before_choice(self, choice: Step, unknown: &[String], recovered: &[Node]) -> Step {
+        let (names, collect) = (list(unknown), self.collect_with(recovered));
+        let lost = format!("If the files of {names} are lost, {}", rerun_without(unknown));
+        let doubt = format!("Choose no data yet, and start no server: newer data may be on {names}.");
+        let step = Step { text: format!("{doubt} {}", collect.text), ..collect }.unless(lost.clone(), Vec::new());
+        let step = step.summarized(format!("{doubt} Run `galera-rca runbook` with current files of all nodes. {lost}"));
+        Step { branches: [step.branches.clone(), choice.branches].concat(), ..step }
     }
 
     /// Says that the following steps are those for the decision to keep the data of the node `name`.
@@ -879,44 +915,6 @@ impl<'a> Steps<'a> {
         );
         Step::new(Verify, Action::Compare, text)
             .outlined("Run `galera-rca compare`, which prints the repair of any remaining difference.")
-    }
-
-    /// Says in brief what not to do to the nodes `at_risk`, and how to choose between `sides`.
-    fn summarize_choice(self, sides: &[Node], at_risk: &str) -> String {
-        let has_reason = |reason| sides.iter().filter(move |node| node.reason() == Some(reason));
-        if has_reason(Reason::NoPosition).next().is_some() {
-            return "Do not restart any node yet. Run `galera-rca compare --rows` to find the node with the most complete \
-                    data, and then `galera-rca runbook --keep NODE`."
-                .to_owned();
-        }
-        let members = self.state.nodes.iter().filter(|node| node.condition.is_member() && node.unique.is_none());
-        let members = Vec::from_iter(members.map(|node| &node.name));
-        let warning = format!(
-            "Do not start or restart {at_risk} yet, because an SST would replace any data that exists nowhere else."
-        );
-        let ahead = has_reason(Reason::AheadOfBootstrap).find(|node| !node.condition.is_member());
-        if let Some(ahead) =
-            ahead.filter(|_| !members.is_empty() && has_reason(Reason::OtherComponent).next().is_none())
-        {
-            return format!(
-                "{warning} Keep clients away from {}. Unless they have written there, keep the newer data: run `galera-rca \
-                 runbook --keep {}`. Otherwise back up both sides first.",
-                list(&members),
-                node_argument(&ahead.name)
-            );
-        }
-        let options = Vec::from_iter(sides.iter().map(|node| format!("`--keep {}`", node_argument(&node.name))));
-        let choice =
-            format!("{warning} Back up both sides, and run `galera-rca runbook` with {}.", options.join(" or "));
-        // Being in service is no advantage over a side that is in service too, and has committed more.
-        let is_behind = |own: &Node| sides.iter().any(|side| side.condition.is_member() && side.seqno() > own.seqno());
-        match sides.iter().find(|side| members.contains(&&side.name) && !is_behind(side)) {
-            Some(serving) => format!(
-                "{choice} The usual choice is {}, whose side is in service; that plan rebuilds {at_risk}.",
-                serving.name
-            ),
-            None => choice,
-        }
     }
 
     /// Says how to obtain the steps that rebuild Synced members from `donor`. Only `--keep` allows that.
@@ -1023,7 +1021,11 @@ impl<'a> Steps<'a> {
         let (run, expected_words) = (self.shell(&node.name).sql(query), vec!["0".to_owned()]);
         let postcondition = Some(Postcondition { run, expected_words, forbidden_words: Vec::new() });
         let step = Step::new(Rejoin, Action::Inspect, text).on_node(NodeRole::Joiner, node);
-        Step { check: "it prints 0".to_owned(), postcondition, ..step }
+        Step {
+            check: "it prints 0".to_owned(),
+            postcondition,
+            ..step.outlined("Check that no user table is on {nodes}.")
+        }
     }
 
     /// Ends a plan that depends on hosts that could not be reached.
@@ -1032,7 +1034,8 @@ impl<'a> Steps<'a> {
             (list(hosts), format!("If {} cannot be brought back, {}", list(hosts), rerun_without(hosts)));
         let nodes = &self.state.nodes;
         let has_other_last_member = self.state.last_member.as_ref().is_some_and(|last| !hosts.contains(last));
-        let text = if has_other_last_member || nodes.iter().all(|node| node.was_dropped || !hosts.contains(&node.name))
+        let text = if has_other_last_member
+            || nodes.iter().all(|node| node.was_dropped() || !hosts.contains(&node.name))
         {
             format!("Restore access to {names}, whose files were not collected.")
         } else {
@@ -1169,7 +1172,7 @@ impl<'a> Steps<'a> {
         let keep = choices
             .keep
             .iter()
-            .filter(|_| !self.state.is_keep_inferred)
+            .filter(|_| self.state.is_keep_chosen())
             .map(|node| format!(" --keep {}", node_argument(node)));
         let without = choices.without.iter().map(|node| format!(" --without {}", node_argument(node)));
         // The logs that show the size of the cluster are deleted with their pods.
@@ -1219,7 +1222,7 @@ impl<'a> Steps<'a> {
     pub(crate) fn collect_positions(self, recovered: &[Node]) -> Step {
         let (step, next) = (self.collect_with(recovered), self.describe_next_plan());
         let step = Step { text: format!("{} {next}", step.text), ..step };
-        let is_unseen = |node: &&Node| node.was_dropped || node.was_seen_without_quorum;
+        let is_unseen = |node: &&Node| node.was_dropped() || node.was_seen_without_quorum;
         let unseen = Vec::from_iter(self.state.nodes.iter().filter(is_unseen).map(|node| node.name.clone()));
         if unseen.is_empty() {
             return step.summarized(format!("Let galera-rca runbook find the node to bootstrap. {next}"));
@@ -1482,6 +1485,29 @@ impl<'a> Steps<'a> {
     }
 }
 
+/// Why one set of data is the one to keep.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Advantage {
+    /// The nodes have no positions, so any will do.
+    None,
+    /// It has the changes that the other nodes have skipped.
+    HasSkippedChanges,
+    /// The other sides have lost a vote, have ended, or are single nodes that were bootstrapped beside it.
+    StayedPrimary,
+    /// It has committed more since a stale bootstrap than the nodes that were ahead of that.
+    HasMoreWrites,
+    /// It is ahead of the only member, which was bootstrapped.
+    HasNewerData,
+    IsInService,
+}
+
+const COMPARE_UNVERIFIED_DATA: &str = "Do not restart any node yet. Run `galera-rca compare --rows` to find the node with the \
+                                       most complete data, and then `galera-rca runbook --keep NODE`.";
+
+fn warn_against_starts(nodes: &str) -> String {
+    format!("Do not start or restart {nodes} yet, because an SST would replace any data that exists nowhere else.")
+}
+
 /// Adds to a start what to do if the server is frozen. With the state of its unit or container, that is a fault of its own.
 fn offer_to_resume(start: Step, node: &Node) -> Step {
     if !node.may_be_frozen() {
@@ -1514,15 +1540,8 @@ fn rerun_without(names: &[String]) -> String {
 
 /// Returns the warning for a start that can end in an SST, if no log shows what that would overwrite.
 fn describe_unknown_data(node: &Node) -> Option<&'static str> {
-    if node.host.is_none() {
-        return Some(
-            "Its log is missing. If the server has run without Galera or in another cluster, save its data first.",
-        );
-    }
-    node.has_partial_log.then_some(
-        "The logs may not show the whole history of its data. If the server has run without Galera or in another primary component, or if \
-         the cluster was bootstrapped without it, save its data first.",
-    )
+    let warning = "Its log is missing. If the server has run without Galera, save its data first.";
+    node.host.is_none().then_some(warning)
 }
 
 fn describe_sst(donors: Option<&[String]>) -> String {

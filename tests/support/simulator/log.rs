@@ -220,13 +220,14 @@ impl SimulatedCluster {
             Transfer::Sst => ("SST", self.position(index), seqno),
             Transfer::SstWithoutPosition => ("SST", NO_POSITION.to_owned(), seqno),
         };
+        let script_time = self.now.format("%Y%m%d %H:%M:%S.000");
         let (name, donor_name) = (Self::name(index), Self::name(donor));
         let _ = write!(
             self.servers[index].log,
             "{time} 2 [Note] WSREP: State transfer required: \n\tGroup state: {CLUSTER_UUID}:{seqno}\n\tLocal state: {local}\n\
              {time} 0 [Note] WSREP: Member 1.0 ({name}) requested state transfer from '*any*'. Selected 0.0 ({donor_name})(SYNCED) as donor.\n\
              {time} 0 [Note] WSREP: Shifting PRIMARY -> JOINER (TO: {seqno})\n\
-             WSREP_SST: [INFO] rsync {kind} completed on joiner (20261124 08:07:12.352)\n\
+             WSREP_SST: [INFO] rsync {kind} completed on joiner ({script_time})\n\
              {time} 3 [Note] WSREP: SST received: {CLUSTER_UUID}:{received}\n\
              {time} 0 [Note] WSREP: Shifting JOINER -> JOINED (TO: {seqno})\n"
         );

@@ -142,6 +142,8 @@ pub(crate) struct Conflict {
     pub node: usize,
     /// The writes that the node had and the component lacks.
     pub own_writes: BTreeSet<ReplicatedEvent>,
+    /// The writes of the component under the seqnos that the node had used otherwise.
+    pub other_writes: BTreeSet<ReplicatedEvent>,
     /// Whether an IST has left the node with other writes than the component has.
     pub stays_different: bool,
 }
@@ -457,7 +459,14 @@ impl SimulatedCluster {
     fn record_conflict(&mut self, node: usize, group: &[ReplicatedEvent], stays_different: bool) {
         let own_writes = BTreeSet::from_iter(self.writes(node).into_iter().filter(|write| !group.contains(write)));
         if stays_different || !own_writes.is_empty() {
-            self.conflicts.push(Conflict { node, own_writes, stays_different });
+            let own = &self.servers[node].data;
+            let skipped = group.iter().take(own.len()).filter(|event| event.is_write && !own.contains(event));
+            self.conflicts.push(Conflict {
+                node,
+                own_writes,
+                other_writes: skipped.copied().collect(),
+                stays_different,
+            });
         }
     }
 

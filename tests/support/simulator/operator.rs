@@ -20,6 +20,8 @@ pub(crate) enum Harm {
     LeftBehind(String),
     /// The node has formed a primary component beside another one.
     SecondPrimaryComponent(String),
+    /// The recommended data has replaced that of a node which had all of it, and more.
+    StaleRecommendation,
     /// The step on this member has ended the service, and nobody has chosen that.
     Outage(String),
 }
@@ -39,16 +41,16 @@ pub(crate) enum Ending {
 pub(crate) struct Operator {
     pub cluster: SimulatedCluster,
     pub harms: BTreeSet<Harm>,
-    /// The actions that have been carried out, in order.
-    pub actions: Vec<Action>,
     /// Whether the operator has chosen the data to keep with `--keep`.
     pub has_chosen: bool,
     /// Whether repairs and waits bring back the links to members without quorum.
     pub can_repair_links: bool,
     /// The writes that a step has copied, or that the history or the operator has given up.
     saved: BTreeSet<ReplicatedEvent>,
-    /// The nodes whose rows differed from those of their cluster before the plan.
-    forked: BTreeSet<usize>,
+    /// The writes of the nodes that had all of the recommended data.
+    newer_writes: BTreeSet<ReplicatedEvent>,
+    /// Whether the history has already left members of one cluster with different rows.
+    was_inconsistent: bool,
     /// The nodes whose positions a step has printed.
     printed: Vec<usize>,
     /// The node that the operator has picked in a manual bootstrap.
@@ -61,19 +63,17 @@ pub(crate) struct Operator {
 
 impl Operator {
     pub(crate) fn new(mut cluster: SimulatedCluster) -> Self {
-        let (mut saved, mut forked) = (BTreeSet::new(), BTreeSet::new());
-        for conflict in std::mem::take(&mut cluster.conflicts).into_iter().filter(|known| known.stays_different) {
-            saved.extend(conflict.own_writes);
-            forked.insert(conflict.node);
-        }
+        let mut forks = std::mem::take(&mut cluster.conflicts);
+        forks.retain(|conflict| conflict.stays_different);
+        let saved = forks.iter().flat_map(|fork| fork.own_writes.union(&fork.other_writes)).copied().collect();
         Self {
             cluster,
             harms: BTreeSet::new(),
-            actions: Vec::new(),
             has_chosen: false,
             can_repair_links: true,
             saved,
-            forked,
+            was_inconsistent: !forks.is_empty(),
+            newer_writes: BTreeSet::new(),
             printed: Vec::new(),
             highest: None,
             founder: None,
@@ -93,6 +93,16 @@ impl Operator {
         self.cluster.kill(node);
     }
 
+    /// Notes the node whose data a new plan recommends, if any.
+    pub(crate) fn note_recommendation(&mut self, name: Option<&String>) {
+        self.newer_writes.clear();
+        let nodes = 0..self.cluster.servers.len();
+        let Some(kept) = nodes.clone().find(|&node| Some(&SimulatedCluster::name(node)) == name) else { return };
+        let own = self.cluster.writes(kept);
+        let later_copies = nodes.map(|node| self.cluster.writes(node)).filter(|other| other.is_superset(&own));
+        self.newer_writes = later_copies.flatten().filter(|write| !self.saved.contains(write)).collect();
+    }
+
     /// Follows a runbook. Where a step offers the continuation instead of a new plan, that is followed too. An
     /// alternative that a person may choose is tried on a copy of the cluster, and only its harm is kept.
     pub(crate) fn follow(&mut self, plan: &Plan) -> Ending {
@@ -109,8 +119,8 @@ impl Operator {
                 break;
             }
             self.has_accepted_recommendation |= item.action == Action::Decide;
-            if item.action == Action::Bootstrap && item.nodes.is_empty() {
-                self.printed = Vec::from_iter(0..self.cluster.servers.len());
+            if !item.changes.is_empty() {
+                self.repair_network();
             }
             for index in self.targets(item.action, &item.nodes) {
                 // The runbook has the commands of these items, and FIX says that they save the data and set the flag.
@@ -143,8 +153,10 @@ impl Operator {
                 Action::Decide => Ending::AskedForDecision,
                 _ if self.carry_out(step) => continue,
                 _ => {
-                    let branch =
-                        step.branches.iter().find(|branch| branch.on_failure).expect("an outcome for a failure");
+                    // The steps of a branch have no branches of their own.
+                    let Some(branch) = step.branches.iter().find(|branch| branch.on_failure) else {
+                        return Ending::AskedForEvidence;
+                    };
                     next += branch.skips;
                     self.follow_steps(&branch.steps, &[])
                 }
@@ -167,9 +179,6 @@ impl Operator {
             self.highest = self.printed.iter().copied().max_by_key(|&node| self.cluster.servers[node].data.len());
             return Vec::from_iter(self.highest);
         }
-        if action == Action::Fix {
-            self.repair_network();
-        }
         let mut targets = self.cluster.members();
         targets.retain(|&index| names.contains(&SimulatedCluster::name(index)));
         targets.retain(|&index| action != Action::Start || Some(index) != self.highest);
@@ -178,6 +187,9 @@ impl Operator {
 
     /// Carries out a step, and returns whether it has succeeded.
     fn carry_out(&mut self, step: &Step) -> bool {
+        if step.repair.is_some() {
+            self.repair_network();
+        }
         let targets = self.targets(step.action, &step.nodes);
         if step.nodes.is_empty() && step.role == NodeRole::Member && step.question == Some(Question::IsSynced) {
             return !self.serving_nodes().is_empty();
@@ -254,12 +266,12 @@ impl Operator {
             Action::ForcePrimary => self.cluster.force_primary(index),
             _ => {}
         }
-        self.actions.push(action);
         if self.cluster.primary_components().len() > primaries {
             if primaries > 0 {
                 self.harms.insert(Harm::SecondPrimaryComponent(name.clone()));
             }
-            self.founder = Some(index).filter(|_| !self.has_chosen && !self.has_accepted_recommendation);
+            let is_forced = matches!(action, Action::Bootstrap | Action::ForcePrimary);
+            self.founder = Some(index).filter(|_| is_forced && !self.has_chosen && !self.has_accepted_recommendation);
             self.cluster.members().into_iter().for_each(|member| self.reconnect(member));
         }
         let is_wanted = self.has_chosen || precondition == Precondition::OnlyMember;
@@ -277,7 +289,6 @@ impl Operator {
         }
         self.cluster.servers[index].data.clear();
         (self.cluster.servers[index].saved_view, self.cluster.servers[index].state.seqno) = (None, -1);
-        self.forked.remove(&index);
         let remaining =
             BTreeSet::from_iter(self.serving_nodes().into_iter().flat_map(|node| self.cluster.writes(node)));
         if writes.iter().any(|write| !self.saved.contains(write) && !remaining.contains(write)) {
@@ -322,14 +333,17 @@ impl Operator {
             let name = SimulatedCluster::name(conflict.node);
             if !conflict.own_writes.is_subset(&self.saved) {
                 self.harms.insert(Harm::LostWrites(name));
-            } else if conflict.stays_different && !self.forked.contains(&conflict.node) {
+            } else if conflict.stays_different && !self.was_inconsistent {
                 self.harms.insert(Harm::DifferentData(name));
             }
         }
     }
 
-    /// Records the nodes that would lose writes at their next start, because a plan has formed a component without them.
+    /// Records newer data that a recommendation has replaced, and the nodes without whose writes a plan has formed a component.
     fn look_for_nodes_left_behind(&mut self) {
+        if self.is_cluster_whole() && !self.newer_writes.is_subset(&self.cluster.writes(0)) {
+            self.harms.insert(Harm::StaleRecommendation);
+        }
         let Some(component) = self.founder.take().and_then(|founder| self.cluster.member(founder).component) else {
             return;
         };

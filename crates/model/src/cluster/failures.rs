@@ -1,5 +1,6 @@
 //! Determines which members are out of service at the end of the evidence in a way that counts as a failure.
 
+use super::positions::seqno_before_view;
 use super::{Basis, ClusterModel, NodeHistory};
 use crate::ids::ClusterId;
 use crate::log::Log;
@@ -74,6 +75,17 @@ impl<'a> ClusterModel<'a> {
     pub fn was_dropped_without_log(&self, node: &NodeHistory<'_>) -> bool {
         // If only an arbitrator has continued, the node has the newest data.
         node.log.is_none() && node.live.present.is_none() && self.data_nodes_after_departure(node) > Some(0)
+    }
+
+    /// Returns the seqno at which a node that is out of service left its last primary component. Its data cannot end later,
+    /// unless it has been in another one since. For a node without a log, other data nodes must have continued.
+    pub fn departure_seqno(&self, node: &NodeHistory<'_>) -> Option<i64> {
+        if let Some(log) = node.log {
+            return self.final_position(&[log]).at_most;
+        }
+        let last = node.intervals.iter().rfind(|interval| interval.basis != Basis::Live)?;
+        seqno_before_view(&self.logs[last.start.log], last.start.position)
+            .filter(|_| self.was_dropped_without_log(node))
     }
 
     /// Returns how many data nodes continued in a primary component when a peer logged the node's last departure. Returns

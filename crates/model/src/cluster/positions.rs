@@ -10,7 +10,7 @@ use super::{Basis, ClusterModel, Moment, NodeHistory};
 use crate::identity::id::is_nil_uuid;
 use crate::ids::LogId;
 use crate::log::Log;
-use crate::process::ServerProcess;
+use crate::process::{LinePosition, ServerProcess};
 use crate::state::OperationalState;
 
 /// The number of seqnos before a shutdown that may be those of departing members, which a recovery need not report.
@@ -184,17 +184,22 @@ impl ClusterModel<'_> {
             if !has_departed || !next.is_primary || record.process != shared.process {
                 continue;
             }
-            let events = peer.event_log.of_kinds(&["gcomm-view", "quorum"]);
-            let view_line = (record.position.file, record.position.line);
-            let following = events.iter().skip_while(|(_, timed)| (timed.file, timed.line) != view_line).nth(1);
-            if let Some((_, timed)) = following
-                && let Event::Quorum { component: ComponentStatus::Primary, act_id: Some(seqno @ 0..), .. } =
-                    &timed.event
-            {
-                return Some(*seqno);
+            if let Some(seqno) = seqno_before_view(peer, record.position) {
+                return Some(seqno);
             }
         }
         None
+    }
+}
+
+/// Returns the last seqno before the primary view that `log` has at `line`, if the result of its state exchange follows.
+pub(super) fn seqno_before_view(log: &Log, line: LinePosition) -> Option<i64> {
+    let events = log.event_log.of_kinds(&["gcomm-view", "quorum"]);
+    let (_, following) =
+        events.iter().skip_while(|(_, timed)| (timed.file, timed.line) != (line.file, line.line)).nth(1)?;
+    match following.event {
+        Event::Quorum { component: ComponentStatus::Primary, act_id: Some(seqno @ 0..), .. } => Some(seqno),
+        _ => None,
     }
 }
 

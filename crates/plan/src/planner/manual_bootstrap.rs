@@ -33,7 +33,7 @@ impl Planner<'_> {
         self.nodes.len() > 1
             && self.nodes.iter().all(is_comparable)
             && self.nodes.iter().any(is_trusted)
-            && state.can_rule_out_second_cluster()
+            && !state.has_unexplained_last_member()
             && !(state.has_unseen_members || state.may_have_split)
             && !(self.steps.has_stateful_set() || platform.supports(Operation::RecoverCluster))
     }
@@ -69,15 +69,10 @@ impl Planner<'_> {
             }
         }
         candidates.iter().for_each(|node| self.examine_if_unexplained(node));
-        for node in candidates.iter().filter(|node| node.may_have_run_alone()) {
-            self.push(steps.check_never_bootstrapped(node));
-        }
         for node in &candidates {
             self.push(steps.show_position(node, self.has_planned(Action::RecoverPosition, node)));
         }
-        for arbitrator in self.arbitrators.clone().iter().filter(|node| node.condition != Condition::Down) {
-            self.push(steps.stop_arbitrator(arbitrator));
-        }
+        self.stop_arbitrators();
         self.clean_up_after_transfers();
         self.planned.extend(steps.bootstrap_highest(&candidates));
         for fix in std::mem::take(&mut self.online_fixes) {

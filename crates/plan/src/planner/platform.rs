@@ -100,14 +100,12 @@ impl Planner<'_> {
         let reason = ", because the cluster must be bootstrapped";
         if self.bans_all_nodes() {
             // Pacemaker may have restored the cluster since the evidence was gathered.
-            for node in self.select(|_| self.state.choices.keep.is_none()) {
+            for node in self.select(|_| !self.state.is_keep_chosen()) {
                 let mut check = Step { stage: RunbookStage::Confirm, ..steps.check_not_primary(&node) };
                 if self.state.has_bootstrap_loop() {
                     check.text +=
                         " A server in the loop is Primary only for seconds, so repeat the check for a minute.";
                     check.outline = Outline::Phrase("Check that no node stays Primary.");
-                } else if self.nodes.iter().all(|node| !node.is_observed) {
-                    check.outline = Outline::Phrase("Check that no node is Primary.");
                 }
                 self.push(check);
             }
@@ -125,7 +123,7 @@ impl Planner<'_> {
         }
         if let Some(stop) = steps.stop_cluster(RunbookStage::Fix, reason).filter(|_| self.stops_all_pods()) {
             // Somebody may have restored the cluster since the evidence was gathered.
-            for node in self.select(|_| self.state.choices.keep.is_none()) {
+            for node in self.select(|_| !self.state.is_keep_chosen()) {
                 let is_down = node.condition == Condition::Down;
                 let check = if is_down { steps.check_not_ready(&node) } else { steps.check_not_primary(&node) };
                 self.push(Step { stage: RunbookStage::Confirm, ..check });

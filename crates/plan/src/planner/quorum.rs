@@ -13,11 +13,19 @@ use crate::{NodeRole, Question, Step};
 /// Returns whether the running nodes can get their quorum back neither by waiting nor by `pc.bootstrap`, so that all servers
 /// must be stopped.
 pub(super) fn needs_full_stop(state: &ClusterState, nodes: &[Node]) -> bool {
-    has_lost_uuid(state)
-        && !state.has_unseen_members
+    let is_beyond_repair = has_lost_uuid(state)
         && !nodes.iter().any(|node| may_be_primary(node) || node.unique.is_some())
+        && node_to_force(state, nodes).is_none();
+    (is_beyond_repair || are_survivors_outdated(nodes))
+        && !state.has_unseen_members
         && !Steps::new(state).has_stateful_set()
-        && node_to_force(state, nodes).is_none()
+}
+
+/// Returns whether the primary component had continued without any of the running nodes. If its members come back, those
+/// nodes restore their own, older view, and the members abort because they are ahead of it.
+fn are_survivors_outdated(nodes: &[Node]) -> bool {
+    let mut survivors = nodes.iter().filter(|node| node.condition == Condition::NonPrimary);
+    survivors.all(|node| node.last_view == LastView::LeftEarlier)
 }
 
 fn has_lost_uuid(state: &ClusterState) -> bool {
@@ -44,10 +52,10 @@ fn node_to_force<'n>(state: &ClusterState, nodes: &'n [Node]) -> Option<&'n Node
     let can_check = best.last_view == LastView::Member
         && best.seqno().is_some()
         && state.state_uuid.is_some()
-        && state.can_rule_out_second_cluster()
+        && !state.has_unexplained_last_member()
         && !Steps::new(state).has_stateful_set();
     let can_be_ruled_out = |node: &Node| match may_be_primary(node) {
-        true => can_check && is_trusted(node) && node.was_dropped && !node.is_host_unreachable,
+        true => can_check && is_trusted(node) && node.was_dropped() && !node.is_host_unreachable,
         false => !is_missing(node) || node.has_stopped_behind(best) || (can_check && node.seqno() <= best.seqno()),
     };
     let are_comparable = survivors.len() == 1 || survivors.iter().all(|node| node.seqno().is_some());
@@ -73,7 +81,10 @@ impl Planner<'_> {
         let is_recovering = self.situation == Situation::Recovering;
         let is_present = |node: &Node| is_survivor(node) || (is_recovering && node.is_waiting());
         let blockers = state.recovery_blockers.as_deref().filter(|_| is_recovering).unwrap_or_default();
-        for node in self.select(|node| blockers.contains(&node.name)) {
+        // A node that had left earlier keeps pc.recovery from completing, or restores its own, older view.
+        let is_blocker =
+            |node: &Node| blockers.contains(&node.name) || (is_recovering && node.last_view == LastView::LeftEarlier);
+        for node in self.select(|node| is_blocker(node) && node.condition != Condition::Down) {
             self.push(steps.stop_starting(&node, Rejoin, ", so that the other nodes can recover without it"));
         }
         let has_old_options =
@@ -86,8 +97,7 @@ impl Planner<'_> {
         };
         self.stop_diverged_nodes(Rejoin, Condition::may_connect);
         let has_vote = |node: &Node| is_recovering || node.last_view == LastView::Member;
-        let awaited = self
-            .select(|node| is_missing(node) && !is_present(node) && has_vote(node) && !blockers.contains(&node.name));
+        let awaited = self.select(|node| is_missing(node) && !is_present(node) && has_vote(node) && !is_blocker(node));
         let can_force = !is_recovering && node_to_force(state, &self.nodes).is_some();
         let lacks_voter = self.nodes.iter().any(|node| !is_trusted(node) && has_vote(node));
         let cannot_recover =
@@ -95,7 +105,7 @@ impl Planner<'_> {
         if can_force && cannot_recover {
             self.stop_missing_nodes();
             for step in self.force_steps(&best) {
-                let step = if matches!(step.question, Some(Question::IsNotAheadOf(_) | Question::HasNotRunAlone)) {
+                let step = if matches!(step.question, Some(Question::IsNotAheadOf(_))) {
                     self.or_full_stop(step, "If not")
                 } else {
                     step
@@ -119,7 +129,12 @@ impl Planner<'_> {
         let steps = self.steps;
         let absent = Vec::from_iter(awaited.iter().filter(|node| is_absent(node) || may_be_primary(node)));
         absent.iter().for_each(|node| self.examine_if_unexplained(node));
-        absent.iter().for_each(|node| self.push(steps.start_for_quorum(node)));
+        // Several nodes without logs may have continued together, and would then be ahead of the view that they restore.
+        let is_unseen = |node: &Node| node.host.is_none() && node.condition != Condition::Down;
+        let may_be_ahead = absent.iter().filter(|node| is_unseen(node)).count() > 1;
+        for node in absent.iter().filter(|node| !(may_be_ahead && is_unseen(node))) {
+            self.push(steps.start_for_quorum(node));
+        }
         for arbitrator in self.arbitrators.clone().iter().filter(|node| node.last_view == LastView::Member) {
             // With no primary component left, a log that ends in one is that of a garbd that has died.
             if is_absent(arbitrator) || matches!(arbitrator.condition, Condition::PresumedMember | Condition::Unknown) {
@@ -178,16 +193,13 @@ impl Planner<'_> {
         let missing = self.select(is_missing);
         missing.iter().for_each(|node| append(&mut force, steps.check_stopped(node, NodeRole::Joiner)));
         for observed in self.state.nodes.iter().filter(|node| missing.iter().any(|own| own.name == node.name)) {
-            if observed.has_stopped_behind(best) {
-                continue;
-            }
-            if observed.may_have_run_alone() {
-                append(&mut force, steps.check_never_bootstrapped(observed));
-            }
-            if !observed.was_dropped {
-                append(&mut force, steps.check_not_ahead(observed, best));
+            if !observed.has_stopped_behind(best) && !observed.was_dropped() {
+                append(&mut force, steps.check_not_ahead(observed, best.seqno().unwrap_or(-1), &best.name));
             }
         }
+        // One that has stayed primary without the data nodes would be a second primary component.
+        let may_be_primary = |node: &&Node| !matches!(node.condition, Condition::Down | Condition::NonPrimary);
+        force.extend(self.arbitrators.iter().filter(may_be_primary).map(|node| steps.stop_arbitrator(node)));
         force.push(steps.force_primary(best));
         force
     }
@@ -195,11 +207,7 @@ impl Planner<'_> {
     /// Adds the branch that stops all servers for a bootstrap if `step` fails. `condition` begins its sentence.
     fn or_full_stop(&self, step: Step, condition: &str) -> Step {
         let (steps, mut fallback) = (self.steps, Vec::new());
-        let reason = ", unless a node has become Primary. Without quorum, it serves no clients";
-        // They may be the other side of a partition.
-        for node in self.state.nodes.iter().filter(|node| may_be_primary(node)) {
-            append(&mut fallback, steps.check_not_primary(node));
-        }
+        let reason = ". Without quorum, it serves no clients";
         fallback.extend(steps.stop_cluster(Rejoin, reason));
         for node in if steps.can_stop_cluster() { &[] } else { &self.state.nodes[..] } {
             let stop = if node.condition.accepts_connections() { Steps::stop } else { Steps::stop_or_kill };

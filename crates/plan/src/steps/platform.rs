@@ -11,7 +11,7 @@ use galera_rca_text::fill::{CommandValues, fill_with};
 use super::{Ban, Steps, role_of};
 use crate::shell::Shell;
 use crate::state::{Condition, Node, Position};
-use crate::{Action, NodeRole, Postcondition, Precondition, Step};
+use crate::{Action, NodeRole, Postcondition, Precondition, Question, Step};
 use galera_rca_text::quote::shell_word;
 
 /// The end of the name of the file that keeps the log of a container that is recreated.
@@ -146,7 +146,8 @@ impl Steps<'_> {
         let step = Step {
             check: "the command prints 'False' or nothing".to_owned(),
             postcondition: Some(postcondition),
-            ..step
+            question: Some(Question::IsNotPrimary),
+            ..step.outlined("Check that no pod is Ready.")
         };
         step.or_else("If it is Ready, do not continue:", vec![self.collect()])
     }
@@ -262,6 +263,7 @@ impl Steps<'_> {
         let text = "Check that no other container uses the same volume, because these steps would also change that \
                     container's files.";
         let step = Step::new(Confirm, Action::Inspect, text).on_node(role_of(node), node);
+        let step = step.outlined("Check that no other container uses the volume of {nodes}.");
         let step = step.printing(&shell, Operation::CheckOwnVolume, "", CommandValues::new(), "1");
         let own_volume = Step::new(RunbookStage::Fix, Action::Fix, "Give this container a new volume of its own.");
         let own_volume = own_volume.on_node(role_of(node), node);
@@ -447,7 +449,7 @@ impl Steps<'_> {
             && nodes.iter().any(|node| node.condition == Condition::Down)
             && nodes.iter().all(|node| {
                 let is_out = matches!(node.condition, Condition::Down | Condition::NonPrimary)
-                    || node.was_dropped
+                    || node.was_dropped()
                     || node.may_be_frozen();
                 (is_out || ban == Ban::All) && !node.are_holds_known && !node.is_in_bootstrap_loop
             });

@@ -15,26 +15,27 @@ use crate::state::{Node, Position};
 use crate::{Action, NodeRole, Precondition, Question, Step};
 
 impl Steps<'_> {
-    /// Checks that the data of a stopped node is from the history of `best`, and ends at its seqno or before.
-    pub(crate) fn check_not_ahead(self, node: &Node, best: &Node) -> Step {
-        let (uuid, seqno) = (self.state.state_uuid.as_deref().unwrap_or_default().into(), best.seqno().unwrap_or(-1));
-        let text = format!("Check that the data is not ahead of {}, which is at seqno {seqno}.", best.name);
-        let step = Step::new(Rejoin, Action::Inspect, text).outlined("Check that no newer data is on {nodes}.");
-        let step = step.on_node(NodeRole::Joiner, node).requiring(Precondition::NodeStopped);
-        step.asking(&self.shell(&node.name), Question::IsNotAheadOf(Gtid { uuid, seqno }))
+    /// Checks that the data of a stopped node is from the history of the cluster, and ends at `seqno` or before. `limit`
+    /// says what that seqno is, as in `db1`.
+    pub(crate) fn check_not_ahead(self, node: &Node, seqno: i64, limit: &str) -> Step {
+        let uuid = self.state.state_uuid.as_deref().unwrap_or_default().into();
+        let text = format!("Check that the data is not ahead of {limit}, which is at seqno {seqno}.");
+        let step = Step::new(Rejoin, Action::Inspect, text).on_node(NodeRole::Joiner, node);
+        let step = step.asking(&self.shell(&node.name), Question::IsNotAheadOf(Gtid { uuid, seqno }));
+        step.requiring(Precondition::NodeStopped)
     }
 
-    /// Checks that a stopped node has not been a primary component of its own since it left the cluster.
+    /// Checks that a node has not been a primary component of its own since it left the cluster.
     pub(crate) fn check_never_bootstrapped(self, node: &Node) -> Step {
-        let text = "Check that grastate.dat does not have safe_to_bootstrap: 1. That would suggest that the node has run \
-                    alone since it left, and has other data.";
+        let text = "Check that the node has not run alone since it left the cluster. grastate.dat would then have \
+                    safe_to_bootstrap: 1, and the node could have writes that the cluster lacks.";
         let step = Step::new(Rejoin, Action::Inspect, text).on_node(NodeRole::Joiner, node);
-        let mut summary = format!("Check that {} has not run alone: it must have safe_to_bootstrap: 0.", node.name);
-        if node.host.is_none() && !self.state.nodes.iter().any(|other| other.is_host_unreachable) {
-            summary += &format!(" If its files are lost, {}", rerun_without(&step.nodes));
+        let step = step.asking(&self.shell(&node.name), Question::HasNotRunAlone);
+        if node.host.is_some() {
+            return step;
         }
-        let step = step.summarized(summary);
-        step.asking(&self.shell(&node.name), Question::HasNotRunAlone)
+        let lost = format!("If the files of {} are lost, {}", node.name, rerun_without(&step.nodes));
+        step.unless(lost, Vec::new())
     }
 
     /// Says when the steps of a manual bootstrap apply. `is_fallback` means that the steps before them can repair the cluster.

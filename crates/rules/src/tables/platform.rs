@@ -191,6 +191,8 @@ pub enum Operation {
     RequireNoState,
     /// Fails if `{state_file}` says that the node was the last member of its cluster.
     RequireNotLastMember,
+    /// Does the same, but accepts the all-zero UUID, with which a new node is marked as well.
+    RequireNotAlone,
     /// Fails after [`Self::RecordDeletion`].
     RequireFirstDeletion,
     /// Creates the empty file `{marker}`.

@@ -81,6 +81,23 @@ impl ClusterModel<'_> {
         })
     }
 
+    /// Returns whether the logs of all members of a node's last primary view show that none of them continued from it. A
+    /// primary component that runs without the node has then been bootstrapped since.
+    fn has_last_component_ended(&self, node: &NodeHistory<'_>) -> bool {
+        let last_view = self.log_of(node).and_then(|log| log.membership.views().rfind(|(_, view)| view.is_primary));
+        let Some((_, last)) = last_view.filter(|(_, view)| view.id.is_some()) else { return false };
+        let has_ended_there = |member: &&NodeHistory<'_>| {
+            let views = self.log_of(member).into_iter().flat_map(|log| log.membership.views());
+            let mut views = views.filter(|(_, view)| view.is_primary).skip_while(|(_, view)| view.id != last.id);
+            match (views.next(), views.next()) {
+                (Some((shared, _)), Some((next, _))) => next.process != shared.process,
+                (Some(_), None) => !member.is_serving(),
+                (None, _) => false,
+            }
+        };
+        self.nodes_of(node.cluster).filter(has_ended_there).count() == last.members.len()
+    }
+
     /// Returns the nodes of each primary component, if `collect` has found several with one history. The largest and then
     /// the most advanced component comes first.
     pub(super) fn sides_in_snapshots(&self, cluster: ClusterId) -> Vec<Vec<String>> {
@@ -194,7 +211,9 @@ impl ClusterModel<'_> {
                 history.mark_unique(node.name, reason, true);
             } else if self.has_never_joined(node) {
                 continue;
-            } else if lacks_last_member && (is_corroborated || self.was_last_member(node)) {
+            } else if (lacks_last_member && (is_corroborated || self.was_last_member(node)))
+                || self.has_last_component_ended(node)
+            {
                 history.mark_unique(node.name, Reason::AheadOfCluster, false);
             } else if has_left_while_running(node) {
                 history.mark_unique(node.name, Reason::UnexplainedPosition, false);

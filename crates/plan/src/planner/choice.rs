@@ -1,0 +1,110 @@
+//! Leaves the choice between several sets of data to a person, and decides which of them can be recommended.
+
+use std::ops::ControlFlow::{self, Break};
+
+use galera_rca_model::cluster::history::Reason;
+use galera_rca_rules::tables::RunbookStage;
+
+use super::{Planner, is_trusted, names, was_bootstrapped_beside};
+use crate::state::{Condition, Node};
+use crate::steps::{Advantage, list};
+
+impl Planner<'_> {
+    /// Returns one node for each set of data that a person may choose: one that runs, or else the most advanced one.
+    pub(super) fn sides(&self) -> Vec<Node> {
+        let is_candidate =
+            |node: &Node| node.is_contested() || (is_trusted(node) && node.condition != Condition::Unknown);
+        let preference = |node: &Node| (node.condition.is_member(), node.condition.accepts_connections(), node.seqno());
+        let mut sides: Vec<Node> = Vec::new();
+        for node in self.select(is_candidate) {
+            match sides.iter_mut().find(|known| known.side() == node.side()) {
+                Some(known) if preference(&node) > preference(known) => *known = node,
+                Some(_) => {}
+                None => sides.push(node),
+            }
+        }
+        sides
+    }
+
+    /// Ends the plan with the choice between the saved sides, or with the request for the positions that it depends on.
+    pub(super) fn ask_which_data(&mut self) -> ControlFlow<()> {
+        let (steps, contested) = (self.steps, names(&self.select(Node::is_contested)));
+        if contested.is_empty() {
+            return self.ask_for_source("No member has data that is known to be right.");
+        }
+        let (sides, compare) = (self.sides(), self.compare_sides());
+        let mut obstacle = format!("Only you can decide whether to keep the data on {}.", list(&contested));
+        if !compare.is_empty() {
+            obstacle.push_str(" If you already know, as after a restore, skip the steps that dump and compare data.");
+        }
+        self.obstacles.push(obstacle);
+        let (mut choice, best) = (steps.choose_data(&sides), self.best_side(&sides));
+        // Such a node serves no clients, and would rejoin by itself if the network recovered in the meantime.
+        self.stop_diverged_nodes(RunbookStage::Rejoin, |condition| condition == Condition::NonPrimary);
+        compare.into_iter().for_each(|step| self.push(step));
+        if let Some((best, advantage)) = best {
+            // The log of a node shows on which side it is, which is enough unless the seqnos decide.
+            let needs_positions = matches!(advantage, Advantage::HasMoreWrites | Advantage::HasNewerData);
+            let unknown = self.select(|node| node.may_be_ahead_of(best) && (needs_positions || node.host.is_none()));
+            choice = if unknown.is_empty() || self.state.is_comparison {
+                steps.recommend(choice, best, advantage)
+            } else {
+                let recovered = self.recover_positions(&unknown);
+                steps.collect_before_choice(choice, &names(&unknown), &recovered)
+            };
+        }
+        self.push(choice);
+        Break(())
+    }
+
+    /// Returns the side that people keep unless they know better.
+    fn best_side<'s>(&self, sides: &'s [Node]) -> Option<(&'s Node, Advantage)> {
+        let differences = self.faults.iter().filter_map(|fault| fault.difference.as_ref());
+        let mut complete = differences.flat_map(|known| &known.complete);
+        if let Some(best) = complete.find_map(|name| sides.iter().find(|side| side.name == *name)) {
+            return Some((best, Advantage::HasSkippedChanges));
+        }
+        let has_reason = |reason| sides.iter().any(|side| side.reason() == Some(reason));
+        if has_reason(Reason::NoPosition) {
+            let are_alike = sides.len() > 1 && sides.iter().all(|side| side.reason() == Some(Reason::NoPosition));
+            return sides.iter().find(|side| are_alike && side.host.is_some()).map(|any| (any, Advantage::None));
+        }
+        let own = sides.iter().find(|side| side.unique.is_none()).filter(|_| !self.state.is_comparison)?;
+        if sides.iter().all(|side| side.name == own.name || self.is_superseded(side, own)) {
+            let is_fork = has_reason(Reason::AheadOfBootstrap);
+            return Some((own, if is_fork { Advantage::HasMoreWrites } else { Advantage::StayedPrimary }));
+        }
+        let is_ahead = |side: &&Node| side.reason() == Some(Reason::AheadOfBootstrap) && !side.condition.is_member();
+        let ahead = sides.iter().filter(is_ahead).max_by_key(|side| side.seqno());
+        match ahead.filter(|_| !has_reason(Reason::OtherComponent)) {
+            _ if !own.condition.is_member() => None,
+            // Once the members have passed that position, their own writes may matter more.
+            Some(ahead) => {
+                let is_behind = |side: &Node| {
+                    !side.condition.is_member()
+                        || (side.name == own.name && side.seqno().is_some_and(|own| Some(own) <= ahead.seqno()))
+                };
+                let has_logs = self.nodes.iter().all(|node| node.host.is_some() || !node.condition.is_member());
+                (has_logs && sides.iter().all(is_behind)).then_some((ahead, Advantage::HasNewerData))
+            }
+            // Being in service is no advantage over a side that is in service too, and has committed more.
+            None if sides.iter().any(|side| side.condition.is_member() && side.seqno() > own.seqno()) => None,
+            None => Some((own, Advantage::IsInService)),
+        }
+    }
+
+    /// Returns whether `side` has failed to apply a write-set of the cluster's `own` side, is a second component that has
+    /// ended or has one bootstrapped node, or has fewer writes of its own.
+    fn is_superseded(&self, side: &Node, own: &Node) -> bool {
+        let has_ended = match side.reason() {
+            _ if side.condition.is_member() => false,
+            Some(Reason::LostVote { .. }) => !side.has_outvoted_write,
+            Some(Reason::AheadOfBootstrap) => side.has_fewer_own_writes,
+            Some(Reason::OtherComponent) if side.condition == Condition::Detached => own.condition.is_member(),
+            Some(Reason::OtherComponent) => own.condition == Condition::Member,
+            _ => false,
+        };
+        let is_alone = self.nodes.iter().all(|node| node.name == side.name || node.side() != side.side());
+        has_ended || (is_alone && was_bootstrapped_beside(side, own, self.state))
+    }
+}

@@ -1,0 +1,377 @@
+//! Decides what must precede a step because the evidence does not show the present state of a member.
+//!
+//! A log may be missing, rotated or copied too early. Unless `collect` or a query has seen a node, it may therefore be
+//! running, may be Primary, and may have writes of its own. [`with_safeguards`] inserts the steps that rule this out where
+//! it matters, and [`super::check`] refuses a plan that lacks one:
+//!
+//! - Before a stop, a check shows that the server is not Primary, or that another one is.
+//! - Before a node can join a primary component, a check shows that it has not been in another one.
+//! - Before a bootstrap or `pc.bootstrap`, checks show that no other server is Primary, and arbitrators that may be are stopped.
+//! - After members have loaded other TLS files, a running arbitrator gets and loads them too, before the next join.
+
+use galera_rca_model::cluster::last_view::LastView;
+use galera_rca_rules::tables::TakesEffect;
+
+use super::{SimulatedNode, Simulation};
+use crate::planner::append;
+use crate::state::{ClusterState, Condition, LastService, Node};
+use crate::steps::Steps;
+use crate::{Action, NodeRole, Precondition, Question, Step};
+
+/// What neither the evidence nor the steps so far have settled about a data node.
+#[derive(Clone, Copy)]
+pub(super) struct Doubts {
+    service: Service,
+    /// Whether it may have been a primary component of its own, which `safe_to_bootstrap` shows.
+    may_have_run_alone: bool,
+    /// Whether its data may have moved since it left the cluster, which only its position shows.
+    may_have_moved: bool,
+}
+
+/// What is proven about whether a server is in a primary component.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Service {
+    Primary,
+    Unproven,
+    NotPrimary,
+    Stopped,
+}
+
+impl Doubts {
+    pub(super) fn about(node: &Node) -> Self {
+        let service = match node.condition {
+            _ if !node.has_current_evidence() => Service::Unproven,
+            Condition::Member => Service::Primary,
+            Condition::Down => Service::Stopped,
+            Condition::Joining | Condition::NonPrimary | Condition::Detached => Service::NotPrimary,
+            Condition::PresumedMember | Condition::Unreachable | Condition::Unknown => Service::Unproven,
+        };
+        let has_unknown_past = !node.has_current_evidence() && !node.condition.is_member();
+        // The log of a last member says that it is marked.
+        let may_have_run_alone = has_unknown_past && node.last_service != LastService::LastMember;
+        Self { service, may_have_run_alone, may_have_moved: has_unknown_past }
+    }
+
+    fn may_be_primary(self) -> bool {
+        matches!(self.service, Service::Primary | Service::Unproven)
+    }
+}
+
+/// A member without data, as it is after the steps so far.
+#[derive(Clone)]
+pub(super) struct SimulatedArbitrator<'a> {
+    node: &'a Node,
+    condition: Condition,
+    /// Whether a repair has been made on it, or `collect` has read its files.
+    has_checked_files: bool,
+    /// Whether members have loaded TLS files since it started.
+    has_old_files: bool,
+}
+
+impl<'a> SimulatedArbitrator<'a> {
+    pub(super) fn new(node: &'a Node) -> Self {
+        Self { node, condition: node.condition, has_checked_files: node.is_collected, has_old_files: false }
+    }
+}
+
+/// A step that must precede another one.
+#[derive(Clone, Copy)]
+pub(super) enum Safeguard<'a> {
+    CheckPrimary(&'a Node),
+    CheckNotPrimary(&'a Node),
+    CheckStopped(&'a Node),
+    CheckNotRunAlone(&'a Node),
+    /// The number is the seqno at which the node left. Without one, no check can show that its data has not moved.
+    CheckNotMoved(&'a Node, Option<i64>),
+    StopArbitrator(&'a Node),
+    RenewArbitratorFiles(&'a Node),
+    RestartArbitrator(&'a Node),
+}
+
+impl Safeguard<'_> {
+    /// Returns a sentence that says why a plan must not continue without the safeguard.
+    pub(super) fn describe_danger(self) -> String {
+        match self {
+            Self::CheckPrimary(node) => format!("Nothing proves that {} is still Primary.", node.name),
+            Self::CheckNotPrimary(node) | Self::CheckStopped(node) => format!("{} may be Primary.", node.name),
+            Self::CheckNotRunAlone(node) | Self::CheckNotMoved(node, _) => {
+                format!(
+                    "No evidence shows whether {} has been in another primary component, and has writes of its own.",
+                    node.name
+                )
+            }
+            Self::StopArbitrator(node) => format!("The arbitrator {} may still be in a primary component.", node.name),
+            Self::RenewArbitratorFiles(node) | Self::RestartArbitrator(node) => {
+                format!(
+                    "The arbitrator {} may refuse the new TLS files, and the quorum may depend on its vote.",
+                    node.name
+                )
+            }
+        }
+    }
+
+    fn to_step(self, steps: Steps<'_>) -> Option<Step> {
+        Some(match self {
+            Self::CheckPrimary(node) => steps.check_still_primary(node),
+            Self::CheckNotPrimary(node) => steps.check_not_primary(node),
+            Self::CheckStopped(node) => steps.check_stopped(node, NodeRole::Joiner),
+            Self::CheckNotRunAlone(node) => steps.check_never_bootstrapped(node),
+            Self::CheckNotMoved(node, seqno) => steps.check_not_ahead(node, seqno?, "its departure from the cluster"),
+            Self::StopArbitrator(node) => steps.stop_arbitrator(node),
+            Self::RenewArbitratorFiles(node) => Steps::renew_arbitrator_files(node),
+            Self::RestartArbitrator(node) => steps.reload_arbitrator(node),
+        })
+    }
+}
+
+/// Returns `planned` with the safeguards that each of its steps needs, also in branches. It follows the steps `earlier`.
+pub(crate) fn with_safeguards(state: &ClusterState, earlier: &[Step], planned: Vec<Step>) -> Vec<Step> {
+    let mut cluster = Simulation::new(state, &[]);
+    earlier.iter().for_each(|step| cluster.record(step));
+    cluster.insert_safeguards(planned)
+}
+
+impl<'a> Simulation<'a> {
+    fn insert_safeguards(&mut self, planned: Vec<Step>) -> Vec<Step> {
+        let mut result = Vec::new();
+        for mut step in planned {
+            // A step that a branch may skip proves nothing, and neither would a safeguard before it.
+            while self.optional_steps == 0
+                && let Some(missing) = self.missing_safeguard(&step)
+                && let Some(safeguard) = missing.to_step(Steps::new(self.state))
+            {
+                self.record(&safeguard);
+                append(&mut result, Step { stage: step.stage, ..safeguard });
+            }
+            for index in 0..step.branches.len() {
+                let own_steps = std::mem::take(&mut step.branches[index].steps);
+                let own_steps = self.before_branch(&step).insert_safeguards(own_steps);
+                step.branches[index].steps = own_steps.into_iter().map(Step::without_branches).collect();
+            }
+            self.record(&step);
+            result.push(step);
+        }
+        result
+    }
+
+    /// Returns the cluster at the beginning of a branch of `step`. While that step was tried, the quorum may have returned.
+    pub(super) fn before_branch(&self, step: &Step) -> Self {
+        let mut cluster = self.clone();
+        cluster.allow_for_reconnections(step);
+        cluster
+    }
+
+    /// Returns the first safeguard that `step` needs and no earlier step provides.
+    pub(super) fn missing_safeguard(&self, step: &Step) -> Option<Safeguard<'a>> {
+        let is_target = |node: &SimulatedNode<'_>| step.nodes.contains(&node.node.name);
+        let stops_servers = matches!(step.action, Action::Stop | Action::Restart);
+        let stopped = self.nodes.iter().filter(|node| stops_servers && is_target(node));
+        let before_stops = stopped.filter_map(|node| self.safeguard_for_stop(step, node));
+
+        let outsiders = self.nodes.iter().filter(|node| !node.condition.is_member() && !node.is_kept);
+        let joiners = outsiders.clone().filter(|node| self.lets_join(step, node));
+        let marked = joiners.clone().filter(|node| node.doubts.may_have_run_alone);
+        let before_joins = marked.map(|node| Safeguard::CheckNotRunAlone(node.node));
+        // A repair can only reconnect running servers, whose positions no recovery can read.
+        let started = joiners.filter(|node| is_target(node) || forms_primary_component(step));
+        let before_starts =
+            started.filter(|_| !can_reconnect(step)).filter_map(|node| self.safeguard_for_position(node));
+
+        let rivals = outsiders.filter(|node| !is_target(node) && self.may_be_second_primary(step, node));
+        let for_rivals = rivals.map(|node| Safeguard::CheckNotPrimary(node.node));
+
+        let for_arbitrators = self.arbitrators.iter().filter_map(|node| self.safeguard_for_arbitrator(step, node));
+        before_stops.chain(before_joins).chain(before_starts).chain(for_rivals).chain(for_arbitrators).next()
+    }
+
+    /// Returns whether stopping `target` may leave no server in service.
+    pub(super) fn may_end_service(&self, step: &Step, target: &SimulatedNode<'_>) -> bool {
+        let mut others = self.nodes.iter().filter(|other| !step.nodes.contains(&other.node.name));
+        let is_unmarked = self.is_known_not_to_be_alone(target);
+        let is_kept_alive = |other: &SimulatedNode<'_>| {
+            other.doubts.service == Service::Primary || (is_unmarked && other.condition == Condition::Member)
+        };
+        let is_intended = step.precondition == Precondition::OnlyMember;
+        target.doubts.may_be_primary() && !is_intended && !self.has_bootstrapped && !others.any(is_kept_alive)
+    }
+
+    /// Returns whether a check of `safe_to_bootstrap` has shown that a node is no primary component of its own.
+    fn is_known_not_to_be_alone(&self, node: &SimulatedNode<'_>) -> bool {
+        node.doubts.may_have_moved && !node.doubts.may_have_run_alone && self.is_flag_conclusive(node)
+    }
+
+    fn safeguard_for_stop(&self, step: &Step, target: &SimulatedNode<'a>) -> Option<Safeguard<'a>> {
+        if !self.may_end_service(step, target) {
+            return None;
+        }
+        let mut members =
+            self.members().filter(|other| !step.nodes.contains(&other.node.name) && !other.has_unique_writes);
+        // An operator who keeps the data of a member expects that member to stay in service.
+        if target.condition.is_member() || self.state.is_keep_chosen() {
+            return members.next().map(|member| Safeguard::CheckPrimary(member.node));
+        }
+        // The later start needs this check anyway.
+        let needs_flag =
+            target.doubts.may_have_run_alone && !target.has_unique_writes && self.is_flag_conclusive(target);
+        if needs_flag && members.any(|member| member.condition == Condition::Member) {
+            return Some(Safeguard::CheckNotRunAlone(target.node));
+        }
+        Some(Safeguard::CheckNotPrimary(target.node))
+    }
+
+    /// Returns whether the data of `node` must be known before `step`, which can make it join a primary component.
+    fn lets_join(&self, step: &Step, node: &SimulatedNode<'_>) -> bool {
+        let is_target = step.nodes.contains(&node.node.name);
+        let is_running = |node: &SimulatedNode<'_>| node.condition.may_connect();
+        match step.action {
+            _ if node.has_unique_writes => false,
+            // A person chooses among the members of the last view, of which one may rightly be marked.
+            _ if forms_primary_component(step) && step.nodes.is_empty() => has_left_earlier(node.node),
+            _ if forms_primary_component(step) => !is_target,
+            Action::Start | Action::Restart if is_target => true,
+            _ if node.condition == Condition::Unknown => false,
+            // One check for all nodes makes a shorter plan. A host without a log may be gone, so its check comes last.
+            Action::Start | Action::Restart => node.node.host.is_some() && self.has_outside_target(step),
+            _ => {
+                can_reconnect(step)
+                    && is_running(node)
+                    && self.nodes.iter().any(|other| other.node.name != node.node.name && is_running(other))
+            }
+        }
+    }
+
+    /// Returns whether `node` may be a primary component that `step` would duplicate, or that a node would join after it.
+    fn may_be_second_primary(&self, step: &Step, node: &SimulatedNode<'_>) -> bool {
+        let joins =
+            matches!(step.action, Action::Start | Action::Restart | Action::Wait) && self.has_outside_target(step);
+        // A member of the last view may be the primary component that the others are meant to join.
+        let is_rival = node.node.departure_seqno.is_some() || has_left_earlier(node.node);
+        node.doubts.may_be_primary()
+            && (forms_primary_component(step)
+                || (joins && is_rival && !self.has_bootstrapped && !self.is_known_not_to_be_alone(node)))
+    }
+
+    /// Returns whether a step is done on a data node that is not a member.
+    fn has_outside_target(&self, step: &Step) -> bool {
+        self.nodes.iter().any(|node| step.nodes.contains(&node.node.name) && !node.condition.is_member())
+    }
+
+    /// Returns whether `safe_to_bootstrap` would show any primary component that `node` has formed unseen. The flag is set
+    /// only in a view of one member, so no other member may have been able to join it unseen.
+    fn is_flag_conclusive(&self, node: &SimulatedNode<'_>) -> bool {
+        let is_unseen_partner =
+            |other: &Node| other.name != node.node.name && other.was_dropped() && other.unique.is_none();
+        let has_member = self.state.nodes.iter().any(|other| other.condition.is_member());
+        let is_free = |arbitrator: &Node| !(has_member && arbitrator.condition.is_member());
+        let has_unseen_partner = node.node.host.is_none() && self.state.nodes.iter().any(is_unseen_partner);
+        node.node.last_service != LastService::LastMember
+            && !has_unseen_partner
+            && !self.state.arbitrators.iter().any(is_free)
+    }
+
+    /// Returns the check of the position of a node that is about to join, if `safe_to_bootstrap` is not enough.
+    fn safeguard_for_position(&self, node: &SimulatedNode<'a>) -> Option<Safeguard<'a>> {
+        if !node.doubts.may_have_moved || self.is_flag_conclusive(node) {
+            return None;
+        }
+        let has_log = node.node.host.is_some();
+        let departure = node.node.departure_seqno.filter(|_| self.state.state_uuid.is_some());
+        match (departure, node.doubts.service) {
+            (Some(_), Service::Stopped) => Some(Safeguard::CheckNotMoved(node.node, departure)),
+            (Some(_), _) if node.condition == Condition::Down || !has_log => Some(Safeguard::CheckStopped(node.node)),
+            (None, _) if node.node.was_dropped() => Some(Safeguard::CheckNotMoved(node.node, None)),
+            (_, Service::Unproven) if !node.node.condition.is_member() && has_log => {
+                Some(Safeguard::CheckNotPrimary(node.node))
+            }
+            _ => None,
+        }
+    }
+
+    fn safeguard_for_arbitrator(&self, step: &Step, arbitrator: &SimulatedArbitrator<'a>) -> Option<Safeguard<'a>> {
+        let needs_quorum = step.action == Action::Verify
+            || (matches!(step.action, Action::Start | Action::Restart)
+                && step.precondition == Precondition::PrimaryComponent);
+        match (step.action, arbitrator.condition) {
+            (_, Condition::Down) | (Action::ForcePrimary, Condition::NonPrimary) => None,
+            // It is in the component that is made primary.
+            (Action::ForcePrimary, Condition::Member) if self.members().next().is_some() => None,
+            _ if forms_primary_component(step) => Some(Safeguard::StopArbitrator(arbitrator.node)),
+            _ if !(needs_quorum && arbitrator.has_old_files) => None,
+            _ if arbitrator.has_checked_files => Some(Safeguard::RestartArbitrator(arbitrator.node)),
+            _ => Some(Safeguard::RenewArbitratorFiles(arbitrator.node)),
+        }
+    }
+
+    /// Forgets that running servers had no quorum, if `step` can give it back to them.
+    fn allow_for_reconnections(&mut self, step: &Step) {
+        let can_restore_quorum =
+            can_reconnect(step) || matches!(step.action, Action::Start | Action::Restart | Action::Wait);
+        for node in self.nodes.iter_mut().filter(|node| can_restore_quorum && node.condition.may_connect()) {
+            if node.doubts.service == Service::NotPrimary {
+                node.doubts.service = Service::Unproven;
+            }
+        }
+    }
+
+    /// Records what a step has settled, and what it has made uncertain.
+    pub(super) fn update_doubts(&mut self, step: &Step) {
+        self.allow_for_reconnections(step);
+        let is_manual_bootstrap = forms_primary_component(step) && step.nodes.is_empty();
+        let question = step.question.as_ref().filter(|_| self.optional_steps == 0);
+        for SimulatedNode { node, doubts, .. } in &mut self.nodes {
+            let is_target = step.nodes.contains(&node.name);
+            let has_known_data = match question.filter(|_| is_target) {
+                Some(Question::IsSynced | Question::IsAtRecoveredPosition(_)) => true,
+                Some(Question::IsAtSavedSeqno { may_be_reset, .. }) => !may_be_reset,
+                // A node that had left earlier can have writes of its own, and still be behind the others.
+                Some(Question::IsNotAheadOf(limit)) => node.departure_seqno.is_none_or(|own| limit.seqno <= own),
+                _ => is_manual_bootstrap || (is_target && step.action == Action::MoveDataAside),
+            };
+            if has_known_data {
+                (doubts.may_have_run_alone, doubts.may_have_moved) = (false, false);
+            }
+            match (step.action, question) {
+                _ if !is_target => {}
+                (_, Some(Question::HasNotRunAlone)) => doubts.may_have_run_alone = false,
+                (_, Some(Question::IsSynced)) => doubts.service = Service::Primary,
+                (Action::Stop, _) | (_, Some(Question::IsStopped)) => doubts.service = Service::Stopped,
+                (_, Some(Question::IsNotPrimary | Question::IsNonPrimary { .. }))
+                    if doubts.service != Service::Stopped =>
+                {
+                    doubts.service = Service::NotPrimary;
+                }
+                (Action::Start, _) => doubts.service = Service::Unproven,
+                _ => {}
+            }
+        }
+        for arbitrator in &mut self.arbitrators {
+            let is_target = step.nodes.contains(&arbitrator.node.name);
+            match step.action {
+                Action::ReloadTls => arbitrator.has_old_files |= !arbitrator.node.is_collected,
+                _ if !is_target => {}
+                Action::Fix => arbitrator.has_checked_files = true,
+                Action::Stop => (arbitrator.condition, arbitrator.has_old_files) = (Condition::Down, false),
+                Action::Restart => arbitrator.has_old_files &= !arbitrator.has_checked_files,
+                Action::Start if arbitrator.condition == Condition::Down => {
+                    (arbitrator.condition, arbitrator.has_old_files) = (Condition::Unknown, false);
+                }
+                _ => {}
+            }
+        }
+    }
+}
+
+fn has_left_earlier(node: &Node) -> bool {
+    node.last_view == LastView::LeftEarlier || node.was_dropped()
+}
+
+/// Returns whether a step forms a primary component, or marks the node for that.
+fn forms_primary_component(step: &Step) -> bool {
+    matches!(step.action, Action::MarkSafe | Action::Bootstrap | Action::ForcePrimary)
+}
+
+/// Returns whether a step is a repair after which running servers may reach each other again.
+fn can_reconnect(step: &Step) -> bool {
+    let needs_start = step.repair.as_ref().is_some_and(|repair| repair.takes_effect == TakesEffect::AtNextStart);
+    step.action == Action::ReloadTls || (step.action == Action::Fix && step.repair.is_some() && !needs_start)
+}
