@@ -366,7 +366,9 @@ impl NodeReader<'_> {
         // Nothing is known about a host that does not answer, unless a peer would have noticed its loss.
         let is_unproven = matches!(node.condition, Condition::Unknown | Condition::PresumedMember);
         let has_observer = self.has_serving_node || self.model.has_serving_arbitrator();
-        if is_unproven && node.is_host_unreachable && !has_observer {
+        // The state in which peers saw a node is outdated once they have been in a primary component without it.
+        let is_outdated = history.log.is_none() && node.last_view == LastView::LeftEarlier;
+        if is_unproven && (node.is_host_unreachable || is_outdated) && !has_observer {
             node.condition = Condition::Unreachable;
         }
         if !node.condition.is_member() && !node.has_current_evidence() {

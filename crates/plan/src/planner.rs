@@ -388,7 +388,8 @@ impl Situation {
 /// Returns whether a minority of the nodes has no evidence, but had left before all others went down. The cluster is then
 /// down unless somebody has bootstrapped one of them, which the plan checks. No node is chosen without their positions.
 fn has_stopped_after_unseen_nodes(state: &ClusterState, nodes: &[Node]) -> bool {
-    let (unseen, seen): (Vec<&Node>, Vec<&Node>) = nodes.iter().partition(|node| node.was_dropped());
+    let (unseen, seen): (Vec<&Node>, Vec<&Node>) =
+        nodes.iter().partition(|node| node.host.is_none() && node.has_left_earlier());
     let is_out = |node: &&Node| {
         !node.is_host_unreachable && (node.condition == Condition::Down || (node.awaits_primary && !node.is_waiting()))
     };

@@ -496,10 +496,16 @@ impl Node {
         self.host.is_none() && self.departure_seqno.is_some()
     }
 
+    /// Returns whether the last primary component that any log shows did not include the node.
+    pub(crate) fn has_left_earlier(&self) -> bool {
+        self.last_view == LastView::LeftEarlier || self.was_dropped()
+    }
+
     /// Returns whether the node may have later transactions than `other`, and no evidence shows its position.
     pub(crate) fn may_be_ahead_of(&self, other: &Self) -> bool {
         let is_known = self.condition.is_member() || !matches!(self.position, Position::Unknown | Position::AtLeast(_));
-        let has_left_before = self.departure_seqno.is_some_and(|own| Some(own) <= other.seqno());
+        let has_left_before =
+            self.unique.is_none() && self.departure_seqno.is_some_and(|own| Some(own) <= other.seqno());
         self.name != other.name && !(is_known || has_left_before || self.was_dropped() || self.is_new)
     }
 

@@ -18,7 +18,11 @@ struct AddressList<'a> {
 impl ClusterModel<'_> {
     /// Returns whether an absent member was taken out of `wsrep_cluster_address`, or a new member has replaced it.
     pub fn was_removed(&self, node: &NodeHistory<'_>) -> bool {
-        let Some(last_seen) = gone_since(node) else { return false };
+        let Some(since) = gone_since(node) else { return false };
+        // A server that dies silently was still there when it logged the joins of later members.
+        let last_view =
+            self.log_of(node).and_then(|log| log.cluster_time(log.membership.views().next_back()?.0.position.time));
+        let last_seen = last_view.map_or(since, |at| at.max(since));
         // The nodes of a new cluster join one after another, and none replaces a node whose first start has failed.
         let was_member = node.log.is_none() || node.intervals.iter().any(|interval| interval.state.is_available());
         self.was_unlisted(node, last_seen) || (was_member && self.was_replaced(node, last_seen))

@@ -42,12 +42,12 @@ impl Planner<'_> {
         // Such a node serves no clients, and would rejoin by itself if the network recovered in the meantime.
         self.stop_diverged_nodes(RunbookStage::Rejoin, |condition| condition == Condition::NonPrimary);
         compare.into_iter().for_each(|step| self.push(step));
-        if let Some((best, advantage)) = best {
+        if let Some((best, advantage)) = &best {
             // The log of a node shows on which side it is, which is enough unless the seqnos decide.
             let needs_positions = matches!(advantage, Advantage::HasMoreWrites | Advantage::HasNewerData);
             let unknown = self.select(|node| node.may_be_ahead_of(best) && (needs_positions || node.host.is_none()));
             choice = if unknown.is_empty() || self.state.is_comparison {
-                steps.recommend(choice, best, advantage)
+                steps.recommend(choice, best, *advantage)
             } else {
                 let recovered = self.recover_positions(&unknown);
                 steps.collect_before_choice(choice, &names(&unknown), &recovered)
@@ -58,39 +58,39 @@ impl Planner<'_> {
     }
 
     /// Returns the side that people keep unless they know better.
-    fn best_side<'s>(&self, sides: &'s [Node]) -> Option<(&'s Node, Advantage)> {
+    fn best_side(&self, sides: &[Node]) -> Option<(Node, Advantage)> {
         let differences = self.faults.iter().filter_map(|fault| fault.difference.as_ref());
         let mut complete = differences.flat_map(|known| &known.complete);
         if let Some(best) = complete.find_map(|name| sides.iter().find(|side| side.name == *name)) {
-            return Some((best, Advantage::HasSkippedChanges));
+            return Some((best.clone(), Advantage::HasSkippedChanges));
         }
         let has_reason = |reason| sides.iter().any(|side| side.reason() == Some(reason));
         if has_reason(Reason::NoPosition) {
             let are_alike = sides.len() > 1 && sides.iter().all(|side| side.reason() == Some(Reason::NoPosition));
-            return sides.iter().find(|side| are_alike && side.host.is_some()).map(|any| (any, Advantage::None));
+            return sides
+                .iter()
+                .find(|side| are_alike && side.host.is_some())
+                .map(|any| (any.clone(), Advantage::None));
         }
         let own = sides.iter().find(|side| side.unique.is_none()).filter(|_| !self.state.is_comparison)?;
         if sides.iter().all(|side| side.name == own.name || self.is_superseded(side, own)) {
             let is_fork = has_reason(Reason::AheadOfBootstrap);
-            return Some((own, if is_fork { Advantage::HasMoreWrites } else { Advantage::StayedPrimary }));
+            return Some((own.clone(), if is_fork { Advantage::HasMoreWrites } else { Advantage::StayedPrimary }));
         }
-        let is_ahead = |side: &&Node| side.reason() == Some(Reason::AheadOfBootstrap) && !side.condition.is_member();
-        let ahead = sides.iter().filter(is_ahead).max_by_key(|side| side.seqno());
-        match ahead.filter(|_| !has_reason(Reason::OtherComponent)) {
-            _ if !own.condition.is_member() => None,
-            // Once the members have passed that position, their own writes may matter more.
-            Some(ahead) => {
-                let is_behind = |side: &Node| {
-                    !side.condition.is_member()
-                        || (side.name == own.name && side.seqno().is_some_and(|own| Some(own) <= ahead.seqno()))
-                };
-                let has_logs = self.nodes.iter().all(|node| node.host.is_some() || !node.condition.is_member());
-                (has_logs && sides.iter().all(is_behind)).then_some((ahead, Advantage::HasNewerData))
-            }
-            // Being in service is no advantage over a side that is in service too, and has committed more.
-            None if sides.iter().any(|side| side.condition.is_member() && side.seqno() > own.seqno()) => None,
-            None => Some((own, Advantage::IsInService)),
+        if !own.condition.is_member() {
+            return None;
         }
+        let is_ahead = |node: &&Node| node.reason() == Some(Reason::AheadOfBootstrap) && !node.condition.is_member();
+        let ahead = self.nodes.iter().filter(is_ahead).max_by_key(|node| node.seqno());
+        if let Some(ahead) = ahead.filter(|_| !has_reason(Reason::OtherComponent)) {
+            let is_only_member = self.nodes.iter().all(|node| node.name == own.name || !node.condition.is_member());
+            // Once the member has passed that position, its own writes may matter more.
+            let is_newest = own.seqno().is_some() && self.nodes.iter().all(|node| node.seqno() <= ahead.seqno());
+            return (is_only_member && is_newest).then(|| (ahead.clone(), Advantage::HasNewerData));
+        }
+        // Being in service is no advantage over a side that is in service too, and has committed more.
+        let is_behind = sides.iter().any(|side| side.condition.is_member() && side.seqno() > own.seqno());
+        (!is_behind).then(|| (own.clone(), Advantage::IsInService))
     }
 
     /// Returns whether `side` has failed to apply a write-set of the cluster's `own` side, is a second component that has

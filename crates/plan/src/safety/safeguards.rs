@@ -9,7 +9,6 @@
 //! - Before a bootstrap or `pc.bootstrap`, checks show that no other server is Primary, and arbitrators that may be are stopped.
 //! - After members have loaded other TLS files, a running arbitrator gets and loads them too, before the next join.
 
-use galera_rca_model::cluster::last_view::LastView;
 use galera_rca_rules::tables::TakesEffect;
 
 use super::{SimulatedNode, Simulation};
@@ -33,6 +32,8 @@ pub(super) struct Doubts {
 enum Service {
     Primary,
     Unproven,
+    /// It was not, but a step since may have given the quorum back to the nodes that it is connected with.
+    MayHaveRejoined,
     NotPrimary,
     Stopped,
 }
@@ -53,7 +54,7 @@ impl Doubts {
     }
 
     fn may_be_primary(self) -> bool {
-        matches!(self.service, Service::Primary | Service::Unproven)
+        matches!(self.service, Service::Primary | Service::Unproven | Service::MayHaveRejoined)
     }
 }
 
@@ -172,10 +173,7 @@ impl<'a> Simulation<'a> {
         let joiners = outsiders.clone().filter(|node| self.lets_join(step, node));
         let marked = joiners.clone().filter(|node| node.doubts.may_have_run_alone);
         let before_joins = marked.map(|node| Safeguard::CheckNotRunAlone(node.node));
-        // A repair can only reconnect running servers, whose positions no recovery can read.
-        let started = joiners.filter(|node| is_target(node) || forms_primary_component(step));
-        let before_starts =
-            started.filter(|_| !can_reconnect(step)).filter_map(|node| self.safeguard_for_position(node));
+        let before_starts = joiners.filter_map(|node| self.safeguard_for_position(step, node));
 
         let rivals = outsiders.filter(|node| !is_target(node) && self.may_be_second_primary(step, node));
         let for_rivals = rivals.map(|node| Safeguard::CheckNotPrimary(node.node));
@@ -226,12 +224,14 @@ impl<'a> Simulation<'a> {
         match step.action {
             _ if node.has_unique_writes => false,
             // A person chooses among the members of the last view, of which one may rightly be marked.
-            _ if forms_primary_component(step) && step.nodes.is_empty() => has_left_earlier(node.node),
+            _ if forms_primary_component(step) && step.nodes.is_empty() => node.node.has_left_earlier(),
             _ if forms_primary_component(step) => !is_target,
             Action::Start | Action::Restart if is_target => true,
+            // It may be the primary component that the others are meant to join.
             _ if node.condition == Condition::Unknown => false,
             // One check for all nodes makes a shorter plan. A host without a log may be gone, so its check comes last.
-            Action::Start | Action::Restart => node.node.host.is_some() && self.has_outside_target(step),
+            Action::Start | Action::Restart if node.node.host.is_some() => self.has_outside_target(step),
+            Action::Start => is_running(node) && step.precondition == Precondition::NoPrimaryComponent,
             _ => {
                 can_reconnect(step)
                     && is_running(node)
@@ -242,13 +242,18 @@ impl<'a> Simulation<'a> {
 
     /// Returns whether `node` may be a primary component that `step` would duplicate, or that a node would join after it.
     fn may_be_second_primary(&self, step: &Step, node: &SimulatedNode<'_>) -> bool {
-        let joins =
-            matches!(step.action, Action::Start | Action::Restart | Action::Wait) && self.has_outside_target(step);
+        if forms_primary_component(step) {
+            return node.doubts.may_be_primary();
+        }
+        let is_waiting =
+            |other: &SimulatedNode<'_>| matches!(other.condition, Condition::NonPrimary | Condition::Joining);
+        let joins = match step.action {
+            Action::Start | Action::Restart | Action::Wait => self.has_outside_target(step),
+            _ => can_reconnect(step) && self.nodes.iter().any(is_waiting),
+        };
         // A member of the last view may be the primary component that the others are meant to join.
-        let is_rival = node.node.departure_seqno.is_some() || has_left_earlier(node.node);
-        node.doubts.may_be_primary()
-            && (forms_primary_component(step)
-                || (joins && is_rival && !self.has_bootstrapped && !self.is_known_not_to_be_alone(node)))
+        let has_left = node.node.departure_seqno.is_some() || node.node.has_left_earlier();
+        joins && has_left && node.doubts.service == Service::Unproven && !self.is_known_not_to_be_alone(node)
     }
 
     /// Returns whether a step is done on a data node that is not a member.
@@ -259,30 +264,38 @@ impl<'a> Simulation<'a> {
     /// Returns whether `safe_to_bootstrap` would show any primary component that `node` has formed unseen. The flag is set
     /// only in a view of one member, so no other member may have been able to join it unseen.
     fn is_flag_conclusive(&self, node: &SimulatedNode<'_>) -> bool {
-        let is_unseen_partner =
-            |other: &Node| other.name != node.node.name && other.was_dropped() && other.unique.is_none();
+        let Node { name, host, last_service, .. } = node.node;
+        let is_partner = |other: &Node| other.name != *name && (other.was_dropped() || other.unique.is_some());
         let has_member = self.state.nodes.iter().any(|other| other.condition.is_member());
-        let is_free = |arbitrator: &Node| !(has_member && arbitrator.condition.is_member());
-        let has_unseen_partner = node.node.host.is_none() && self.state.nodes.iter().any(is_unseen_partner);
-        node.node.last_service != LastService::LastMember
-            && !has_unseen_partner
-            && !self.state.arbitrators.iter().any(is_free)
+        let is_seen = |arbitrator: &Node| {
+            arbitrator.condition == Condition::NonPrimary || (has_member && arbitrator.condition.is_member())
+        };
+        *last_service != LastService::LastMember
+            && (host.is_some() || !self.state.nodes.iter().any(is_partner))
+            && self.state.arbitrators.iter().all(is_seen)
     }
 
-    /// Returns the check of the position of a node that is about to join, if `safe_to_bootstrap` is not enough.
-    fn safeguard_for_position(&self, node: &SimulatedNode<'a>) -> Option<Safeguard<'a>> {
+    /// Returns the check of the position of a node that `step` lets join, if `safe_to_bootstrap` is not enough.
+    fn safeguard_for_position(&self, step: &Step, node: &SimulatedNode<'a>) -> Option<Safeguard<'a>> {
         if !node.doubts.may_have_moved || self.is_flag_conclusive(node) {
             return None;
         }
+        // Without a log, nothing shows that the node is not on the side of one whose data differs.
         let has_log = node.node.host.is_some();
+        if !has_log && self.state.nodes.iter().any(|other| other.unique.is_some()) {
+            return Some(Safeguard::CheckNotMoved(node.node, None));
+        }
+        // Other steps can only reconnect running servers, whose positions no recovery can read.
+        let is_started = matches!(step.action, Action::Start | Action::Restart) && step.nodes.contains(&node.node.name);
+        if !is_started && !forms_primary_component(step) {
+            return None;
+        }
         let departure = node.node.departure_seqno.filter(|_| self.state.state_uuid.is_some());
         match (departure, node.doubts.service) {
             (Some(_), Service::Stopped) => Some(Safeguard::CheckNotMoved(node.node, departure)),
             (Some(_), _) if node.condition == Condition::Down || !has_log => Some(Safeguard::CheckStopped(node.node)),
-            (None, _) if node.node.was_dropped() => Some(Safeguard::CheckNotMoved(node.node, None)),
-            (_, Service::Unproven) if !node.node.condition.is_member() && has_log => {
-                Some(Safeguard::CheckNotPrimary(node.node))
-            }
+            (None, _) if !has_log && node.node.has_left_earlier() => Some(Safeguard::CheckNotMoved(node.node, None)),
+            (_, Service::Unproven) if has_log => Some(Safeguard::CheckNotPrimary(node.node)),
             _ => None,
         }
     }
@@ -308,7 +321,7 @@ impl<'a> Simulation<'a> {
             can_reconnect(step) || matches!(step.action, Action::Start | Action::Restart | Action::Wait);
         for node in self.nodes.iter_mut().filter(|node| can_restore_quorum && node.condition.may_connect()) {
             if node.doubts.service == Service::NotPrimary {
-                node.doubts.service = Service::Unproven;
+                node.doubts.service = Service::MayHaveRejoined;
             }
         }
     }
@@ -340,7 +353,7 @@ impl<'a> Simulation<'a> {
                 {
                     doubts.service = Service::NotPrimary;
                 }
-                (Action::Start, _) => doubts.service = Service::Unproven,
+                (Action::Start, _) => doubts.service = Service::MayHaveRejoined,
                 _ => {}
             }
         }
@@ -359,10 +372,6 @@ impl<'a> Simulation<'a> {
             }
         }
     }
-}
-
-fn has_left_earlier(node: &Node) -> bool {
-    node.last_view == LastView::LeftEarlier || node.was_dropped()
 }
 
 /// Returns whether a step forms a primary component, or marks the node for that.

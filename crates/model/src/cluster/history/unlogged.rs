@@ -81,21 +81,18 @@ impl ClusterModel<'_> {
         })
     }
 
-    /// Returns whether the logs of all members of a node's last primary view show that none of them continued from it. A
-    /// primary component that runs without the node has then been bootstrapped since.
-    fn has_last_component_ended(&self, node: &NodeHistory<'_>) -> bool {
-        let last_view = self.log_of(node).and_then(|log| log.membership.views().rfind(|(_, view)| view.is_primary));
-        let Some((_, last)) = last_view.filter(|(_, view)| view.id.is_some()) else { return false };
-        let has_ended_there = |member: &&NodeHistory<'_>| {
-            let views = self.log_of(member).into_iter().flat_map(|log| log.membership.views());
-            let mut views = views.filter(|(_, view)| view.is_primary).skip_while(|(_, view)| view.id != last.id);
-            match (views.next(), views.next()) {
-                (Some((shared, _)), Some((next, _))) => next.process != shared.process,
-                (Some(_), None) => !member.is_serving(),
-                (None, _) => false,
-            }
+    /// Returns whether all `members` with a log have joined their primary component after a node left service. Unless the
+    /// replay connects that component with the node's, it may have been bootstrapped without the node's last writes.
+    fn may_have_been_passed_over(&self, node: &NodeHistory<'_>, members: &[&NodeHistory<'_>]) -> bool {
+        let Some((log, left_at)) = self.log_of(node).zip(node.open_outage().and_then(|outage| outage.start.at)) else {
+            return false;
         };
-        self.nodes_of(node.cluster).filter(has_ended_there).count() == last.members.len()
+        let has_rejoined = |member: &&NodeHistory<'_>| {
+            let mut outages = member.outages.iter().filter(|_| member.log.is_some());
+            outages.any(|outage| outage.end.is_some_and(|end| end.at > Some(left_at)))
+        };
+        let mut logged = members.iter().filter(|member| member.log.is_some()).peekable();
+        log.membership.views().any(|(_, view)| view.is_primary) && logged.peek().is_some() && logged.all(has_rejoined)
     }
 
     /// Returns the nodes of each primary component, if `collect` has found several with one history. The largest and then
@@ -212,7 +209,7 @@ impl ClusterModel<'_> {
             } else if self.has_never_joined(node) {
                 continue;
             } else if (lacks_last_member && (is_corroborated || self.was_last_member(node)))
-                || self.has_last_component_ended(node)
+                || self.may_have_been_passed_over(node, &members)
             {
                 history.mark_unique(node.name, Reason::AheadOfCluster, false);
             } else if has_left_while_running(node) {
