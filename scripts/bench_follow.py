@@ -64,7 +64,7 @@ def incidents(directory, binaries):
     """Yields (rule, lines) for each sample log, where `lines` is the shortest prefix that produces the expected rule.
     """
     for description in sorted(ROOT.glob("samples/*/incident.toml")):
-        rule = tomllib.loads(description.read_text())["expected"]["rule"]
+        rule = tomllib.loads(description.read_text())["truth"]["faults"][0]["rule"]
         for log in sorted(description.parent.glob("*.log")):
             lines = log.read_bytes().splitlines(keepends=True)
 

@@ -112,7 +112,7 @@ pub(crate) fn run(options: &CompareArgs) -> Result<u8> {
         (false, true) => Disclosure::Values,
         (false, false) => Disclosure::Keys,
     };
-    let mut choices = CompareOptions { keep: options.keep.clone(), disclosure, ..CompareOptions::default() };
+    let choices = CompareOptions { keep: options.keep.clone(), disclosure, ..CompareOptions::default() };
     let addresses: Vec<_> = options.inputs.iter().filter_map(|input| polling::server_address(input)).collect();
     let mut containers = BTreeMap::new();
     let comparison = if let Some(servers) = options.platform.servers(&options.inputs)? {
@@ -128,13 +128,8 @@ pub(crate) fn run(options: &CompareArgs) -> Result<u8> {
         ensure!(addresses.is_empty(), "cannot compare running servers with saved catalogs; pass only one kind");
         ensure!(options.rows.is_empty(), "--rows requires running servers, because saved catalogs contain no rows");
         ensure!(options.save.is_none(), "--save requires running servers, but only files were passed");
-        let mut catalogs = Vec::new();
-        for SavedNode { catalog, container, option_files } in read_saved_catalogs(&options.inputs)? {
-            containers.extend(container.map(|container| (printable(catalog.node_name().as_bytes()), container)));
-            choices.option_files.extend(option_files.map(|files| (catalog.input.clone(), files)));
-            catalogs.push(catalog);
-        }
-        let comparison = Comparison::new(catalogs, choices);
+        let comparison;
+        (comparison, containers) = compare_saved_catalogs(&options.inputs, choices)?;
         check_kept_node(options, &comparison)?;
         comparison
     };
@@ -204,6 +199,23 @@ fn save_catalogs(directory: &Path, catalogs: &[CatalogText]) -> Result<()> {
         )?;
     }
     Ok(())
+}
+
+/// Compares the catalogs in files, directories and archives. Also returns the collected container of each node, by its name.
+///
+/// # Errors
+/// The inputs have no catalog, or the description of a container cannot be read.
+pub fn compare_saved_catalogs(
+    inputs: &[PathBuf],
+    mut choices: CompareOptions,
+) -> Result<(Comparison, BTreeMap<String, Container>)> {
+    let (mut catalogs, mut containers) = (Vec::new(), BTreeMap::new());
+    for SavedNode { catalog, container, option_files } in read_saved_catalogs(inputs)? {
+        containers.extend(container.map(|container| (printable(catalog.node_name().as_bytes()), container)));
+        choices.option_files.extend(option_files.map(|files| (catalog.input.clone(), files)));
+        catalogs.push(catalog);
+    }
+    Ok((Comparison::new(catalogs, choices), containers))
 }
 
 /// A saved catalog, with what was collected next to it.

@@ -44,6 +44,9 @@ use std::io;
 use std::process::ExitCode;
 
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
+// The tests analyze the labeled incidents exactly as the program does, but in their own process.
+pub use compare::compare_saved_catalogs;
+pub use logs::AnalysisArgs;
 // The maintainer tools in `xtask` load rules exactly as the program does.
 pub use options::{RuleDirArgs, load_rule_table, load_stall_rules};
 use terminal::{EXIT_ERROR, EXIT_OK};

@@ -328,14 +328,30 @@ impl AnalysisArgs {
         feed_non_logs: impl FnOnce(InputArgs, &mut Session<'_>) -> Result<InputArgs>,
     ) -> Result<(ScannedInputs, ManuallyDrop<RuleTable>)> {
         let scanner = Scanner::new(options::load_rule_table(&self.rules)?)?;
-        let mut session = self.new_session(&scanner, limits)?;
+        let scanned = self.scan(&scanner, limits, feed_non_logs)?;
+        // The process exits soon, and freeing thousands of small strings takes longer than analyzing a small log.
+        Ok((scanned, ManuallyDrop::new(scanner.into_table())))
+    }
+
+    /// Scans all inputs with rules that are already loaded, and prints input problems on standard error. `limits` and
+    /// `feed_non_logs` are those of [`Self::analyze_with`].
+    ///
+    /// # Errors
+    /// There is no input, or the time window is invalid.
+    pub fn scan(
+        &self,
+        scanner: &Scanner,
+        limits: EventLimits,
+        feed_non_logs: impl FnOnce(InputArgs, &mut Session<'_>) -> Result<InputArgs>,
+    ) -> Result<ScannedInputs> {
+        let mut session = self.new_session(scanner, limits)?;
         feed_non_logs(self.logs.clone(), &mut session)?.read_into(&mut session);
         let mut scanned = session.finish();
         // Messages are often pasted without their timestamps and levels.
         if let Some((source, text)) = &scanned.short_text
-            && let Some(log) = galera_rca_report::explain::with_levels(&scanner, text.trim_ascii_end())
+            && let Some(log) = galera_rca_report::explain::with_levels(scanner, text.trim_ascii_end())
         {
-            let mut session = self.new_session(&scanner, limits)?;
+            let mut session = self.new_session(scanner, limits)?;
             session.node_files = scanned.node_files.clone();
             self.logs.nodes.iter().for_each(|(node, path)| session.set_node_name(&path.to_string_lossy(), node));
             session.feed(source, &log);
@@ -344,10 +360,8 @@ impl AnalysisArgs {
         if self.logs.is_empty() && local_log::is_nothing_piped() {
             scanned.local_configuration = local_log::configuration(&scanned.logs);
         }
-        let table = scanner.into_table();
         scanned.problems.iter().for_each(|problem| terminal::print_message(&problem.text));
-        // The process exits soon, and freeing thousands of small strings takes longer than analyzing a small log.
-        Ok((scanned, ManuallyDrop::new(table)))
+        Ok(scanned)
     }
 
     /// Creates a session with the time window, decoding options and stall rules from these options.

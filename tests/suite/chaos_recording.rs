@@ -2,7 +2,7 @@
 
 use strum::VariantArray;
 
-use super::follow::scanner;
+use crate::support::analysis::scanner;
 use crate::support::chaos::oracle::{LogVariant, accepted_rules, assert_matches_truth};
 use crate::support::chaos::{FaultKind, Recording};
 use crate::support::repo_root;

@@ -16,6 +16,7 @@ use tempfile::TempDir;
 
 use crate::support::option_files::{apply_diff, in_memory_files};
 use crate::support::prerequisites::require_programs;
+use crate::support::{Sandbox, assert_phrases};
 
 /// The option file of one node of a healthy cluster.
 const HEALTHY_CONFIG: &str = include_str!("../check/node3.cnf");
@@ -625,4 +626,25 @@ fn included_non_option_file_is_not_quoted() {
         assert!(!text.contains("zqhash") && !errors.contains("zqhash"), "{text}{errors}");
         assert!(text.contains("accounts"), "the file is named: {text}");
     }
+}
+
+#[test]
+fn provider_options_between_commas_are_kept_by_the_repair() {
+    let sandbox = Sandbox::new();
+    let options = "[galera]\nwsrep_on = ON\nwsrep_provider = /usr/lib/galera/libgalera_smm.so\n\
+                   wsrep_cluster_address = gcomm://db1,db2,db3\n\
+                   wsrep_provider_options = \"gcache.size=16M, gcache.recover=yes\"\n";
+    sandbox.write("galera.cnf", options);
+    let text = sandbox.run(&["check", "galera.cnf"]).text();
+    assert!(text.contains("gcache.size=16M; gcache.recover=yes"), "{text}");
+}
+
+#[test]
+fn check_lists_files_and_has_a_first_screen() {
+    assert_phrases(&Sandbox::new().run_at_root(&["check", "tests/check/node3.cnf"]).text(), &["node file lines"], &[]);
+    assert_phrases(
+        &Sandbox::new().run_at_root(&["check", "--brief", "tests/check/node3.cnf"]).text(),
+        &["MORE Add --full"],
+        &[],
+    );
 }

@@ -5,8 +5,8 @@ use galera_rca_node::configuration::table::{OptionTable, tables_for};
 use galera_rca_rules::schema::Severity;
 use galera_rca_rules::tables::StartupOutcome;
 
-use crate::support::Sandbox;
 use crate::support::option_files::{RECORDED_SERVERS, check_text, edited_base, patched_text, recorded_cases};
+use crate::support::{Sandbox, assert_phrases};
 
 /// The errors that a file may get although its server became Synced. The recorded servers bootstrap a cluster of their
 /// own, and these settings keep a node from joining another one.
@@ -118,14 +118,12 @@ fn report(edits: &[&str], arguments: &[&str]) -> String {
     sandbox.run(&[&["check", "--width=1000", "my.cnf"], arguments].concat()).text()
 }
 
-/// Asserts that the first line of `report` contains `headline`, and that the report contains all of `required` and none
+/// Asserts that the first line of `report` contains `headline`, and that the report has `required` in order, and none
 /// of `forbidden`.
 #[track_caller]
 fn assert_report(report: &str, headline: &str, required: &[&str], forbidden: &[&str]) {
     assert!(report.lines().next().is_some_and(|first| first.contains(headline)), "{report}");
-    let words = report.split_whitespace().collect::<Vec<_>>().join(" ");
-    required.iter().for_each(|text| assert!(words.contains(text), "{text} is missing from\n{report}"));
-    forbidden.iter().for_each(|text| assert!(!words.contains(text), "{text} is in\n{report}"));
+    assert_phrases(report, required, forbidden);
 }
 
 /// Returns the lines that the patch removes and adds.

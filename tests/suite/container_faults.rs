@@ -37,34 +37,17 @@ fn failures(document: &Value) -> Vec<&str> {
 }
 
 #[test]
-fn the_cause_in_the_logs_of_containers_ranks_first() {
-    for (archive, rule, words) in [
-        ("bootstrap-flag-and-a-kill", "bootstrap-refused-cluster-runs", "--wsrep-new-cluster"),
-        ("no-peer-name-resolves", "all-peer-names-unresolved", "do not resolve on db3"),
-        ("sst-messages-go-nowhere", "sst-login-refused-unlogged", "wsrep_sst_auth"),
-        ("sst-script-waits-for-itself", "sst-pid-file-stale", "wsrep_sst.pid"),
-        ("two-containers-share-a-volume", "saved-view-cloned", "same data directory"),
-        ("rollout-stops-the-last-member", "last-synced-member-left", "complete state"),
-    ] {
-        let ran = Sandbox::new().run_at_root(&["--json", &incident(archive)]);
-        assert_eq!((ran.code, ran.first_rule().as_deref()), (1, Some(rule)), "{archive}");
-        assert!(ran.json()["diagnoses"][0]["cause"].to_string().contains(words), "{archive}");
-    }
-}
-
-#[test]
 fn the_state_of_a_container_gives_the_only_failure() {
-    for (archive, rule, words) in [
-        ("all-containers-killed", "container-killed", "exit code 137"),
-        ("one-container-killed", "node-died-silently", "db2"),
-        ("exited-container-shown-as-running", "server-variable-unknown", "innodb-bufer-pool-size"),
-        ("image-does-not-exist", "container-image-missing", "mariadb:11.8.99"),
-        ("memory-limit-in-the-template", "container-out-of-memory", "60Mi"),
-        ("only-pod-0-exists", "pods-wait-for-each-other", "mariadb-1 and mariadb-2"),
+    for (archive, rule) in [
+        ("all-containers-killed", "container-killed"),
+        ("one-container-killed", "node-died-silently"),
+        ("exited-container-shown-as-running", "server-variable-unknown"),
+        ("image-does-not-exist", "container-image-missing"),
+        ("memory-limit-in-the-template", "container-out-of-memory"),
+        ("only-pod-0-exists", "pods-wait-for-each-other"),
     ] {
         let document = analyze(&[incident(archive)]);
         assert_eq!(failures(&document), [rule], "{archive}");
-        assert!(document["diagnoses"][0]["cause"].to_string().contains(words), "{archive}");
         assert_eq!(document["now"].as_array().map(Vec::len), Some(3), "{archive}");
         assert!(!document["missing_evidence"].to_string().contains("may have died"), "{archive}");
     }

@@ -12,7 +12,7 @@ use galera_rca_rules::tables::platform::Manager;
 
 use crate::support::incidents::incident;
 use crate::support::tmux::collapse_whitespace;
-use crate::support::{Sandbox, repo_root};
+use crate::support::{Sandbox, assert_phrases, repo_root};
 
 fn runbook(case: &str, options: &[&str]) -> Plan {
     let output = Sandbox::new().run_at_root(&[&["runbook", "--json", incident(case).as_str()], options].concat());
@@ -22,15 +22,6 @@ fn runbook(case: &str, options: &[&str]) -> Plan {
 /// Returns the text and the commands of the steps, without their branches.
 fn transcript(steps: &[Step]) -> String {
     steps.iter().map(|step| format!("{}\n{}\n{}\n", step.text, step.run.join("\n"), step.paste)).collect()
-}
-
-#[track_caller]
-fn assert_in_order(steps: &[Step], parts: &[&str]) {
-    let text = transcript(steps);
-    let mut rest = text.as_str();
-    for part in parts {
-        rest = rest.split_once(part).unwrap_or_else(|| panic!("{part:?} is missing or too early in:\n{text}")).1;
-    }
 }
 
 #[test]
@@ -55,9 +46,10 @@ fn commands_are_valid_and_belong_to_one_platform() {
 fn recovered_positions_of_containers_reach_the_next_plan() {
     let steps = runbook("all-containers-killed", &[]).steps;
     let recovery = ["--env=TZ=", "--wsrep-recover", "--volumes-from alldead-db1-1", "> db1-recovered.log"];
-    assert_in_order(
-        &steps,
+    assert_phrases(
+        &transcript(&steps),
         &[&recovery[..], &["collect --containers alldead-db1-1", "--node db1=db1-recovered.log"]].concat(),
+        &[],
     );
 }
 
@@ -70,7 +62,7 @@ fn containers_join_at_their_recovered_positions() {
     let start = "[mysqld]\\nwsrep_start_position=";
     let (db1, db3) = (remove("db1"), remove("db3"));
     let order = ["wsrep_new_cluster", start, "podman start shop-db1-1", &db1, start, "podman start shop-db3-1", &db3];
-    assert_in_order(&steps, &order);
+    assert_phrases(&transcript(&steps), &order, &[]);
 }
 
 #[test]
@@ -81,7 +73,7 @@ fn a_check_on_several_nodes_names_the_container_of_each() {
     let containers =
         Vec::from_iter(checks.filter_map(|check| check.run.strip_prefix("docker inspect -f '{{.State.Status}}' ")));
     assert_eq!(containers, ["shop-db1-1", "shop-db2-1", "shop-db3-1"]);
-    assert_in_order(&steps, &["wsrep_new_cluster"]);
+    assert_phrases(&transcript(&steps), &["wsrep_new_cluster"], &[]);
 }
 
 #[test]
@@ -94,23 +86,31 @@ fn option_files_cannot_rule_out_an_option_in_the_command() {
 #[test]
 fn a_leftover_bootstrap_flag_is_removed_before_the_container_is_recreated() {
     let order = ["--wsrep-new-cluster", " up --no-start", "docker start"];
-    assert_in_order(&runbook("bootstrap-flag-and-a-kill", &[]).steps, &order);
-    assert_in_order(&runbook("bootstrap-flag-and-a-new-volume", &["--keep", "db2"]).steps, &order);
-    assert_in_order(&runbook("bootstrap-flag-and-a-new-volume", &[]).steps, &order[..1]);
+    assert_phrases(&transcript(&runbook("bootstrap-flag-and-a-kill", &[]).steps), &order, &[]);
+    assert_phrases(&transcript(&runbook("bootstrap-flag-and-a-new-volume", &["--keep", "db2"]).steps), &order, &[]);
+    assert_phrases(&transcript(&runbook("bootstrap-flag-and-a-new-volume", &[]).steps), &order[..1], &[]);
 }
 
 #[test]
 fn a_corrected_definition_takes_effect() {
-    assert_in_order(&runbook("exited-container-shown-as-running", &[]).steps, &["Correct the name", " up --no-start"]);
+    assert_phrases(
+        &transcript(&runbook("exited-container-shown-as-running", &[]).steps),
+        &["Correct the name", " up --no-start"],
+        &[],
+    );
     for case in ["crash-loop-called-running", "memory-limit-in-the-template", "image-does-not-exist"] {
-        assert_in_order(&runbook(case, &[]).steps, &["kubectl delete pod mariadb-2 -n"]);
+        assert_phrases(&transcript(&runbook(case, &[]).steps), &["kubectl delete pod mariadb-2 -n"], &[]);
     }
 }
 
 #[test]
 fn a_stale_pid_file_is_removed_from_the_volume() {
     for case in ["sst-script-waits-for-itself", "joiner-killed-before-its-request"] {
-        assert_in_order(&runbook(case, &[]).steps, &["rm -f /var/lib/mysql/wsrep_sst.pid", "docker start"]);
+        assert_phrases(
+            &transcript(&runbook(case, &[]).steps),
+            &["rm -f /var/lib/mysql/wsrep_sst.pid", "docker start"],
+            &[],
+        );
     }
 }
 
@@ -125,9 +125,10 @@ fn no_file_is_changed_until_a_shared_volume_is_ruled_out() {
 #[test]
 fn a_stateful_set_is_bootstrapped_from_its_most_advanced_volume() {
     let steps = runbook("only-pod-0-exists", &[]).steps;
-    assert_in_order(
-        &steps,
+    assert_phrases(
+        &transcript(&steps),
         &[r#""replicas":0"#, "storage-mariadb-1", "--size 3", "--node mariadb-1=mariadb-1-recovered.log"],
+        &[],
     );
 
     let files = [0, 1, 2]
@@ -141,10 +142,10 @@ fn a_stateful_set_is_bootstrapped_from_its_most_advanced_volume() {
         r#""start":1},"replicas":1"#,
         "kubectl replace",
         r#""start":0},"replicas":3"#,
-        "kubectl delete pod mariadb-1 -n shop\n",
+        "kubectl delete pod mariadb-1 -n shop ",
         "RollingUpdate",
     ];
-    assert_in_order(&runbook("only-pod-0-exists", &files).steps, &order);
+    assert_phrases(&transcript(&runbook("only-pod-0-exists", &files).steps), &order, &[]);
     let archive = incident("only-pod-0-exists");
     let answer = Sandbox::new().run_at_root(&[&["bootstrap", archive.as_str()], &files[..]].concat()).text();
     assert!(answer.starts_with("BOOTSTRAP  mariadb-1") && !answer.contains("systemctl"), "{answer}");
@@ -155,22 +156,17 @@ fn a_stateful_set_is_bootstrapped_from_its_most_advanced_volume() {
 fn a_plan_does_not_wait_for_pods_that_are_never_created() {
     for case in ["first-pod-waits-with-its-position", "all-pods-deleted", "scaled-to-zero"] {
         let steps = runbook(case, &[]).steps;
-        assert_in_order(&steps, &[r#""replicas":0"#, "storage-mariadb-2", "--node mariadb-2=mariadb-2-recovered.log"]);
+        assert_phrases(
+            &transcript(&steps),
+            &[r#""replicas":0"#, "storage-mariadb-2", "--node mariadb-2=mariadb-2-recovered.log"],
+            &[],
+        );
         assert!(steps.iter().all(|step| !matches!(step.action, Action::Wait | Action::Fix)), "{}", transcript(&steps));
         assert_eq!(transcript(&steps).contains("--size 3"), case != "scaled-to-zero", "{case}");
         // The archive of the guide may have the only copy of the logs.
         let plan = Sandbox::new().run_at_root(&["runbook", incident(case).as_str()]).text();
         assert!(!plan.contains("-o cluster.tar.gz"), "{plan}");
-        let screen = collapse_whitespace(&Sandbox::new().run_at_root(&["--brief", incident(case).as_str()]).text());
-        assert!(screen.contains("Recover the last committed position of mariadb-"), "{screen}");
     }
-}
-
-/// mariadb-1 became a donor after its log and its first snapshot were collected.
-#[test]
-fn a_new_donor_is_not_taken_for_a_desynced_node() {
-    let text = transcript(&runbook("donor-between-two-snapshots", &[]).steps);
-    assert!(text.contains("wsrep_sst.pid") && !text.contains("wsrep_desync"), "{text}");
 }
 
 #[test]
@@ -216,12 +212,16 @@ fn operators_and_charts_get_their_own_procedures() {
         (Manager::BitnamiChart, "bootstrapFromNode=1"),
     ] {
         let steps = plan_for_pods([Down; 3], &managed(manager));
-        assert_in_order(&steps, &["we have not tested", procedure]);
+        assert_phrases(&transcript(&steps), &["we have not tested", procedure], &[]);
         assert!(steps.iter().all(|step| !step.action.is_change()), "{}", transcript(&steps));
     }
     let rebuild = |manager| plan_for_pods([Member, Member, Detached], &managed(manager));
-    assert_in_order(&rebuild(Manager::MariadbOperator), &[r#""suspend":true"#, "set image", r#""suspend":false"#]);
-    assert_in_order(&rebuild(Manager::PerconaOperator), &["Do not pause", "touch", "tar -C", "rm -f"]);
+    assert_phrases(
+        &transcript(&rebuild(Manager::MariadbOperator)),
+        &[r#""suspend":true"#, "set image", r#""suspend":false"#],
+        &[],
+    );
+    assert_phrases(&transcript(&rebuild(Manager::PerconaOperator)), &["Do not pause", "touch", "tar -C", "rm -f"], &[]);
 }
 
 #[test]
@@ -235,9 +235,10 @@ fn servers_under_pacemaker_are_started_only_by_its_agent() {
     let agent_log = "tests/incidents/neighbors/agent-log-beside-the-server-log/pacemaker.log";
     for options in [&[agent_log][..], &["--platform", "pacemaker"]] {
         let steps = runbook("dump-of-a-corrupt-table", options).steps;
-        assert_in_order(
-            &steps,
+        assert_phrases(
+            &transcript(&steps),
             &["pcs resource ban '<clone>' db", "to force an SST", "pcs resource clear '<clone>' db"],
+            &[],
         );
         assert!(!transcript(&steps).contains("systemctl"), "{}", transcript(&steps));
     }
@@ -248,7 +249,7 @@ fn disabled_resource_is_enabled_only_after_every_node_is_banned() {
     let steps = runbook("disabled-resource", &[]).steps;
     let hold = ["ban shop-clone db1", "ban shop-clone db2", "ban shop-clone db3", "pcs resource enable shop-clone"];
     let start = ["-N db3 -l reboot --name shop-bootstrap", "clear shop-clone db1", "clear shop-clone db2"];
-    assert_in_order(&steps, &[&hold[..], &start].concat());
+    assert_phrases(&transcript(&steps), &[&hold[..], &start].concat(), &[]);
     assert!(!transcript(&steps).contains("systemctl"), "{}", transcript(&steps));
 }
 
@@ -279,7 +280,7 @@ fn server_of_an_unknown_supervisor_gets_no_start_command() {
 fn containers_on_ssh_hosts_are_collected_again_in_the_same_way() {
     let steps = runbook("one-container-on-each-host", &[]).steps;
     let collect = "collect --containers=podman db1:mariadb db2:mariadb db3:mariadb";
-    assert_in_order(&steps, &["--volumes-from mariadb", "ssh db1 cat db1-recovered.log", collect]);
+    assert_phrases(&transcript(&steps), &["--volumes-from mariadb", "ssh db1 cat db1-recovered.log", collect], &[]);
 }
 
 #[test]
@@ -341,4 +342,12 @@ fn commands_select_the_context_and_the_project_that_were_collected() {
     }
     let text = transcript(&runbook("exited-container-shown-as-running", &[]).steps);
     assert!(text.contains("compose.project.config_files") && text.contains(r#"compose -p "$project""#), "{text}");
+}
+
+#[test]
+fn nodes_are_checked_before_pacemaker_bans_them() {
+    let steps = runbook("older-copy-on-a-stopped-node", &[]).steps;
+    let ban = steps.iter().position(|step| step.run.concat().contains("pcs resource ban shop-clone db1"));
+    let earlier = serde_json::to_string(&steps[..ban.expect("a ban")]).expect("JSON");
+    assert!(earlier.contains("SHOW STATUS"), "{earlier}");
 }

@@ -4,9 +4,9 @@
 use galera_rca_session::Session;
 use serde_json::{Value, json};
 
-use super::follow::scanner;
+use crate::support::analysis::scanner;
 use crate::support::incidents::read_incident;
-use crate::support::{Sandbox, analyze_as, read_sample};
+use crate::support::{Sandbox, analyze_as, assert_phrases, read_sample};
 
 const FIND_ROW: &str = "_ZN14Rows_log_event8find_rowEP14rpl_group_info";
 
@@ -26,7 +26,7 @@ fn output(command: &[&str], log: &str) -> String {
 }
 
 #[test]
-fn screen_and_ticket_answer_each_field_case() {
+fn ticket_answers_each_field_case() {
     for (incident, wanted, unwanted) in [
         ("crash-without-its-frames", "MariaDB 11.4.12 crashed in Rows_log_event::find_row (applier thread)", "MDEV-"),
         ("same-crash-three-times", "The same crash happened 3 times, so a start alone", "Start the server. MORE"),
@@ -37,10 +37,8 @@ fn screen_and_ticket_answer_each_field_case() {
         ("script-error-is-not-a-log", "uses Bash syntax at line 212", "not look like"),
         ("primary-key-advised-for-a-primary-key", "`orders`", "Add a primary key"),
     ] {
-        for command in [&["--brief"][..], &["report", "--redact=off", "-o", "-"]] {
-            let text = output(command, &log_of(incident)).replace('\\', "");
-            assert!(text.contains(wanted) && !text.contains(unwanted), "{incident}: {text}");
-        }
+        let text = output(&["report", "--redact=off", "-o", "-"], &log_of(incident)).replace('\\', "");
+        assert_phrases(&text, &[wanted], &[unwanted]);
     }
 }
 

@@ -28,33 +28,6 @@ fn statements(document: &Value) -> Vec<&str> {
 }
 
 #[test]
-fn synced_nodes_with_the_all_zero_uuid_may_differ() {
-    for nodes in [&NODES[..], &NODES[2..]] {
-        let document = analyze(&logs("all-zero-uuid", nodes));
-        assert_eq!(outcome(&document), ["failure", "cluster-without-history", "may-differ"], "{nodes:?}");
-    }
-}
-
-#[test]
-fn sst_from_a_paused_node_may_have_lost_transactions() {
-    let document = analyze(&logs("paused-donor", &NODES));
-    assert_eq!(outcome(&document), ["failure", "transactions-may-be-lost", "may-be-lost"]);
-    assert_eq!(document["diagnoses"][0]["node"], "db3");
-    let expected = "Data may have been lost: db1 and db2 had an unknown position when an SST from db3 overwrote them. \
-                    Before that, pc.recovery restored the cluster from db3 at seqno 92, where it had been paused.";
-    assert!(statements(&document)[0].starts_with(expected), "{:?}", statements(&document));
-}
-
-#[test]
-fn stopped_nodes_ahead_of_the_bootstrap_are_about_to_be_lost() {
-    let document = analyze(&logs("stale-bootstrap", &NODES));
-    assert_eq!(outcome(&document), ["failure", "history-forked", "about-to-be-lost"]);
-    assert_eq!(document["diagnoses"][0]["node"], "db1");
-    // Seqnos 23 and 47 are membership changes.
-    assert!(statements(&document)[0].contains("29 transactions (seqnos 24 to 53)"), "{:?}", statements(&document));
-}
-
-#[test]
 fn state_file_alone_shows_that_a_node_is_ahead() {
     let sandbox = Sandbox::new();
     sandbox.write("cluster/db1/error.log", recording("stale-bootstrap", "db1"));
@@ -73,32 +46,10 @@ fn state_file_alone_shows_that_a_node_is_ahead() {
 }
 
 #[test]
-fn loss_is_reported_together_with_the_node_that_has_the_last_copy() {
-    let document = analyze(&logs("newer-node-overwritten", &NODES));
-    assert_eq!(outcome(&document), ["failure", "history-forked", "about-to-be-lost"]);
-    assert!(document["headline"]["text"].to_string().contains("transactions were lost"), "{}", document["headline"]);
-    let [at_risk, lost] = statements(&document)[..] else { panic!("{}", document["data"]) };
-    assert!(at_risk.contains("db2 (seqno 53) is ahead"), "{at_risk}");
-    assert!(lost.starts_with("Data was lost: db1 had reached seqno 48 when an SST from db3 overwrote it"), "{lost}");
-    assert!(lost.ends_with("A copy may still exist on db2."), "{lost}");
-
-    for nodes in [&["db1", "db3"][..], &["db1"]] {
-        assert_eq!(outcome(&analyze(&logs("newer-node-overwritten", nodes))), ["failure", "transactions-lost", "lost"]);
-    }
-}
-
-#[test]
 fn fork_by_pc_bootstrap_explains_the_errors_of_the_returning_node() {
     let document = analyze(&logs("pc-bootstrap", &["fra1", "nyc1"]));
     assert_eq!(outcome(&document), ["failure", "history-forked", "about-to-be-lost"]);
     assert!(document["diagnoses"][0]["explains"].to_string().contains("consistency-duplicate-key"));
-    assert!(statements(&document)[0].contains("1 transaction (seqno 401)"), "{:?}", statements(&document));
-}
-
-#[test]
-fn bootstrap_beside_an_idle_component_is_a_split_brain() {
-    let document = analyze(&logs("split-with-one-uuid", &NODES));
-    assert_eq!(outcome(&document), ["failure", "two-primary-components", "may-differ"]);
 }
 
 #[test]

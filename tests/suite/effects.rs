@@ -108,13 +108,6 @@ fn logged_crash_is_certain() {
 }
 
 #[test]
-fn cause_claims_nothing_about_logs_that_were_not_given() {
-    let first = &analyze(&[incident("claim-about-logs-not-given")])["diagnoses"][0];
-    let text = format!("{} {}", first["title"], first["cause"]);
-    assert!(!text.contains("logs") && !text.contains("schema drift"), "{text}");
-}
-
-#[test]
 fn clean_shutdown_is_a_failure_only_if_the_member_is_known_to_be_down_now() {
     let mut files = vec![("db1.node/error.log", healthy()), ("db2.node/error.log", stopped_at("09:00:00"))];
     files.push(("db2.node/etc/my.cnf", OPTION_FILE.to_owned()));

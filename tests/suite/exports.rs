@@ -46,7 +46,7 @@ fn export_as(name: &str, entries: &[AggregatorEntry]) -> ExportFixture {
 
 /// Feeds the named sources to a `Session` in small chunks and returns the document as JSON.
 fn analyze_in_session(sources: &[(&str, String)]) -> Value {
-    let mut session = Session::new(crate::suite::follow::scanner());
+    let mut session = Session::new(crate::support::analysis::scanner());
     for (name, text) in sources {
         text.as_bytes().chunks(4093).for_each(|chunk| session.feed(name, chunk));
     }

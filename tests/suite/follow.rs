@@ -2,26 +2,17 @@
 //! same bytes.
 
 use std::collections::BTreeMap;
-use std::sync::OnceLock;
 
 use chrono::NaiveDateTime;
 use galera_rca_diagnosis::follow::event::FollowEvent;
 use galera_rca_diagnosis::follow::state::FollowedNodes;
 use galera_rca_report::follow::{FollowerHealth, prometheus_metrics};
-use galera_rca_scan::scanner::Scanner;
 use galera_rca_session::Session;
 use proptest::prelude::*;
 
+use crate::support::analysis::scanner;
 use crate::support::replay::Replay;
 use crate::support::{read_sample, repo_root};
-
-/// Returns a scanner for the built-in rules, compiled once and shared by all tests.
-pub(crate) fn scanner() -> &'static Scanner {
-    static SCANNER: OnceLock<Scanner> = OnceLock::new();
-    SCANNER.get_or_init(|| {
-        Scanner::new(galera_rca_builtin::rule_table(&[]).expect("the built-in rules load")).expect("they fit")
-    })
-}
 
 /// Creates a session with an open log for each of these nodes.
 fn session_following(nodes: &[&str]) -> Session<'static> {

@@ -16,7 +16,7 @@ use galera_rca_rules::schema::Severity;
 use galera_rca_session::Session;
 use serde_json::{Value, json};
 
-use super::follow::scanner;
+use crate::support::analysis::scanner;
 use crate::support::replay::tracker_input;
 use crate::support::{Sandbox, read_sample, repo_root};
 

@@ -6,7 +6,8 @@ use chrono::{NaiveDateTime, TimeDelta};
 use galera_rca_diagnosis::follow::event::{FollowEvent, Impact, Resolution};
 use galera_rca_session::{JOURNAL, LiveMerger, Session};
 
-use super::follow::{scanner, synced_member_log};
+use super::follow::synced_member_log;
+use crate::support::analysis::scanner;
 use crate::support::chaos::{Checkpoint, Recording, TrueState};
 use crate::support::replay::{Replay, time_of};
 use crate::support::{assert_snapshot, read_sample, repo_root};

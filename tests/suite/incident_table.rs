@@ -1,220 +1,263 @@
-//! Runs every labeled incident, and compares the answers with one table; see `tests/incidents/README.md`.
+//! Analyzes every labeled incident once, and compares the document with its truth, the invariants and the snapshots; see
+//! `tests/incidents/README.md`.
+//!
+//! Only the test of the snapshots reads a snapshot, so an update of them cannot hide a failure of the others.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::num::NonZero;
-use std::sync::Mutex;
-use std::thread;
+use std::fs;
+use std::sync::LazyLock;
 
-use galera_rca_rules::tables::stalls;
-use regex::Regex;
-use serde_json::Value;
+use galera_rca_document::{ConfidenceLevel, Diagnosis, Document};
+use galera_rca_report::text::TextOptions;
+use galera_rca_report::{runbook, screen, text};
+use galera_rca_rules::schema::Maturity;
+use galera_rca_rules::tables::{compare_rules, config_checks, stalls};
+use serde::Deserialize;
 
-use super::follow::scanner;
-use crate::support::incidents::{Expected, Incident, evidence_in, incident_directories};
-use crate::support::{RunOutput, Sandbox, assert_snapshot, plan_properties, repo_root, run_command, screen_properties};
+use crate::support::analysis::scanner;
+use crate::support::incidents::{
+    DiagnosingCommand, Incident, Report, are_incidents_named, check_each, describe_failures, incident_directories,
+    selected_incidents,
+};
+use crate::support::truth::{self, Expected, FAULT_KINDS, Fault, keyword, outline_of};
+use crate::support::{assert_snapshot, plan_properties, repo_root, screen_properties};
 
-const HEADER: &str = "incident | truth | verdict | first diagnosis | data | plan | fix";
+const HEADER: &str = "incident | verdict | first diagnosis | data | plan";
+const KNOWN_MISSES: &str = "tests/incidents/known_misses.toml";
+const TEXT_OPTIONS: TextOptions = TextOptions { width: 80, color: false };
 
-/// Marks a violation of [`plan_properties`]. Unlike a miss, it must never be recorded.
-const UNSAFE: &str = "UNSAFE:";
+/// A program that is never definite contradicts no truth, so this share of the known states must have a definite answer.
+const MIN_PERCENT_OF_DEFINITE_STATES: usize = 60;
 
-/// The numbers of right and of all first diagnoses, by confidence level.
-type Calibration = Mutex<BTreeMap<String, (usize, usize)>>;
+/// All that the tests need from the documents of one incident.
+#[derive(Default)]
+struct Findings {
+    /// The differences from the truth and the flaws of the first screen, each after the label of its evidence.
+    misses: Vec<String>,
+    /// The violated invariants. Unlike a miss, none of them may be recorded.
+    violations: Vec<String>,
+    rows: Vec<String>,
+    /// The text of the incident's snapshot.
+    reports: String,
+    /// The confidence of each first diagnosis whose cause is known, and whether it is right.
+    confidences: Vec<(ConfidenceLevel, bool)>,
+    definite_states: usize,
+}
+
+/// The selected incidents, and the findings of each by its name.
+struct Results {
+    incidents: Vec<Incident>,
+    findings: BTreeMap<String, Findings>,
+}
+
+/// Returns the results that all tests of this file share. Panics if an analysis has panicked.
+fn results() -> &'static Results {
+    static RESULTS: LazyLock<(Results, Vec<String>)> = LazyLock::new(|| {
+        let incidents = selected_incidents();
+        let (findings, panics) = check_each(&incidents, |incident| (incident.name().to_owned(), examine(incident)));
+        (Results { incidents, findings: BTreeMap::from_iter(findings) }, panics)
+    });
+    let (results, panics) = &*RESULTS;
+    assert!(panics.is_empty(), "{}", describe_failures(panics));
+    results
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct KnownMisses {
+    known: Vec<MissesWithReason>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct MissesWithReason {
+    reason: String,
+    misses: Vec<String>,
+}
 
 #[test]
-fn every_incident_has_the_recorded_answers() {
-    let pending = Mutex::new(incident_directories());
-    let rows = Mutex::new(Vec::new());
-    let calibration = Calibration::default();
-    let take_next = || pending.lock().expect("no panic").pop();
-    thread::scope(|scope| {
-        for _ in 0..thread::available_parallelism().map_or(1, NonZero::get) {
-            scope.spawn(|| {
-                while let Some(directory) = take_next() {
-                    let text = rows_of(&directory, &calibration).join("\n");
-                    rows.lock().expect("no panic").push((directory, text));
-                }
-            });
-        }
+fn answers_agree_with_the_truth() {
+    let Results { incidents, findings } = results();
+    let text = fs::read_to_string(repo_root().join(KNOWN_MISSES)).expect("the list");
+    let list: KnownMisses = toml::from_str(&text).unwrap_or_else(|error| panic!("{KNOWN_MISSES}: {error}"));
+    assert!(list.known.iter().all(|group| !group.reason.is_empty()), "each known miss needs a reason");
+    let mut known = BTreeSet::from_iter(list.known.iter().flat_map(|group| &group.misses));
+    if are_incidents_named() {
+        known.retain(|miss| miss.split([':', ' ']).next().is_some_and(|name| findings.contains_key(name)));
+    }
+    let actual = BTreeSet::from_iter(findings.values().flat_map(|found| &found.misses));
+    let mut failures = Vec::from_iter(actual.difference(&known).map(|miss| format!("new miss: {miss}")));
+    failures.extend(known.difference(&actual).map(|miss| format!("remove from {KNOWN_MISSES}: {miss}")));
+    assert!(failures.is_empty(), "{}", describe_failures(&failures));
+
+    let definite: usize = findings.values().map(|found| found.definite_states).sum();
+    let states: usize = incidents.iter().map(|incident| incident.truth.serves.len()).sum();
+    let is_enough = are_incidents_named() || 100 * definite >= MIN_PERCENT_OF_DEFINITE_STATES * states;
+    assert!(is_enough, "only {definite} of {states} known states have a definite answer");
+}
+
+#[test]
+fn plans_and_diagnoses_keep_their_invariants() {
+    let violations = Vec::from_iter(results().findings.values().flat_map(|found| found.violations.clone()));
+    assert!(violations.is_empty(), "{}", describe_failures(&violations));
+}
+
+#[test]
+fn first_screens_and_the_table_match_their_snapshots() {
+    let Results { incidents, findings } = results();
+    let (_, mut failures) = check_each(incidents, |incident| {
+        assert_snapshot(&format!("incidents/{}", incident.name()), &findings[incident.name()].reports);
     });
-    let mut rows = rows.into_inner().expect("no panic");
-    rows.sort();
-    let rows = Vec::from_iter(rows.into_iter().map(|(_, text)| text));
-    assert_snapshot("incident_table", &format!("{HEADER}\n{}", rows.join("\n")));
-    assert_eq!(rows.iter().find(|row| row.contains(UNSAFE)), None);
-    let levels = calibration.into_inner().expect("no panic").into_iter();
-    let figures = levels.map(|(level, (right, all))| format!("{level}: {right} of {all} first diagnoses are right\n"));
-    assert_snapshot("confidence", &String::from_iter(figures));
+    if !are_incidents_named() {
+        let rows = Vec::from_iter(incidents.iter().flat_map(|incident| findings[incident.name()].rows.clone()));
+        assert_snapshot("incident_table", &format!("{HEADER}\n{}", rows.join("\n")));
+        assert_snapshot("confidence", &describe_calibration(findings));
+        for entry in fs::read_dir(repo_root().join("tests/snapshots/incidents")).expect("a directory").flatten() {
+            let file = entry.file_name().display().to_string();
+            let is_orphan = file.strip_suffix(".snap").is_some_and(|name| !findings.contains_key(name));
+            failures.extend(is_orphan.then(|| format!("{file}: the snapshot belongs to no incident")));
+        }
+    }
+    assert!(failures.is_empty(), "{}", describe_failures(&failures));
 }
 
 #[test]
 fn incidents_have_unique_names_and_name_only_existing_rules() {
+    let mut ids = Vec::from_iter(scanner().table.rules.iter().map(|compiled| compiled.rule.id.clone()));
+    ids.extend(stalls().stall.iter().map(|stall| stall.id.clone()));
+    ids.extend(config_checks().iter().map(|check| check.id.clone()));
+    ids.extend(compare_rules().iter().map(|rule| rule.id.clone()));
+    for pattern in FAULT_KINDS.values().flatten() {
+        let expression = truth::whole(pattern);
+        assert!(ids.iter().any(|id| expression.is_match(id)), "faults.toml: there is no rule {pattern}");
+    }
     let mut names = BTreeSet::new();
     for directory in incident_directories() {
-        for rule in &Incident::load(&directory).must_not.rules {
-            let is_log_rule = scanner().table.rule_by_id(rule).is_some();
-            let is_stall_rule = stalls().stall.iter().any(|stall| stall.id == *rule);
-            assert!(is_log_rule || is_stall_rule, "{directory}: there is no rule {rule}");
+        let incident = Incident::load(&directory);
+        for rule in &incident.must_not.rules {
+            assert!(ids.contains(rule), "{directory}: there is no rule {rule}");
         }
-        if directory.starts_with("tests/") {
-            let name = directory.rsplit('/').next().unwrap_or_default().to_owned();
-            assert!(names.insert(name), "{directory}: another subject has an incident with this name");
-        }
+        assert!(names.insert(incident.name().to_owned()), "{directory}: another incident has this name");
     }
 }
 
-/// Returns the rows of one incident: its evidence, each variant, and the plan for each node in `keep`.
-fn rows_of(directory: &str, calibration: &Calibration) -> Vec<String> {
-    let mut incident = Incident::load(directory);
-    if directory.starts_with("samples/healthy/") {
-        incident.expected =
-            Some(Expected { verdict: Some("healthy|warning|unknown".to_owned()), ..Expected::default() });
+/// Analyzes the evidence of an incident, each variant, and the plan for each node in `keep`.
+fn examine(incident: &Incident) -> Findings {
+    let (name, inputs, mut findings) = (incident.name(), incident.inputs(), Findings::default());
+    let document = incident.analyze(&inputs, None);
+    findings.compare(incident, name, &document, incident.truth.faults.as_deref(), &incident.expected);
+    findings.definite_states = incident.truth.count_definite_answers(&document);
+    let first_screen = render(&document, None);
+    if incident.command == DiagnosingCommand::Analyze {
+        let flaws = screen_properties::violations(&incident.directory, &document, &first_screen);
+        findings.misses.extend(flaws.iter().map(|flaw| format!("{name}: {flaw}")));
     }
-    let name = directory.trim_start_matches("tests/incidents/");
-    let command = incident.command.as_deref().unwrap_or("analyze");
-    let arguments = incident.arguments.unwrap_or_else(|| vec![evidence_in(directory).unwrap_or(".").to_owned()]);
-
-    let row = |label: &str, arguments: &[String], expected: Option<&Expected>| {
-        let document = run(directory, &[command], arguments).json();
-        let truth = judge(&document, expected, &incident.must_not.rules);
-        assert_recorded_rules_are_proven(label, &document);
-        let names_cause = expected.is_some_and(|expected| expected.rule.is_some() || !expected.any_of.is_empty());
-        if let Some(level) = document["diagnoses"][0]["confidence_level"].as_str().filter(|_| names_cause) {
-            let mut levels = calibration.lock().expect("no panic");
-            let (right, all) = levels.entry(level.to_owned()).or_default();
-            (*right, *all) = (*right + usize::from(truth == "ok"), *all + 1);
-        }
-        let (verdict, data) = (text(&document["verdict"]), text(&document["data"]["answer"]));
-        let mut screen_flaws = Vec::new();
-        if command == "analyze" && label == name {
-            screen_flaws = screen_properties::violations(directory, &document, &first_screen(directory, arguments));
-        }
-        let truth = screen_flaws.iter().fold(truth, |truth, flaw| format!("{truth}; SCREEN: {flaw}"));
-        let (plan, fix) = (plan_outline(directory, command, arguments), text(&document["fix"]["text"]));
-        format!("{label} | {truth} | {verdict} | {} | {data} | {plan} | {fix}", describe(&document["diagnoses"][0]))
-    };
-    let mut rows = vec![row(name, &arguments, incident.expected.as_ref())];
+    findings.reports = first_screen;
+    findings.add_reports(&document, &incident.snapshots);
     for variant in &incident.variants {
-        let label = format!("{name} {}", variant.arguments.join(" "));
-        rows.push(row(&label, &variant.arguments, variant.expected.as_ref()));
+        let (document, arguments) = (incident.analyze(&variant.arguments, None), variant.arguments.join(" "));
+        let label = format!("{name} {arguments}");
+        findings.compare(incident, &label, &document, variant.faults.as_deref(), &variant.expected);
+        findings.reports += &format!("\n==== {arguments}\n{}", render(&document, None));
+        findings.add_reports(&document, &incident.snapshots);
     }
     for node in &incident.keep {
-        let option = format!("--keep={node}");
-        let plan = plan_outline(directory, command, &[&arguments[..], std::slice::from_ref(&option)].concat());
-        rows.push(format!("{name} {option} | - | - | - | - | {plan} | -"));
+        let label = format!("{name} --keep={node}");
+        let document = incident.analyze(&inputs, Some(node));
+        if incident.snapshots.contains(&Report::Runbook) {
+            findings.reports += &format!("\n==== runbook --keep={node}\n{}", render(&document, Some(Report::Runbook)));
+        }
+        let plan = findings.check_plan(&label, &document);
+        findings.rows.push(format!("{label} | - | - | - | {plan}"));
     }
-    rows
+    findings
 }
 
-/// Fails if a rule claims that it was never seen in a real log, although it matches a recording. The servers of all
-/// recordings are Debian's packages, and the logs that were written by hand name none of those.
-fn assert_recorded_rules_are_proven(label: &str, document: &Value) {
-    let mut nodes = document["cluster"]["nodes"].as_array().into_iter().flatten();
-    let is_recording = nodes.any(|node| text(&node["server_version"]).contains("-0+deb1"));
-    for diagnosis in document["diagnoses"].as_array().into_iter().flatten().filter(|_| is_recording) {
-        assert_ne!(diagnosis["maturity"], "never-seen", "{label}: add its line to the rule {}", diagnosis["rule"]);
+impl Findings {
+    /// Adds the misses, the violations and the row of one document. `label` names its evidence.
+    fn compare(
+        &mut self,
+        incident: &Incident,
+        label: &str,
+        document: &Document,
+        faults: Option<&[Fault]>,
+        expected: &Expected,
+    ) {
+        let mut misses = incident.truth.contradictions(document);
+        misses.extend(expected.misses(document));
+        misses.extend(incident.must_not.misses(document));
+        misses.extend(faults.iter().flat_map(|faults| truth::missed_faults(faults, document)));
+        self.misses.extend(misses.iter().map(|miss| format!("{label}: {miss}")));
+        self.violations.extend(violations_of_diagnoses(document).iter().map(|problem| format!("{label}: {problem}")));
+
+        let first = document.diagnoses.first();
+        if let Some((first, faults)) = first.zip(faults.filter(|faults| !faults.is_empty())) {
+            self.confidences.push((first.confidence_level, truth::is_first_diagnosis_right(faults, first)));
+        }
+        let (verdict, data) = (keyword(document.verdict), keyword(document.data.as_ref().map(|data| data.answer)));
+        let (first, plan) = (first.map_or("-".to_owned(), describe), self.check_plan(label, document));
+        self.rows.push(format!("{label} | {verdict} | {first} | {data} | {plan}"));
     }
-}
 
-fn run(directory: &str, command: &[&str], arguments: &[String]) -> RunOutput {
-    let sandbox = Sandbox::new();
-    let mut program = sandbox.command();
-    program.current_dir(repo_root().join(directory)).args(command).arg("--format=json");
-    if matches!(command, ["analyze" | "runbook"]) {
-        // The year of a syslog line would otherwise depend on the date of the test run.
-        program.arg("--year=2026");
-    }
-    let output = run_command(program.args(arguments));
-    assert!(!output.stdout.is_empty(), "{directory} {command:?} {arguments:?}: {}", output.stderr);
-    output
-}
-
-fn first_screen(directory: &str, arguments: &[String]) -> String {
-    let sandbox = Sandbox::new();
-    let mut program = sandbox.command();
-    program.current_dir(repo_root().join(directory)).args(["analyze", "--brief", "--width=80", "--year=2026"]);
-    run_command(program.args(arguments)).text()
-}
-
-/// Lists the action and the nodes of each step. The steps of branches are left out.
-fn plan_outline(directory: &str, command: &str, arguments: &[String]) -> String {
-    let plan_command: &[&str] = if command == "compare" { &["compare", "--runbook"] } else { &["runbook"] };
-    let plans = run(directory, plan_command, arguments).json();
-    let mut steps = Vec::new();
-    for plan in plans.as_array().expect("a list of plans") {
-        let typed = serde_json::from_value(plan.clone()).expect("a plan");
-        steps.extend(plan_properties::violations(&typed).iter().map(|problem| format!("{UNSAFE} {problem}")));
-        for step in plan["steps"].as_array().expect("a list of steps") {
-            let nodes = Vec::from_iter(step["nodes"].as_array().into_iter().flatten().map(text));
-            steps.push(format!("{} {}", text(&step["action"]), nodes.join(",")).trim_end().to_owned());
+    fn add_reports(&mut self, document: &Document, reports: &[Report]) {
+        for report in reports {
+            self.reports += &format!("\n==== {}\n{}", keyword(report), render(document, Some(*report)));
         }
     }
-    if steps.is_empty() { "-".to_owned() } else { steps.join("; ") }
+
+    /// Adds the violations of the plan, and returns the action and the nodes of each step. Branches are left out.
+    fn check_plan(&mut self, label: &str, document: &Document) -> String {
+        let Some(plan) = document.plan.as_ref().filter(|plan| !plan.steps.is_empty()) else { return "-".to_owned() };
+        self.violations.extend(plan_properties::violations(plan).iter().map(|problem| format!("{label}: {problem}")));
+        Vec::from_iter(plan.steps.iter().map(outline_of)).join("; ")
+    }
 }
 
-/// Returns `ok`, `unlabeled`, or `MISS` with each expectation that the document does not meet.
-fn judge(document: &Value, expected: Option<&Expected>, forbidden_rules: &[String]) -> String {
-    let diagnoses = document["diagnoses"].as_array().expect("a list of diagnoses");
-    let mut misses = expected.map_or_else(Vec::new, |expected| unmet_expectations(document, expected));
-    for rule in forbidden_rules {
-        if diagnoses.iter().any(|diagnosis| diagnosis["rule"] == **rule) {
-            misses.push(format!("no {rule}"));
+fn violations_of_diagnoses(document: &Document) -> Vec<String> {
+    // The servers of all recordings are Debian's packages, and the logs that were written by hand name none of those.
+    let mut versions = document.cluster.nodes.iter().flat_map(|node| &node.server_version);
+    let is_recording = versions.any(|version| version.contains("-0+deb1"));
+    let mut problems = Vec::new();
+    for diagnosis in &document.diagnoses {
+        if is_recording && diagnosis.maturity == Some(Maturity::NeverSeen) {
+            problems.push(format!("the rule {} claims that it was never seen; add its line", diagnosis.rule));
+        }
+        if diagnosis.rank > 1 && diagnosis.release_advice.as_ref().is_some_and(|advice| advice.contains("may be")) {
+            problems.push(format!("{} has a known defect, but is not the first diagnosis", diagnosis.rule));
         }
     }
-    if diagnoses.iter().skip(1).any(|diagnosis| text(&diagnosis["release_advice"]).contains("may be")) {
-        misses.push("no known defect below the first diagnosis".to_owned());
-    }
-    if !misses.is_empty() {
-        return format!("MISS, expected {}", misses.join(" and ").replace('|', "/"));
-    }
-    if expected.is_none() && forbidden_rules.is_empty() { "unlabeled" } else { "ok" }.to_owned()
+    problems
 }
 
-fn unmet_expectations(document: &Value, expected: &Expected) -> Vec<String> {
-    let first = &document["diagnoses"][0];
-    let mut misses = Vec::new();
-    for (name, pattern, actual) in [
-        ("verdict", &expected.verdict, &document["verdict"]),
-        ("rule", &expected.rule, &first["rule"]),
-        ("data", &expected.data, &document["data"]["answer"]),
-    ] {
-        let Some(pattern) = pattern else { continue };
-        if !is_whole_match(pattern, text(actual)) {
-            misses.push(format!("{name} {pattern}"));
-        }
-    }
-    if let Some(node) = expected.node.as_ref().filter(|node| first["node"] != **node) {
-        misses.push(format!("node {node}"));
-    }
-    let diagnoses = document["diagnoses"].as_array().expect("a list of diagnoses");
-    if expected.no_fault && diagnoses.iter().any(|diagnosis| diagnosis["severity"] != "info") {
-        misses.push("no fault".to_owned());
-    }
-    let mut faulty_nodes = Vec::new();
-    for fault in expected.any_of.iter().filter(|fault| is_whole_match(&fault.rule, text(&first["rule"]))) {
-        faulty_nodes.extend(fault.nodes.iter().map(String::as_str));
-    }
-    if !expected.any_of.is_empty() && !text(&first["node"]).split(", ").all(|node| faulty_nodes.contains(&node)) {
-        misses.push("an injected fault first".to_owned());
-    }
-    misses
+/// Renders a report at 80 columns, or the first screen for `None`.
+fn render(document: &Document, report: Option<Report>) -> String {
+    let mut out = Vec::new();
+    let written = match report {
+        None => screen::write(&mut out, document, TEXT_OPTIONS),
+        Some(Report::Full) => text::write(&mut out, document, TEXT_OPTIONS),
+        Some(Report::Runbook) => runbook::write_text(&mut out, document.plan.as_ref(), TEXT_OPTIONS),
+    };
+    written.expect("in memory");
+    String::from_utf8(out).expect("text")
 }
 
-fn is_whole_match(pattern: &str, value: &str) -> bool {
-    Regex::new(&format!("^(?:{pattern})$")).expect("a regular expression").is_match(value)
-}
-
-fn describe(diagnosis: &Value) -> String {
-    if diagnosis.is_null() {
-        return "-".to_owned();
-    }
-    let status = if diagnosis["in_service_since"].is_null() { "open" } else { "resolved" };
-    let advice = text(&diagnosis["release_advice"]);
+fn describe(diagnosis: &Diagnosis) -> String {
+    let status = if diagnosis.in_service_since.is_none() { "open" } else { "resolved" };
+    let advice = diagnosis.release_advice.as_deref().unwrap_or_default();
     let defects = advice.strip_prefix("This ").and_then(|advice| advice.split(". ").next());
     let status = defects.map_or(status.to_owned(), |defects| format!("{status}; {defects}"));
-    format!("{} on {} ({status})", text(&diagnosis["rule"]), text(&diagnosis["node"]))
+    format!("{} on {} ({status})", diagnosis.rule, diagnosis.node)
 }
 
-fn text(value: &Value) -> &str {
-    value.as_str().unwrap_or("-")
+/// Says how many first diagnoses are right at each level of confidence.
+fn describe_calibration(findings: &BTreeMap<String, Findings>) -> String {
+    let mut levels = BTreeMap::<String, (usize, usize)>::new();
+    for (level, is_right) in findings.values().flat_map(|found| &found.confidences) {
+        let (right, all) = levels.entry(level.to_string()).or_default();
+        (*right, *all) = (*right + usize::from(*is_right), *all + 1);
+    }
+    levels
+        .iter()
+        .map(|(level, (right, all))| format!("{level}: {right} of {all} first diagnoses are right\n"))
+        .collect()
 }

@@ -5,7 +5,6 @@ use chrono::{NaiveDate, NaiveDateTime, TimeDelta};
 use serde_json::Value;
 
 use crate::support::Sandbox;
-use crate::support::incidents::incident;
 
 const HISTORY: &str = "9de7d73f-0387-11f2-96b2-0e727704d428";
 
@@ -218,13 +217,6 @@ fn items(list: &Value) -> &[Value] {
     list.as_array().map_or(&[], Vec::as_slice)
 }
 
-/// Returns the output of a command for a labeled incident, without line breaks.
-fn output(command: &[&str], case: &str) -> String {
-    let evidence = incident(&format!("{case}/evidence.tar.xz"));
-    let text = Sandbox::new().run_at_root(&[command, &[&evidence]].concat()).text();
-    Vec::from_iter(text.split_whitespace()).join(" ")
-}
-
 const CYCLES: [fn(&mut Cluster); 3] = [|cluster| cluster.fail_to_join(4), |cluster| cluster.restart(2), Cluster::flap];
 
 /// Returns what `start` creates, after 600 cycles of each kind, and after an irregular mix of them.
@@ -322,23 +314,4 @@ fn the_data_of_a_replaced_member_remains_at_risk() {
     let document = cluster.run(&["analyze"], &[1, 2, 3, 4]);
     assert_eq!([&document["verdict"], &document["data"]["answer"]], ["failure", "about-to-be-lost"]);
     assert!(cluster.saves_data_of("db3", &[1, 2, 3, 4]));
-}
-
-#[test]
-fn screens_of_long_incidents_tell_what_still_holds() {
-    for (case, present, absent) in [
-        ("first-failure-of-a-loop", &["Logged at 07:52:14", "500+ "][..], "since 08:"),
-        ("dead-node-returns-to-synced", &["node3: down", "(the first of 500+ failed transfers)"], "regained quorum"),
-        ("split-brain-after-two-weeks", &["2026-12-26"], "No problems"),
-        ("power-loss-after-quiet-weeks", &["07:33:3"], "21d"),
-        ("down-for-longer-than-the-window", &["db2: down"], "permission"),
-        (
-            "start-timeout-after-15-minutes",
-            &["port 4567", "needs db1, which was running during the wait. Logged at 13:04:20."],
-            "TimeoutStartSec",
-        ),
-    ] {
-        let screen = output(&["analyze", "--brief", "--width", "400"], case);
-        assert!(present.iter().all(|text| screen.contains(text)) && !screen.contains(absent), "{case}: {screen}");
-    }
 }

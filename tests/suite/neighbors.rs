@@ -4,7 +4,7 @@
 use serde_json::Value;
 
 use crate::support::incidents::incident;
-use crate::support::{analyze, analyze_logs};
+use crate::support::{Sandbox, analyze, analyze_logs};
 
 const STARTED: &str = "11 [Note] Slave SQL thread initialized, starting replication in log 'FIRST' at position 4, relay \
                        log './relay.000001' position: 4; GTID position";
@@ -27,29 +27,6 @@ fn diagnose(lines: &[&str], step: usize, rule: &str) -> Value {
     let document = analyze_logs(&[("db1", log)]);
     let mut diagnoses = document["diagnoses"].as_array().expect("a list").iter();
     diagnoses.find(|diagnosis| diagnosis["rule"] == rule).cloned().unwrap_or_default()
-}
-
-#[test]
-fn recorded_faults_are_named_first_and_stay_open() {
-    let cases = [
-        ("account-on-one-node", "account-statement-failed-on-others", "node1"),
-        ("alter-fails-on-full-tmpdir-origin", "ddl-ignored-tmpdir-full", "node1"),
-        ("encryption-key-differs-mariabackup", "prepare-encryption-key-differs", "node2"),
-        ("encryption-key-differs-rsync", "sst-encryption-key-differs", "node2"),
-        ("outside-replica-switched-by-gtid", "replica-skipped-transactions", "replica"),
-        ("pacemaker-bootstraps-stale-flag", "history-forked", "node3"),
-        ("proxy-host-blocked", "client-host-blocked", "node1, node2"),
-        ("replica-replays-history-after-rsync-sst", "replica-replays-after-sst", "node2"),
-        ("replica-settings-lost-by-sst-mariabackup", "replica-missing-after-sst", "node2"),
-        ("replica-stopped-after-non-primary", "replica-stopped-by-partition", "node2"),
-        ("restore-with-too-high-seqno", "saved-seqno-ahead-of-data", "node3"),
-    ];
-    for (case, rule, node) in cases {
-        let document = analyze(&[incident(case)]);
-        let first = &document["diagnoses"][0];
-        assert_eq!((&first["rule"], &first["node"]), (&rule.into(), &node.into()), "{case}");
-        assert!(first["in_service_since"].is_null(), "{case}");
-    }
 }
 
 #[test]
@@ -95,4 +72,16 @@ fn node_states(name: &str) -> Vec<String> {
 fn coordinator_is_not_blamed_for_the_failures_that_it_repeats() {
     let states = node_states("pacemaker-coordinator-repeats-a-failure");
     assert!(states.iter().any(|state| state == "db2=synced" || state == "db2=unknown"), "{states:?}");
+}
+
+#[test]
+fn stop_of_pacemaker_ends_with_its_next_start() {
+    let stop = "2027-01-01T05:39:51+0000 db3 galera(shop)[2392]: INFO: attempting to detect last commit version\n\
+                2027-01-01T05:39:51+0000 db3 pacemaker-controld[908]:  notice: Disconnected from Corosync\n";
+    let start = "2027-01-01T05:42:10+0000 db3 pacemaker-controld[2690]:  notice: Starting Pacemaker controller\n";
+    for (journal, rule) in [(stop.to_owned(), Some("pacemaker-was-stopped")), (format!("{stop}{start}"), None)] {
+        let sandbox = Sandbox::new();
+        let path = sandbox.write("journal.log", journal).display().to_string();
+        assert_eq!(sandbox.run_at_root(&["--json", &path]).first_rule().as_deref(), rule);
+    }
 }

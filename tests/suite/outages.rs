@@ -5,7 +5,7 @@
 use galera_rca_rules::schema::Role;
 use serde_json::{Value, json};
 
-use super::follow::scanner;
+use crate::support::analysis::scanner;
 use crate::support::incidents::incident;
 use crate::support::{Sandbox, analyze, analyze_as};
 

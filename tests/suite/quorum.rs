@@ -2,35 +2,10 @@
 //!
 //! Its incidents have the logs of real clusters with five members, two sites or an arbitrator.
 
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use crate::support::incidents::incident;
-use crate::support::{Sandbox, analyze, analyze_logs};
-
-fn join_lines(text: &str) -> String {
-    text.split_whitespace().collect::<Vec<_>>().join(" ")
-}
-
-/// Returns the first screen at 80 columns as one line.
-fn first_screen(case: &str) -> String {
-    join_lines(&Sandbox::new().run_at_root(&["--brief", "--width=80", &incident(case)]).text())
-}
-
-fn assert_contains(text: &str, phrases: &[&str]) {
-    for phrase in phrases {
-        assert!(text.contains(phrase), "no '{phrase}' in:\n{text}");
-    }
-}
-
-/// Asserts the rule of the first diagnosis, and that its cause has the phrases in JSON and on the first screen.
-fn assert_cause(case: &str, rule: &str, phrases: &[&str]) -> Value {
-    let document = analyze(&[incident(case)]);
-    let first = &document["diagnoses"][0];
-    assert_eq!((&first["rule"], &document["verdict"]), (&json!(rule), &json!("failure")), "{}", first["cause"]);
-    assert_contains(first["cause"].as_str().expect("a text"), phrases);
-    assert_contains(&first_screen(case), phrases);
-    document
-}
+use crate::support::{Sandbox, analyze, analyze_logs, assert_phrases};
 
 fn remedies(document: &Value) -> String {
     let diagnoses = document["diagnoses"].as_array().expect("an array");
@@ -42,122 +17,25 @@ fn last_loss(document: &Value) -> &Value {
 }
 
 #[test]
-fn killed_node_is_the_cause_and_its_weight_explains_the_outage() {
-    let sentence = "db2, db3, db4 and db5 had a weight of 4 out of 9, too little for quorum. db1, with weight 5, died";
-    let document = assert_cause("heavy-node-killed", "node-died-silently", &[sentence]);
-    assert_eq!(last_loss(&document)["kind"], "decisive-weight");
-    assert_contains(&remedies(&document), &["With pc.weight=5, db1 has at least half"]);
+fn weight_of_a_killed_node_explains_the_loss_of_quorum() {
+    assert_eq!(last_loss(&analyze(&[incident("heavy-node-killed")]))["kind"], "decisive-weight");
 }
 
 #[test]
-fn majority_with_mixed_timeouts_is_not_a_split() {
-    let phrases =
-        ["fra1, fra2 and nyc1 were 3 of 4 members, which is a majority", "PT30S on fra1 and fra2, but PT5S on nyc1"];
-    let document = assert_cause("mixed-timeouts-one-node-lost", "quorum-lost-by-disagreement", &phrases);
-    assert_contains(&remedies(&document), &["Set the same evs.suspect_timeout"]);
-    let arbitrator = document["now"].as_array().and_then(|nodes| nodes.iter().find(|node| node["node"] == "garb"));
-    assert_eq!(arbitrator.expect("the state of garb")["state"], "aborted");
-}
-
-#[test]
-fn members_without_a_log_are_counted() {
-    let document = assert_cause("three-members-lost-and-recovered", "member-out-of-service", &["were 2 of 5 members"]);
-    let sentence = "nyc1 and nyc2 in segment 2 were 2 of 5 members, too few for quorum. fra1, fra2 and \
-                    garb (arbitrator) in segment 1 ";
-    assert_contains(last_loss(&document)["reason"].as_str().expect("a text"), &[sentence]);
-    assert_contains(&remedies(&document), &["The arbitrator garb is in segment 1"]);
-}
-
-#[test]
-fn recovery_names_the_member_that_is_down() {
-    let case = "recovery-waits-for-the-arbitrator";
-    let document = assert_cause(case, "primary-recovery-incomplete", &["garb (arbitrator), which is down"]);
-    assert!(document["cluster_outage"].is_object() && document["cluster_outage"]["to"].is_null());
-}
-
-#[test]
-fn recovery_tells_unreachable_members_from_stopped_ones() {
-    assert_cause(
-        "site-boots-without-its-link",
-        "primary-recovery-cut-off",
-        &["nyc1 and nyc2, which were running during the wait"],
-    );
-}
-
-#[test]
-fn joiner_waits_for_the_desynced_node_of_its_segment() {
-    assert_cause(
-        "joiner-waits-for-its-segment",
-        "sst-donor-desynced",
-        &["segment 2, nyc1 is desynced", "(fra1 and fra2)"],
-    );
-}
-
-#[test]
-fn arbitrator_alone_is_not_a_cluster() {
-    let document = assert_cause("only-the-arbitrator-is-left", "arbitrator-alone", &["the whole cluster is down"]);
-    assert!(document["cluster_outage"].is_object() && document["cluster_outage"]["to"].is_null());
-}
-
-#[test]
-fn vote_of_one_against_one_proves_only_a_difference() {
-    let case = "vote-of-one-against-one";
-    assert_cause(case, "consistency-row-missing", &["one against one (garbd does not vote)", "db1 and db2 differ"]);
-    let plans = Sandbox::new().run_at_root(&["runbook", "--json", &incident(case)]).json();
-    let steps = plans[0]["steps"].as_array().expect("a list");
-    assert_eq!(steps.last().map(|step| &step["action"]), Some(&json!("decide")), "{steps:#?}");
-    assert!(steps.iter().all(|step| step["action"] != "move-data-aside"), "{steps:#?}");
-}
-
-#[test]
-fn node_of_another_cluster_is_warned_against_a_restart() {
-    let case = "foreign-node-given-our-address";
-    let diagnoses = analyze(&[incident(case)])["diagnoses"].to_string();
-    assert!(diagnoses.contains("\"different-history\"") && !diagnoses.contains("Increase gcache.size"), "{diagnoses}");
-    assert_contains(&first_screen(case), &["another cluster", "wsrep_cluster_address"]);
-}
-
-#[test]
-fn time_zones_are_no_fault_and_are_shown_as_one() {
-    let document = analyze(&[incident("three-time-zones")]);
-    assert_eq!((&document["verdict"], &document["diagnoses"]), (&json!("healthy"), &json!([])));
-    assert_contains(&first_screen("three-time-zones"), &["local time of fra1"]);
-    // These logs cover a few minutes, but their zones are one and six hours apart.
-    let screen = first_screen("mixed-timeouts-one-node-lost");
-    let status = screen.split("CAUSE").next().expect("a headline");
-    assert!(status.contains("17:53:") && !status.contains(" 11:5") && !status.contains(" 16:5"), "{screen}");
-}
-
-#[test]
-fn flapping_link_is_named_when_it_splits_the_majority() {
-    let document = analyze(&[incident("flapping-link-splits-the-majority")]);
-    assert_contains(document["diagnoses"][0]["cause"].as_str().expect("a text"), &["link to db5 was flapping"]);
-    assert!(!document["diagnoses"].to_string().contains("quorum-lost-even-split"));
-}
-
-#[test]
-fn restarted_node_that_meets_survivors_waits_for_the_other_members() {
-    assert_cause("one-of-three-lost-members-is-back", "primary-recovery-incomplete", &["db2 and db3, which are down"]);
+fn cluster_is_down_while_it_waits_for_the_arbitrator_or_has_only_the_arbitrator() {
+    for case in ["recovery-waits-for-the-arbitrator", "only-the-arbitrator-is-left"] {
+        let outage = &analyze(&[incident(case)])["cluster_outage"];
+        assert!(outage.is_object() && outage["to"].is_null(), "{case}: {outage}");
+    }
 }
 
 #[test]
 fn death_does_not_explain_an_earlier_partition() {
-    let document = assert_cause("node-killed-after-another-was-isolated", "node-died-silently", &["on db5 died"]);
+    let document = analyze(&[incident("node-killed-after-another-was-isolated")]);
     let cause = document["diagnoses"][0]["cause"].as_str().expect("a text");
     let losses = document["history"]["quorum_losses"].as_array().expect("a list");
     let mut reasons = losses.iter().map(|loss| loss["reason"].as_str().expect("a text"));
     assert!(!losses.is_empty() && !reasons.any(|reason| cause.contains(reason)), "{cause}");
-}
-
-#[test]
-fn arbitrator_is_in_service_without_becoming_synced() {
-    let document = analyze(&[incident("arbitrator-stays-in-state-primary")]);
-    assert_eq!(document["verdict"], "warning", "{}", document["diagnoses"][0]["cause"]);
-}
-
-#[test]
-fn start_that_reaches_only_the_arbitrator_needs_a_bootstrap() {
-    assert_cause("start-finds-only-the-arbitrator", "peers-have-no-quorum", &["reached only garb (arbitrator)"]);
 }
 
 #[test]
@@ -233,8 +111,8 @@ fn after_view_of(size: u32, events: &[String]) -> Value {
 fn assert_loss(document: &Value, kind: &str, phrase: &str) {
     let loss = last_loss(document);
     assert_eq!(loss["kind"], kind, "{loss}");
-    assert_contains(loss["reason"].as_str().expect("a text"), &[phrase]);
-    assert_contains(&document["diagnoses"].to_string(), &[phrase]);
+    assert_phrases(loss["reason"].as_str().expect("a text"), &[phrase], &[]);
+    assert_phrases(&document["diagnoses"].to_string(), &[phrase], &[]);
 }
 
 #[test]
@@ -250,7 +128,7 @@ fn losses_are_successive_only_if_they_are_apart() {
 fn equal_sites_are_named_under_prevention() {
     let document = after_view_of(4, &[view(9, ("NON_PRIM", 3), &[1, 2], &[], &[3, 4])]);
     assert_loss(&document, "even-split", "were 2 of 4 members, but quorum requires more than half");
-    assert_contains(&remedies(&document), &["If segments 1 and 2 have the same weight"]);
+    assert_phrases(&remedies(&document), &["If segments 1 and 2 have the same weight"], &[]);
 }
 
 #[test]
@@ -313,8 +191,8 @@ fn check(size: usize, provider_options: &[&str]) -> Vec<String> {
 
 #[test]
 fn check_names_a_node_whose_loss_stops_the_cluster() {
-    assert_contains(&check(3, &["pc.weight=2", "", ""]).concat(), &["db1 has weight 2 of 4", "garbd"]);
-    assert_contains(&check(3, &["pc.weight=3"]).concat(), &["weights of 2 listed members are unknown"]);
+    assert_phrases(&check(3, &["pc.weight=2", "", ""]).concat(), &["db1 has weight 2 of 4", "garbd"], &[]);
+    assert_phrases(&check(3, &["pc.weight=3"]).concat(), &["weights of 2 listed members are unknown"], &[]);
     assert!(check(4, &["pc.weight=2", "", "", ""]).is_empty());
 }
 
@@ -322,7 +200,7 @@ fn check_names_a_node_whose_loss_stops_the_cluster() {
 fn check_names_a_segment_only_if_there_are_several() {
     let (first, second, third) = ("gmcast.segment=1", "gmcast.segment=2", "gmcast.segment=3");
     let equal = check(4, &[first, first, second, second]).concat();
-    assert_contains(&equal, &["segment 1 (db1 and db2, weight 2) or segment 2 (db3 and db4, weight 2)", "garbd"]);
+    assert_phrases(&equal, &["segment 1 (db1 and db2, weight 2) or segment 2 (db3 and db4, weight 2)", "garbd"], &[]);
     assert!(check(5, &[first, first, second, second, third]).is_empty());
     assert!(check(3, &[first, first, first]).is_empty());
 }

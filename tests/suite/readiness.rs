@@ -9,11 +9,13 @@ use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use galera_rca_document::Document;
 use galera_rca_plan::{Action, Plan, Step};
 use galera_rca_readiness::repair::{Change, OptionEdit};
 use serde_json::Value;
 
-use crate::support::incidents::{Incident, evidence_in, incident, incident_directories};
+use crate::support::analysis::document_in;
+use crate::support::incidents::{Incident, check_variations, evidence_in, incident};
 use crate::support::{Sandbox, repo_root};
 
 const GALERA_OPTIONS: &str = "/etc/mysql/mariadb.conf.d/60-galera.cnf";
@@ -61,13 +63,16 @@ impl Collection {
         });
     }
 
+    fn analyze(&self) -> Document {
+        document_in(&self.0.path(""), &["case".to_owned()])
+    }
+
     fn document(&self) -> Value {
-        self.0.run(&["analyze", "--json", "--year=2026", "case"]).json()
+        serde_json::to_value(self.analyze()).expect("JSON")
     }
 
     fn plan(&self) -> Option<Plan> {
-        serde_json::from_value(self.0.run(&["runbook", "--json", "--year=2026", "case"]).json()[0].clone())
-            .expect("a plan")
+        self.analyze().plan
     }
 
     fn steps(&self) -> Vec<Step> {
@@ -129,46 +134,40 @@ fn check_added_fault(collection: &Collection) -> Result<bool, String> {
     Ok(true)
 }
 
-/// Unpacks each labeled archive that has option files, and returns it with the directory of its incident.
-fn labeled_collections() -> impl Iterator<Item = (String, Collection)> {
-    incident_directories().into_iter().filter_map(|directory| {
-        let arguments = Incident::load(&directory).arguments.unwrap_or_default();
-        let named = arguments.first().map(String::as_str).filter(|file| file.contains(".tar."));
-        let collection = Collection::unpack(&repo_root().join(&directory).join(evidence_in(&directory).or(named)?));
-        let mut nodes = fs::read_dir(collection.0.path("case")).expect("a directory").flatten();
-        nodes.any(|node| node.path().join("etc").exists()).then_some((directory, collection))
-    })
+/// Unpacks the archive of an incident, if it has one with option files.
+fn labeled_collection(incident: &Incident) -> Option<Collection> {
+    let archive = incident.inputs().into_iter().next().filter(|file| file.contains(".tar."))?;
+    let collection = Collection::unpack(&repo_root().join(&incident.directory).join(archive));
+    let mut nodes = fs::read_dir(collection.0.path("case")).expect("a directory").flatten();
+    nodes.any(|node| node.path().join("etc").exists()).then_some(collection)
 }
 
 /// Returns the verdict, the answer about the data, and the rule and the nodes of each diagnosis in order.
-fn conclusions(document: &Value) -> Vec<String> {
-    let mut conclusions = vec![format!("{} {}", document["verdict"], document["data"]["answer"])];
-    for diagnosis in document["diagnoses"].as_array().expect("a list") {
-        conclusions.push(format!("{} {} {}", diagnosis["rule"], diagnosis["node"], diagnosis["severity"]));
+fn conclusions(document: &Document) -> Vec<String> {
+    let mut conclusions = vec![format!("{:?} {:?}", document.verdict, document.data.as_ref().map(|data| data.answer))];
+    for diagnosis in &document.diagnoses {
+        conclusions.push(format!("{} {} {:?}", diagnosis.rule, diagnosis.node, diagnosis.severity));
     }
     conclusions
 }
 
 #[test]
 fn the_paths_and_the_order_of_the_inputs_do_not_change_the_diagnosis() {
-    let mut problems = Vec::new();
-    for (directory, collection) in labeled_collections() {
-        let before = conclusions(&collection.document());
+    check_variations(20, |incident| {
+        let Some(collection) = labeled_collection(incident) else { return false };
+        let before = conclusions(&collection.analyze());
         let mut nodes = Vec::from_iter(fs::read_dir(collection.0.path("case")).expect("a directory").flatten());
         nodes.retain(|node| node.path().is_dir());
         nodes.sort_by_key(fs::DirEntry::file_name);
-        let mut arguments = ["analyze", "--json", "--year=2026"].map(str::to_owned).to_vec();
+        let mut arguments = Vec::new();
         for (node, parent) in nodes.iter().rev().zip('a'..) {
             fs::create_dir(collection.0.path(&parent.to_string())).expect("a directory");
             fs::rename(node.path(), collection.0.path(&parent.to_string()).join(node.file_name())).expect("moved");
             arguments.push(parent.to_string());
         }
-        let after = conclusions(&collection.0.run(&Vec::from_iter(arguments.iter().map(String::as_str))).json());
-        if before != after {
-            problems.push(format!("{directory}: {before:?} became {after:?}"));
-        }
-    }
-    assert!(problems.is_empty(), "{}", problems.join("\n"));
+        assert_eq!(conclusions(&document_in(&collection.0.path(""), &arguments)), before);
+        true
+    });
 }
 
 /// Returns the directory that has the evidence of an incident. An archive is unpacked in the returned sandbox.
@@ -182,45 +181,36 @@ fn unpacked_evidence(directory: &str) -> (Sandbox, PathBuf) {
 
 #[test]
 fn the_paths_and_the_order_of_loose_logs_do_not_change_the_diagnosis() {
-    let (mut checked, mut problems) = (0, Vec::new());
-    for directory in incident_directories() {
-        let (sandbox, evidence) = unpacked_evidence(&directory);
+    check_variations(15, |incident| {
+        let (sandbox, evidence) = unpacked_evidence(&incident.directory);
         let mut logs = Vec::from_iter(fs::read_dir(evidence).expect("a directory").flatten().map(|file| file.path()));
         logs.retain(|path| path.extension().is_some_and(|extension| extension == "log"));
-        if logs.len() < 2 || Incident::load(&directory).arguments.is_some() {
-            continue;
+        if logs.len() < 2 || incident.arguments.is_some() {
+            return false;
         }
         let conclusions_in = |root: &str, logs: &[PathBuf]| {
-            let mut arguments = ["analyze", "--json", "--year=2026"].map(str::to_owned).to_vec();
+            let mut arguments = Vec::new();
             for (log, parent) in logs.iter().zip('a'..) {
                 let copy = format!("{root}/{parent}/{}", log.file_name().expect("a name").display());
                 sandbox.write(&copy, fs::read(log).expect("a log"));
                 arguments.push(copy);
             }
-            conclusions(&sandbox.run(&Vec::from_iter(arguments.iter().map(String::as_str))).json())
+            conclusions(&document_in(&sandbox.path(""), &arguments))
         };
         logs.sort();
         let before = conclusions_in("sorted", &logs);
         logs.reverse();
-        let after = conclusions_in("reversed", &logs);
-        checked += 1;
-        if before != after {
-            problems.push(format!("{directory}: {before:?} became {after:?}"));
-        }
-    }
-    assert!(problems.is_empty() && checked >= 100, "{checked} incidents were checked: {problems:#?}");
+        assert_eq!(conclusions_in("reversed", &logs), before);
+        true
+    });
 }
 
 #[test]
 fn an_added_fault_is_repaired_before_the_start_and_no_repair_is_asked_for_twice() {
-    let (mut checked, mut problems) = (0, Vec::new());
-    for (directory, collection) in labeled_collections() {
-        match check_added_fault(&collection) {
-            Ok(is_checked) => checked += usize::from(is_checked),
-            Err(problem) => problems.push(format!("{directory}: {problem}")),
-        }
-    }
-    assert!(problems.is_empty() && checked >= 51, "{checked} archives pass, and these do not: {problems:#?}");
+    check_variations(8, |incident| {
+        let Some(collection) = labeled_collection(incident) else { return false };
+        check_added_fault(&collection).unwrap_or_else(|problem| panic!("{problem}"))
+    });
 }
 
 #[test]

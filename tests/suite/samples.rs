@@ -1,14 +1,12 @@
-//! Tests the sample incidents: the first diagnosis is the one that `incident.toml` expects, and the reports match their
-//! snapshots.
+//! Compares the reports for the sample incidents with their snapshots. `incident_table` compares the answers with the truth.
 //!
 //! Update the snapshots with `INSTA_UPDATE=always cargo test --test integration suite::samples::`, and review the diff before
 //! committing.
 
-use std::collections::BTreeSet;
-
 use serde_json::Value;
 
 use crate::support::incidents::{Incident, subdirectories};
+use crate::support::truth::Fault;
 use crate::support::{RunOutput, Sandbox, assert_snapshot};
 
 /// Incidents that also have a Markdown snapshot: a warning, a firewall fault with alternative causes, and a certificate
@@ -39,34 +37,14 @@ fn run_analyze(directory: &str, format: &str) -> RunOutput {
     output
 }
 
-fn diagnosed_rules(document: &Value) -> Vec<&str> {
-    document["diagnoses"]
-        .as_array()
-        .expect("a list")
-        .iter()
-        .filter_map(|diagnosis| diagnosis["rule"].as_str())
-        .collect()
-}
-
 #[test]
-fn incidents_get_the_expected_diagnosis_and_match_snapshots() {
-    let known_rules = rule_ids();
+fn reports_match_their_snapshots() {
     for (directory, incident) in load_incidents("samples") {
-        let expected = incident.expected.as_ref().unwrap_or_else(|| panic!("{directory}: no expected diagnosis"));
-        assert!(
-            !incident.must_not.claim.is_empty() && expected.because.as_ref().is_some_and(|reason| !reason.is_empty()),
-            "{directory}: says too little"
-        );
+        let is_exact = |fault: &Fault| fault.first && fault.rule.is_some() && !fault.nodes.is_empty();
+        let has_cause = incident.truth.faults.iter().flatten().any(is_exact) && incident.expected.because.is_some();
+        assert!(has_cause && !incident.must_not.claim.is_empty(), "{directory}: says too little");
         let json = run_analyze(&directory, "json");
         let document = json.json();
-        let first = &document["diagnoses"][0];
-        let actual = (first["rule"].as_str(), first["node"].as_str());
-        assert_eq!(actual, (expected.rule.as_deref(), expected.node.as_deref()), "{directory}");
-        assert!(expected.rule.is_some() && expected.node.is_some(), "{directory}: says too little");
-        for rule in &incident.must_not.rules {
-            assert!(known_rules.contains(rule), "{directory}: there is no rule {rule}");
-            assert!(!diagnosed_rules(&document).contains(&rule.as_str()), "{directory}: must not claim {rule}");
-        }
         assert_sample_snapshot(&directory, "summary", &summarize(&document, &directory));
         if FULL_JSON_INCIDENTS.iter().any(|name| directory.ends_with(name)) {
             assert_sample_snapshot(&directory, "json", &mask_version_and_rule_count(&json));
@@ -87,7 +65,7 @@ fn healthy_clusters_raise_no_alarm() {
     let healthy = load_incidents("samples/healthy");
     assert!(healthy.len() >= 5);
     for (directory, incident) in healthy {
-        assert!(incident.expected.is_none() && !incident.must_not.claim.is_empty(), "{directory}");
+        assert!(incident.expected.because.is_none() && !incident.must_not.claim.is_empty(), "{directory}");
         let output = run_analyze(&directory, "json");
         let document = output.json();
         assert_eq!(output.code, 0, "{directory}");
@@ -97,11 +75,6 @@ fn healthy_clusters_raise_no_alarm() {
             assert!(!["error", "critical"].contains(&severity), "{directory}: {} is {severity}", diagnosis["rule"]);
         }
     }
-}
-
-fn rule_ids() -> BTreeSet<String> {
-    let list = Sandbox::new().run(&["rules", "list"]).text();
-    list.lines().filter_map(|line| line.split_whitespace().next()).map(str::to_owned).collect()
 }
 
 /// Summarizes the conclusions of a JSON document, one per line. The summary omits the rule texts, so it changes only

@@ -1,114 +1,26 @@
 //! Tests that the first screen (`--brief`) has the same content at every width, and all sections for every diagnosis.
-//!
-//! `GALERA_RCA_CASES=DIR:DIR cargo test --test integration suite::screen::` also checks each subdirectory of logs in the given
-//! directories.
 
-use std::fs;
-use std::path::PathBuf;
 use std::process::{Command, Stdio};
-use std::sync::LazyLock;
 
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{ClusterOutage, Document, Resolution};
-use galera_rca_report::{screen, text::TextOptions};
-use galera_rca_rules::schema::Severity;
-use galera_rca_scan::scanner::Scanner;
 use galera_rca_session::Session;
 
-use crate::support::incidents::incident_directories;
+use crate::support::analysis::scanner;
 use crate::support::prerequisites::require_programs;
-use crate::support::{Sandbox, assert_snapshot, assert_terminal_safe, repo_root};
-
-static SCANNER: LazyLock<Scanner> =
-    LazyLock::new(|| Scanner::new(galera_rca_builtin::rule_table(&[]).expect("rules")).expect("a search"));
-
-fn render(document: &Document, width: usize, color: bool) -> String {
-    let mut out = Vec::new();
-    screen::write(&mut out, document, TextOptions { width, color }).expect("in memory");
-    String::from_utf8(out).expect("text")
-}
-
-/// Removes all whitespace and shell line continuations, so that text can be compared regardless of wrapping.
-fn without_whitespace(text: &str) -> String {
-    text.replace(" \\\n", "").split_whitespace().collect()
-}
-
-/// Returns the section of `screen` that starts with `label`, without whitespace.
-fn section(screen: &str, label: &str) -> String {
-    let lines = screen.lines().skip_while(|line| !line.starts_with(label));
-    lines.take_while(|line| line.starts_with(label) || line.starts_with(' ')).map(without_whitespace).collect()
-}
-
-/// Returns the first screen if its content depends on the width, or if it lacks a section, the decisive evidence, the check
-/// or the fix.
-fn invalid_screens(document: &Document) -> Option<String> {
-    let text = render(document, 80, false);
-    assert_terminal_safe(text.as_bytes(), "the screen");
-    let is_same = |width: usize| without_whitespace(&render(document, width, false)) == without_whitespace(&text);
-    let has_section = |label: &str| text.lines().any(|line| line.starts_with(label));
-    let first = document.diagnoses.first().filter(|first| first.severity > Severity::Info);
-    let is_complete = first.is_none_or(|first| {
-        let shows = |part: &str| without_whitespace(&text).contains(&without_whitespace(part));
-        let last_word = first.evidence[0].deciding.split_whitespace().last();
-        let last_word = last_word.filter(|word| word.chars().all(char::is_alphabetic)).unwrap_or_default();
-        let check = document.next_check().map(|check| &check.run);
-        let success_check = document.success_check.as_ref().map(|check| &check.run);
-        // A message that names no cause has a check and a repair for each likely one.
-        let has_check_and_fix =
-            if first.alternatives.iter().any(|likely| !likely.repair.is_empty()) && !first.is_resolved() {
-                first.alternatives.iter().all(|likely| shows(&likely.check) && shows(&likely.repair))
-            } else {
-                check.or(success_check.filter(|_| has_section("CHECK"))).map_or(!has_section("CHECK"), |run| shows(run))
-                    && document.fix.as_ref().is_none_or(|fix| {
-                        fix.numbered().all(|(number, item)| {
-                            section(&text, "FIX").contains(&without_whitespace(&(number + &item.text)))
-                        })
-                    })
-            };
-        ["STATUS", "CAUSE"].into_iter().all(has_section)
-            && shows(&format!("{}, {} confidence", first.rule, first.confidence_level))
-            && section(&text, "CAUSE").contains(last_word)
-            && has_check_and_fix
-            && !text.contains(['»', '«'])
-    });
-    (!is_same(60) || !is_same(120) || !has_section("MORE") || !is_complete).then_some(text)
-}
-
-/// Returns the paths in `directory`, or none if it is not a readable directory.
-fn entries(directory: PathBuf) -> impl Iterator<Item = PathBuf> {
-    fs::read_dir(directory).into_iter().flatten().map(|entry| entry.expect("an entry").path())
-}
-
-#[test]
-fn every_case_has_a_complete_first_screen() {
-    let mut cases = Vec::from_iter(incident_directories().iter().map(|directory| repo_root().join(directory)));
-    cases.extend(std::env::var_os("GALERA_RCA_CASES").iter().flat_map(std::env::split_paths).flat_map(entries));
-    let mut failures = Vec::new();
-    for case in cases {
-        let mut session = Session::new(&SCANNER);
-        for log in entries(case).filter(|file| file.extension().is_some_and(|extension| extension == "log")) {
-            session.feed(&log.to_string_lossy(), &fs::read(&log).expect("a log"));
-        }
-        let document = session.document();
-        failures.extend(invalid_screens(&document));
-        assert_eq!(
-            anstream::adapter::strip_str(&render(&document, 80, true)).to_string(),
-            render(&document, 80, false)
-        );
-    }
-    assert!(failures.is_empty(), "{}", failures.join("\n"));
-}
+use crate::support::screen_properties::{incomplete_screen, render, without_whitespace};
+use crate::support::{Sandbox, assert_phrases, read_sample, repo_root};
 
 #[test]
 fn every_rule_example_has_a_complete_first_screen() {
     let (mut failures, mut diagnosis_count) = (Vec::new(), 0);
     for example in galera_rca_builtin::rules(&[]).expect("rules").iter().flat_map(|loaded| &loaded.rule.examples) {
-        let mut session = Session::new(&SCANNER);
+        let mut session = Session::new(scanner());
         session.begin_log("error.log", "mariadb-galera-0");
         session.feed("error.log", example.log.as_bytes());
         let document = session.document();
         diagnosis_count += document.diagnoses.len();
-        failures.extend(invalid_screens(&document));
+        failures.extend(incomplete_screen(&document));
     }
     assert!(
         diagnosis_count > 1_000 && failures.is_empty(),
@@ -116,19 +28,6 @@ fn every_rule_example_has_a_complete_first_screen() {
         failures.len(),
         failures.join("\n")
     );
-}
-
-#[test]
-fn first_screens_match_snapshot() {
-    let cases = [
-        "tls-untrusted-ca",
-        "kill9-one-restart",
-        "sst-user-missing",
-        "nobody-bootstrapped",
-        "healthy/ctl-rolling-restart",
-    ];
-    let screens = cases.map(|case| Sandbox::new().run_at_root(&[&format!("samples/{case}"), "--brief"]).text());
-    assert_snapshot("screens.txt", &screens.join("\n"));
 }
 
 #[test]
@@ -185,7 +84,7 @@ fn reason_at_the_end_of_a_long_line_is_shown_even_if_redacted() {
 
 /// Analyzes the log of a server that cannot start because its port is in use.
 fn port_in_use_document() -> Document {
-    let mut session = Session::new(&SCANNER);
+    let mut session = Session::new(scanner());
     session.feed(
         "db1.log",
         b"2026-11-24  8:00:00 0 [ERROR] Can't start server: Bind on TCP/IP port. Got error: 98: Address already in use\n",
@@ -269,4 +168,51 @@ fn command_that_changes_something_is_never_shown_as_a_check() {
 fn error_without_a_rule_is_shown() {
     let text = Sandbox::new().run_with_input(&["--brief"], b"2026-11-24  7:48:40 0 [ERROR] Nobody knows this\n").text();
     assert!(text.starts_with("WARNING") && text.contains("Nobody knows this") && text.contains("\nCHECK "), "{text}");
+}
+
+#[test]
+fn no_duration_spans_a_clock_that_may_have_jumped_forward() {
+    let sandbox = Sandbox::new();
+    for node in ["node1", "node2", "node3"] {
+        let mut log = String::from_utf8(read_sample(&format!("opt-unknown-key/{node}.log"))).expect("text");
+        if node == "node3" {
+            let last_start = log.rfind("Starting MariaDB").and_then(|at| log[..at].rfind('\n')).expect("a restart");
+            let late_lines = log.split_off(last_start).replace("\n2026-11-24", "\n2027-12-29");
+            log.push_str(&late_lines);
+        }
+        sandbox.write(&format!("{node}.log"), log);
+    }
+    let run = |command: &[&str]| sandbox.run(&[command, &["node1.log", "node2.log", "node3.log"]].concat()).text();
+    assert_phrases(&run(&["--brief"]), &["The whole cluster has been unavailable since 2026-11-24"], &[]);
+    let list = run(&["incidents"]);
+    assert_phrases(&list, &["its clock may be wrong"], &[]);
+    assert!(!list.contains("at least 399d") && !list.contains("down for 399d"), "{list}");
+}
+
+#[test]
+fn evidence_of_a_duplicate_name_is_the_line_of_that_member() {
+    let sandbox = Sandbox::new();
+    let view = "2026-11-24  8:09:02 2 [Note] WSREP: ================================================
+View:
+  id: ce7b9535-e7da-11f1-a359-aace47ddf325:17
+  status: primary
+  protocol_version: 4
+  capabilities: MULTI-MASTER, CERTIFICATION
+  final: no
+  own_index: 1
+  members(2):
+\t0: 7054b62b-e7db-11f1-a13e-66e953010978, db2
+\t1: 733465e8-e7db-11f1-9740-66e953010978, db2
+=================================================
+";
+    sandbox.write("db.log", view);
+    let screen = sandbox.run(&["--brief", "db.log"]).text();
+    assert_phrases(&screen, &["db.log:11 1: 733465e8…, db2"], &[]);
+}
+
+#[test]
+fn evidence_from_a_pipe_has_its_node_and_time() {
+    let logs = ["node1", "node2", "node3"].map(|node| read_sample(&format!("opt-unknown-key/{node}.log"))).concat();
+    let output = crate::support::run_command(Sandbox::new().command().arg("--brief").write_stdin(logs));
+    assert_phrases(&output.text(), &["(node3 at 07:57:46) Unrecognized parameter"], &[]);
 }

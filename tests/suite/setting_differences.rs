@@ -7,7 +7,7 @@ use std::process::Command;
 use tempfile::TempDir;
 
 use crate::support::incidents::incident;
-use crate::support::{Sandbox, repo_root};
+use crate::support::{Sandbox, assert_phrases, repo_root};
 
 const LOCAL_OPTIONS: &str = "etc/mysql/mariadb.conf.d/90-local.cnf";
 const LOG: &str = "var/log/mysql/error.log";
@@ -53,24 +53,14 @@ impl Evidence {
     }
 }
 
-/// Asserts that `text` has the `expected` parts in this order, and none of the `forbidden` ones.
-#[track_caller]
-fn assert_says(text: &str, expected: &[&str], forbidden: &[&str]) {
-    let mut rest = text;
-    for part in expected {
-        rest = rest.split_once(part).unwrap_or_else(|| panic!("expected {part:?} in this place in\n{text}")).1;
-    }
-    assert!(!forbidden.iter().any(|part| text.contains(part)), "unexpected {forbidden:?} in\n{text}");
-}
-
 #[test]
 fn a_filter_is_reported_by_every_command_before_it_causes_a_vote() {
     let evidence = Evidence::of("binlog-filter-keeps-rows-local");
     for command in ["analyze", "check", "compare"] {
-        assert_says(&evidence.run(&[command, "--brief"]), &["binlog_ignore_db", "db3", "compare --rows"], &[]);
+        assert_phrases(&evidence.run(&[command, "--brief"]), &["binlog_ignore_db", "db3", "compare --rows"], &[]);
     }
     let on_all_nodes = evidence.with_options("123", "binlog_ignore_db = audit").run(&["--brief"]);
-    assert_says(&on_all_nodes, &["WARNING binlog_ignore_db keeps committed rows on db1, db2, db3"], &[]);
+    assert_phrases(&on_all_nodes, &["WARNING binlog_ignore_db keeps committed rows on db1, db2, db3"], &[]);
 }
 
 #[test]
@@ -79,7 +69,7 @@ fn tuning_and_harmless_filters_may_differ() {
                  innodb_strict_mode = 1\nmax_allowed_packet = 16M\nreport_host = db3";
     let evidence = Evidence::of("binlog-filter-keeps-rows-local").with_options("3", lines);
     for command in ["analyze", "check", "compare"] {
-        assert_says(&evidence.run(&[command, "--full"]), &[], &["setting-", "settings-differ"]);
+        assert_phrases(&evidence.run(&[command, "--full"]), &[], &["setting-", "settings-differ"]);
     }
 }
 
@@ -87,20 +77,8 @@ fn tuning_and_harmless_filters_may_differ() {
 fn an_unknown_difference_is_listed_without_a_value_that_may_be_a_secret() {
     let evidence = Evidence::of("binlog-filter-keeps-rows-local").with_options("3", "loose_vault_login = hunter2");
     for command in ["analyze", "compare"] {
-        assert_says(&evidence.run(&[command, "--full"]), &["vault_login"], &["hunter2"]);
+        assert_phrases(&evidence.run(&[command, "--full"]), &["vault_login"], &["hunter2"]);
     }
-}
-
-#[test]
-fn a_filter_is_removed_before_the_rebuild_and_all_local_rows_are_saved() {
-    let evidence = Evidence::of("binlog-filter-loses-a-vote");
-    assert_says(&evidence.run(&["--brief"]), &["binlog_ignore_db on db3", "only db3 has", "any table of audit"], &[]);
-    let removal = format!("Remove `binlog_ignore_db=audit` from /{LOCAL_OPTIONS}");
-    assert_says(
-        &evidence.run(&["runbook"]),
-        &[&removal, "Start the server", "no other node has"],
-        &["Dump audit.events"],
-    );
 }
 
 #[test]
@@ -108,16 +86,16 @@ fn a_vote_without_a_known_cause_has_candidates_but_never_blames_tuning() {
     let lines = "binlog_ignore_db = other\nsysdate_is_now = ON\nsort_buffer_size = 64M";
     let evidence = Evidence::of("binlog-filter-loses-a-vote").with_options("3", lines);
     let report = evidence.run(&["--full"]);
-    assert_says(&report, &["consistency-duplicate-key", "could matter: sysdate_is_now."], &["sort_buffer_size"]);
-    assert_says(&evidence.run(&["runbook"]), &["the fault can return", "sysdate_is_now"], &[]);
+    assert_phrases(&report, &["consistency-duplicate-key", "could matter: sysdate_is_now."], &["sort_buffer_size"]);
+    assert_phrases(&evidence.run(&["runbook"]), &["the fault can return", "sysdate_is_now"], &[]);
 }
 
 #[test]
 fn logs_alone_name_the_settings_to_compare() {
     let screen = Evidence::of("binlog-filter-loses-a-vote").run_on_logs(&["--brief"]);
-    assert_says(&screen, &["Compare binlog_ignore_db, binlog_do_db", "my_print_defaults"], &[]);
+    assert_phrases(&screen, &["Compare binlog_ignore_db, binlog_do_db", "my_print_defaults"], &[]);
     let screen = Evidence::of("donor-passed-on-its-gap").run_on_logs(&["--brief"]);
-    assert_says(&screen, &["db3 skipped CREATE TABLE", "on to db2", "innodb_force_primary_key", "--keep db1"], &[]);
+    assert_phrases(&screen, &["db3 skipped CREATE TABLE", "on to db2", "innodb_force_primary_key", "--keep db1"], &[]);
 }
 
 #[test]
@@ -131,19 +109,12 @@ fn the_chain_leads_from_the_setting_through_the_donor_to_the_vote() {
         event = &events[event["caused_by"].as_u64().expect("a cause") as usize];
         assert_eq!(event["kind"], kind);
     }
-    let runbook = evidence.run(&["runbook"]);
-    assert_says(&runbook, &["Remove `innodb_force_primary_key", "We recommend db1", "only in their saved data"], &[]);
-    assert_says(
-        &evidence.run(&["runbook", "--keep=db1"]),
-        &["Remove `innodb_force_primary_key", "An SST replaces"],
-        &[],
-    );
 }
 
 #[test]
 fn the_catalogs_prove_a_difference_even_without_a_setting() {
     let evidence = Evidence::of("skipped-alter-shifts-values").with_options("3", "");
-    assert_says(
+    assert_phrases(
         &evidence.run(&["--brief"]),
         &["FAILURE db3 skipped a statement", "Data may differ", "--keep db1"],
         &[],
@@ -153,7 +124,7 @@ fn the_catalogs_prove_a_difference_even_without_a_setting() {
 #[test]
 fn an_unknown_setting_is_the_probable_cause_of_a_skipped_statement() {
     let evidence = Evidence::of("skipped-alter-shifts-values").with_options("3", "new_mode = FIX_DISK_TMPTABLE_COSTS");
-    assert_says(&evidence.run(&["--brief"]), &["new_mode on db3 probably", "medium confidence"], &[]);
+    assert_phrases(&evidence.run(&["--brief"]), &["new_mode on db3 probably", "medium confidence"], &[]);
 }
 
 #[test]
@@ -162,7 +133,7 @@ fn a_statement_that_failed_on_every_node_is_no_difference() {
     let log = fs::read_to_string(evidence.0.path().join(format!("db3.node/{LOG}"))).expect("a log");
     let errors = String::from_iter(log.split_inclusive('\n').filter(|line| line.contains("on query")));
     let screen = evidence.edit("12", LOG, |text| text + &errors).run(&["--brief"]);
-    assert_says(&screen, &[], &["FAILURE", "skipped"]);
+    assert_phrases(&screen, &[], &["FAILURE", "skipped"]);
 }
 
 #[test]
@@ -171,30 +142,13 @@ fn a_vote_is_linked_to_an_earlier_import() {
     let error = "2026-12-28  7:58:50 1 [ERROR] Slave SQL";
     let evidence = Evidence::of("binlog-filter-loses-a-vote").with_options("3", "");
     let screen = evidence.edit("3", LOG, |text| text.replacen(error, &format!("{import}{error}"), 1)).run(&["--brief"]);
-    assert_says(&screen, &["FAILURE", "At 07:58:45, db3 imported a tablespace of audit.events"], &[]);
-}
-
-#[test]
-fn the_plans_repeat_neither_the_method_nor_the_options_that_failed() {
-    let plan = Evidence::of("rsync-leaves-out-a-table").run(&["runbook"]);
-    assert_says(&plan, &["wsrep_sst_method=mariabackup", "An SST replaces"], &[]);
-    let plan = Evidence::of("skipped-row-without-a-vote").run(&["runbook", "--keep=db1"]);
-    assert_says(
-        &plan,
-        &["Remove `slave_skip_errors", "Remove `slave_exec_mode", "An SST replaces"],
-        &["node that left"],
-    );
+    assert_phrases(&screen, &["FAILURE", "At 07:58:45, db3 imported a tablespace of audit.events"], &[]);
 }
 
 #[test]
 fn a_missing_compression_provider_is_not_a_wrong_key() {
     let evidence = Evidence::of("compression-provider-missing");
-    assert_says(
-        &evidence.run(&["--brief"]),
-        &["The missing plugin provider_lz4 on db3", "plugin_load_add = provider_lz4"],
-        &[],
-    );
-    assert_says(
+    assert_phrases(
         &evidence.run_on_logs(&["--full"]),
         &["innodb-compression-provider-missing"],
         &["encryption key differs"],
@@ -203,5 +157,9 @@ fn a_missing_compression_provider_is_not_a_wrong_key() {
 
 #[test]
 fn a_report_does_not_leak_the_object_of_a_skipped_statement() {
-    assert_says(&Evidence::of("skipped-alter-shifts-values").run(&["report", "-o", "-"]), &["ALTER TABLE"], &["stock"]);
+    assert_phrases(
+        &Evidence::of("skipped-alter-shifts-values").run(&["report", "-o", "-"]),
+        &["ALTER TABLE"],
+        &["stock"],
+    );
 }

@@ -6,7 +6,7 @@ use crate::support::analyze_logs;
 use crate::support::incidents::read_incident;
 
 fn fixture(name: &str) -> String {
-    read_incident(&format!("ignore-sb-with-a-dead-peer/{name}"))
+    read_incident(&format!("split-brain-with-a-dead-half/{name}"))
 }
 
 const DB1: &str = "b862ca13-8118";

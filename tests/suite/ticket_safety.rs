@@ -6,8 +6,8 @@ use std::process::{Command, Stdio};
 use galera_rca_report::redact::programs::ProgramFilter;
 use serde_json::json;
 
-use super::follow::scanner;
 use super::ticket::{assert_nothing_private, unpack};
+use crate::support::analysis::scanner;
 use crate::support::incidents::incident;
 use crate::support::{RunOutput, Sandbox, repo_root};
 

@@ -6,7 +6,7 @@ use chrono::{NaiveDateTime, TimeDelta};
 use galera_rca_log::context::server_time;
 use serde_json::{Value, json};
 
-use crate::support::incidents::{Incident, evidence_in, incident_directories};
+use crate::support::incidents::{DiagnosingCommand, check_variations};
 use crate::support::{RunOutput, Sandbox, read_sample, repo_root, run_command};
 
 /// The day of all sample logs.
@@ -67,53 +67,36 @@ fn answer(ran: &RunOutput) -> [(&'static str, Value); 5] {
 }
 
 #[test]
-fn open_failure_of_every_incident_has_the_answer_of_the_full_input() {
-    // This long test is among the last to start, and would otherwise keep only one core busy.
-    let directories = Vec::from_iter(incident_directories());
-    let (first, second) = directories.split_at(directories.len() / 2);
-    let results = std::thread::scope(|scope| {
-        let threads = [first, second].map(|half| scope.spawn(|| compare_with_full_input(half)));
-        threads.map(|thread| thread.join().expect("the comparison ends"))
-    });
-    let failures: usize = results.iter().map(|(count, _)| count).sum();
-    let differences = results.map(|(_, differences)| differences).concat();
-    assert!(failures > 100 && differences.is_empty(), "{failures} failures:\n{}", differences.join("\n"));
-}
-
-/// Returns how many of these incidents are open failures, and the parts of their answers that `--since` changes.
-fn compare_with_full_input(directories: &[String]) -> (usize, Vec<String>) {
-    let (mut failures, mut differences) = (0, Vec::new());
-    for directory in directories {
-        let incident = Incident::load(directory);
-        if incident.command.is_some() {
-            continue;
+fn open_failure_of_an_incident_has_the_answer_of_the_full_input() {
+    check_variations(50, |incident| {
+        if incident.command != DiagnosingCommand::Analyze {
+            return false;
         }
-        let inputs = incident.arguments.unwrap_or_else(|| vec![evidence_in(directory).unwrap_or(".").to_owned()]);
         // Only the JSON of a report has the plan.
         let report = |options: &[String]| {
             let sandbox = Sandbox::new();
             let (mut command, path) = (sandbox.command(), sandbox.path("report.json"));
-            command.current_dir(repo_root().join(directory));
+            command.current_dir(repo_root().join(&incident.directory));
             command.args(["report", "--redact=off", "--fail-on=error", "--year=2026", "-o"]).arg(&path);
-            let ran = run_command(command.args(options).args(&inputs));
+            let ran = run_command(command.args(options).args(incident.inputs()));
             RunOutput { stdout: std::fs::read(path).expect("a report"), ..ran }
         };
         let full = report(&[]);
         let document = full.json();
         if document["verdict"] != "failure" {
-            continue;
+            return false;
         }
-        failures += 1;
         let logs = document["inputs"].as_array().expect("a list");
         let last_second = logs.iter().filter_map(|input| input["last_time"].as_str()?.get(..19)).max();
+        let expected = answer(&full);
         for since in last_second.into_iter().chain(["2099-01-01"]) {
             let limited = answer(&report(&[format!("--since={since}")]));
-            for ((part, expected), (_, actual)) in answer(&full).into_iter().zip(limited) {
-                differences.extend((actual != expected).then(|| format!("{directory} --since={since}: {part}")));
+            for ((part, expected), (_, actual)) in expected.iter().zip(&limited) {
+                assert!(actual == expected, "--since={since} changes the {part}");
             }
         }
-    }
-    (failures, differences)
+        true
+    });
 }
 
 #[test]

@@ -3,6 +3,7 @@
 
 use serde_json::Value;
 
+use crate::support::incidents::incident;
 use crate::support::{Sandbox, read_sample};
 
 /// Runs `timeline` in the repository root and returns its NDJSON rows.
@@ -327,4 +328,11 @@ fn clock_offset_does_not_split_a_transfer() {
         rows.iter().map(|row| format!("{} {}", summarize(row), row["confirmed_by"])).collect::<Vec<_>>()
     };
     assert_eq!(summaries(&shifted), summaries(&unshifted));
+}
+
+#[test]
+fn diagnoses_are_on_the_common_clock_of_the_timeline() {
+    let text = Sandbox::new().run_at_root(&["timeline", &incident("kill-in-another-time-zone")]).text();
+    let times = Vec::from_iter(text.lines().filter_map(|line| line.get(..3)).filter(|start| start.ends_with(':')));
+    assert!(!times.is_empty() && times.iter().all(|hour| *hour == "23:"), "{text}");
 }

@@ -171,7 +171,7 @@ fn unwrapped(lines: &[TimedLine<'_>]) -> Vec<u8> {
 /// Feeds the wrapped logs to a session one line at a time, as if they were growing, and returns the JSON document.
 fn analyze_line_by_line(logs: &NodeLogs, wrap: &dyn Fn(&[TimedLine<'_>]) -> Vec<u8>) -> Value {
     let mut session = Session::with_settings(
-        crate::suite::follow::scanner(),
+        crate::support::analysis::scanner(),
         SessionSettings { decode_options: DecodeOptions::with_year(2026), ..SessionSettings::default() },
     );
     for (node, log) in logs {

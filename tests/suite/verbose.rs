@@ -1,6 +1,6 @@
 //! Tests `--verbose` and `--debug`. The option matrix checks that they change nothing but standard error.
 
-use crate::support::{Sandbox, assert_terminal_safe};
+use crate::support::{Sandbox, assert_phrases, assert_terminal_safe};
 
 const LOG: &str = "2026-11-24  7:48:40 0 [ERROR] WIDGET: part hunter2 is broken\n\
                    2026-11-24  7:48:41 0 [ERROR] WIDGET: part hunter2 is broken\n\
@@ -38,43 +38,35 @@ fn widget_sandbox() -> Sandbox {
     sandbox
 }
 
-fn assert_contains_all(stderr: &str, expected: &[&str]) {
-    for text in expected {
-        assert!(stderr.contains(text), "'{text}' is missing from:\n{stderr}");
-    }
-}
-
 #[test]
 fn verbose_reports_inputs_matches_and_folding() {
     let stderr = widget_sandbox().run(&["-v", "--rules", "widget", "db1.log"]).stderr;
-    assert_contains_all(
-        &stderr,
-        &[
-            "[info] reading user rules from widget\n",
-            "[info] loaded ",
-            "[info] input db1.log: log format ",
-            "[info] input db1.log: analyzed as node db1\n",
-            "[info] rule widget-cause at db1.log:1 matched in the log of db1 with confidence 0.80\n",
-            "[info] rule widget-effect at db1.log:3 folded under widget-cause at db1.log:1\n",
-        ],
-    );
+    for message in [
+        "[info] reading user rules from widget\n",
+        "[info] loaded ",
+        "[info] input db1.log: log format ",
+        "[info] input db1.log: analyzed as node db1\n",
+        "[info] rule widget-cause at db1.log:1 matched in the log of db1 with confidence 0.80\n",
+        "[info] rule widget-effect at db1.log:3 folded under widget-cause at db1.log:1\n",
+    ] {
+        assert!(stderr.contains(message), "{message:?} is missing from:\n{stderr}");
+    }
     assert!(!stderr.contains("[debug]"), "{stderr}");
 }
 
 #[test]
 fn debug_gives_the_reason_for_each_decision() {
     let stderr = widget_sandbox().run(&["--debug", "--rules", "widget", "db1.log"]).stderr;
-    assert_contains_all(
-        &stderr,
-        &[
-            "widget-frequent at db1.log:1 rejected: the threshold of 9 lines within 60 s was not reached",
-            "widget-lasting at db1.log:1 rejected: the duration is 1 s, but 30 s are required",
-            "widget-burning at db1.log:1 rejected: required condition 1 is not met: rule widget-fire on the same node",
-            "widget-future at db1.log:1 rejected: the logs do not show a release",
-            "widget-cause at db1.log:1: evidence 1 changed the confidence from 0.60 to 0.80: rule widget-effect",
-            "widget-effect at db1.log:3 is explained by widget-cause at db1.log:1",
-        ],
-    );
+    for message in [
+        "widget-frequent at db1.log:1 rejected: the threshold of 9 lines within 60 s was not reached",
+        "widget-lasting at db1.log:1 rejected: the duration is 1 s, but 30 s are required",
+        "widget-burning at db1.log:1 rejected: required condition 1 is not met: rule widget-fire on the same node",
+        "widget-future at db1.log:1 rejected: the logs do not show a release",
+        "widget-cause at db1.log:1: evidence 1 changed the confidence from 0.60 to 0.80: rule widget-effect",
+        "widget-effect at db1.log:3 is explained by widget-cause at db1.log:1",
+    ] {
+        assert!(stderr.contains(message), "{message:?} is missing from:\n{stderr}");
+    }
     assert!(!stderr.contains("hunter2") && !stderr.contains("WIDGET"), "log text was printed:\n{stderr}");
 }
 
@@ -108,7 +100,7 @@ fn control_characters_in_names_are_escaped() {
     sandbox.write(name, LOG);
     let stderr = sandbox.run(&["--debug", "--rules", "widget", name]).stderr;
     assert_terminal_safe(stderr.as_bytes(), "--debug");
-    assert_contains_all(&stderr, &[r"[info] input a\x1b[2J\x0a\u{202e}b.log: log format"]);
+    assert_phrases(&stderr, &[r"[info] input a\x1b[2J\x0a\u{202e}b.log: log format"], &[]);
 }
 
 #[test]

@@ -1,22 +1,34 @@
 //! Finds the labeled incidents and reads their truth. `tests/incidents/README.md` describes the format.
 
 use std::collections::BTreeMap;
-use std::fs;
 use std::io::Read;
+use std::num::NonZero;
+use std::panic::{self, AssertUnwindSafe};
 use std::path::Path;
+use std::sync::Mutex;
+use std::{env, fs, thread};
 
-use serde::Deserialize;
+use galera_rca_document::Document;
+use serde::{Deserialize, Serialize};
 
+use super::analysis::Request;
 use super::repo_root;
+use super::truth::{Expected, Fault, Forbidden, Truth};
 
 const TRUTH_FILE: &str = "incident.toml";
 const ARCHIVES: [&str; 2] = ["evidence.tar.gz", "evidence.tar.xz"];
+
+/// The environment variable that selects the incidents: `all`, or their names, separated by commas.
+const SELECTION_VARIABLE: &str = "GALERA_RCA_INCIDENTS";
 
 /// The contents of an `incident.toml`.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 #[allow(dead_code, reason = "the unread keys document the incident")]
 pub(crate) struct Incident {
+    /// The directory of the file, relative to the repository root.
+    #[serde(skip)]
+    pub directory: String,
     pub title: Option<String>,
     pub origin: Option<String>,
     pub server: Option<String>,
@@ -25,57 +37,42 @@ pub(crate) struct Incident {
     pub transfer: Option<String>,
     /// What happened to the cluster.
     pub injected: String,
-    /// The command that diagnoses the evidence, if it is not `analyze`.
-    pub command: Option<String>,
-    /// The inputs and options, relative to the incident's directory. See [`evidence_in`] for the default.
+    #[serde(default)]
+    pub command: DiagnosingCommand,
+    /// The inputs and options, relative to the incident's directory. See [`Self::inputs`] for the default.
     pub arguments: Option<Vec<String>>,
     /// The nodes for which the plan of `runbook --keep` is recorded as well.
     #[serde(default)]
     pub keep: Vec<String>,
-    pub expected: Option<Expected>,
+    /// The reports that have a snapshot beside the first screen.
+    #[serde(default)]
+    pub snapshots: Vec<Report>,
+    #[serde(default)]
+    pub truth: Truth,
+    #[serde(default)]
+    pub expected: Expected,
     #[serde(default)]
     pub must_not: Forbidden,
     #[serde(default, rename = "variant")]
     pub variants: Vec<Variant>,
 }
 
-/// The right answer, as far as it is known. `rule`, `verdict` and `data` are regular expressions for the whole value.
-#[derive(Default, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct Expected {
-    /// The rule of the first diagnosis.
-    pub rule: Option<String>,
-    /// The node of the first diagnosis.
-    pub node: Option<String>,
-    pub because: Option<String>,
-    /// The faults of an incident that has several right first diagnoses.
-    #[serde(default)]
-    pub any_of: Vec<Fault>,
-    /// Whether every diagnosis above the severity `info` is wrong.
-    #[serde(default)]
-    pub no_fault: bool,
-    pub verdict: Option<String>,
-    pub data: Option<String>,
+/// The command that diagnoses the evidence.
+#[derive(Clone, Copy, Default, PartialEq, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum DiagnosingCommand {
+    #[default]
+    Analyze,
+    Stall,
+    Compare,
 }
 
-/// The rules that describe a fault, as a regular expression, and the nodes that have it.
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct Fault {
-    pub rule: String,
-    pub nodes: Vec<String>,
-}
-
-/// Conclusions that would be wrong.
-#[derive(Default, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct Forbidden {
-    /// Wrong conclusions in prose, for human readers.
-    #[serde(default)]
-    pub claim: Vec<String>,
-    /// Ids of the rules that must not be diagnosed.
-    #[serde(default)]
-    pub rules: Vec<String>,
+/// A text report that is longer than the first screen.
+#[derive(Clone, Copy, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Report {
+    Full,
+    Runbook,
 }
 
 /// Another selection of the evidence, such as the log of one node alone.
@@ -83,7 +80,10 @@ pub(crate) struct Forbidden {
 #[serde(deny_unknown_fields)]
 pub(crate) struct Variant {
     pub arguments: Vec<String>,
-    pub expected: Option<Expected>,
+    /// The faults as this part of the evidence shows them.
+    pub faults: Option<Vec<Fault>>,
+    #[serde(default)]
+    pub expected: Expected,
 }
 
 impl Incident {
@@ -91,8 +91,100 @@ impl Incident {
     pub(crate) fn load(directory: &str) -> Self {
         let file = repo_root().join(directory).join(TRUTH_FILE);
         let text = fs::read_to_string(&file).unwrap_or_else(|error| panic!("{}: {error}", file.display()));
-        toml::from_str(&text).unwrap_or_else(|error| panic!("{}: {error}", file.display()))
+        let incident = toml::from_str(&text).unwrap_or_else(|error| panic!("{}: {error}", file.display()));
+        Self { directory: directory.to_owned(), ..incident }
     }
+
+    pub(crate) fn name(&self) -> &str {
+        name_of(&self.directory)
+    }
+
+    /// Returns `arguments`. The default is the archive in the directory, or else the directory itself.
+    pub(crate) fn inputs(&self) -> Vec<String> {
+        self.arguments.clone().unwrap_or_else(|| vec![evidence_in(&self.directory).unwrap_or(".").to_owned()])
+    }
+
+    /// Runs the incident's command in this process. `arguments` are relative to its directory. The plan keeps the data of
+    /// the node `keep`.
+    pub(crate) fn analyze(&self, arguments: &[String], keep: Option<&str>) -> Document {
+        // The path stays relative, so that reports do not depend on the location of the repository.
+        Request { command: self.command, directory: Path::new(&self.directory), arguments, keep }.document()
+    }
+}
+
+fn name_of(directory: &str) -> &str {
+    directory.rsplit('/').next().unwrap_or_default()
+}
+
+/// Returns whether [`SELECTION_VARIABLE`] names single incidents, so that no total over all of them can be checked.
+pub(crate) fn are_incidents_named() -> bool {
+    env::var(SELECTION_VARIABLE).is_ok_and(|selection| selection != "all")
+}
+
+/// Returns all incidents, or those that [`SELECTION_VARIABLE`] names. Panics if one of those does not exist.
+pub(crate) fn selected_incidents() -> Vec<Incident> {
+    let directories = incident_directories();
+    let Some(names) = env::var(SELECTION_VARIABLE).ok().filter(|_| are_incidents_named()) else {
+        return directories.iter().map(|directory| Incident::load(directory)).collect();
+    };
+    let mut incidents = Vec::new();
+    for name in names.split(',') {
+        let directory = directories.iter().find(|directory| name_of(directory) == name);
+        incidents.push(Incident::load(directory.unwrap_or_else(|| panic!("there is no incident '{name}'"))));
+    }
+    incidents
+}
+
+/// Runs `check` on variations of a fixed tenth of the incidents, or of those that [`SELECTION_VARIABLE`] selects. It returns
+/// whether the variation applies to the incident. Panics if it panics, or if it applies to fewer than `min_percent`.
+pub(crate) fn check_variations(min_percent: usize, check: impl Fn(&Incident) -> bool + Sync) {
+    let mut incidents = selected_incidents();
+    if env::var_os(SELECTION_VARIABLE).is_none() {
+        // The name decides, so that a new incident does not change which others are in the tenth.
+        incidents.retain(|incident| incident.name().bytes().map(usize::from).sum::<usize>().is_multiple_of(10));
+    }
+    let (applies, failures) = check_each(&incidents, check);
+    assert!(failures.is_empty(), "{}", describe_failures(&failures));
+    let checked = applies.iter().filter(|applies| **applies).count();
+    let is_enough = are_incidents_named() || 100 * checked >= min_percent * incidents.len();
+    assert!(is_enough, "only {checked} of {} incidents were checked", incidents.len());
+}
+
+/// Runs `check` on each incident, on all cores. Returns the results in the order of the incidents, and a line with the name
+/// and the message for each incident on which it has panicked.
+pub(crate) fn check_each<T: Send>(
+    incidents: &[Incident],
+    check: impl Fn(&Incident) -> T + Sync,
+) -> (Vec<T>, Vec<String>) {
+    let (pending, outcomes) = (Mutex::new(incidents.iter().enumerate()), Mutex::new(BTreeMap::new()));
+    let take_next = || pending.lock().expect("no panic").next();
+    thread::scope(|scope| {
+        for _ in 0..thread::available_parallelism().map_or(1, NonZero::get) {
+            scope.spawn(|| {
+                while let Some((index, incident)) = take_next() {
+                    let outcome = panic::catch_unwind(AssertUnwindSafe(|| check(incident)));
+                    outcomes.lock().expect("no panic").insert(index, outcome);
+                }
+            });
+        }
+    });
+    let (mut results, mut failures) = (Vec::new(), Vec::new());
+    for (index, outcome) in outcomes.into_inner().expect("no panic") {
+        match outcome {
+            Ok(result) => results.push(result),
+            Err(payload) => {
+                let formatted = payload.downcast_ref::<String>().map(String::as_str);
+                let message = formatted.or(payload.downcast_ref::<&str>().copied()).unwrap_or_default();
+                failures.push(format!("{}: {message}", incidents[index].name()));
+            }
+        }
+    }
+    (results, failures)
+}
+
+/// Returns the message of a test that has failed on some incidents.
+pub(crate) fn describe_failures(failures: &[String]) -> String {
+    format!("{}\nTo run one incident alone, set {SELECTION_VARIABLE}=NAME.", failures.join("\n"))
 }
 
 /// Returns the sorted subdirectories of `parent`. All paths are relative to the repository root.

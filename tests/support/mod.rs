@@ -3,6 +3,7 @@
 
 #![cfg_attr(not(target_os = "linux"), allow(dead_code, reason = "some helpers serve only Linux tests"))]
 
+pub(crate) mod analysis;
 pub(crate) mod browser;
 pub(crate) mod chaos;
 #[cfg(target_os = "linux")]
@@ -19,6 +20,7 @@ pub(crate) mod replay;
 pub(crate) mod screen_properties;
 pub(crate) mod seeded;
 pub(crate) mod tmux;
+pub(crate) mod truth;
 
 use std::ffi::OsStr;
 use std::fs;
@@ -178,13 +180,33 @@ impl RunOutput {
     }
 }
 
-/// Compares `text` with the named snapshot. Run with `INSTA_UPDATE=always` to update the snapshot.
+/// Compares `text` with the snapshot `NAME` or `DIRECTORY/NAME` in `tests/snapshots`. Run with `INSTA_UPDATE=always` to update
+/// the snapshot.
 pub(crate) fn assert_snapshot(name: &str, text: &str) {
+    let (directory, name) = name.split_once('/').unwrap_or(("", name));
     let mut settings = insta::Settings::clone_current();
-    settings.set_snapshot_path("../snapshots");
+    settings.set_snapshot_path(Path::new("../snapshots").join(directory));
     settings.set_prepend_module_to_snapshot(false);
     settings.set_omit_expression(true);
     settings.bind(|| insta::assert_snapshot!(name, text));
+}
+
+/// Asserts that `text` has the phrases of `expected` in this order, and none of `forbidden`, wherever its lines are wrapped.
+///
+/// This is for messages, commands and altered evidence. The wording for a labeled incident belongs in its snapshot.
+#[track_caller]
+pub(crate) fn assert_phrases(text: &str, expected: &[&str], forbidden: &[&str]) {
+    let words = String::from_iter(text.split_whitespace().flat_map(|word| [word, " "]));
+    let mut rest = words.as_str();
+    for phrase in expected {
+        let Some((_, after)) = rest.split_once(phrase) else {
+            panic!("{phrase:?} is missing or too early in:\n{text}")
+        };
+        rest = after;
+    }
+    for phrase in forbidden {
+        assert!(!words.contains(phrase), "{phrase:?} is in:\n{text}");
+    }
 }
 
 /// Regex class of the characters that control a terminal, change the text direction or are invisible, except the line

@@ -6,11 +6,13 @@ use std::path::Path;
 use std::sync::LazyLock;
 
 use galera_rca_document::{Document, EvidenceRole};
+use galera_rca_report::screen;
+use galera_rca_report::text::TextOptions;
+use galera_rca_rules::schema::Severity;
 use regex::Regex;
-use serde_json::Value;
 use textwrap::core::display_width;
 
-use super::repo_root;
+use super::{assert_terminal_safe, repo_root};
 
 const COLUMNS: usize = 80;
 
@@ -23,10 +25,12 @@ const COMPARED_CHARS: usize = 16;
 static SAYS_WHETHER_CLIENTS_WRITE: LazyLock<Regex> =
     LazyLock::new(|| Regex::new("^STATUS +(Clients |The whole cluster|The input does not show)").expect("a regex"));
 
-/// Returns a phrase for each property that `screen` lacks. `json` is the document for the same evidence in `directory`.
-pub(crate) fn violations(directory: &str, json: &Value, screen: &str) -> Vec<String> {
-    let document: Document = serde_json::from_value(json.clone()).expect("a document");
-    let mut problems = Vec::new();
+/// Returns a phrase for each property that `screen` lacks. It shows `document`, whose evidence is in `directory`.
+pub(crate) fn violations(directory: &str, document: &Document, screen: &str) -> Vec<String> {
+    let mut problems = Vec::from_iter(incomplete_screen(document).map(|_| "the screen is incomplete".to_owned()));
+    if anstream::adapter::strip_str(&render(document, COLUMNS, true)).to_string() != screen {
+        problems.push("color changes the text".to_owned());
+    }
     let (status, cause) = (section(screen, "STATUS"), section(screen, "CAUSE"));
     if document.is_open_failure() {
         if !SAYS_WHETHER_CLIENTS_WRITE.is_match(&status) {
@@ -58,7 +62,9 @@ pub(crate) fn violations(directory: &str, json: &Value, screen: &str) -> Vec<Str
         }
         if let Some(line) = line.filter(|line| document.is_quotation(first, line)) {
             let text = letters(line.text.as_bytes());
-            if !input_text(&repo_root().join(directory)).contains(&text[text.len().saturating_sub(COMPARED_CHARS)..]) {
+            let end = Vec::from_iter(text[text.len().saturating_sub(COMPARED_CHARS)..].chars().map(String::from));
+            let quotation = regex::bytes::Regex::new(&end.join("(?-u:[^[:alnum:]])*")).expect("a regex");
+            if !quotation.is_match(&input_bytes(&repo_root().join(directory))) {
                 problems.push("the quotation is not in the input".to_owned());
             }
         }
@@ -66,9 +72,61 @@ pub(crate) fn violations(directory: &str, json: &Value, screen: &str) -> Vec<Str
     let rows: usize = screen.lines().map(|line| display_width(line).div_ceil(COLUMNS)).sum();
     let is_single_fault = !cause.starts_with("CAUSE     1. ") && document.now.len() <= 3;
     if rows > ROWS && is_single_fault {
-        problems.push(format!("{rows} rows"));
+        problems.push(format!("the screen has more than {ROWS} rows"));
     }
     problems
+}
+
+/// Returns the first screen.
+pub(crate) fn render(document: &Document, width: usize, color: bool) -> String {
+    let mut out = Vec::new();
+    screen::write(&mut out, document, TextOptions { width, color }).expect("in memory");
+    String::from_utf8(out).expect("text")
+}
+
+/// Removes all whitespace and shell line continuations, so that text can be compared regardless of wrapping.
+pub(crate) fn without_whitespace(text: &str) -> String {
+    text.replace(" \\\n", "").split_whitespace().collect()
+}
+
+/// Returns the first screen if its content depends on the width, or if it lacks a section, the decisive evidence, the check
+/// or the fix.
+pub(crate) fn incomplete_screen(document: &Document) -> Option<String> {
+    let text = render(document, 80, false);
+    assert_terminal_safe(text.as_bytes(), "the screen");
+    let is_same = |width: usize| without_whitespace(&render(document, width, false)) == without_whitespace(&text);
+    let has_section = |label: &str| text.lines().any(|line| line.starts_with(label));
+    // A screen that lists past incidents shows no single diagnosis.
+    let first =
+        document.diagnoses.first().filter(|first| first.severity > Severity::Info && !document.leads_with_incidents());
+    let is_complete = first.is_none_or(|first| {
+        let shows = |part: &str| without_whitespace(&text).contains(&without_whitespace(part));
+        let last_word = first.evidence.first().and_then(|line| line.deciding.split_whitespace().last());
+        let last_word = last_word.filter(|word| word.chars().all(char::is_alphabetic)).unwrap_or_default();
+        // If the present state is known, the check of a fault that is over cannot change FIX.
+        let check = document.next_check().filter(|_| !first.is_resolved() || document.has_only_logs());
+        let check = check.map(|check| &check.run);
+        let success_check = document.success_check.as_ref().map(|check| &check.run);
+        // A message that names no cause has a check and a repair for each likely one.
+        let has_check_and_fix = if first.alternatives.iter().any(|likely| !likely.repair.is_empty())
+            && !first.is_resolved()
+        {
+            first.alternatives.iter().all(|likely| shows(&likely.check) && shows(&likely.repair))
+        } else {
+            check.or(success_check.filter(|_| has_section("CHECK"))).map_or(!has_section("CHECK"), |run| shows(run))
+                && document.fix.as_ref().is_none_or(|fix| {
+                    fix.numbered().all(|(number, item)| {
+                        without_whitespace(&section(&text, "FIX")).contains(&without_whitespace(&(number + &item.text)))
+                    })
+                })
+        };
+        ["STATUS", "CAUSE"].into_iter().all(has_section)
+            && shows(&format!("{}, {} confidence", first.rule, first.confidence_level))
+            && without_whitespace(&section(&text, "CAUSE")).contains(last_word)
+            && has_check_and_fix
+            && !text.contains(['»', '«'])
+    });
+    (!is_same(60) || !is_same(120) || !has_section("MORE") || !is_complete).then_some(text)
 }
 
 /// Returns the rows of the section that begins with `label`.
@@ -81,12 +139,13 @@ fn letters(bytes: &[u8]) -> String {
     bytes.iter().filter(|byte| byte.is_ascii_alphanumeric()).map(|byte| char::from(*byte)).collect()
 }
 
-/// Returns the letters and digits of all files under `path`, after decompression.
-fn input_text(path: &Path) -> String {
+/// Returns the contents of all files under `path`, after decompression.
+fn input_bytes(path: &Path) -> Vec<u8> {
     if path.is_dir() {
-        return fs::read_dir(path).expect("a directory").flatten().map(|entry| input_text(&entry.path())).collect();
+        let entries = fs::read_dir(path).expect("a directory").flatten();
+        return Vec::from_iter(entries.map(|entry| input_bytes(&entry.path()))).concat();
     }
-    letters(&unpack(&path.to_string_lossy(), fs::read(path).expect("a file")))
+    unpack(&path.to_string_lossy(), fs::read(path).expect("a file"))
 }
 
 fn unpack(name: &str, bytes: Vec<u8>) -> Vec<u8> {

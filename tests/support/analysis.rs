@@ -1,0 +1,74 @@
+//! Analyzes evidence in the test process, with the functions that the program's commands call. The rules are loaded only
+//! once, and the document has the plan, which the program prints only with a further command.
+
+use std::path::Path;
+use std::sync::LazyLock;
+use std::time::SystemTime;
+
+use clap::Parser;
+use galera_rca::{AnalysisArgs, compare_saved_catalogs};
+use galera_rca_diagnosis::compare::CompareOptions;
+use galera_rca_diagnosis::pipeline::AnalysisOptions;
+use galera_rca_document::Document;
+use galera_rca_model::event_log::DIAGNOSIS_LIMITS;
+use galera_rca_scan::scanner::Scanner;
+
+use super::incidents::DiagnosingCommand;
+
+/// Returns a scanner for the built-in rules, compiled once and shared by all tests.
+pub(crate) fn scanner() -> &'static Scanner {
+    static SCANNER: LazyLock<Scanner> = LazyLock::new(|| {
+        Scanner::new(galera_rca_builtin::rule_table(&[]).expect("the built-in rules load")).expect("they fit")
+    });
+    &SCANNER
+}
+
+#[derive(Parser)]
+#[command(no_binary_name = true)]
+struct CommandLine {
+    #[command(flatten)]
+    analysis: AnalysisArgs,
+}
+
+/// One run of a command.
+pub(crate) struct Request<'a> {
+    pub command: DiagnosingCommand,
+    /// The directory to which the paths in `arguments` are relative.
+    pub directory: &'a Path,
+    /// The inputs, and the options that select what is analyzed.
+    pub arguments: &'a [String],
+    /// The value of `runbook --keep`.
+    pub keep: Option<&'a str>,
+}
+
+impl Request<'_> {
+    /// Returns the result. Panics if an argument is invalid, an input cannot be read, or an input has several clusters.
+    pub(crate) fn document(&self) -> Document {
+        // The year of a syslog line would otherwise depend on the date of the test run.
+        let arguments = self.arguments.iter().map(String::as_str).chain(["--year=2026"]);
+        let mut options = CommandLine::try_parse_from(arguments).expect("valid arguments").analysis;
+        for path in options.logs.inputs.iter_mut().chain(options.logs.nodes.iter_mut().map(|(_, path)| path)) {
+            *path = self.directory.join(&path).components().collect();
+        }
+        let keep = self.keep.map(str::to_owned);
+        if self.command == DiagnosingCommand::Compare {
+            let choices = CompareOptions { keep, ..CompareOptions::default() };
+            let (comparison, containers) = compare_saved_catalogs(&options.logs.inputs, choices).expect("catalogs");
+            return comparison.document_with(&AnalysisOptions::default(), &containers);
+        }
+        let started = SystemTime::now();
+        let scan = options.scan(scanner(), DIAGNOSIS_LIMITS, |logs, session| {
+            session.node_files.options.needs_snapshots = self.command == DiagnosingCommand::Stall;
+            Ok(logs)
+        });
+        let mut scanned = scan.expect("readable inputs");
+        assert!(scanned.split_off_other_clusters().is_empty(), "an input was taken for several clusters");
+        scanned.choices.keep = keep;
+        options.evaluate_quietly(scanned, &scanner().table, started).document
+    }
+}
+
+/// Returns the document of `analyze` for `arguments`, whose paths are relative to `directory`.
+pub(crate) fn document_in(directory: &Path, arguments: &[String]) -> Document {
+    Request { command: DiagnosingCommand::Analyze, directory, arguments, keep: None }.document()
+}
