@@ -88,8 +88,8 @@ impl Loss {
         let statement = &document["data"]["statements"][0];
         let items = |key: &str| statement[key].as_array().cloned().unwrap_or_default();
         let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
-        let proof =
-            items("evidence").iter().map(|line| (text(&line["input"]), line["line"].as_u64().unwrap_or(0))).collect();
+        let file_of = |line: &Value| text(&line["input"]).rsplit('/').next().unwrap_or_default().to_owned();
+        let proof = items("evidence").iter().map(|line| (file_of(line), line["line"].as_u64().unwrap_or(0))).collect();
         let is_at_risk = statement["answer"] == "about-to-be-lost";
         Self { logs, proof, nodes_at_risk: items("nodes").iter().filter(|_| is_at_risk).map(text).collect(), plan }
     }
