@@ -3,9 +3,10 @@
 
 use std::fs::{self, File};
 
-use galera_rca_plan::{Action, Plan, Step};
+use galera_rca_plan::{Action, OutlineItem, Plan, Question, Step};
 
 use super::plan_safety::{fix, nodes_of, outline, parse, runbook};
+use crate::support::analysis::document_in;
 use crate::support::incidents::incident;
 use crate::support::{Sandbox, repo_root};
 
@@ -54,6 +55,43 @@ fn assert_data_is_kept(steps: &[Step], node: &str) {
     let start = position(steps, Action::Start, node).or(position(steps, Action::Restart, node));
     let is_saved = position(steps, Action::MoveDataAside, node).is_some_and(|saved| Some(saved) < start);
     assert!(!steps.is_empty() && (start.is_none() || is_saved), "{node}: {:#?}", outline(steps));
+}
+
+/// Returns whether FIX asks `question` about `node` before it performs `action` there.
+fn is_asked_in_fix(case: &str, node: &str, question: &Question, action: Action) -> bool {
+    let document = document_in(repo_root(), &[incident(case)]);
+    let items = document.fix.expect("a FIX").items;
+    let is_protected = |item: &OutlineItem| item.action == action && item.nodes.iter().any(|name| name == node);
+    let protected = items.iter().position(is_protected).expect("the action");
+    items[..protected].iter().flat_map(|item| &item.questions).any(|(name, asked)| name == node && asked == question)
+}
+
+#[test]
+fn fix_has_the_checks_that_protect_a_start_and_a_stop() {
+    assert!(is_asked_in_fix("fix-starts-a-node-with-own-writes", "db3", &Question::HasNotRunAlone, Action::Start));
+    assert!(is_asked_in_fix("fix-stops-the-only-primary", "db2", &Question::IsNotPrimary, Action::Stop));
+}
+
+#[test]
+fn no_side_is_recommended_without_the_position_of_the_last_member() {
+    let directory = repo_root().join(incident("stale-bootstrap"));
+    let last_step = |logs: &[&str]| {
+        let document = document_in(&directory, &Vec::from_iter(logs.iter().map(|log| (*log).to_owned())));
+        document.plan.and_then(|mut plan| plan.steps.pop()).expect("a step")
+    };
+    assert_eq!(last_step(&["db1.log", "db2.log", "db3.log"]).recommended.as_deref(), Some("db2"));
+    let request = last_step(&["db1.log", "db3.log"]);
+    assert_eq!((request.action, request.recommended, request.offers_continuation), (Action::Collect, None, false));
+    assert!(request.branches.iter().any(|branch| branch.text.contains("--without db2")), "{:#?}", request.branches);
+}
+
+#[test]
+fn an_arbitrator_without_evidence_gets_its_tls_files_before_a_node_joins() {
+    let steps = Evidence::of("arbitrator-rejects-a-member").without("garb.node").plan();
+    let order =
+        [(Action::ReloadTls, "db2"), (Action::Fix, "garb"), (Action::Restart, "garb"), (Action::Restart, "db2")];
+    let positions = order.map(|(action, node)| position(&steps, action, node));
+    assert!(positions[0].is_some() && positions.is_sorted(), "{:#?}", outline(&steps));
 }
 
 #[test]

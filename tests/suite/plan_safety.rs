@@ -5,8 +5,8 @@ use galera_rca_model::cluster::history::Reason;
 use galera_rca_model::cluster::live::UnitState;
 use galera_rca_model::cluster::runs::{LastRun, ServerRuns};
 use galera_rca_plan::host::Host;
-use galera_rca_plan::state::{Condition, EvidenceGap, Node, Origin, Side, UniqueData};
-use galera_rca_plan::{Action, ClusterState, Plan, Repairs, Step, plan, safety};
+use galera_rca_plan::state::{Condition, EvidenceGap, KeepBasis, Node, Origin, Side, UniqueData};
+use galera_rca_plan::{Action, ClusterState, OperatorChoices, Plan, Repairs, Step, plan, safety};
 use galera_rca_rules::command::platform::{Platform, Supervisor};
 
 use crate::support::incidents::incident;
@@ -213,8 +213,9 @@ fn the_directory_of_the_state_file_is_not_taken_for_the_data() {
     assert!(command.contains("find /srv/galera/ -maxdepth 1 -type f -name 'g*state.dat'"), "{step:#?}");
 }
 
+/// Returns a node whose condition a probe has shown.
 fn node(name: &str, condition: Condition) -> Node {
-    Node { name: name.to_owned(), condition, ..Node::default() }
+    Node { name: name.to_owned(), condition, is_observed: true, ..Node::default() }
 }
 
 fn diverged(name: &str, condition: Condition, is_contested: bool) -> Node {
@@ -231,8 +232,10 @@ fn first_unsafe_step(state: &ClusterState, actions: &[(Action, &str)]) -> Option
     };
     let model =
         plan(&any_state, &Repairs::none(&any_state)).and_then(|plan| plan.steps.last().cloned()).expect("a step");
-    let to_step =
-        |(action, name): &(Action, &str)| Step { action: *action, nodes: vec![(*name).to_owned()], ..model.clone() };
+    let to_step = |(action, name): &(Action, &str)| {
+        let question = model.question.clone().filter(|_| matches!(action, Action::Start | Action::Restart));
+        Step { action: *action, nodes: vec![(*name).to_owned()], question, ..model.clone() }
+    };
     safety::check(state, &actions.iter().map(to_step).collect::<Vec<_>>()).err().map(|violation| violation.index)
 }
 
@@ -280,6 +283,51 @@ fn the_safety_check_enforces_each_rule() {
     let runs = ServerRuns { last: LastRun::AwaitsSavedView { has_position: false }, ..ServerRuns::default() };
     let nodes = vec![Node { host: host.clone(), runs, ..node("db1", Joining) }, Node { host, ..node("db2", Down) }];
     assert_eq!(first_unsafe_step(&ClusterState { nodes, ..ClusterState::default() }, &[(Start, "db2")]), Some(0));
+}
+
+#[test]
+fn a_node_without_current_evidence_is_neither_stopped_nor_started_unchecked() {
+    let unseen = Node { is_observed: false, ..node("db2", Condition::Down) };
+    let cluster = |first| ClusterState { nodes: vec![node("db1", first), unseen.clone()], ..ClusterState::default() };
+    assert_eq!(first_unsafe_step(&cluster(Condition::Member), &[(Action::Start, "db2")]), Some(0));
+    assert_eq!(first_unsafe_step(&cluster(Condition::Member), &[(Action::Stop, "db2")]), None);
+    assert_eq!(first_unsafe_step(&cluster(Condition::Down), &[(Action::Stop, "db2")]), Some(0));
+}
+
+#[test]
+fn only_the_choice_of_an_operator_allows_the_stop_of_the_last_member() {
+    let nodes = vec![node("db1", Condition::Member), diverged("db2", Condition::Down, true)];
+    let choices = OperatorChoices { keep: Some("db2".to_owned()), ..OperatorChoices::default() };
+    for (keep_basis, violation) in
+        [(KeepBasis::Chosen, None), (KeepBasis::Recommended, Some(1)), (KeepBasis::Inferred, Some(1))]
+    {
+        let state =
+            ClusterState { nodes: nodes.clone(), choices: choices.clone(), keep_basis, ..ClusterState::default() };
+        assert_eq!(
+            first_unsafe_step(&state, &[(Action::Decide, ""), (Action::Stop, "db1")]),
+            violation,
+            "{keep_basis:?}"
+        );
+    }
+}
+
+#[test]
+fn an_arbitrator_counts_for_a_bootstrap_and_for_new_tls_files() {
+    use Action::{Bootstrap, Fix, ReloadTls, Restart, Start, Stop};
+    let cluster = |first| ClusterState {
+        nodes: vec![node("db1", first), node("db2", Condition::Down)],
+        arbitrators: vec![node("garb", Condition::Member)],
+        bootstrap: Some("db1".to_owned()),
+        ..ClusterState::default()
+    };
+    assert_eq!(first_unsafe_step(&cluster(Condition::Down), &[(Bootstrap, "db1")]), Some(0));
+    assert_eq!(first_unsafe_step(&cluster(Condition::Down), &[(Stop, "garb"), (Bootstrap, "db1")]), None);
+    let running = cluster(Condition::Member);
+    assert_eq!(first_unsafe_step(&running, &[(ReloadTls, "db1"), (Start, "db2")]), Some(1));
+    assert_eq!(
+        first_unsafe_step(&running, &[(ReloadTls, "db1"), (Fix, "garb"), (Restart, "garb"), (Start, "db2")]),
+        None
+    );
 }
 
 #[test]

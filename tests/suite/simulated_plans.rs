@@ -15,7 +15,7 @@ use galera_rca_model::state::OperationalState;
 use galera_rca_plan::OperatorChoices;
 use galera_rca_session::Session;
 
-use super::follow::scanner;
+use crate::support::analysis::scanner;
 use crate::support::simulator::history::{Evidence, History};
 use crate::support::simulator::operator::{Ending, Operator};
 use crate::support::simulator::{CLUSTER_UUID, ServerState, SimulatedCluster};

@@ -3,7 +3,7 @@
 use std::process::Command;
 use std::sync::LazyLock;
 
-use galera_rca_plan::{Action, Plan, Step};
+use galera_rca_plan::{Action, Outline, Plan, Step};
 use galera_rca_rules::lint::find_server_operation;
 use regex::Regex;
 
@@ -34,6 +34,10 @@ pub(crate) fn violations(plan: &Plan) -> Vec<String> {
             problems.extend(check_command(step, command).err().map(|problem| format!("{problem}: {command}")));
         }
     }
+    let is_hidden_check =
+        |step: &&Step| step.action == Action::Inspect && step.question.is_some() && step.outline == Outline::Omitted;
+    let hidden = plan.steps.iter().chain(&plan.continuation).filter(is_hidden_check);
+    problems.extend(hidden.map(|step| format!("FIX leaves out the check '{}'", step.text)));
     let syntax = Command::new("sh").args(["-nc", &script]).output().expect("sh");
     problems.extend(String::from_utf8_lossy(&syntax.stderr).lines().map(str::to_owned));
     problems

@@ -281,12 +281,7 @@ impl NodeReader<'_> {
             name: sanitize(history.name),
             unique,
             last_transfer: self.last_transfer(history.name),
-            was_seen_without_quorum: !present.has_own_evidence
-                && (present.last_state == Some(OperationalState::NonPrimary)
-                    || (present.state == OperationalState::Unreachable && history.is_serving())),
             last_view: if self.has_serving_node { LastView::default() } else { self.model.last_view_of(history) },
-            is_missing_from_cluster: !present.has_own_evidence
-                && (present.state, present.last_state) == (OperationalState::Unknown, None),
             is_in_bootstrap_loop: self.model.is_in_bootstrap_loop(history),
             is_host_unreachable: self.sources.unreachable_hosts.contains(&history.name),
             ..Node::default()

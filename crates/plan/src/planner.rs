@@ -327,11 +327,8 @@ impl Situation {
         let may_have_other_nodes =
             nodes.len() <= 1 && state.choices.without.is_empty() && state.choices.size != Some(1);
         // A node whose own log shows that it has failed is not the primary component.
-        let is_out_of_sight = |node: &Node| {
-            node.condition == Condition::Unreachable
-                && !node.was_seen_without_quorum
-                && !(node.needs.restart && node.host.is_some())
-        };
+        let is_out_of_sight =
+            |node: &Node| node.condition == Condition::Unreachable && !(node.needs.restart && node.host.is_some());
         // A start that shows no problem may have reached a member whose log is missing.
         let mut remedies = faults.iter().flat_map(|fault| &fault.remedies);
         let is_seen =
@@ -356,7 +353,6 @@ impl Situation {
         };
         let may_be_running =
             state.bootstrap.is_none() && nodes.iter().any(|node| is_out_of_sight(node) || is_starting(node));
-        let may_be_member = |node: &Node| node.condition == Condition::Unknown && !node.was_seen_without_quorum;
         // Such a manager does not let a server wait for quorum.
         let is_restarted = Steps::new(state).platform().restarts_servers();
         if state.kept_node().is_some_and(needs_bootstrap) {
@@ -377,7 +373,7 @@ impl Situation {
             Self::HostsMissing
         } else if can_recover(state, nodes) && !is_restarted {
             Self::Recovering
-        } else if nodes.iter().any(may_be_member) || may_have_other_nodes || may_be_running {
+        } else if has(Condition::Unknown) || may_have_other_nodes || may_be_running {
             if state.describe_unseen_cluster_risk().is_some() { Self::EvidenceMissing } else { Self::PresumedRunning }
         } else {
             Self::Stopped
@@ -1186,9 +1182,8 @@ impl Planner<'_> {
 
     /// Has a person look for what keeps a node out, if no input is from it and no step repairs or examines it.
     fn examine_if_unexplained(&mut self, node: &Node) {
-        let is_unseen = self.state.nodes.iter().any(|observed| {
-            observed.name == node.name && (observed.is_unseen_and_out() || observed.is_unseen_without_quorum())
-        });
+        let is_unseen =
+            self.state.nodes.iter().any(|observed| observed.name == node.name && observed.is_unseen_and_out());
         // A death does not explain why the server has not come back.
         let is_diagnosed = self.faults.iter().any(|fault| {
             let is_only_start = |remedy: &RemedyStep| {
@@ -1209,7 +1204,8 @@ impl Planner<'_> {
 
     /// Asks for the files of the nodes without a log that were members, but are not in the component that runs now.
     fn examine_members_left_behind(&mut self) {
-        let is_left_behind = |node: &Node| node.condition == Condition::Unknown && node.is_missing_from_cluster;
+        let has_member = self.state.nodes.iter().any(|node| node.condition.is_member() && node.host.is_some());
+        let is_left_behind = |node: &Node| has_member && node.condition == Condition::Unknown && node.host.is_none();
         for node in self.select(is_left_behind) {
             let text = format!(
                 "Check {}, which is not in the running cluster. If it is down, do not start it yet: \

@@ -150,10 +150,6 @@ pub struct Node {
     pub runs: ServerRuns,
     /// Whether its server is starting, and has found no primary component.
     pub awaits_primary: bool,
-    /// Whether it has no log, and a peer has last seen it in a component without quorum, or finds its port closed.
-    pub was_seen_without_quorum: bool,
-    /// Whether it has no log, and no serving node has it in its view or has logged its loss.
-    pub is_missing_from_cluster: bool,
     /// Its relation to the last primary view. It has its default value while a node is serving.
     pub last_view: LastView,
     /// Whether its log ends in service, but lacks the loss of a member that has died.
@@ -509,15 +505,9 @@ impl Node {
         self.name != other.name && !(is_known || has_left_before || self.was_dropped() || self.is_new)
     }
 
-    /// Returns whether only its peers show the node, and have last seen it without quorum.
-    pub(crate) fn is_unseen_without_quorum(&self) -> bool {
-        self.was_seen_without_quorum
-            || (self.condition == Condition::NonPrimary && self.host.is_none() && self.seqno().is_none())
-    }
-
     /// Returns whether the node is out of the cluster, and no input is from it.
     pub(crate) fn is_unseen_and_out(&self) -> bool {
-        matches!(self.condition, Condition::Unreachable | Condition::Down)
+        matches!(self.condition, Condition::Unreachable | Condition::Down | Condition::NonPrimary)
             && self.host.is_none()
             && self.supervisor.is_none()
     }

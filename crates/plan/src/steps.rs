@@ -510,6 +510,12 @@ impl<'a> Steps<'a> {
 
     /// Checks that the cluster is running on `node`, or on any other member if none is known.
     pub(crate) fn check_primary(self, node: Option<&Node>) -> Step {
+        let summary = node.map(|node| self.summarize_primary_check(node));
+        self.check_running_cluster(node, summary.as_deref().unwrap_or("Check that another member is Primary."))
+    }
+
+    /// Does the same as [`Self::check_primary`], with this `summary` for FIX.
+    fn check_running_cluster(self, node: Option<&Node>, summary: &str) -> Step {
         let mut text = "Check that the cluster is running. The logs do not prove that it is running now.".to_owned();
         let is_unproven = |node: &&Node| {
             let is_outside = !node.condition.is_member() && node.condition != Condition::Unknown;
@@ -521,25 +527,22 @@ impl<'a> Steps<'a> {
                 && !node.has_never_joined
         };
         let unproven = Vec::from_iter(self.state.nodes.iter().filter(is_unproven).map(|node| &node.name));
+        let mut condition = String::new();
         if !unproven.is_empty() {
             let names = list(&unproven);
             // Pacemaker's agent compares the positions of all nodes before it bootstraps.
             let how = if self.platform().manager == Some(Manager::Pacemaker) { " by hand" } else { "" };
+            condition = format!(" If the cluster was bootstrapped{how} after {names} left, do not continue");
             text = format!(
-                "{text} If the cluster was bootstrapped{how} after {names} left, do not continue, because it may be \
-                 missing some writes. If you do not know, get a new plan from the logs of all nodes."
+                "{text}{condition}, because it may be missing some writes. If you do not know, get a new plan from the logs of \
+                 all nodes."
             );
+            condition.push('.');
         }
         let nodes = Vec::from_iter(node.map(|node| node.name.clone()));
         let shell = self.shell(nodes.first().map_or("", String::as_str));
-        let step = Step::new(Confirm, Action::Inspect, text)
-            .outlined("Check that {nodes} is Primary.")
-            .on(NodeRole::Member, &nodes)
-            .until_synced(&shell);
-        let step = match node {
-            Some(node) => step.summarized(self.summarize_primary_check(node)),
-            None => step,
-        };
+        let step = Step::new(Confirm, Action::Inspect, text).on(NodeRole::Member, &nodes).until_synced(&shell);
+        let step = step.summarized(format!("{summary}{condition}"));
         let mut step = step.or_else("If no node is Primary, do not continue with this plan:", vec![self.collect()]);
         if let Some(node) = node {
             step = offer_to_give_up(step, node);
@@ -552,12 +555,13 @@ impl<'a> Steps<'a> {
     pub(crate) fn check_doubtful_primary(self, node: &Node, has_bootstrap: bool) -> Step {
         let name = &node.name;
         let resume = if node.may_be_frozen() { " If it is frozen, first resume it (kill -CONT)." } else { "" };
-        let check = self.check_primary(Some(node));
-        Step { text: format!("{}{resume}", check.text), ..check }.summarized(format!(
+        let summary = format!(
             "Check that {name} is Primary.{resume} If no node is, start none, because {name} may have the newest data. Stop and \
              repair all servers, recover their positions, and bootstrap the one with the highest seqno{}.",
             refer_to_bootstrap(has_bootstrap)
-        ))
+        );
+        let check = self.check_running_cluster(Some(node), &summary);
+        Step { text: format!("{}{resume}", check.text), ..check }
     }
 
     /// Says in brief how to check that the cluster is running on `node`, and what it means if it is not.
@@ -883,7 +887,9 @@ impl<'a> Steps<'a> {
                 (advice.clone(), format!("{summary} {advice}"))
             }
         };
-        Step { text: format!("{} {advice}", choice.text), recommended: Some(name.clone()), ..choice }
+        // These two leave too much to weigh for the plan to go on.
+        let is_usual = !matches!(advantage, Advantage::HasSkippedChanges | Advantage::IsInService);
+        Step { text: format!("{} {advice}", choice.text), recommended: is_usual.then(|| name.clone()), ..choice }
             .summarized(summary)
     }
 
@@ -1222,7 +1228,7 @@ impl<'a> Steps<'a> {
     pub(crate) fn collect_positions(self, recovered: &[Node]) -> Step {
         let (step, next) = (self.collect_with(recovered), self.describe_next_plan());
         let step = Step { text: format!("{} {next}", step.text), ..step };
-        let is_unseen = |node: &&Node| node.was_dropped() || node.was_seen_without_quorum;
+        let is_unseen = |node: &&Node| node.host.is_none() && !self.state.platforms.contains_key(&node.name);
         let unseen = Vec::from_iter(self.state.nodes.iter().filter(is_unseen).map(|node| node.name.clone()));
         if unseen.is_empty() {
             return step.summarized(format!("Let galera-rca runbook find the node to bootstrap. {next}"));

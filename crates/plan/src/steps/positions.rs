@@ -35,7 +35,8 @@ impl Steps<'_> {
             return step;
         }
         let lost = format!("If the files of {} are lost, {}", node.name, rerun_without(&step.nodes));
-        step.unless(lost, Vec::new())
+        let outline = "Check that grastate.dat has safe_to_bootstrap: 0 on {nodes}, and that no server has run there without Galera.";
+        step.outlined(outline).unless(lost, Vec::new())
     }
 
     /// Says when the steps of a manual bootstrap apply. `is_fallback` means that the steps before them can repair the cluster.
