@@ -260,8 +260,10 @@ fn oversized_report_is_trimmed_without_dead_links() {
         let further_incidents = ticket.document.incidents.len().saturating_sub(50);
         assert!(page.len() <= 300_000 + further_incidents * 4_000, "{} bytes", page.len());
         expected.iter().for_each(|text| assert!(page.contains(text), "{text}"));
-        for id in page.split(" href=\"#").skip(1).filter_map(|rest| rest.split('"').next()) {
-            assert!(page.contains(&format!(" id=\"{id}\"")), "{id}");
+        let values_after = |start| page.split(start).skip(1).filter_map(|rest| rest.split('"').next());
+        let ids = std::collections::BTreeSet::from_iter(values_after(" id=\""));
+        for id in values_after(" href=\"#") {
+            assert!(ids.contains(id), "{id}");
         }
     };
     let document = &mut ticket.document;
