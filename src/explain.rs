@@ -3,7 +3,6 @@
 use std::io::{self, BufWriter, IsTerminal, Read, Write};
 
 use anyhow::{Context, Result, bail};
-use chrono::{Datelike, Local};
 use clap::Args;
 use galera_rca_report::explain::{self, Explanation};
 use galera_rca_scan::scanner::Scanner;
@@ -82,7 +81,7 @@ pub(crate) fn build_explanation(options: &ExplainArgs) -> Result<Explanation> {
     if text.trim_ascii().is_empty() {
         bail!(NOTHING_TO_EXPLAIN);
     }
-    let explanation = explain::explain_query(&scanner, &text, Local::now().year());
+    let explanation = explain::explain_query(&scanner, &text);
     if let Some(reason) = explanation.not_found.first().filter(|_| explanation.is_empty()) {
         bail!("{reason}");
     }

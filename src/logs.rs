@@ -58,7 +58,8 @@ pub struct InputArgs {
     pub platform: Option<PlatformArg>,
     /// Year to assume for timestamps without one.
     ///
-    /// Traditional syslog timestamps have no year. The default is the current year.
+    /// Traditional syslog timestamps have no year. By default, it is inferred from the other inputs, the time of
+    /// collection or the current date.
     #[arg(long, value_name = "YYYY", value_parser = clap::value_parser!(i32).range(1990..=2100))]
     #[arg(help_heading = help::INPUT)]
     pub year: Option<i32>,

@@ -7,11 +7,12 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use anyhow::Result;
-use chrono::{Datelike, Local};
+use chrono::Utc;
 use clap::{Args, ValueEnum};
 use galera_rca_diagnosis::pipeline::AnalysisOptions;
 use galera_rca_document::{ClusterInfo, Document};
 use galera_rca_log::decode::DecodeOptions;
+use galera_rca_log::format::Calendar;
 use galera_rca_log::format::aggregator::GroupingFields;
 use galera_rca_log::spill::Spill;
 use galera_rca_report::{brief, json, markdown, screen, text};
@@ -126,10 +127,10 @@ pub struct ExportSplitArgs {
 }
 
 impl ExportSplitArgs {
-    /// Returns the options for decoding logs. Timestamps without a year get `year`, or the current year for `None`.
+    /// Returns the options for decoding logs. `year` is that of the first syslog timestamp, which is otherwise inferred.
     pub fn decode_options(&self, year: Option<i32>) -> DecodeOptions {
         DecodeOptions {
-            year: year.unwrap_or_else(|| Local::now().year()),
+            calendar: year.map_or_else(|| Calendar::with_clock(|| Utc::now().date_naive()), Calendar::with_year),
             grouping: GroupingFields { server: self.by.clone(), cluster: self.cluster_by.clone() },
             spill: Spill::new(|| Some(Box::new(tempfile::tempfile().ok()?))),
         }

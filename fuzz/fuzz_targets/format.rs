@@ -2,13 +2,13 @@
 //! cover the input without gaps or overlaps.
 #![no_main]
 
-use galera_rca_log::format::{DecodedLines, EnvelopeDecoder, LogFormat, detect};
+use galera_rca_log::format::{Calendar, DecodedLines, EnvelopeDecoder, LogFormat, detect};
 use libfuzzer_sys::fuzz_target;
 
 fuzz_target!(|raw: &[u8]| {
     let _ = detect(raw);
     for format in LogFormat::ALL {
-        let mut decoder = EnvelopeDecoder::new(2026);
+        let mut decoder = EnvelopeDecoder::new(Calendar::with_year(2026));
         let mut lines = DecodedLines::default();
         decoder.decode(raw, 1, format, &mut lines);
         decoder.finish(&mut lines);

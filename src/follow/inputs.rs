@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant, SystemTime};
 
 use anyhow::{Context, Result, bail};
+use chrono::TimeDelta;
 use clap::ValueEnum;
 use galera_rca_input::tail::{
     Checkpoint, FileId, GapReason, StartPosition, StreamTail, Tail, TailNotice, TailOutput, TailSink, Waker,
@@ -15,7 +16,7 @@ use galera_rca_input::{
     CompressionFormat, InputProblem, LineStart, STDIN, discover, find_last_line_with, is_stream, open,
 };
 use galera_rca_report::ticket::gather::needs_normalizing;
-use galera_rca_session::{JOURNAL, Session};
+use galera_rca_session::{JOURNAL, Session, last_date_in_file};
 
 use super::checkpoint::FollowState;
 use super::host_log::HostLog;
@@ -118,6 +119,7 @@ impl<'a> FollowedLogs<'a> {
         let files = paths.iter().chain(nodes.iter().map(|(_, path)| path));
         let error_log = local_log::log_with_journal(files.clone());
         register_logs(&mut session, paths, nodes, error_log)?;
+        observe_dates(&session, &Vec::from_iter(files.clone()));
         let (checkpoints, mut logs, mut host) = (resume_positions(state, from), Vec::new(), None);
         for path in files {
             let log = FollowedLog::new(path, from, checkpoints.get(path).cloned(), waker)?;
@@ -252,6 +254,19 @@ fn register_logs(
         }
     }
     Ok(())
+}
+
+/// Tells the session the date that the files have reached, from which a log in syslog format takes its year.
+fn observe_dates(session: &Session<'_>, paths: &[&PathBuf]) {
+    let last_write =
+        |path: &Path| if is_stream(path) { Some(SystemTime::now()) } else { path.metadata().ok()?.modified().ok() };
+    let Some(newest_write) = paths.iter().filter_map(|path| last_write(path)).max() else { return };
+    for path in paths {
+        let Some((date, written)) = last_date_in_file(path).zip(last_write(path)) else { continue };
+        // The log of a healthy server can be quiet for months, while the other inputs are still written.
+        let quiet = TimeDelta::from_std(newest_write.duration_since(written).unwrap_or_default()).unwrap_or_default();
+        session.observe_date(date.checked_add_signed(quiet).unwrap_or(date));
+    }
 }
 
 /// Rejects an existing file that no server writes to: compressed, UTF-16 or binary. Following it would look like a log

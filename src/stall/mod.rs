@@ -49,6 +49,13 @@ pub(crate) fn run(options: &StallArgs) -> Result<u8> {
         session.node_files.queried_containers = containers;
         session.node_files.options.interval = options.polling.interval.map(|interval| interval.as_secs_f64());
         session.node_files.options.needs_snapshots = true;
+        if logs.has_stream() {
+            // The pipes are read first, and may take their year from the files.
+            let paths = logs.inputs.iter().chain(logs.nodes.iter().map(|(_, path)| path));
+            paths
+                .filter_map(|path| galera_rca_session::last_date_in_file(path))
+                .for_each(|date| session.observe_date(date));
+        }
         logs.feed_matching(session, is_stream);
         Ok(logs)
     })?;

@@ -23,7 +23,7 @@ static SCANNER: LazyLock<Scanner> = LazyLock::new(|| {
 });
 
 fn query(text: &str) -> Explanation {
-    explain_query(&SCANNER, text.as_bytes(), 2026)
+    explain_query(&SCANNER, text.as_bytes())
 }
 
 /// Returns the entries for `text` as `name` or `name=value`, and asserts that nothing else was reported.
@@ -162,8 +162,7 @@ fn rules_with_conditions_are_marked_as_needing_more_evidence() {
         {
             continue;
         }
-        let messages =
-            rule.examples.iter().flat_map(|example| explain_text(&SCANNER, example.log.as_bytes(), 2026).messages);
+        let messages = rule.examples.iter().flat_map(|example| explain_text(&SCANNER, example.log.as_bytes()).messages);
         let meanings = Vec::from_iter(
             messages.flat_map(|message| message.meanings).filter(|meaning| meaning.rule.as_ref() == Some(&rule.id)),
         );

@@ -199,7 +199,7 @@ fn escaping_wrapping_quoting_and_reversal_are_undone() {
         ("tac", original.split_inclusive('\n').rev().collect()),
         ("newest record first", records.iter().rev().map(|raw| String::from_utf8_lossy(raw)).collect()),
     ] {
-        let undone = String::from_utf8(decode_to_text(changed.as_bytes(), 2026)).expect("UTF-8");
+        let undone = String::from_utf8(decode_to_text(changed.as_bytes())).expect("UTF-8");
         for (line, original_line) in undone.lines().zip(original.lines()) {
             assert!(line.split_whitespace().eq(original_line.split_whitespace()), "{name}:\n{line}\n{original_line}");
         }
@@ -213,15 +213,15 @@ fn formats_are_detected_from_a_few_lines() {
     let rest = "ssl://10.0.0.3:4567 failed: asio.ssl:337047686: 'certificate verify";
     let rows =
         [start, rest, "failed' ( 337047686: 'error:1416F086:SSL", "routines:tls_process_server_certificate:failed')\n"];
-    assert_eq!(decode_to_text(rows.join("\n").as_bytes(), 2026), rows.join(" ").as_bytes());
+    assert_eq!(decode_to_text(rows.join("\n").as_bytes()), rows.join(" ").as_bytes());
     let line_at = |second| format!("2026-11-02 10:15:{second} 0 [Note] WSREP: x\n");
     assert_eq!(
-        decode_to_text([43, 12, 11].map(line_at).concat().as_bytes(), 2026),
+        decode_to_text([43, 12, 11].map(line_at).concat().as_bytes()),
         [11, 12, 43].map(line_at).concat().as_bytes()
     );
     let view = "2026-11-02 10:15:30 0 [Note] WSREP: Quorum results:\n\tversion    = 6,\n".to_owned() + &line_at(30);
     let upside_down: String = view.repeat(2).split_inclusive('\n').rev().collect();
-    assert_eq!(decode_to_text(upside_down.as_bytes(), 2026), view.repeat(2).as_bytes());
+    assert_eq!(decode_to_text(upside_down.as_bytes()), view.repeat(2).as_bytes());
     let quoted = "\"host\",\"_raw\"\n\"db2\",\"2026-11-02 10:15:30 0 [ERROR] Aborting\"\n";
     assert_eq!(summarize_document(&analyze_in_session(&[("export", quoted.into())]))[1], json!(["db2"]));
     // No line contains a node name or UUID, and no field has a name that suggests a host.
@@ -519,6 +519,6 @@ proptest! {
         bytes.chunks(61).for_each(|chunk| decoder.feed(chunk));
         decoder.finish();
         let decoded: Vec<u8> = std::iter::from_fn(|| decoder.next_block()).flat_map(|block| block.text).collect();
-        prop_assert_eq!(String::from_utf8_lossy(&decoded).into_owned(), String::from_utf8_lossy(&decode_to_text(&bytes, 2026)).into_owned());
+        prop_assert_eq!(String::from_utf8_lossy(&decoded).into_owned(), String::from_utf8_lossy(&decode_to_text(&bytes)).into_owned());
     }
 }

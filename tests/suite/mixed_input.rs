@@ -90,11 +90,11 @@ fn new_lines_after_a_replay_are_kept() {
     let log = [line(1, "a"), line(2, "b"), line(3, "c"), line(4, "d"), line(5, "e")].concat();
     let replay = [line(1, "a"), line(2, "b")].concat();
     for new in [line(5, "f"), line(9, "a"), "terminate called after throwing an instance\n".to_owned()] {
-        assert_eq!(decode_to_text(format!("{log}{replay}{new}").as_bytes(), 2026), format!("{log}{new}").as_bytes());
+        assert_eq!(decode_to_text(format!("{log}{replay}{new}").as_bytes()), format!("{log}{new}").as_bytes());
     }
     // Another server logged the same two lines, and then one of its own.
     let concatenated = format!("{log}{replay}{}", line(3, "x"));
-    assert_eq!(decode_to_text(concatenated.as_bytes(), 2026), concatenated.as_bytes());
+    assert_eq!(decode_to_text(concatenated.as_bytes()), concatenated.as_bytes());
 }
 
 #[test]
@@ -106,7 +106,7 @@ fn replay_of_more_lines_than_are_remembered_is_removed() {
     }
     let new = "2026-11-25  0:00:00 0 [Note] new\n";
     for replay in [&log[..], &log[..log.len() / 8 * 3]] {
-        assert!(decode_to_text(format!("{log}{replay}{new}").as_bytes(), 2026) == format!("{log}{new}").as_bytes());
+        assert!(decode_to_text(format!("{log}{replay}{new}").as_bytes()) == format!("{log}{new}").as_bytes());
     }
 }
 

@@ -10,7 +10,7 @@ use galera_rca_document::Document;
 use galera_rca_document::printable::printable;
 use galera_rca_input::{ChunkLimits, ChunkReader};
 use galera_rca_log::decode::Block;
-use galera_rca_log::format::{DecodedLines, EnvelopeDecoder, LogFormat, detect};
+use galera_rca_log::format::{Calendar, DecodedLines, EnvelopeDecoder, LogFormat, detect};
 use galera_rca_log::parse::record::records;
 use galera_rca_model::collect::{Collector, TimeWindow};
 use galera_rca_model::log::{Log, LogFileStats};
@@ -130,7 +130,8 @@ fn decode_in_chunks(raw: &[u8], transport: LogFormat, cuts: &[prop::sample::Inde
     let lines: Vec<&[u8]> = raw.split_inclusive(|byte| *byte == b'\n').collect();
     let mut ends: Vec<usize> = cuts.iter().map(|cut| cut.index(lines.len() + 1)).chain([lines.len()]).collect();
     ends.sort_unstable();
-    let (mut decoder, mut out, mut start) = (EnvelopeDecoder::new(2026), DecodedLines::default(), 0);
+    let (mut decoder, mut out, mut start) =
+        (EnvelopeDecoder::new(Calendar::with_year(2026)), DecodedLines::default(), 0);
     for end in ends {
         decoder.decode(&lines[start..end].concat(), start as u64 + 1, transport, &mut out);
         start = end;

@@ -112,6 +112,6 @@ proptest! {
         decoder.finish();
         text.extend(std::iter::from_fn(|| decoder.next_block()).flat_map(|block| block.text));
         prop_assert_eq!(text.iter().filter(|byte| **byte == b'\n').count(), 601);
-        prop_assert!(text == decode_to_text(log.as_bytes(), 2026));
+        prop_assert!(text == decode_to_text(log.as_bytes()));
     }
 }

@@ -41,7 +41,7 @@ fn other_cause_cases() -> impl Iterator<Item = (&'static Rule, &'static str)> {
 fn guess_as_if_unknown((rule, line): (&'static Rule, &str)) -> (&'static Rule, Vec<&'static Rule>) {
     static KNOWN_WORDINGS: LazyLock<Vec<(&str, Vec<u32>)>> =
         LazyLock::new(|| rules().flat_map(|rule| wordings(rule).map(|text| (&*rule.id, term_hashes(text)))).collect());
-    let (explanation, line_terms) = (explain_text(&SCANNER, line.as_bytes(), 2026), term_hashes(line));
+    let (explanation, line_terms) = (explain_text(&SCANNER, line.as_bytes()), term_hashes(line));
     let matching =
         explanation.messages.iter().flat_map(|message| &message.meanings).filter_map(|meaning| meaning.rule.as_deref());
     let quoting = KNOWN_WORDINGS.iter().filter(|(_, known)| *known == line_terms).map(|(id, _)| *id);

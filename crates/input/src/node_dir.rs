@@ -54,6 +54,11 @@ pub struct NodeDir {
 }
 
 impl NodeDir {
+    /// Returns the day of collection if the name of the directory has it, as that of a sosreport does.
+    pub fn date_in_name(&self) -> Option<NaiveDate> {
+        layout::parse_node_dir_name(&dir_name(&self.root)).1
+    }
+
     /// Returns the small files that are analyzed along with the logs: state files, collection gaps, option files,
     /// certificates and status snapshots.
     pub fn auxiliary_files(&self) -> impl Iterator<Item = &Path> {
@@ -150,13 +155,13 @@ impl<'a> NodeDirBuilder<'a> {
             return None;
         }
         let dir_name = dir_name(&root);
-        let (host_or_pod, collected_on) = layout::parse_node_dir_name(&dir_name);
+        let (host_or_pod, _) = layout::parse_node_dir_name(&dir_name);
         let explicit_name = self.files.iter().find_map(|(_, entry)| entry.node.as_deref().or(entry.host.as_deref()));
         let name = explicit_name.unwrap_or(host_or_pod);
 
         let node_logs = self.take_node_logs(&root, grouping);
         let has_other_servers = self.logs.iter().any(|(entry, _)| entry.kind == FileKind::ServerLog);
-        let mut log = combine_logs(node_logs, collected_on);
+        let mut log = combine_logs(node_logs);
         if let Some(log) = &mut log {
             if grouping > Grouping::Loose {
                 (log.short_name, log.has_generic_name, log.is_collected) = (name.to_owned(), false, true);
@@ -220,15 +225,14 @@ fn is_generic_path(path: &Path, root: &Path) -> bool {
     relative.contains(".d/") || layout::snapshot_node_name(&relative).is_empty() || layout::is_generic_path(&relative)
 }
 
-/// Combines logs into one source with one merge input each. `day` is the collection date. Returns `None` if `logs` is
-/// empty.
-fn combine_logs(logs: Vec<ClassifiedLog<'_>>, day: Option<NaiveDate>) -> Option<LogSource> {
+/// Combines logs into one source with one merge input each. Returns `None` if `logs` is empty.
+fn combine_logs(logs: Vec<ClassifiedLog<'_>>) -> Option<LogSource> {
     let (first, log) = logs.first()?;
     let mut combined = LogSource { files: Vec::new(), is_optional: first.kind == FileKind::SystemLog, ..log.clone() };
     for (entry, log) in logs {
         let files = log.files.len();
         combined.merge_sources.push(if entry.kind == FileKind::SystemLog {
-            MergeSource::System { files, day }
+            MergeSource::System { files }
         } else {
             MergeSource::Server { files }
         });

@@ -11,6 +11,7 @@ use galera_rca_node::kind::MAX_SMALL_FILE_BYTES;
 
 use super::content::{self, CompressionFormat, NonTextContent};
 use super::problem::{InputProblem, STDIN, SourceError};
+use super::reverse_search::read_bytes_at;
 use super::utf16::Utf16Decoder;
 use super::{archive, decoder};
 
@@ -57,6 +58,31 @@ pub fn open(path: &Path) -> Result<OpenedInput, SourceError> {
 /// Fails like [`open`], or if reading fails.
 pub fn read_small_file(path: &Path) -> Result<Vec<u8>, SourceError> {
     read_without_padding(open(path)?.reader).map_err(|error| InputProblem::from_io(path, &error))
+}
+
+/// Returns the first `length` bytes of a file and at most the last `length` bytes of the rest, decompressed. A
+/// compressed file or an archive entry has to be read completely. A damaged file ends where it can no longer be read.
+///
+/// # Errors
+/// Fails like [`open`].
+pub fn read_head_and_tail(path: &Path, length: usize) -> Result<(Vec<u8>, Vec<u8>), SourceError> {
+    let mut opened = open(path)?;
+    let (head, mut tail) = (read_up_to(&mut opened.reader, length).0, Vec::new());
+    if let Some(size) = opened.bytes_on_disk
+        && opened.compression == CompressionFormat::Plain
+        && !opened.is_utf16
+    {
+        let offset = size.saturating_sub(length as u64).max(head.len() as u64);
+        return Ok((head, read_bytes_at(path, offset, length).unwrap_or_default()));
+    }
+    loop {
+        let (chunk, _) = read_up_to(&mut opened.reader, length);
+        tail.drain(..(tail.len() + chunk.len()).saturating_sub(length));
+        tail.extend_from_slice(&chunk);
+        if chunk.len() < length.max(1) {
+            return Ok((head, tail));
+        }
+    }
 }
 
 /// Reads at most `MAX_SMALL_FILE_BYTES` + 1 bytes. In the boxed table output of the SQL client, runs of spaces are

@@ -8,7 +8,6 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use chrono::NaiveDate;
 use galera_rca_node::layout::parse_node_dir_name;
 use galera_rca_node::pod::PodEvent;
 
@@ -41,9 +40,8 @@ pub struct LogSource {
 pub enum MergeSource {
     /// The next `files` files are server logs.
     Server { files: usize },
-    /// The next `files` files are system logs with lines of all programs. `day` is the date they were collected, if
-    /// known.
-    System { files: usize, day: Option<NaiveDate> },
+    /// The next `files` files are system logs with lines of all programs.
+    System { files: usize },
     /// The next file is a pod description, and these are its events for this node.
     PodEvents(Vec<PodEvent>),
     /// The output of `journalctl`, held in memory. Its entry in `files` is only a name for citations.
@@ -58,6 +56,23 @@ impl LogSource {
         }
         self.files.push(name.into());
         self.merge_sources.push(MergeSource::Journal(journal));
+    }
+
+    /// Returns the last file of each run of consecutive log files.
+    pub fn newest_files(&self) -> Vec<&PathBuf> {
+        if self.merge_sources.is_empty() {
+            return Vec::from_iter(self.files.last());
+        }
+        let (mut rest, mut newest) = (self.files.iter(), Vec::new());
+        for source in &self.merge_sources {
+            match *source {
+                MergeSource::Server { files } | MergeSource::System { files } => {
+                    newest.extend(rest.by_ref().take(files).last());
+                }
+                MergeSource::PodEvents(_) | MergeSource::Journal(_) => _ = rest.next(),
+            }
+        }
+        newest
     }
 
     /// Returns whether the files must be merged by time instead of being read one after another.

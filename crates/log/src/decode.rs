@@ -11,10 +11,12 @@
 
 use std::collections::BTreeMap;
 
+use chrono::NaiveDate;
+
 pub use crate::block::Block;
 use crate::concat::ConcatSplitter;
 use crate::format::aggregator::{ExportReader, GroupingFields, required_sample_bytes};
-use crate::format::{LogFormat, SourceNames};
+use crate::format::{Calendar, LogFormat, SourceNames, latest_timestamp};
 pub use crate::lines::MAX_LINE_BYTES;
 use crate::lines::{LineStreamDecoder, RecordChunker};
 use crate::order::BlockReorderer;
@@ -31,8 +33,8 @@ pub const BLOCK_BYTES: usize = 96 << 10;
 /// The settings for decoding that cannot be derived from the file itself.
 #[derive(Clone, Debug)]
 pub struct DecodeOptions {
-    /// The year of the first line, which completes timestamps that have none.
-    pub year: i32,
+    /// Completes timestamps that have no year.
+    pub calendar: Calendar,
     /// The fields that identify servers and clusters in an export, if the user named any.
     pub grouping: GroupingFields,
     /// The temporary storage for reversing a long newest-first log.
@@ -41,8 +43,13 @@ pub struct DecodeOptions {
 
 impl DecodeOptions {
     /// Returns options that infer the grouping fields and keep all lines in memory.
+    pub fn new(calendar: Calendar) -> Self {
+        Self { calendar, grouping: GroupingFields::default(), spill: Spill::default() }
+    }
+
+    /// Like [`Self::new`], with [`Calendar::with_year`].
     pub fn with_year(year: i32) -> Self {
-        Self { year, grouping: GroupingFields::default(), spill: Spill::default() }
+        Self::new(Calendar::with_year(year))
     }
 }
 
@@ -93,7 +100,7 @@ impl LogDecoder {
             Some(export) => DecodeStage::Export(Box::new(export)),
             None => DecodeStage::Lines(
                 RecordChunker::new(self.first_line),
-                Box::new(LineStreamDecoder::new(self.options.year)),
+                Box::new(LineStreamDecoder::new(self.options.calendar.clone())),
             ),
         };
         self.reorderer.is_export = self.is_export();
@@ -140,6 +147,9 @@ impl LogDecoder {
                 return Some(block);
             }
             let Some(block) = self.reorderer.next_block() else { break };
+            if let Some(date) = last_stated_date(&block) {
+                self.options.calendar.observe(date);
+            }
             let (joiner, replay_filter) = self.filters.entry(block.server_index()).or_default();
             if let Some(block) = joiner.push(block).and_then(|block| replay_filter.push(block)) {
                 self.splitter.push(block);
@@ -266,8 +276,7 @@ pub fn decode_all(text: &[u8], options: &DecodeOptions) -> LogDecoder {
 /// Returns the first server timestamp in the raw `bytes` as milliseconds since the Unix epoch, or `None` if there is
 /// none. Used to order rotated files and to distinguish logs from other files.
 pub fn first_timestamp_millis(bytes: &[u8]) -> Option<i64> {
-    // Any year will do here, because the server's own timestamps include theirs.
-    let timestamp = first_line_timestamp(bytes).or_else(|| first_line_timestamp(&decode_to_text(bytes, 2000)))?;
+    let timestamp = first_line_timestamp(bytes).or_else(|| first_line_timestamp(&decode_to_text(bytes)))?;
     Some(timestamp.utc_or_local().and_utc().timestamp_millis())
 }
 
@@ -277,8 +286,25 @@ fn first_line_timestamp(text: &[u8]) -> Option<Timestamp> {
     lines.find_map(|line| parse_line_prefix(line)?.timestamp)
 }
 
-/// Decodes a short input and returns the server's own lines. `year` completes timestamps that have none.
-pub fn decode_to_text(text: &[u8], year: i32) -> Vec<u8> {
-    let mut decoder = decode_all(text, &DecodeOptions::with_year(year));
-    std::iter::from_fn(|| decoder.next_block()).flat_map(|block| block.text).collect()
+/// Returns the latest date that the raw `bytes` of a log state with its year, or `None` if they state none.
+pub fn latest_date(bytes: &[u8]) -> Option<NaiveDate> {
+    blocks_without_year(bytes).filter_map(|block| last_stated_date(&block)).max()
+}
+
+/// Returns the last date near the end of `block` whose year was not inferred.
+fn last_stated_date(block: &Block) -> Option<NaiveDate> {
+    // A timestamp without a year has no time zone either.
+    let envelope_time = block.origins.last().and_then(|line| line.envelope_time).filter(|time| time.offset.is_some());
+    Some(envelope_time.or_else(|| latest_timestamp(&block.text))?.time.date())
+}
+
+/// Decodes a short input and returns the server's own lines.
+pub fn decode_to_text(text: &[u8]) -> Vec<u8> {
+    blocks_without_year(text).flat_map(|block| block.text).collect()
+}
+
+/// Decodes a short input for a caller that does not use inferred years.
+fn blocks_without_year(text: &[u8]) -> impl Iterator<Item = Block> + use<> {
+    let mut decoder = decode_all(text, &DecodeOptions::with_year(2000));
+    std::iter::from_fn(move || decoder.next_block())
 }

@@ -16,7 +16,7 @@
 //! use galera_rca_log::decode::decode_to_text;
 //! use galera_rca_log::parse::line_prefix::{Level, parse_line_prefix};
 //!
-//! let text = decode_to_text(b"2026-11-24  7:43:17 0 [ERROR] Aborting\n", 2026);
+//! let text = decode_to_text(b"2026-11-24  7:43:17 0 [ERROR] Aborting\n");
 //! let prefix = parse_line_prefix(text.trim_ascii_end()).expect("a server line");
 //! assert_eq!(prefix.level, Some(Level::Error));
 //! ```

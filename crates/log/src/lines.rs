@@ -5,7 +5,7 @@
 
 use crate::block::{Block, last_record_start};
 use crate::format::{
-    DecodedLines, EnvelopeDecoder, HardWrap, LogFormat, SourceNames, SourceServer, detect, needs_decoding,
+    Calendar, DecodedLines, EnvelopeDecoder, HardWrap, LogFormat, SourceNames, SourceServer, detect, needs_decoding,
 };
 use crate::parse::line_prefix::parse_line_prefix;
 
@@ -38,10 +38,10 @@ pub(crate) struct LineStreamDecoder {
 }
 
 impl LineStreamDecoder {
-    /// Creates a decoder. `year` is the year of the first line and completes timestamps that have none.
-    pub(crate) fn new(year: i32) -> Self {
+    /// Creates a decoder. `calendar` completes timestamps that have no year.
+    pub(crate) fn new(calendar: Calendar) -> Self {
         Self {
-            decoder: EnvelopeDecoder::new(year),
+            decoder: EnvelopeDecoder::new(calendar),
             format: LogFormat::Plain,
             format_name: LogFormat::Plain.name(),
             has_started: false,

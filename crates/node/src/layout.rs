@@ -308,9 +308,8 @@ pub fn detect_log_kind(head: &[u8]) -> Option<FileKind> {
             FileKind::ServerLog
         })
     };
-    // The year passed here is arbitrary, because the server's own lines include the year.
     (contains_any(head, &MARKERS) || contains_any(head, &[BITNAMI_PREFIX]))
-        .then(|| classify_lines(head).or_else(|| classify_lines(&decode_to_text(head, 2000))))?
+        .then(|| classify_lines(head).or_else(|| classify_lines(&decode_to_text(head))))?
 }
 
 /// Recognizes state files, PEM files and status output.

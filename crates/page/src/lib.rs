@@ -27,11 +27,13 @@ use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use chrono::NaiveDate;
 use cluster::AnalyzedCluster;
 use error::PageError;
 use galera_rca_document::Diagnosis;
 use galera_rca_input::{open, read_small_file};
 use galera_rca_log::decode::DecodeOptions;
+use galera_rca_log::format::Calendar;
 use galera_rca_model::event_log::INCIDENT_LIMITS;
 use galera_rca_node::kind::{SNIFF_BYTES, is_snapshot};
 use galera_rca_report::{explain, html};
@@ -47,10 +49,10 @@ type Result<T> = std::result::Result<T, PageError>;
 #[derive(Deserialize)]
 #[serde(rename_all = "snake_case")]
 enum PageRequest {
-    /// Analyzes the files at `paths` and returns one report per cluster. `year` is assumed for timestamps that have
-    /// none.
+    /// Analyzes the files at `paths` and returns one report per cluster. `today` is the date in UTC, from which
+    /// the year of a syslog timestamp may have to be inferred.
     #[serde(rename = "judge")]
-    Analyze { paths: Vec<PathBuf>, year: i32 },
+    Analyze { paths: Vec<PathBuf>, today: NaiveDate },
     /// Returns the file content that `galera-rca report -o NAME` would write.
     Report { cluster: usize, name: PathBuf, redact: bool },
     /// Returns the log and row of a cited line.
@@ -84,16 +86,15 @@ impl PageBackend {
         };
         let cluster_at = |cluster: usize| self.clusters.get(cluster).ok_or(PageError::NoSuchCluster);
         Ok(match serde_json::from_str(request)? {
-            PageRequest::Analyze { paths, year } => {
-                self.clusters = analyze_clusters(scanner, paths, year)?;
+            PageRequest::Analyze { paths, today } => {
+                self.clusters = analyze_clusters(scanner, paths, today)?;
                 self.clusters.iter().map(AnalyzedCluster::view).collect()
             }
             PageRequest::Report { cluster, name, redact } => cluster_at(cluster)?.report(&name, redact)?.into(),
             PageRequest::Find { cluster, input, line, node } => cluster_at(cluster)?.find_line(input, line, node)?,
             PageRequest::Lines(pane_request) => pane::render_lines(cluster_at(pane_request.cluster)?, &pane_request)?,
             PageRequest::Explain { text } => {
-                let year = SessionSettings::default().decode_options.year;
-                let explanation = explain::explain_query(scanner, text.as_bytes(), year);
+                let explanation = explain::explain_query(scanner, text.as_bytes());
                 html::explain::render_explanation(&explanation).into_string().into()
             }
             PageRequest::ExplainLine { cluster, log, row } => {
@@ -104,8 +105,8 @@ impl PageBackend {
     }
 }
 
-fn analyze_clusters(scanner: &Scanner, paths: Vec<PathBuf>, year: i32) -> Result<Vec<AnalyzedCluster>> {
-    let decode_options = DecodeOptions::with_year(year);
+fn analyze_clusters(scanner: &Scanner, paths: Vec<PathBuf>, today: NaiveDate) -> Result<Vec<AnalyzedCluster>> {
+    let decode_options = DecodeOptions::new(Calendar::with_clock(move || today));
     let mut session = Session::with_settings(
         scanner,
         SessionSettings {
@@ -138,8 +139,7 @@ fn is_snapshot_file(path: &Path) -> bool {
 /// Explains a log record as HTML. A line on its own may match several rules. If one of them appears in `diagnoses`, the
 /// others are marked as needing more evidence.
 fn explanation_html(scanner: &Scanner, text: &str, diagnoses: &[Diagnosis]) -> Value {
-    let mut explanation =
-        explain::explain_text(scanner, text.as_bytes(), SessionSettings::default().decode_options.year);
+    let mut explanation = explain::explain_text(scanner, text.as_bytes());
     let mut diagnosed_rules = Vec::new();
     for diagnosis in diagnoses {
         diagnosed_rules.push(&diagnosis.rule);

@@ -57,7 +57,8 @@ async function analyze(groups, areExample = false) {
   showScreen("busy");
   byId("stop").focus();
   try {
-    reports = await engine.request("judge", { paths: inputFiles.paths, year: new Date().getFullYear() });
+    const today = new Date().toISOString().slice(0, 10);
+    reports = await engine.request("judge", { paths: inputFiles.paths, today });
   } catch (error) {
     reset();
     throw error;

@@ -3,12 +3,16 @@
 //! A file that cannot be opened or read does not stop the others. Its problems are reported in the step that marks its
 //! end.
 
+use std::collections::VecDeque;
 use std::io::{self, Cursor, Read};
 use std::path::{Path, PathBuf};
 
-use galera_rca_input::{ChunkLimits, ChunkReader, InputProblem, LogSource, TruncatedLine, open, rotation_number};
+use galera_rca_input::{
+    ChunkLimits, ChunkReader, InputProblem, LogSource, TruncatedLine, is_stream, open, rotation_number,
+};
 use galera_rca_log::decode::{BLOCK_BYTES, Block, DecodeOptions, LogDecoder, MAX_LINE_BYTES};
 use galera_rca_log::format::aggregator::required_sample_bytes;
+use galera_rca_log::format::lacks_year;
 use galera_rca_model::log::{Log, LogFileStats};
 
 use super::scanned_inputs::SessionProblem;
@@ -92,7 +96,10 @@ pub(crate) fn to_problem(problem: &InputProblem) -> Option<SessionProblem> {
 pub(crate) struct BlockReader<'a> {
     files: std::vec::IntoIter<(usize, usize, &'a PathBuf)>,
     current: Option<CurrentFile>,
-    options: DecodeOptions,
+    /// Pipes without a year, which are read last so that they can take it from the other pipes.
+    postponed: VecDeque<CurrentFile>,
+    /// The options of each log, by log index.
+    options: &'a [DecodeOptions],
 }
 
 /// The file that is being read. `reader` is `None` once it is exhausted or has failed.
@@ -100,6 +107,8 @@ struct CurrentFile {
     log: usize,
     file: usize,
     reader: Option<ContentReader>,
+    /// Whether the start of the file shows that it takes its year from the other inputs.
+    needs_year: bool,
     truncated: TruncatedLines,
     end: FileEnd,
 }
@@ -123,15 +132,30 @@ struct TruncatedLines {
 
 impl<'a> BlockReader<'a> {
     /// Creates a reader for `files`, each given as log index, file index within that log, and path.
-    pub(crate) fn new(files: Vec<(usize, usize, &'a PathBuf)>, options: DecodeOptions) -> Self {
-        Self { files: files.into_iter(), current: None, options }
+    pub(crate) fn new(files: Vec<(usize, usize, &'a PathBuf)>, options: &'a [DecodeOptions]) -> Self {
+        Self { files: files.into_iter(), current: None, postponed: VecDeque::new(), options }
     }
 
     /// Reads one file whose content is already in memory.
-    pub(crate) fn of_bytes((log, file, path): (usize, usize, &PathBuf), bytes: Vec<u8>, manner: DecodeOptions) -> Self {
-        let mut current = CurrentFile::unopened(log, file, path, &manner);
-        current.detect_format(Box::new(Cursor::new(bytes)), &manner);
-        Self { files: Vec::new().into_iter(), current: Some(current), options: manner }
+    pub(crate) fn of_bytes(
+        (log, file, path): (usize, usize, &PathBuf),
+        bytes: Vec<u8>,
+        options: &'a [DecodeOptions],
+    ) -> Self {
+        let mut current = CurrentFile::unopened(log, file, path, &options[log]);
+        current.detect_format(Box::new(Cursor::new(bytes)), &options[log]);
+        Self { current: Some(current), ..Self::new(Vec::new(), options) }
+    }
+
+    fn open_next(&mut self) -> Option<CurrentFile> {
+        for (log, file, path) in self.files.by_ref() {
+            let opened = CurrentFile::open(log, file, path, &self.options[log]);
+            if !(opened.needs_year && is_stream(path)) {
+                return Some(opened);
+            }
+            self.postponed.push_back(opened);
+        }
+        self.postponed.pop_front()
     }
 
     /// Accepts the buffer of a processed block for reuse.
@@ -149,13 +173,7 @@ impl Iterator for BlockReader<'_> {
     type Item = ReadStep;
 
     fn next(&mut self) -> Option<ReadStep> {
-        let mut current = match self.current.take() {
-            Some(current) => current,
-            None => {
-                let (log, file, path) = self.files.next()?;
-                CurrentFile::open(log, file, path, &self.options)
-            }
-        };
+        let mut current = self.current.take().or_else(|| self.open_next())?;
         match current.next_block() {
             Some(block) => {
                 let step = ReadStep::Block { log: current.log, file: current.file, block };
@@ -168,10 +186,10 @@ impl Iterator for BlockReader<'_> {
 }
 
 impl CurrentFile {
-    fn unopened(log: usize, file: usize, path: &Path, manner: &DecodeOptions) -> Self {
-        let decoder = Box::new(LogDecoder::new(manner, 1));
+    fn unopened(log: usize, file: usize, path: &Path, options: &DecodeOptions) -> Self {
+        let decoder = Box::new(LogDecoder::new(options, 1));
         let end = FileEnd { path: path.to_path_buf(), bytes: 0, decoder, problems: Vec::new() };
-        Self { log, file, reader: None, truncated: TruncatedLines::default(), end }
+        Self { log, file, reader: None, needs_year: false, truncated: TruncatedLines::default(), end }
     }
 
     fn open(log: usize, file: usize, path: &Path, options: &DecodeOptions) -> Self {
@@ -194,6 +212,7 @@ impl CurrentFile {
             }
         }
         self.end.decoder.detect_input_kind(&head);
+        self.needs_year = options.calendar.uses_other_inputs() && lacks_year(&head);
         let whole = Box::new(Cursor::new(head).chain(rest));
         self.reader = Some(if self.end.decoder.is_export() {
             ContentReader::Bytes(whole)

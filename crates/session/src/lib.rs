@@ -20,6 +20,7 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 
+mod dates;
 mod discovered;
 mod feed;
 mod live_merge;
@@ -31,14 +32,17 @@ mod steps;
 mod text_files;
 mod workers;
 
+use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 
+pub use dates::last_date_in_file;
 pub use discovered::{DiscoveredFiles, read_option_files};
 use galera_rca_diagnosis::check::node_files::NodeFiles;
 use galera_rca_document::Document;
-use galera_rca_log::decode::{BLOCK_BYTES, DecodeOptions, decode_to_text};
+use galera_rca_log::decode::{BLOCK_BYTES, DecodeOptions, decode_to_text, first_timestamp_millis};
+use galera_rca_log::format::lacks_year;
 use galera_rca_log::index::BlockStore;
 use galera_rca_log::parse::event::Event;
 use galera_rca_log::parse::line_prefix::{Level, parse_line_prefix};
@@ -151,7 +155,7 @@ impl<'a> Session<'a> {
         if lines.len() > BLOCK_BYTES {
             return false;
         }
-        let text = decode_to_text(lines, self.settings.decode_options.year);
+        let text = decode_to_text(lines);
         // A line without a prefix may continue a record that matters, or belong to an export that cannot be read in part.
         if text.is_empty() || text.split_inclusive(|byte| *byte == b'\n').any(|line| parse_line_prefix(line).is_none())
         {
@@ -165,6 +169,11 @@ impl<'a> Session<'a> {
         let is_harmless = |hit: &HitLine| hit.level != Some(Level::Error) && hit.signatures.iter().all(is_note);
         scanned.events.iter().all(|event| matches!(event, Event::LoginAbandoned { .. }))
             && scanned.hits.iter().all(is_harmless)
+    }
+
+    /// Records a date from an input that is fed later. Timestamps without a year take it from such dates.
+    pub fn observe_date(&self, date: chrono::NaiveDate) {
+        self.settings.decode_options.calendar.observe(date);
     }
 
     /// Returns the time range to analyze.
@@ -267,12 +276,14 @@ impl<'a> Session<'a> {
         threads: usize,
         progress: &(dyn Fn(u64, &[galera_rca_input::LogSource]) + Sync),
     ) {
-        let galera_rca_input::DiscoveredInputs { mut sources, node_dirs, problems } = galera_rca_input::discover_all(
-            paths,
-            named,
-            &galera_rca_log::decode::first_timestamp_millis,
-            self.node_files.accepts_option_files,
-        );
+        let has_yearless_file = Cell::new(false);
+        let examine_head = |head: &[u8]| {
+            let first_timestamp = first_timestamp_millis(head);
+            has_yearless_file.set(has_yearless_file.get() || (first_timestamp.is_none() && lacks_year(head)));
+            first_timestamp
+        };
+        let galera_rca_input::DiscoveredInputs { mut sources, node_dirs, problems } =
+            galera_rca_input::discover_all(paths, named, &examine_head, self.node_files.accepts_option_files);
         self.problems.extend(problems.iter().filter_map(feed::to_problem));
         self.read_node_files(&node_dirs);
         if let Some(journal) = self.journal.take() {
@@ -291,7 +302,9 @@ impl<'a> Session<'a> {
             self.add_log(feed::empty_log(source), "");
         }
         let progress = |read| progress(read, &sources);
-        let steps = steps::ReadSteps::new(&sources, self.scanner, &self.settings.decode_options, &progress);
+        let options =
+            dates::options_by_source(&sources, &node_dirs, &self.settings.decode_options, has_yearless_file.get());
+        let steps = steps::ReadSteps::new(&sources, self.scanner, &options, &progress);
         let sink = workers::StepSink { logs: &mut self.logs[first..], problems: &mut self.problems };
         workers::ScanWorkers::run(self.scanner, steps, sink, threads.max(1));
         for problem in &problems {

@@ -73,7 +73,7 @@ impl<'a> LiveMerger<'a> {
 
     /// Merges up to `length` buffered bytes of the error log, and the lines of the journal that precede their end.
     fn merge_error_log(&mut self, session: &mut Session<'a>, length: usize) {
-        self.merger.append(SourceOrigin::System(None), self.journal.decode(session, usize::MAX));
+        self.merger.append(SourceOrigin::System, self.journal.decode(session, usize::MAX));
         if let Some(file) = &mut self.error_log {
             self.merger.append(SourceOrigin::Server, file.decode(session, length));
         }

@@ -8,7 +8,7 @@
 use std::collections::{HashMap, VecDeque};
 use std::hash::{DefaultHasher, Hasher as _};
 
-use chrono::{Datelike as _, NaiveDate, NaiveDateTime, TimeDelta, Timelike as _};
+use chrono::{NaiveDateTime, TimeDelta, Timelike as _};
 use galera_rca_log::decode::{BLOCK_BYTES, Block};
 use galera_rca_log::format::LineOrigin;
 use galera_rca_log::parse::line_prefix::{Producer, parse_line_prefix};
@@ -33,8 +33,8 @@ const MAX_RECORDS_PER_SECOND: usize = 50_000;
 pub(crate) enum SourceOrigin {
     /// Only the database server.
     Server,
-    /// All programs of the host. The date is the day on which the log was collected, if known.
-    System(Option<NaiveDate>),
+    /// All programs of the host.
+    System,
 }
 
 /// One input of the merge: a sequence of consecutive files, with a cursor at the current line.
@@ -110,7 +110,7 @@ impl<'a> MergeSourceReader<'a> {
                 block: Block { text: format!("{}\n", event.text).into(), origins: origin, ..Block::default() },
             }
         };
-        Self { assumed_offset: Some(0), ..Self::new(events.iter().map(step), SourceOrigin::System(None)) }
+        Self { assumed_offset: Some(0), ..Self::new(events.iter().map(step), SourceOrigin::System) }
     }
 
     /// Returns the current line with its newline, or an empty slice at the end of the block.
@@ -122,13 +122,6 @@ impl<'a> MergeSourceReader<'a> {
     fn current_metadata(&self) -> LineOrigin {
         let plain = || line_origin(self.block.first_line + self.line_index as u64, None);
         let mut origin = self.block.origins.get(self.line_index).cloned().unwrap_or_else(plain);
-        // Syslog omits the year. A date after the day of collection must belong to the previous year.
-        if let (SourceOrigin::System(Some(day)), Some(Timestamp { time, .. })) =
-            (self.origin, &mut origin.envelope_time)
-            && (time.date() - day).num_days() > 1
-        {
-            *time = time.with_year(time.year() - 1).unwrap_or(*time);
-        }
         if let (Some(server_offset), Some(timestamp)) = (self.server_offset, origin.envelope_time)
             && let Some(own_offset) = timestamp.offset.or(self.assumed_offset)
         {

@@ -2,8 +2,7 @@
 
 use std::path::PathBuf;
 
-use chrono::Datelike as _;
-use galera_rca_input::{LogSource, MergeSource, uncached_entry_position};
+use galera_rca_input::{LogSource, MergeSource, is_stream, uncached_entry_position};
 use galera_rca_log::decode::DecodeOptions;
 use galera_rca_scan::scanner::Scanner;
 
@@ -24,11 +23,12 @@ pub(crate) struct ReadSteps<'a> {
 }
 
 impl<'a> ReadSteps<'a> {
-    /// Creates the iterator. `progress` is called after each block with the total number of decoded bytes.
+    /// Creates the iterator. `options` has one entry for each source. `progress` is called after each block with the
+    /// total number of decoded bytes.
     pub(crate) fn new(
         sources: &'a [LogSource],
         scanner: &'a Scanner,
-        options: &DecodeOptions,
+        options: &'a [DecodeOptions],
         progress: &'a (dyn Fn(u64) + Sync),
     ) -> Self {
         let (overlapping, sequential): (Vec<_>, Vec<_>) =
@@ -36,7 +36,7 @@ impl<'a> ReadSteps<'a> {
         let merger = |(log, source)| LogMerger::new(log, merge_sources(log, source, options), scanner);
         let merged = overlapping.into_iter().map(merger).collect::<Vec<_>>().into_iter().flatten();
         Self {
-            sequential: BlockReader::new(order_by_archive_pass(sequential), options.clone()),
+            sequential: BlockReader::new(order_by_archive_pass(sequential), options),
             merged,
             bytes_read: 0,
             progress,
@@ -67,7 +67,8 @@ fn indexed_files(log: usize, source: &LogSource) -> impl Iterator<Item = Indexed
 }
 
 /// Orders the files so that each archive is traversed as few times as possible, while each log keeps its own file
-/// order. Seeking backward in an archive means decompressing it again.
+/// order. Seeking backward in an archive means decompressing it again. Pipes come first, because only reading them shows
+/// their dates, from which the other logs may take their year.
 fn order_by_archive_pass(logs: Vec<(usize, &LogSource)>) -> Vec<IndexedFile<'_>> {
     let mut ordered = Vec::new();
     for (log, source) in logs {
@@ -76,7 +77,7 @@ fn order_by_archive_pass(logs: Vec<(usize, &LogSource)>) -> Vec<IndexedFile<'_>>
             let position = uncached_entry_position(file.2).or(last.clone());
             pass += usize::from(position < last);
             last.clone_from(&position);
-            ordered.push((pass, position, file));
+            ordered.push((!is_stream(file.2), pass, position, file));
         }
     }
     ordered.sort();
@@ -84,27 +85,25 @@ fn order_by_archive_pass(logs: Vec<(usize, &LogSource)>) -> Vec<IndexedFile<'_>>
 }
 
 /// Creates a merge source for each group of consecutive files in a log.
-fn merge_sources<'a>(log: usize, source: &'a LogSource, options: &DecodeOptions) -> Vec<merge::MergeSourceReader<'a>> {
+fn merge_sources<'a>(
+    log: usize,
+    source: &'a LogSource,
+    options: &'a [DecodeOptions],
+) -> Vec<merge::MergeSourceReader<'a>> {
     let mut rest = indexed_files(log, source);
     let mut sources = Vec::new();
     for group in &source.merge_sources {
-        let mut feed = |files, year| {
-            let files: Vec<_> = rest.by_ref().take(files).collect();
-            BlockReader::new(files, DecodeOptions { year, ..options.clone() })
-        };
+        let mut feed = |files| BlockReader::new(rest.by_ref().take(files).collect(), options);
         match *group {
             MergeSource::Server { files } => {
-                sources.push(merge::MergeSourceReader::new(feed(files, options.year), SourceOrigin::Server))
+                sources.push(merge::MergeSourceReader::new(feed(files), SourceOrigin::Server))
             }
-            MergeSource::System { files, day } => {
-                sources.push(merge::MergeSourceReader::new(
-                    feed(files, day.map_or(options.year, |day| day.year())),
-                    SourceOrigin::System(day),
-                ));
+            MergeSource::System { files } => {
+                sources.push(merge::MergeSourceReader::new(feed(files), SourceOrigin::System))
             }
             MergeSource::Journal(ref journal) => {
-                let feed = rest.next().map(|file| BlockReader::of_bytes(file, journal.clone(), options.clone()));
-                sources.extend(feed.map(|feed| merge::MergeSourceReader::new(feed, SourceOrigin::System(None))));
+                let feed = rest.next().map(|file| BlockReader::of_bytes(file, journal.clone(), options));
+                sources.extend(feed.map(|feed| merge::MergeSourceReader::new(feed, SourceOrigin::System)));
             }
             MergeSource::PodEvents(ref events) => sources
                 .extend(rest.next().map(|(_, file, _)| merge::MergeSourceReader::from_pod_events(log, file, events))),

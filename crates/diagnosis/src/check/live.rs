@@ -94,10 +94,14 @@ pub fn supervision_observation(node: &str, input: &str, text: &str) -> Option<Li
 
 /// Describes the collection on a node. `clock` is the content of the file in which `collect` saves the output of `date`.
 pub fn collection_observation(node: &str, clock: &str, found: Collection) -> LiveObservation {
-    let time = clock.lines().find_map(|line| DateTime::parse_from_str(line, "%Y-%m-%dT%H:%M:%S%z").ok());
-    let at = time.map(|time| Timestamp { time: time.naive_local(), offset: Some(time.offset().local_minus_utc()) });
-    let collection = Collection { at, ..found };
+    let collection = Collection { at: parse_collection_time(clock), ..found };
     LiveObservation { node: node.to_owned(), fact: LiveFact::Collection(collection), citation: None }
+}
+
+/// Returns the host's time in the text of the clock file that `collect` saves, or `None` if it has none.
+pub fn parse_collection_time(clock: &str) -> Option<Timestamp> {
+    let time = clock.lines().find_map(|line| DateTime::parse_from_str(line, "%Y-%m-%dT%H:%M:%S%z").ok())?;
+    Some(Timestamp { time: time.naive_local(), offset: Some(time.offset().local_minus_utc()) })
 }
 
 /// Returns the description of a node's container or pod as an observation that cites the line with its state.

@@ -6,7 +6,7 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-use super::calendar::YearTracker;
+use super::calendar::{Calendar, YearTracker};
 use super::container::ContainerExit;
 use super::envelope::{BYTE_ORDER_MARK, Envelope, StdStream};
 use super::heading::{Headings, is_heading};
@@ -71,7 +71,6 @@ pub struct EnvelopeDecoder {
     boot_line: Option<LineFragment>,
     /// The boot ID of the latest journal entry of each server, by server index.
     boot_ids: BTreeMap<u16, u128>,
-    has_started: bool,
     prefix: CustomPrefix,
     paste: PasteArtifacts,
     /// Whether some lines contain a whole log with escaped newlines.
@@ -88,7 +87,7 @@ pub struct EnvelopeDecoder {
 }
 
 /// Returns the timestamp of the last line of `text` that has one, within the lookback limit.
-fn latest_timestamp(text: &[u8]) -> Option<Timestamp> {
+pub(crate) fn latest_timestamp(text: &[u8]) -> Option<Timestamp> {
     text.rsplit(|byte| *byte == b'\n').take(MAX_LOOKBACK_LINES).find_map(|line| parse_line_prefix(line)?.timestamp)
 }
 
@@ -101,13 +100,13 @@ struct LineFragment {
 }
 
 impl EnvelopeDecoder {
-    /// Creates a decoder for one input. `year` is the year of the first line, for syslog timestamps such as
-    /// `Nov 24 07:43:17`. The first server line with a full date overrides it.
+    /// Creates a decoder for one input. `calendar` provides the year of syslog timestamps such as `Nov 24 07:43:17`,
+    /// unless the input has a server line with a full date.
     #[must_use]
-    pub fn new(year: i32) -> Self {
+    pub fn new(calendar: Calendar) -> Self {
         Self {
             source_names: SourceNames::default(),
-            years: YearTracker::new(year),
+            years: YearTracker::new(calendar),
             relay_programs: Vec::new(),
             tracker: OriginTracker::default(),
             partial_lines: [None, None],
@@ -115,7 +114,6 @@ impl EnvelopeDecoder {
             journal_indent: 0,
             boot_line: None,
             boot_ids: BTreeMap::new(),
-            has_started: false,
             prefix: CustomPrefix::default(),
             paste: PasteArtifacts::default(),
             has_embedded_logs: false,
@@ -176,9 +174,11 @@ impl EnvelopeDecoder {
             return;
         }
         self.finish_journal_export(out);
-        if !self.has_started {
-            self.has_started = true;
-            self.infer_first_year(raw, format);
+        if self.years.is_at_start()
+            && matches!(format.decode_method(), DecodeMethod::SyslogHeader { is_yearless: true, .. })
+        {
+            let text = if self.paste.is_empty() { Cow::Borrowed(raw) } else { Cow::Owned(self.paste.strip(raw)) };
+            self.years.look_ahead(&text);
         }
         self.tracker.line = first_line;
         if let Some(frame) = self.paste.frame {
@@ -300,16 +300,6 @@ impl EnvelopeDecoder {
         }
     }
 
-    fn infer_first_year(&mut self, raw: &[u8], format: LogFormat) {
-        if !matches!(format.decode_method(), DecodeMethod::SyslogHeader { is_yearless: true, .. }) {
-            return;
-        }
-        let year = self.years.year;
-        let text = if self.paste.is_empty() { Cow::Borrowed(raw) } else { Cow::Owned(self.paste.strip(raw)) };
-        let lines = text.split(|byte| *byte == b'\n').filter_map(|line| syslog::parse_yearless_line(line, year));
-        self.years.infer_first_year(lines);
-    }
-
     /// Parses the envelope of `line`. Returns `None` if the line does not match `format`.
     fn parse_envelope<'a>(&mut self, line: &'a [u8], format: LogFormat) -> Option<Envelope<'a>> {
         match format.decode_method() {
@@ -329,7 +319,7 @@ impl EnvelopeDecoder {
     }
 
     fn parse_syslog<'a>(&mut self, line: &'a [u8], is_journal: bool) -> Option<Envelope<'a>> {
-        let Some((_, envelope)) = syslog::parse(line, self.years.year) else {
+        let Some((_, envelope)) = syslog::parse(line) else {
             // `journalctl` indents the further lines of a message by the width of its header.
             let width = Some(self.journal_indent).filter(|width| *width > 0 && is_journal)?;
             let (indent, text) = line.split_at_checked(width)?;

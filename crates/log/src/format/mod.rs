@@ -42,8 +42,9 @@ mod word_wrap;
 #[cfg(test)]
 mod tests;
 
+pub use calendar::{Calendar, lacks_year};
 pub use decoder::EnvelopeDecoder;
-pub(crate) use decoder::needs_decoding;
+pub(crate) use decoder::{latest_timestamp, needs_decoding};
 pub use detect::detect;
 pub use hard_wrap::HardWrap;
 pub use origin::{DecodedLines, LineOrigin};

@@ -67,7 +67,7 @@ impl SystemRecord {
     }
 
     fn parse_header(line: &[u8]) -> Option<Self> {
-        if let Some((style, envelope)) = syslog::parse(line, syslog::LEAP_YEAR) {
+        if let Some((style, envelope)) = syslog::parse(line) {
             return Self::from_envelope(
                 &envelope,
                 !matches!(style, SyslogStyle::IsoSeconds | SyslogStyle::IsoFraction),

@@ -32,16 +32,16 @@ pub(super) enum SyslogStyle {
 /// `2026-11-24T07:43:17.1+00:00 notice:  text`.
 const SEVERITIES: [&[u8]; 8] = [b"emerg", b"alert", b"crit", b"err", b"warning", b"notice", b"info", b"debug"];
 
-/// Parses `Nov 24 07:43:17 db1 mariadbd[812]: text` and the other header styles. `year` completes a timestamp that has
-/// none. Returns `None` if the line has no syslog header.
-pub(super) fn parse(line: &[u8], year: i32) -> Option<(SyslogStyle, Envelope<'_>)> {
+/// Parses `Nov 24 07:43:17 db1 mariadbd[812]: text` and the other header styles. A timestamp without a year gets
+/// [`LEAP_YEAR`]. Returns `None` if the line has no syslog header.
+pub(super) fn parse(line: &[u8]) -> Option<(SyslogStyle, Envelope<'_>)> {
     let (rest, priority) = opt(parse_priority).parse(line).ok()?;
     if priority.is_some()
         && let Ok((_, envelope)) = parse_rfc5424(rest)
     {
         return Some((SyslogStyle::Structured, envelope));
     }
-    let (rest, (style, timestamp)) = parse_timestamp(rest, year).ok()?;
+    let (rest, (style, timestamp)) = parse_timestamp(rest).ok()?;
     // Reject the server's own lines: `2019-10-24T10:01:18.498862Z mysqld_safe WSREP: …` would parse as a host and a
     // program.
     if style != SyslogStyle::Yearless && parse_line_prefix(line).is_some() {
@@ -70,17 +70,17 @@ pub(super) fn parse(line: &[u8], year: i32) -> Option<(SyslogStyle, Envelope<'_>
     Some((style, envelope))
 }
 
-/// A placeholder year for callers that do not need the time. It is a leap year so that February 29 parses.
-pub(super) const LEAP_YEAR: i32 = 2000;
+/// The placeholder for a missing year, until the decoder infers it. It is a leap year so that February 29 parses.
+const LEAP_YEAR: i32 = 2000;
 
 /// Locates the syslog header and the host name within it, for redaction.
 pub(super) fn envelope_spans(line: &[u8]) -> Option<EnvelopeSpans> {
-    spans_from_envelope(line, parse(line, LEAP_YEAR)?.1)
+    spans_from_envelope(line, parse(line)?.1)
 }
 
 /// Returns the timestamp and message of a line whose header has no year, or `None` for any other line.
-pub(super) fn parse_yearless_line(line: &[u8], year: i32) -> Option<(Timestamp, &[u8])> {
-    let (_, envelope) = parse(line, year)?;
+pub(super) fn parse_yearless_line(line: &[u8]) -> Option<(Timestamp, &[u8])> {
+    let (_, envelope) = parse(line)?;
     let timestamp = envelope.timestamp.filter(|_| envelope.is_yearless)?;
     match envelope.text {
         Cow::Borrowed(text) => Some((timestamp, text)),
@@ -94,18 +94,16 @@ fn parse_priority(input: &[u8]) -> PrefixResult<'_, &[u8]> {
     delimited(tag(&b"<"[..]), digits, tag(&b">"[..])).parse(input)
 }
 
-fn parse_timestamp(input: &[u8], year: i32) -> PrefixResult<'_, (SyslogStyle, Timestamp)> {
+fn parse_timestamp(input: &[u8]) -> PrefixResult<'_, (SyslogStyle, Timestamp)> {
     match input.first() {
         Some(b'0'..=b'9') if input.get(4) == Some(&b'-') => parse_iso_time(input),
         Some(b'0'..=b'9') => parse_unix_time(input),
-        _ => parse_yearless_time(input, year).or_else(|_| parse_full_time(input)),
+        _ => parse_yearless_time(input).or_else(|_| parse_full_time(input)),
     }
 }
 
-fn parse_yearless_time(input: &[u8], year: i32) -> PrefixResult<'_, (SyslogStyle, Timestamp)> {
-    // February 29 is invalid in most years. Fall back to a leap year so that the line is not lost.
-    let leap = year - year.rem_euclid(4);
-    let (rest, timestamp) = timestamp::parse_syslog(input, year).or_else(|_| timestamp::parse_syslog(input, leap))?;
+fn parse_yearless_time(input: &[u8]) -> PrefixResult<'_, (SyslogStyle, Timestamp)> {
+    let (rest, timestamp) = timestamp::parse_syslog(input, LEAP_YEAR)?;
     Ok((rest, (SyslogStyle::Yearless, timestamp)))
 }
 

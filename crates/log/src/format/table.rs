@@ -190,7 +190,7 @@ fn vote_json(line: &[u8]) -> Option<FormatVote> {
 }
 
 fn vote_syslog(line: &[u8]) -> Option<FormatVote> {
-    let (style, envelope) = syslog::parse(line, syslog::LEAP_YEAR)?;
+    let (style, envelope) = syslog::parse(line)?;
     // In `2026-11-24 19:29:35 Thread pointer: 0x0`, only the colon suggests a host and program, which is too little
     // evidence.
     if envelope.pid.is_none() && starts_with_datetime(line) {

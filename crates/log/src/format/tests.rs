@@ -3,10 +3,10 @@
 
 use proptest::prelude::*;
 
-use super::{DecodedLines, EnvelopeDecoder, LogFormat, SourceNames, detect, needs_decoding};
+use super::{Calendar, DecodedLines, EnvelopeDecoder, LogFormat, SourceNames, detect, needs_decoding};
 
 fn decode_all(raw: &[u8], format: LogFormat) -> (DecodedLines, SourceNames) {
-    let mut decoder = EnvelopeDecoder::new(2026);
+    let mut decoder = EnvelopeDecoder::new(Calendar::with_year(2026));
     let mut out = DecodedLines::default();
     decoder.decode(raw, 1, format, &mut out);
     decoder.finish(&mut out);
@@ -114,30 +114,6 @@ fn journald_short_and_iso_are_decoded() {
 }
 
 #[test]
-fn year_is_inferred_from_server_lines_and_rollover() {
-    let envelope_times = |raw: &str| -> Vec<String> {
-        let (out, _) = decode_all(raw.as_bytes(), LogFormat::Syslog);
-        out.origins.iter().filter_map(|line| line.envelope_time).map(|timestamp| timestamp.to_string()).collect()
-    };
-    assert_eq!(
-        envelope_times("Dec 31 23:59:59 db1 kernel: a\nJan  1 00:00:01 db1 kernel: b\n"),
-        ["2026-12-31 23:59:59", "2027-01-01 00:00:01"]
-    );
-    assert_eq!(
-        envelope_times("Sep 23 06:52:49 db1 mysqld: 2019-09-23  6:52:49 0 [Note] x\nSep 23 06:53:00 db1 kernel: b\n"),
-        ["2019-09-23 06:52:49", "2019-09-23 06:53:00"]
-    );
-    assert_eq!(
-        envelope_times(
-            "Dec 31 23:59:59 db1 systemd[1]: a\nJan  1 00:00:01 db1 systemd[1]: b\n\
-             Jan  1 00:00:02 db1 mysqld: 2019-01-01  0:00:02 0 [Note] x\n"
-        ),
-        ["2018-12-31 23:59:59", "2019-01-01 00:00:01", "2019-01-01 00:00:02"]
-    );
-    assert_eq!(envelope_times("Feb 29 06:52:49 db1 kernel: leap\n").len(), 1);
-}
-
-#[test]
 fn journald_json_is_decoded() {
     let raw = r#"{"__REALTIME_TIMESTAMP":"1795506197123456","MESSAGE":"2026-11-24  7:43:17 0 [Note] WSREP: x","_HOSTNAME":"db1","_SYSTEMD_UNIT":"mariadb.service","SYSLOG_IDENTIFIER":"mariadbd","_PID":"812"}
 {"__REALTIME_TIMESTAMP":"1795506197123456","MESSAGE":[83,81,76,58,32,255],"SYSLOG_IDENTIFIER":"mariadbd"}
@@ -238,7 +214,7 @@ fn container_prefixes_are_stripped() {
 #[test]
 fn containers_of_one_service_are_distinguished() {
     let servers = |lines: &[&str]| {
-        let (mut decoder, mut out) = (EnvelopeDecoder::new(2026), DecodedLines::default());
+        let (mut decoder, mut out) = (EnvelopeDecoder::new(Calendar::with_year(2026)), DecodedLines::default());
         let text = |name: &&str| format!("{name}    | 2026-11-24 10:05:04 0 [Note] x\n");
         let raw: String = lines.iter().map(text).collect();
         assert_eq!(detect(raw.as_bytes()), LogFormat::ContainerPrefix);
@@ -256,7 +232,7 @@ fn compose_exit_notice_is_attributed_to_its_server() {
     let attribution = |exits: &str| {
         let line = |name: &str| format!("{name}  | 2026-11-24 10:05:04 0 [Note] x\n");
         let raw = [&line("db_1"), &line("db_2"), exits, "\n"].concat();
-        let (mut decoder, mut out) = (EnvelopeDecoder::new(2026), DecodedLines::default());
+        let (mut decoder, mut out) = (EnvelopeDecoder::new(Calendar::with_year(2026)), DecodedLines::default());
         decoder.decode(raw.as_bytes(), 1, LogFormat::ContainerPrefix, &mut out);
         assert_all_bytes_attributed(raw.as_bytes(), &out);
         let last = out.origins.last().expect("the exit notice is emitted");
@@ -333,7 +309,7 @@ fn custom_prefixes_are_stripped() {
 fn hard_wrapped_lines_are_joined() {
     let head = format!("2026-11-24  7:43:17 0 [Note] {}", "x".repeat(60));
     let raw = format!("{head}\n y\n{head}\n{head}\n\tat z\n").repeat(4) + &format!("{head}\nz\n").repeat(40);
-    let (mut decoder, mut out) = (EnvelopeDecoder::new(2026), DecodedLines::default());
+    let (mut decoder, mut out) = (EnvelopeDecoder::new(Calendar::with_year(2026)), DecodedLines::default());
     assert!(decoder.detect_layout(raw.as_bytes(), LogFormat::Plain));
     decoder.decode(raw.as_bytes(), 1, LogFormat::Plain, &mut out);
     decoder.finish(&mut out);
@@ -348,7 +324,7 @@ fn hard_wrapped_lines_are_joined() {
 fn message_is_joined_to_preceding_source_location() {
     let position = "2026-11-24  7:43:17 0 [ERROR] WSREP: gcs/src/gcs.cpp:gcs_open():1701:";
     let raw = format!("{position}\n  Failed to open channel\n{position}\n2026-11-24  7:43:18 0 [Note] x\n");
-    let (mut decoder, mut out) = (EnvelopeDecoder::new(2026), DecodedLines::default());
+    let (mut decoder, mut out) = (EnvelopeDecoder::new(Calendar::with_year(2026)), DecodedLines::default());
     assert!(decoder.detect_layout(raw.as_bytes(), LogFormat::Plain));
     decoder.decode(raw.as_bytes(), 1, LogFormat::Plain, &mut out);
     assert_all_bytes_attributed(raw.as_bytes(), &out);
@@ -360,7 +336,7 @@ fn message_is_joined_to_preceding_source_location() {
 fn lines_that_end_in_a_backslash_are_joined() {
     let raw = "type=AVC avc:  denied  { name_bind } for  \\\npid=4711 \\\ntclass=tcp_socket\ntype=AVC \\\n\
                2026-11-24  7:43:17 0 [Note] x\n";
-    let (mut decoder, mut out) = (EnvelopeDecoder::new(2026), DecodedLines::default());
+    let (mut decoder, mut out) = (EnvelopeDecoder::new(Calendar::with_year(2026)), DecodedLines::default());
     assert!(decoder.detect_layout(raw.as_bytes(), LogFormat::Plain));
     decoder.decode(raw.as_bytes(), 1, LogFormat::Plain, &mut out);
     decoder.finish(&mut out);
@@ -375,7 +351,7 @@ fn lines_that_end_in_a_backslash_are_joined() {
 fn quoted_journal_is_decoded() {
     let raw = b"Nov 24 08:15:51 db3 systemd[1]: Starting MariaDB\n\
         > Nov 24 08:15:52 db3 systemd[1]: mariadb.service: Main process exited\n>\n";
-    let (mut decoder, mut out) = (EnvelopeDecoder::new(2026), DecodedLines::default());
+    let (mut decoder, mut out) = (EnvelopeDecoder::new(Calendar::with_year(2026)), DecodedLines::default());
     decoder.detect_paste_artifacts(raw);
     let cleaned = decoder.clean_sample(raw);
     assert_eq!(detect(&cleaned), LogFormat::Syslog);
@@ -413,7 +389,7 @@ fn plain_logs_are_cleaned() {
 
 #[test]
 fn skipped_bytes_shift_raw_ranges() {
-    let mut decoder = EnvelopeDecoder::new(2026);
+    let mut decoder = EnvelopeDecoder::new(Calendar::with_year(2026));
     let mut out = DecodedLines::default();
     decoder.skip(10, &mut out);
     decoder.decode(b"a\r\n", 2, LogFormat::Plain, &mut out);
@@ -425,7 +401,8 @@ fn skipped_bytes_shift_raw_ranges() {
 fn chunk_boundaries_do_not_affect_output() {
     let raw = export_sample();
     let (whole, _) = decode_all(&raw, LogFormat::JournaldExport);
-    let (mut decoder, mut out, mut line) = (EnvelopeDecoder::new(2026), DecodedLines::default(), 1);
+    let (mut decoder, mut out, mut line) =
+        (EnvelopeDecoder::new(Calendar::with_year(2026)), DecodedLines::default(), 1);
     for chunk in raw.split_inclusive(|byte| *byte == b'\n') {
         decoder.decode(chunk, line, LogFormat::JournaldExport, &mut out);
         line += 1;
@@ -478,7 +455,7 @@ proptest! {
         let _ = detect(&raw);
         for format in LogFormat::ALL {
             decode_all(&raw, format);
-            let (mut decoder, mut out) = (EnvelopeDecoder::new(2026), DecodedLines::default());
+            let (mut decoder, mut out) = (EnvelopeDecoder::new(Calendar::with_year(2026)), DecodedLines::default());
             decoder.detect_paste_artifacts(&raw);
             decoder.detect_layout(&decoder.clean_sample(&raw), format);
             // The format can also change midway, because a rotated file may start in another one.

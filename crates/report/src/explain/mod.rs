@@ -116,8 +116,7 @@ pub struct ExplainedMessage {
 }
 
 /// Explains a name, or each line of pasted text as a client error, a variable, a provider option or a log message.
-/// `year` completes timestamps that have none.
-pub fn explain_query(scanner: &Scanner, text: &[u8], year: i32) -> Explanation {
+pub fn explain_query(scanner: &Scanner, text: &[u8]) -> Explanation {
     let table = &scanner.table;
     let name = String::from_utf8_lossy(text.trim_ascii());
     if let Some(mut explanation) = explain_name(table, &name) {
@@ -128,7 +127,7 @@ pub fn explain_query(scanner: &Scanner, text: &[u8], year: i32) -> Explanation {
 
     let mut explanation = Explanation::default();
     let mut remaining = Vec::new();
-    for (index, pasted) in distinct_messages(&lookup::join_vertical_rows(text), year).into_iter().enumerate() {
+    for (index, pasted) in distinct_messages(&lookup::join_vertical_rows(text)).into_iter().enumerate() {
         if index >= MAX_QUERY_LINES {
             remaining.push(pasted);
             continue;
@@ -167,9 +166,9 @@ fn look_up_message(scanner: &Scanner, pasted: &PastedMessage) -> Option<lookup::
 }
 
 /// Explains each distinct log message in pasted text. The lines may be in any supported log format, with or without
-/// their timestamp and level prefix. `year` completes timestamps that have none.
-pub fn explain_text(scanner: &Scanner, text: &[u8], year: i32) -> Explanation {
-    explain_messages(scanner, &distinct_messages(text, year))
+/// their timestamp and level prefix.
+pub fn explain_text(scanner: &Scanner, text: &[u8]) -> Explanation {
+    explain_messages(scanner, &distinct_messages(text))
 }
 
 /// Returns pasted messages with a level before each line, so that they can be analyzed as a log. Returns `None` unless a
@@ -197,8 +196,8 @@ fn explain_messages(scanner: &Scanner, messages: &[PastedMessage]) -> Explanatio
 }
 
 /// Removes the envelopes from pasted text and returns the first occurrence of each message.
-fn distinct_messages(text: &[u8], year: i32) -> Vec<PastedMessage> {
-    let text = decode_to_text(text, year);
+fn distinct_messages(text: &[u8]) -> Vec<PastedMessage> {
+    let text = decode_to_text(text);
     let mut seen = BTreeSet::new();
     let messages = records(&text).flat_map(|record| split_messages(record.raw, record.prefix.as_ref()));
     messages.filter(|pasted| seen.insert(pasted.message.clone())).collect()

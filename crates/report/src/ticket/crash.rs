@@ -89,8 +89,7 @@ fn read_report(log: &Log, crash: &Crash) -> Option<CrashReport> {
         line.number >= first_line || contains_any(&String::from_utf8_lossy(&line.text), &CAUSE_MARKERS)
     })?;
     let raw = Vec::from_iter(lines[start..].iter().flat_map(|line| line.text.iter().chain(b"\n")).copied());
-    // The year is only needed to parse the envelopes, which are removed.
-    let text = cut_report(&decode_to_text(&raw, 2000));
+    let text = cut_report(&decode_to_text(&raw));
     let (node, input) = (printable(log.name().as_bytes()), printable(input.as_bytes()));
     (!text.is_empty()).then(|| CrashReport {
         description: describe_place(crash),

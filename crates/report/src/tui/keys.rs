@@ -183,8 +183,7 @@ impl Viewer<'_> {
         if self.external_evidence.is_some() || record.trim().is_empty() {
             return self.show_notice("there is no log line under the cursor");
         }
-        // The year is irrelevant here, because the server's own timestamps include it.
-        let mut explanation = explain::explain_text(self.scanner, record.as_bytes(), 2000);
+        let mut explanation = explain::explain_text(self.scanner, record.as_bytes());
         explanation.messages.iter_mut().for_each(|message| self.keep_diagnosed_meanings(&mut message.meanings));
         self.overlay = Some(TextOverlay::new(OverlayContent::Explanation(explanation)));
     }

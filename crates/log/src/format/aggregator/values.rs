@@ -30,7 +30,7 @@ pub(super) fn is_column_name(value: &[u8]) -> bool {
 /// no envelope.
 pub(super) fn parse_envelope(value: &[u8]) -> Option<Envelope<'_>> {
     container::parse_cri(value).or_else(|| container::parse_prefixed(value)).or_else(|| {
-        let (_, mut envelope) = syslog::parse(value, syslog::LEAP_YEAR)?;
+        let (_, mut envelope) = syslog::parse(value)?;
         envelope.text = syslog::unescape(envelope.text);
         if !envelope.program.as_deref().is_some_and(is_server_program) && parse_line_prefix(&envelope.text).is_none() {
             envelope.text = Cow::Owned(envelope.text_with_program().into_owned());
