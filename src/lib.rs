@@ -45,7 +45,7 @@ use std::process::ExitCode;
 
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 // The maintainer tools in `xtask` load rules exactly as the program does.
-pub use options::{RuleDirArgs, load_rule_table, load_stall_rules};
+pub use options::{RuleDirArgs, load_rule_table};
 use terminal::{EXIT_ERROR, EXIT_OK};
 
 /// Find the root cause of MariaDB Galera Cluster failures.

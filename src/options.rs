@@ -363,7 +363,7 @@ pub(crate) fn load_custom_stall_rules(rule_dirs: &RuleDirArgs) -> Result<Option<
 }
 
 /// Returns the stall rules in effect: the built-in ones merged with the user's.
-pub fn load_stall_rules(rule_dirs: &RuleDirArgs) -> Result<Arc<StallRuleSet>> {
+pub(crate) fn load_stall_rules(rule_dirs: &RuleDirArgs) -> Result<Arc<StallRuleSet>> {
     Ok(load_custom_stall_rules(rule_dirs)?.unwrap_or_else(|| Arc::new(stalls().clone())))
 }
 

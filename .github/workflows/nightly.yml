@@ -26,7 +26,7 @@ jobs:
           - { name: ticket bundles, steps: bundles }
           - { name: instruction counts, steps: instructions }
           - { name: packages, steps: packages reproducible smoke }
-          - { name: browser and integrations, steps: page site sinks assistants spark }
+          - { name: browser and integrations, steps: page sinks assistants spark }
           - { name: static checks, steps: purity docs fuzz deny }
     runs-on: ubuntu-24.04
     timeout-minutes: 60

@@ -291,8 +291,8 @@ class Page(unittest.TestCase):
         expect(tab("#incident-9")).to_be_hidden()
 
     def test_message_is_explained_and_pasted_log_is_analyzed(self):
-        tab = self.tab(f"#explain={quote(UNSAFE)}&site")
-        expect(tab("#answer a").first).to_have_attribute("href", re.compile(r"^rules/.*bootstrap.*\.html"))
+        tab = self.tab(f"#explain={quote(UNSAFE)}")
+        expect(tab("#answer .source code").first).to_contain_text("bootstrap")
         tab("#pasted").fill(NODE1.decode())
         tab("#take").click()
         expect(tab("#diagnosis-1")).to_contain_text(DECISIVE_TEXT)

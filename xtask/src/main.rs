@@ -7,7 +7,6 @@ mod coverage;
 mod hits;
 mod manual;
 mod output;
-mod site;
 
 use std::io::{self, Write};
 use std::process::ExitCode;
@@ -26,8 +25,6 @@ struct XtaskCli {
 
 #[derive(Debug, Subcommand)]
 enum Task {
-    /// Generate a static website with a page for every known message.
-    Site(site::SiteArgs),
     /// Generate the man pages.
     Manual(manual::ManualArgs),
     /// Measure the coverage of the rules.
@@ -59,7 +56,6 @@ fn main() -> ExitCode {
 fn run(task: &Task) -> Result<u8> {
     let mut out = io::stdout();
     let status = match task {
-        Task::Site(options) => site::run(options)?,
         Task::Manual(options) => manual::run(options)?,
         Task::Rules(RulesTask::Coverage(options)) => coverage::run(&mut out, options)?,
         Task::Rules(RulesTask::Hits(options)) => hits::run(&mut out, options)?,

@@ -6,7 +6,6 @@ const MAX_MESSAGE_LINES = 3;
 
 const fragment = () => new URLSearchParams(location.hash.slice(1));
 const isViewerUrl = () => fragment().has("log");
-const isOnSite = fragment().has("site");
 const initialTitle = document.title;
 let inputFiles = new InputFiles(), engine, viewer, reports = [], isExample = false;
 /** A promise while the `history.back()` of `closeViewer` is in progress, otherwise null. */
@@ -41,7 +40,7 @@ function reset() {
   pendingBack = null;
   [inputFiles, engine, viewer, reports, isExample, document.title] = [new InputFiles(), null, null, [], false, initialTitle];
   for (const id of ["report", "panes", "meant", "answer"]) byId(id).replaceChildren();
-  history.replaceState(null, "", isOnSite ? "#site" : "#");
+  history.replaceState(null, "", "#");
   byId("awaited").hidden = true;
   showScreen("start");
   byId("choose-files").focus();
@@ -186,7 +185,6 @@ async function handleText(text) {
 function showExplanation(root, html) {
   root.innerHTML = html;
   enhance(root);
-  if (isOnSite) for (const link of root.querySelectorAll("a[data-page]")) Object.assign(link, { href: link.dataset.page, target: viewer ? "_blank" : "" });
 }
 
 async function download(extension) {
@@ -231,7 +229,6 @@ byId("report").onclick = openViewerFromEvent;
 byId("report").onkeydown = (event) => { if (event.key === "Enter") openViewerFromEvent(event); };
 byId("back").onclick = closeViewer;
 byId("unexplain").onclick = closeExplanation;
-byId("site").hidden = !isOnSite;
 
 addEventListener("keydown", (event) => {
   if (event.key !== "Escape") return;

@@ -16,7 +16,7 @@ pub(crate) fn describe_location(on: &str) -> String {
 }
 
 /// Returns the lower-case name of a severity, which is also its CSS class and its value in JSON.
-pub fn severity_name(severity: Severity) -> &'static str {
+pub(crate) fn severity_name(severity: Severity) -> &'static str {
     match severity {
         Severity::Critical => "critical",
         Severity::Error => "error",
@@ -65,7 +65,7 @@ pub(crate) fn role_name(role: EvidenceRole) -> &'static str {
 }
 
 /// Returns the CSS class and the warning for a risky step, or `None` for a safe one.
-pub fn risk_class_and_label(risk: Risk) -> Option<(&'static str, &'static str)> {
+pub(crate) fn risk_class_and_label(risk: Risk) -> Option<(&'static str, &'static str)> {
     match risk {
         Risk::None => None,
         Risk::Low => Some(("low", "low risk")),

@@ -39,7 +39,7 @@ mod highlight;
 pub mod html;
 pub mod incidents;
 pub mod json;
-pub mod labels;
+mod labels;
 pub mod line_reader;
 pub mod markdown;
 pub mod redact;

@@ -167,7 +167,7 @@ fn write_table(out: &mut dyn Write, table: &Table<'_>) -> io::Result<()> {
 }
 
 /// Returns the warning to append to a risky step, or an empty string for a safe one.
-pub fn risk_suffix(risk: Risk) -> String {
+pub(crate) fn risk_suffix(risk: Risk) -> String {
     let emphasis = if risk == Risk::DataLoss { "**" } else { "*" };
     risk_class_and_label(risk).map(|(_, warning)| format!(" {emphasis}({warning}){emphasis}")).unwrap_or_default()
 }

@@ -2,5 +2,4 @@
 
 mod manual;
 mod rules;
-mod site;
 mod support;

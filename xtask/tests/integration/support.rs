@@ -3,9 +3,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::sync::LazyLock;
 
-use regex::Regex;
 use serde_json::Value;
 use tempfile::TempDir;
 
@@ -83,37 +81,4 @@ pub(crate) fn assert_snapshot(name: &str, text: &str) {
     settings.set_prepend_module_to_snapshot(false);
     settings.set_omit_expression(true);
     settings.bind(|| insta::assert_snapshot!(name, text));
-}
-
-/// Regex class of the characters that control a terminal, change the text direction or are invisible, except the line
-/// feed.
-pub(crate) const UNSAFE_CHARACTERS: &str =
-    r"[[\p{Cc}\p{Cf}\p{Co}\p{Zl}\p{Zp}\p{Default_Ignorable_Code_Point}\p{Noncharacter_Code_Point}]--\n]";
-
-/// Panics if `output` is not UTF-8 or contains one of [`UNSAFE_CHARACTERS`]. `context` labels the panic message.
-pub(crate) fn assert_terminal_safe(output: &[u8], context: &str) {
-    static UNSAFE_CHARACTER: LazyLock<Regex> = LazyLock::new(|| Regex::new(UNSAFE_CHARACTERS).expect("a class"));
-    let text = std::str::from_utf8(output).unwrap_or_else(|error| panic!("{context}: {error}"));
-    if let Some(unsafe_match) = UNSAFE_CHARACTER.find(text) {
-        let line_start = text[..unsafe_match.start()].rfind('\n').map_or(0, |newline| newline + 1);
-        panic!("{context}: {:?} in {:?}", unsafe_match.as_str(), text[line_start..].lines().next().unwrap_or_default());
-    }
-}
-
-/// Returns the lines outside fenced code blocks, where Markdown syntax is interpreted. Panics if a block is not closed.
-pub(crate) fn lines_outside_code_blocks(markdown: &str) -> Vec<&str> {
-    let mut fence = None;
-    let mut lines = Vec::new();
-    for line in markdown.lines() {
-        let trimmed = line.trim_start();
-        let ticks = trimmed.len() - trimmed.trim_start_matches('`').len();
-        match fence {
-            None if ticks >= 3 => fence = Some(ticks),
-            None => lines.push(line),
-            Some(open) if ticks >= open && trimmed.len() == ticks => fence = None,
-            Some(_) => {}
-        }
-    }
-    assert_eq!(fence, None, "a code block is left open");
-    lines
 }

@@ -6,7 +6,7 @@ pub mod guess;
 mod nearest;
 pub mod print;
 mod reference;
-pub mod rule;
+mod rule;
 
 use std::collections::BTreeSet;
 

@@ -287,7 +287,7 @@ impl ExplainedMessage {
 }
 
 /// Returns the answer to the question "is this message normal?".
-pub fn describe_normality(normal: Normality) -> &'static str {
+pub(crate) fn describe_normality(normal: Normality) -> &'static str {
     match normal {
         Normality::Yes => "yes, no action is needed",
         Normality::Depends => "it depends on the surrounding messages",

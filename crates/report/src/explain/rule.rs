@@ -85,7 +85,7 @@ pub type CapturedValues = [(String, String)];
 
 /// Describes the rule `subject`, with the `captured` values filled into its text. Returns `None` if `subject` is not a
 /// rule.
-pub fn rule_meaning(table: &RuleTable, subject: MatchId, captured: &CapturedValues) -> Option<MessageMeaning> {
+pub(super) fn rule_meaning(table: &RuleTable, subject: MatchId, captured: &CapturedValues) -> Option<MessageMeaning> {
     let compiled = table.rule(subject)?;
     let rule = &compiled.rule;
     let lookup = |name: &str| {
@@ -193,7 +193,7 @@ fn source_files(rule: &Rule) -> Vec<String> {
 
 /// Returns a generic replacement, such as "the donor", for a node placeholder that a single line cannot fill. Returns
 /// `None` for other placeholders.
-pub fn generic_node_name(name: &str, blame: Blame) -> Option<String> {
+fn generic_node_name(name: &str, blame: Blame) -> Option<String> {
     let words = match name {
         "node" if blame == Blame::Peer => "the peer",
         "node" | "observer" => "this node",
@@ -260,7 +260,7 @@ fn related_messages(table: &RuleTable, subjects: impl Iterator<Item = MatchId>) 
 }
 
 /// Returns the ids of the rules that have a condition on one of `subjects`.
-pub fn dependent_rules(table: &RuleTable, subjects: &BTreeSet<MatchId>) -> Vec<String> {
+pub(super) fn dependent_rules(table: &RuleTable, subjects: &BTreeSet<MatchId>) -> Vec<String> {
     let depends_on_subject = |compiled: &&CompiledRule| {
         compiled
             .require

@@ -1,6 +1,4 @@
 //! Renders the explanation of log messages as an HTML fragment.
-//!
-//! Links carry a `data-page` attribute with the path of a rule's or event's page on the documentation site.
 
 use galera_rca_rules::tables::Normality;
 use maud::{Markup, html};
@@ -39,21 +37,21 @@ fn render_entry(entry: &ReferenceEntry) -> Markup {
         (labeled_paragraph("What to watch for", &entry.watch))
         (labeled_paragraph("Note", &entry.notes.join(" ")))
         @if !entry.check.is_empty() { (command_block(&entry.check)) }
-        (render_rule_links(&entry.rules))
+        (render_related_rules(&entry.rules))
         @for (index, cause) in entry.causes.iter().enumerate() {
             h4 { "Cause" @if entry.causes.len() > 1 { " " (index + 1) } }
             p { (cause.cause) }
             @if !cause.check.is_empty() { (command_block(&cause.check)) p { (cause.confirms) } }
             (labeled_paragraph("Fix", &cause.fix))
-            (render_rule_links(&cause.rules))
+            (render_related_rules(&cause.rules))
         }
     }
 }
 
-fn render_rule_links(rules: &[RelatedMessage]) -> Markup {
+fn render_related_rules(rules: &[RelatedMessage]) -> Markup {
     html! {
         @if !rules.is_empty() {
-            p.source { "Related rules:" @for related in rules { " " (page_link("rules", &related.rule)) } }
+            p.source { "Related rules:" @for related in rules { " " code { (related.rule) } } }
         }
     }
 }
@@ -75,7 +73,7 @@ fn render_message(message: &ExplainedMessage) -> Markup {
         }
         @if !message.nearest.is_empty() {
             h3 { "Unknown message; closest matches" }
-            ul { @for similar in &message.nearest { li { (similar.title) " " (page_link("rules", &similar.rule)) } } }
+            ul { @for similar in &message.nearest { li { (similar.title) " " code { (similar.rule) } } } }
         }
     }
 }
@@ -98,18 +96,14 @@ fn render_meaning(meaning: &MessageMeaning) -> Markup {
         h3 { span.rank.(class) { (label) } " " (meaning.title) }
         p { (meaning.description) } (labeled_paragraph("Requires", &meaning.needs.join("; "))) (labeled_paragraph("Explanation", &meaning.why)) (labeled_paragraph("Impact", &meaning.impact))
         @if !details.0.is_empty() { details { summary { "Checks and fixes" } (details) } }
-        @if let Some(rule) = &meaning.rule { p.source { "Rule " (page_link("rules", rule)) } }
-        @if let Some(event) = &meaning.event { p.source { "Event " (page_link("events", event)) } }
+        @if let Some(rule) = &meaning.rule { p.source { "Rule " code { (rule) } } }
+        @if let Some(event) = &meaning.event { p.source { "Event " code { (event) } } }
     }
 }
 
 /// Renders a paragraph with a bold label, or nothing if `text` is empty.
 fn labeled_paragraph(label: &str, text: &str) -> Markup {
     html! { @if !text.is_empty() { p { b { (label) ". " } (text) } } }
-}
-
-fn page_link(directory: &str, name: &str) -> Markup {
-    html! { a data-page={ (directory) "/" (name) ".html" } { code { (name) } } }
 }
 
 fn render_related(heading: &str, messages: &[RelatedMessage]) -> Markup {
