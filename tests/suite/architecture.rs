@@ -183,7 +183,7 @@ fn only_builtin_embeds_the_tables() {
     }
 }
 
-/// Otherwise `cargo test` would compile most crates again after `cargo run`.
+/// Otherwise `cargo test` would compile most dependencies again after `cargo run`.
 #[test]
 fn development_dependencies_enable_no_further_features() {
     let packages = |edges: &str| {
