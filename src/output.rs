@@ -360,6 +360,8 @@ fn ensure_trusted_owner(stat: &Stat, description: &str, name: &OsStr) -> Result<
 mod tests {
     use std::fs;
     use std::os::unix::fs::{FileTypeExt, MetadataExt, PermissionsExt, lchown, symlink};
+    use std::sync::mpsc::channel;
+    use std::time::Duration;
 
     use tempfile::TempDir;
 
@@ -367,6 +369,9 @@ mod tests {
 
     /// A user id that is neither root nor the user running the tests.
     const OTHER_UID: u32 = 54_321;
+
+    /// Reaching this limit means that an operation on a pipe hangs.
+    const TIME_LIMIT: Duration = Duration::from_secs(60);
 
     fn temp_dir_and_path() -> (TempDir, PathBuf) {
         let directory = TempDir::new().expect("a folder");
@@ -391,12 +396,17 @@ mod tests {
         let (_directory, pipe) = temp_dir_and_path();
         make_fifo(&pipe);
         let read_path = pipe.clone();
-        let reader = std::thread::spawn(move || fs::read_to_string(read_path).expect("text"));
-        assert_eq!(write(&pipe), Ok(()));
-        assert_eq!(reader.join().expect("read"), "new");
+        // Opening a pipe blocks until its other end is opened.
+        let ((read_sender, read), (write_sender, written), write_path) = (channel(), channel(), pipe.clone());
+        std::thread::spawn(move || read_sender.send(fs::read_to_string(read_path).expect("text")));
+        std::thread::spawn(move || write_sender.send(write(&write_path)));
+        assert_eq!(written.recv_timeout(TIME_LIMIT), Ok(Ok(())));
+        assert_eq!(read.recv_timeout(TIME_LIMIT).as_deref(), Ok("new"));
         assert!(pipe.metadata().expect("stat the pipe").file_type().is_fifo());
         // A periodically rewritten file must not wait for a reader.
-        let problem = PeriodicFile::new(pipe.clone(), FileVisibility::All).write(b"new").expect("a problem");
+        let (sender, result) = channel();
+        std::thread::spawn(move || sender.send(PeriodicFile::new(pipe, FileVisibility::All).write(b"new")));
+        let problem = result.recv_timeout(TIME_LIMIT).expect("no wait").expect("a problem");
         assert!(problem.contains("the pipe has no reader"), "{problem}");
     }
 

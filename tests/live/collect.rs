@@ -14,6 +14,7 @@ use crate::support::cluster::tools::run;
 use crate::support::cluster::{TestCluster, TestNode};
 use crate::support::collected::CollectedArchive;
 use crate::support::prerequisites::require_programs;
+use crate::support::wait::{TIME_LIMIT, TimedChild as _, within};
 use crate::support::{RunOutput, Sandbox, read_sample, repo_root, run_command};
 
 const SSH_PORT: u16 = 2222;
@@ -24,7 +25,7 @@ struct Daemon(Child);
 impl Drop for Daemon {
     fn drop(&mut self) {
         let _ = self.0.kill();
-        let _ = self.0.wait();
+        let _ = self.0.timed_wait();
     }
 }
 
@@ -218,7 +219,8 @@ fn pods_are_collected_as_a_plugin_of_kubectl() {
     let mut server = Command::new("python3");
     server.arg(repo_root().join("tests/support/api_server.py")).arg(sandbox.path(""));
     let mut server = Daemon(server.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().expect("python3"));
-    let port = BufReader::new(server.0.stdout.take().expect("a pipe")).lines().next().expect("a port").expect("text");
+    let mut lines = BufReader::new(server.0.stdout.take().expect("a pipe")).lines();
+    let port = within(TIME_LIMIT, move || lines.next()).expect("the server starts").expect("a port").expect("text");
     let clusters = json!([{"name": "c", "cluster": {"server": format!("http://127.0.0.1:{port}")}}]);
     let contexts = json!([{"name": "shop", "context": {"cluster": "c"}}]);
     sandbox.write(

@@ -14,6 +14,7 @@ use regex::Regex;
 use crate::support::cluster::tools::{CHECK_PROGRAMS, PROVIDER_LIBRARY, run};
 use crate::support::cluster::{TestCluster, TestNode};
 use crate::support::prerequisites::require_programs;
+use crate::support::wait::TimedCommand as _;
 
 const PASSWORD: &str = "geheim4711";
 
@@ -67,7 +68,7 @@ fn fill_template(template: &str, node: &TestNode) -> String {
 fn find_problem(command: &str, node: &TestNode, usage_error: &Regex) -> Option<String> {
     let mut shell = Command::new("timeout");
     shell.args(["2", "bash", "-c", command]).env("MYSQL_HOME", &node.directory).env("LC_ALL", "C");
-    let output = shell.current_dir(&node.directory).stdin(Stdio::null()).output().expect("a shell");
+    let output = shell.current_dir(&node.directory).stdin(Stdio::null()).timed_output().expect("a shell");
     let (out, err) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
     if out.contains(PASSWORD) || err.contains(PASSWORD) {
         return Some(format!("{command}\n  prints the password"));

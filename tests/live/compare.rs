@@ -5,12 +5,12 @@ use std::fs;
 use std::io::Write;
 use std::process::{Child, Command, Stdio};
 use std::thread;
-use std::time::Duration;
 
 use serde_json::Value;
 
 use crate::support::cluster::tools::{WITHOUT_SUDO, run_checked};
 use crate::support::cluster::{ServerRelease, TestCluster, TestNode};
+use crate::support::wait::{TimedChild as _, wait_until};
 use crate::support::{RunOutput, Sandbox};
 
 /// A fault: the index of the node on which it is injected, the statements, and the rule and node of the diagnosis.
@@ -60,7 +60,7 @@ impl Writer {
 impl Drop for Writer {
     fn drop(&mut self) {
         let _ = self.0.kill();
-        let _ = self.0.wait();
+        let _ = self.0.timed_wait();
     }
 }
 
@@ -184,12 +184,12 @@ fn check_lagging_node(cluster: &TestCluster) {
     command.args(["--no-defaults", "-S", &cluster.nodes[1].options["socket"]]);
     let mut backup = command.args(["-e", "FLUSH TABLES WITH READ LOCK; DO SLEEP(10)"]).spawn().expect("a client");
     let sleeping = "SELECT ID FROM information_schema.PROCESSLIST WHERE STATE = 'User sleep'";
-    while cluster.nodes[1].sql(sleeping).is_empty() && backup.try_wait().expect("a status").is_none() {
-        thread::sleep(Duration::from_millis(50));
-    }
+    wait_until("the lock is held", || {
+        !cluster.nodes[1].sql(sleeping).is_empty() || backup.try_wait().expect("a status").is_some()
+    });
     cluster.nodes[0].sql("UPDATE shop.load SET n = 7 WHERE id = 1");
     assert_equal(cluster, &["--rows=shop.load"]);
-    assert!(backup.wait().expect("a status").success());
+    assert!(backup.timed_wait().expect("a status").success());
 }
 
 /// Changes rows on one node in the ways that common checksums miss, and checks that exactly those rows are found.

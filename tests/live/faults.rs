@@ -24,6 +24,7 @@ use crate::support::Sandbox;
 use crate::support::cluster::tools::{CHECK_PROGRAMS, PROVIDER_LIBRARY, chown_to_server, run_checked};
 use crate::support::cluster::{EXPIRED, GROUP_PORT, PortBlock, TestCluster, TestNode, VALID};
 use crate::support::prerequisites::require_programs;
+use crate::support::wait::TimedCommand as _;
 
 /// A cluster in which faults are injected, one after another, that keep one node from starting.
 struct FaultScenario<'a> {
@@ -129,7 +130,7 @@ impl<'a> FaultScenario<'a> {
                 program.arg(format!("--config={}={}", node.name, node.config_path().display()));
             }
         }
-        let output = program.output().expect("it runs");
+        let output = program.timed_output().expect("it runs");
         let stderr = String::from_utf8_lossy(&output.stderr);
         serde_json::from_slice(&output.stdout).unwrap_or_else(|error| panic!("{command}: {error}: {stderr}"))
     }
@@ -353,7 +354,7 @@ impl TmpfsMount {
     fn new(directory: &Path, size: &str) -> Self {
         fs::create_dir(directory).expect("a new directory");
         let options = format!("size={size},mode=0777");
-        let status = Command::new("mount").args(["-t", "tmpfs", "-o", &options, "disk"]).arg(directory).status();
+        let status = Command::new("mount").args(["-t", "tmpfs", "-o", &options, "disk"]).arg(directory).timed_status();
         assert!(status.expect("mount runs").success(), "root can mount");
         Self(directory.to_path_buf())
     }
@@ -362,6 +363,6 @@ impl TmpfsMount {
 impl Drop for TmpfsMount {
     fn drop(&mut self) {
         // Unmount lazily, because a server that is stopped later may still use the file system.
-        let _ = Command::new("umount").arg("--lazy").arg(&self.0).status();
+        let _ = Command::new("umount").arg("--lazy").arg(&self.0).timed_status();
     }
 }

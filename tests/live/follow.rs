@@ -6,6 +6,7 @@ mod recorder;
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
+use std::time::Instant;
 
 use recorder::TailRecorder;
 use serde_json::Value;
@@ -13,6 +14,7 @@ use serde_json::Value;
 use crate::support::Sandbox;
 use crate::support::cluster::{EXPIRED, GROUP_PORT, PortBlock, TestCluster, VALID};
 use crate::support::follower::{FollowProcess, events_of_type, parse_events};
+use crate::support::wait::TIME_LIMIT;
 
 /// A `follow` process that reads the logs of all nodes of a running cluster.
 struct ClusterFollower {
@@ -72,7 +74,9 @@ fn debian_log_rotation_loses_no_lines() {
     let rotated = AtomicBool::new(false);
     thread::scope(|scope| {
         scope.spawn(|| {
-            while !rotated.load(Ordering::Relaxed) {
+            // If a rotation fails, the scope still waits for this thread.
+            let started = Instant::now();
+            while !rotated.load(Ordering::Relaxed) && started.elapsed() < TIME_LIMIT {
                 // Each statement changes the node's state, which writes to the log.
                 node.sql("SET GLOBAL wsrep_desync = ON; SET GLOBAL wsrep_desync = OFF");
             }

@@ -6,6 +6,7 @@ use galera_rca_rules::tables::{StartupOutcome, config_check};
 
 use crate::support::option_files::{RECORDED_SERVERS, check_text, patched_text, recorded_cases};
 use crate::support::prerequisites::require_root;
+use crate::support::wait::{TIME_LIMIT, TimedCommand as _};
 use crate::support::{Sandbox, repo_root};
 
 /// Starts the server of `suite` with each option file. Returns a line with the result and the first error for each.
@@ -13,7 +14,7 @@ fn start_servers(suite: &str, texts: &[&str]) -> Vec<String> {
     let sandbox = Sandbox::new();
     let files = texts.iter().enumerate().map(|(number, text)| sandbox.write(&format!("{number}.cnf"), text));
     let script = repo_root().join("scripts/server_sandbox.py");
-    let output = Command::new(script).arg(suite).args(files).output().expect("the script runs");
+    let output = Command::new(script).arg(suite).args(files).output_within(3 * TIME_LIMIT).expect("the script runs");
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     let results: Vec<String> = String::from_utf8_lossy(&output.stdout).lines().map(str::to_owned).collect();
     assert_eq!(results.len(), texts.len());

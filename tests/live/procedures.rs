@@ -12,6 +12,7 @@ use tempfile::TempDir;
 
 use crate::support::cluster::tools::WITHOUT_SUDO;
 use crate::support::cluster::{TestCluster, TestNode, VALID};
+use crate::support::wait::TimedCommand as _;
 
 const RELOAD_TLS_SQL: &str = "FLUSH SSL";
 
@@ -83,7 +84,7 @@ fn run_bootstrap(cluster: &TestCluster, directory: &Path, extra_args: &[String])
         .flat_map(|node| ["--node".to_owned(), format!("{}={}", node.name, node.log_path().display())]);
     let mut command = Command::new(env!("CARGO_BIN_EXE_galera-rca"));
     command.args(["bootstrap", "--format", "json"]).args(logs).args(extra_args).current_dir(directory);
-    let output = command.output().expect("it starts");
+    let output = command.timed_output().expect("it starts");
     serde_json::from_slice(&output.stdout).unwrap_or_else(|error| panic!("{error}: {output:?}"))
 }
 
@@ -100,7 +101,7 @@ fn run_printed_commands(node: &TestNode, directory: &Path, commands: &[&str]) {
         .args(["-ec", &format!("{WITHOUT_SUDO}\n{script}")])
         .env("HOME", home)
         .current_dir(directory)
-        .output();
+        .timed_output();
     let output = output.expect("it starts");
     assert!(output.status.success(), "{commands:?}: {output:?}");
 }

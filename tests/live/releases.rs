@@ -8,6 +8,7 @@ use serde_json::Value;
 use crate::support::Sandbox;
 use crate::support::cluster::tools::run_checked;
 use crate::support::cluster::{EXPIRED, ServerRelease, TestCluster, TestNode, VALID};
+use crate::support::wait::TimedCommand as _;
 
 /// Runs the program on the logs of all nodes and returns its diagnoses. For `check`, the option files are passed too.
 fn run_diagnoses(cluster: &TestCluster, arguments: &[&str]) -> Vec<Value> {
@@ -21,7 +22,7 @@ fn run_diagnoses(cluster: &TestCluster, arguments: &[&str]) -> Vec<Value> {
             program.arg(format!("--node={}={}", node.name, node.config_path().display()));
         }
     }
-    let output = program.output().expect("it runs");
+    let output = program.timed_output().expect("it runs");
     let document: Value = serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{output:?}"));
     document["diagnoses"].as_array().expect("a list").clone()
 }

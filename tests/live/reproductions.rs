@@ -15,6 +15,7 @@ use serde::Deserialize;
 
 use crate::support::cluster::tools::{command_as_server, run_checked};
 use crate::support::cluster::{ServerRelease, TestCluster, TestNode};
+use crate::support::wait::{TimedChild as _, TimedCommand as _};
 use crate::support::{Sandbox, repo_root};
 
 /// Recipes mostly wait for servers, so more of them run at once than there are cores.
@@ -129,7 +130,7 @@ impl Lab {
         command.current_dir(&node.directory).stdin(Stdio::null());
         let mut child = command.stdout(output.try_clone().expect("a file")).stderr(output).spawn().expect("a shell");
         self.sessions.push(child.id());
-        child.wait().expect("a process");
+        child.timed_wait().expect("a process");
     }
 
     fn has_logged(&self, text: &str) -> bool {
@@ -140,7 +141,7 @@ impl Lab {
 impl Drop for Lab {
     fn drop(&mut self) {
         for session in &self.sessions {
-            let _ = Command::new("pkill").args(["-KILL", "-s", &session.to_string()]).status();
+            let _ = Command::new("pkill").args(["-KILL", "-s", &session.to_string()]).timed_status();
         }
     }
 }

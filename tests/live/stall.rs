@@ -14,6 +14,7 @@ use crate::support::Sandbox;
 use crate::support::cluster::tools::run;
 use crate::support::cluster::{ServerRelease, TestCluster, TestNode};
 use crate::support::follower::{FOLLOW_TIMEOUT, FollowProcess};
+use crate::support::wait::TimedChild as _;
 
 /// The longest acceptable time from injecting a fault to its diagnosis, for the table lock and RSU scenarios.
 const MAX_DIAGNOSIS_TIME: Duration = Duration::from_secs(15);
@@ -55,7 +56,7 @@ impl SqlClient {
 impl Drop for SqlClient {
     fn drop(&mut self) {
         let _ = self.0.kill();
-        let _ = self.0.wait();
+        let _ = self.0.timed_wait();
     }
 }
 

@@ -11,6 +11,7 @@ use tempfile::TempDir;
 
 use crate::support::prerequisites::{require_programs, require_root};
 use crate::support::repo_root;
+use crate::support::wait::{TimedChild as _, TimedCommand as _};
 
 /// Boots the root `$1` with a writable layer in `$2`, in a private mount namespace that ends with the host. Without a
 /// systemd outside, nothing else gives the host a control group of its own.
@@ -84,7 +85,8 @@ impl Host {
 
     /// Returns the process ID of the host's systemd.
     fn init(&self) -> Option<String> {
-        let found = Command::new("pgrep").args(["-x", "systemd", "-P", &self.nspawn.id().to_string()]).output().ok()?;
+        let found =
+            Command::new("pgrep").args(["-x", "systemd", "-P", &self.nspawn.id().to_string()]).timed_output().ok()?;
         found.status.success().then(|| String::from_utf8_lossy(&found.stdout).trim().to_owned())
     }
 
@@ -95,7 +97,7 @@ impl Host {
             .args(["env", "-i", "PATH=/usr/local/bin:/usr/sbin:/usr/bin", "HOME=/root", "sh", "-c"])
             .arg(format!("exec 2>&1; cd; {script}"))
             .stdin(Stdio::null())
-            .output()
+            .timed_output()
             .expect("nsenter starts");
         String::from_utf8_lossy(&output.stdout).trim().to_owned()
     }
@@ -109,12 +111,12 @@ impl Host {
 impl Drop for Host {
     fn drop(&mut self) {
         match self.init() {
-            Some(init) => drop(Command::new("kill").args(["-KILL", &init]).status()),
+            Some(init) => drop(Command::new("kill").args(["-KILL", &init]).timed_status()),
             None => drop(self.nspawn.kill()),
         }
-        let _ = self.nspawn.wait();
+        let _ = self.nspawn.timed_wait();
         for group in fs::read_to_string(self.directory.path().join("groups")).unwrap_or_default().lines() {
-            let _ = Command::new("find").args([group, "-depth", "-type", "d", "-delete"]).status();
+            let _ = Command::new("find").args([group, "-depth", "-type", "d", "-delete"]).timed_status();
         }
     }
 }

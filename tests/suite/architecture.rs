@@ -12,6 +12,7 @@ use std::process::Command;
 use regex::Regex;
 
 use crate::support::repo_root;
+use crate::support::wait::TimedCommand as _;
 
 /// The library crates, from the lowest layer to the highest. Each may depend only on those before it.
 const CRATE_ORDER: &[&str] = &[
@@ -166,7 +167,7 @@ fn each_crate_depends_only_on_lower_layers() {
 fn editing_a_rule_does_not_recompile_the_analysis() {
     let mut tree = Command::new(env!("CARGO"));
     tree.args(["tree", "--frozen", "--workspace", "--prefix=none", "--edges=normal,build"]);
-    let output = tree.arg("--invert=galera-rca-builtin").current_dir(repo_root()).output().expect("cargo runs");
+    let output = tree.arg("--invert=galera-rca-builtin").current_dir(repo_root()).timed_output().expect("cargo runs");
     let dependents = String::from_utf8_lossy(&output.stdout);
     assert!(dependents.contains("galera-rca-session "), "{}", String::from_utf8_lossy(&output.stderr));
     for name in ["scan", "model", "plan", "diagnosis"] {
@@ -189,7 +190,7 @@ fn development_dependencies_enable_no_further_features() {
     let packages = |edges: &str| {
         let mut tree = Command::new(env!("CARGO"));
         tree.args(["tree", "--frozen", "--prefix=none", "--format={p} {f}", "--edges", edges]);
-        let output = tree.current_dir(repo_root()).output().expect("cargo runs");
+        let output = tree.current_dir(repo_root()).timed_output().expect("cargo runs");
         assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
         let text = String::from_utf8_lossy(&output.stdout).into_owned();
         BTreeSet::from_iter(text.lines().map(|line| line.trim_end_matches(" (*)").to_owned()))
@@ -360,7 +361,7 @@ fn every_dependency_of_a_library_is_used() {
         let manifest: toml::Table = manifest.parse().expect("TOML");
         for dependency in manifest["dependencies"].as_table().expect("a table").keys() {
             let path = format!("{}::", dependency.replace('-', "_"));
-            let search = Command::new("grep").args(["-rqF", "--include=*.rs", &path]).arg(&directory).status();
+            let search = Command::new("grep").args(["-rqF", "--include=*.rs", &path]).arg(&directory).timed_status();
             assert!(
                 IMPLICIT.contains(&dependency.as_str()) || search.expect("grep").success(),
                 "{name} does not use {dependency}"

@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 
 use crate::support::pki::valid_tls_files;
 use crate::support::prerequisites::require_programs;
+use crate::support::wait::TimedCommand as _;
 use crate::support::{Sandbox, assert_terminal_safe, read_sample};
 
 /// The contents of an archive, as pairs of path and text.
@@ -204,7 +205,7 @@ fn zip_archive_from_another_implementation_is_read() {
     write_files(&sandbox, "logs", &layouts(KILLED_SAMPLE).remove(2).1);
     let mut python = Command::new("python3");
     python.args(["-m", "zipfile", "-c", "all.zip", "logs"]).current_dir(sandbox.path(""));
-    assert!(python.status().expect("python3 runs").success());
+    assert!(python.timed_status().expect("python3 runs").success());
     assert_eq!(summarize(&read_cleanly(&sandbox, "all.zip")), plain_logs_summary(KILLED_SAMPLE));
 }
 
@@ -360,7 +361,8 @@ fn archive_yields_cause_bootstrap_and_config_checks_without_leaking_secrets() {
     assert_eq!(sandbox.run(&["report", "all.tar", "--bundle", "out.tar.zst"]).code, 0);
     assert_eq!(sandbox.run(&["redact", "all.tar", "--output", "clean"]).code, 0);
     let bundle = zstd::decode_all(&std::fs::read(sandbox.path("out.tar.zst")).expect("a bundle")[..]).expect("whole");
-    let clean = Command::new("grep").args(["-r", ""]).current_dir(sandbox.path("clean")).output().expect("grep").stdout;
+    let clean =
+        Command::new("grep").args(["-r", ""]).current_dir(sandbox.path("clean")).timed_output().expect("grep").stdout;
     for text in [bundle, clean].map(|bytes| String::from_utf8_lossy(&bytes).into_owned()) {
         assert!(text.contains("binlog_format=STATEMENT") && text.contains("Starting MariaDB"));
         for secret in ["hunter2", "zaphod", "node3", "BEGIN PRIVATE KEY"] {

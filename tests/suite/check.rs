@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::Output;
 
 use assert_cmd::Command;
+use assert_cmd::assert::OutputAssertExt as _;
 use galera_rca_document::{Diagnosis, Document, EvidenceRole, Verdict};
 use galera_rca_node::configuration::load;
 use galera_rca_readiness::NodeConfig;
@@ -16,6 +17,7 @@ use tempfile::TempDir;
 
 use crate::support::option_files::{apply_diff, in_memory_files};
 use crate::support::prerequisites::require_programs;
+use crate::support::wait::TimedCommand as _;
 
 /// The option file of one node of a healthy cluster.
 const HEALTHY_CONFIG: &str = include_str!("../check/node3.cnf");
@@ -25,7 +27,7 @@ fn check(arguments: &[&str]) -> Output {
         .arg("check")
         .args(arguments)
         .env("NO_COLOR", "1")
-        .output()
+        .timed_output()
         .expect("the program starts")
 }
 
@@ -210,7 +212,13 @@ fn patch_program_accepts_the_diff() {
         let directory = TempDir::new().expect("a folder");
         let path = write_file(&directory, "a copy/my.cnf", &text);
         let diff = String::from_utf8(check(&["--diff", &path]).stdout).expect("UTF-8");
-        Command::new("patch").args(["-d/", "-p0"]).write_stdin(diff.as_str()).assert().success();
+        Command::new("patch")
+            .args(["-d/", "-p0"])
+            .write_stdin(diff.as_str())
+            .timed_output()
+            .expect("it runs")
+            .assert()
+            .success();
         let patched = fs::read_to_string(&path).expect("the patched file");
         assert_eq!(patched.trim_end(), apply_diff(&text, &diff).trim_end(), "{diff}");
     }
@@ -425,7 +433,7 @@ fn exit_status_and_formats_match_analyze() {
     assert_eq!(check(&[&bad, "--format", "markdown"]).status.code(), Some(1));
     assert_eq!(check(&[&fixture_path("node3.cnf"), "--format", "ndjson"]).status.code(), Some(0));
     assert_eq!(check(&["/nowhere/my.cnf"]).status.code(), Some(2));
-    let shown = Command::new(env!("CARGO_BIN_EXE_galera-rca")).args(["rules", "show", "ports-clash"]).output();
+    let shown = Command::new(env!("CARGO_BIN_EXE_galera-rca")).args(["rules", "show", "ports-clash"]).timed_output();
     assert!(shown.expect("it starts").status.success());
 }
 
@@ -461,7 +469,7 @@ fn an_archive_or_directory_of_option_files_is_checked() {
         let path = folder.path().join(input).display().to_string();
         assert_eq!(serious_rules(&check_document(&[&path])), ["provider-option-unknown"], "{input}");
         // Option files do not show that a cluster is healthy.
-        Command::new(env!("CARGO_BIN_EXE_galera-rca")).arg(&path).assert().code(2);
+        Command::new(env!("CARGO_BIN_EXE_galera-rca")).arg(&path).timed_output().expect("it runs").assert().code(2);
     }
 }
 
@@ -577,7 +585,7 @@ fn option_files_are_read_as_the_server_does() {
         let option = format!("--defaults-file={}", path.display());
         std::process::Command::new("my_print_defaults")
             .args([&option, "mysqld"])
-            .output()
+            .timed_output()
             .expect("my_print_defaults runs")
     };
     let assert_same_options = |text: Vec<u8>| {

@@ -8,6 +8,8 @@ use std::path::PathBuf;
 use assert_cmd::Command;
 use serde_json::Value;
 
+use crate::support::wait::TimedCommand as _;
+
 fn fixture_path(name: &str) -> PathBuf {
     crate::support::repo_root().join("tests/status").join(name)
 }
@@ -18,7 +20,7 @@ fn check(arguments: &[&str], files: &[&str]) -> (Value, i32) {
         .args(["check", "--format", "json"])
         .args(arguments)
         .args(files.iter().map(|name| fixture_path(name)))
-        .output()
+        .timed_output()
         .expect("it runs");
     (serde_json::from_slice(&output.stdout).expect("a document"), output.status.code().expect("an exit code"))
 }
@@ -102,7 +104,7 @@ fn impossible_ist_is_reported_before_node_starts() {
             .expect("it is built")
             .args(["check", "--format", "json"])
             .args([directory.path().join("db2.txt"), saved])
-            .output()
+            .timed_output()
             .expect("it runs");
         let document: Value = serde_json::from_slice(&output.stdout).expect("a document");
         let db3_rules: Vec<String> =
@@ -118,7 +120,7 @@ fn status_is_read_from_stdin() {
         .expect("it is built")
         .args(["check", "--format", "json", "--node", "db1=-"])
         .write_stdin(text)
-        .output()
+        .timed_output()
         .expect("it runs");
     let document: Value = serde_json::from_slice(&output.stdout).expect("a document");
     assert_eq!(rules_and_nodes(&document), [("status-non-primary".to_owned(), "db1".to_owned())]);
@@ -135,7 +137,7 @@ fn status_symptom_is_folded_under_cause_from_log() {
         .current_dir(crate::support::repo_root())
         .args(["check", "--format", "json", "samples/opt-unknown-key"])
         .arg(status)
-        .output()
+        .timed_output()
         .expect("it runs");
     let document: Value = serde_json::from_slice(&output.stdout).expect("a document");
     assert_eq!(rules_and_nodes(&document), [("provider-option-unknown".to_owned(), "node3".to_owned())]);
@@ -147,7 +149,8 @@ fn status_symptom_is_folded_under_cause_from_log() {
 fn unreadable_input_is_not_healthy() {
     let sandbox = crate::support::Sandbox::new();
     for (name, bytes) in [("empty.cnf", &b""[..]), ("binary.cnf", &[0, 159, 146, 150, 0, 1, 2, 3][..])] {
-        let output = sandbox.command().args(["check", "--format", "json"]).arg(sandbox.write(name, bytes)).output();
+        let output =
+            sandbox.command().args(["check", "--format", "json"]).arg(sandbox.write(name, bytes)).timed_output();
         let output = output.expect("it runs");
         let document: Value = serde_json::from_slice(&output.stdout).expect("a document");
         assert_eq!((document["verdict"].as_str(), output.status.code()), (Some("unknown"), Some(2)), "{name}");

@@ -6,6 +6,7 @@ use std::process::Stdio;
 
 use serde_json::Value;
 
+use crate::support::wait::{TimedChild as _, TimedCommand as _};
 use crate::support::{RunOutput, Sandbox, assert_terminal_safe, lines_outside_code_blocks, read_sample, run_command};
 
 /// A sample incident whose first diagnosis is an error.
@@ -218,7 +219,7 @@ fn run_as_nobody(sandbox: &Sandbox, input: &str) -> RunOutput {
     fs::set_permissions(directory, fs::Permissions::from_mode(0o755)).expect("own folder");
     let mut command = std::process::Command::new(&copy);
     let output =
-        command.arg(input).current_dir(directory).env_clear().uid(NOBODY).gid(NOBODY).output().expect("it runs");
+        command.arg(input).current_dir(directory).env_clear().uid(NOBODY).gid(NOBODY).timed_output().expect("it runs");
     let err = String::from_utf8_lossy(&output.stderr).into_owned();
     RunOutput { code: output.status.code().unwrap_or(-1), stdout: output.stdout, stderr: err }
 }
@@ -422,7 +423,7 @@ fn write_error_on_full_disk_is_reported() {
             .current_dir(crate::support::repo_root())
             .stdin(Stdio::null())
             .stdout(full)
-            .output()
+            .timed_output()
             .expect("the binary runs");
         assert_eq!(output.status.code(), Some(2));
         assert!(String::from_utf8_lossy(&output.stderr).contains("No space left on device"));
@@ -600,7 +601,7 @@ fn closed_pipe_is_not_an_error() {
             .spawn()
             .expect("the binary runs");
         drop(child.stdout.take());
-        let output = child.wait_with_output().expect("it ends");
+        let output = child.timed_wait_with_output().expect("it ends");
         assert_eq!(String::from_utf8_lossy(&output.stderr), "", "{arguments:?}");
         assert!(matches!(output.status.code(), Some(0 | 1)), "{arguments:?}: {}", output.status);
     }

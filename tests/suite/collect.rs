@@ -12,6 +12,7 @@ use std::time::{Duration, SystemTime};
 use serde_json::json;
 
 use crate::support::collected::CollectedArchive;
+use crate::support::wait::TimedCommand as _;
 use crate::support::{RunOutput, Sandbox, assert_terminal_safe, read_sample, run_command};
 
 const GRASTATE: &str = "# GALERA saved state\nuuid: ab4561a0-e7d9-11f1-b1f2-4f1a549f113b\nseqno: -1\n";
@@ -187,7 +188,7 @@ fn a_local_temporary_file_error_is_not_blamed_on_the_node() {
         .env("PATH", format!("{}:/usr/bin:/bin", sandbox.path("bin").display()))
         .env("GALERA_RCA_CONFIG", "")
         .current_dir(sandbox.path(""))
-        .output()
+        .timed_output()
         .expect("the shell starts");
     let messages = String::from_utf8_lossy(&output.stderr);
     let failure = messages.lines().find(|line| line.contains("File too large")).expect("a failed write");

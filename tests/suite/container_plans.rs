@@ -12,6 +12,7 @@ use galera_rca_rules::tables::platform::Manager;
 
 use crate::support::incidents::incident;
 use crate::support::tmux::collapse_whitespace;
+use crate::support::wait::TimedCommand as _;
 use crate::support::{Sandbox, repo_root};
 
 fn runbook(case: &str, options: &[&str]) -> Plan {
@@ -45,7 +46,7 @@ fn commands_are_valid_and_belong_to_one_platform() {
             let commands: Vec<&str> = steps.iter().flat_map(|step| &step.run).map(String::as_str).collect();
             let lacks_namespace = |command: &&&str| command.contains("kubectl") && !command.contains(" -n ");
             assert_eq!(commands.iter().find(lacks_namespace), None, "{case}");
-            let check = Command::new("sh").args(["-nc", &commands.join("\n")]).status();
+            let check = Command::new("sh").args(["-nc", &commands.join("\n")]).timed_status();
             assert!(check.expect("sh starts").success(), "{case}: {text}");
         }
     }
@@ -264,7 +265,7 @@ fn server_of_an_unknown_supervisor_gets_no_start_command() {
     let sandbox = Sandbox::new();
     let archive = repo_root().join(incident("banned-node"));
     std::fs::create_dir(sandbox.path("cluster")).expect("a new directory");
-    let unpacked = Command::new("tar").arg("-xf").arg(archive).current_dir(sandbox.path("cluster")).status();
+    let unpacked = Command::new("tar").arg("-xf").arg(archive).current_dir(sandbox.path("cluster")).timed_status();
     assert!(unpacked.expect("tar starts").success());
     let running = r#"{"process": {"parents": ["runsv", "runsvdir"], "control_group": "runit.service"}}"#;
     for (node, supervision) in [("db1", running), ("db2", running), ("db3", "{}")] {
@@ -305,7 +306,7 @@ fn data_is_deleted_and_called_saved_only_after_a_real_backup() {
     let run = |command: &str| {
         let command = command.replace("<datadir>", "volume").replace("/var/lib/mysql", "volume");
         let script = format!("{docker}\n{command}");
-        let output = Command::new("sh").args(["-c", &script]).current_dir(sandbox.path("")).output().expect("sh");
+        let output = Command::new("sh").args(["-c", &script]).current_dir(sandbox.path("")).timed_output().expect("sh");
         String::from_utf8_lossy(&output.stdout).into_owned()
     };
     sandbox.write("volume/mysql/db.MAD", "old rows");

@@ -11,6 +11,7 @@ use proptest::test_runner::RngSeed;
 use serde_json::Value;
 
 use crate::support::incidents::{incident, plain_logs, read_incident};
+use crate::support::wait::TimedCommand as _;
 use crate::support::{RunOutput, Sandbox, repo_root};
 
 /// The lines of each log by its file name, each with its original line number.
@@ -331,7 +332,8 @@ fn positions_are_checked_before_a_bootstrap() {
         let seqno: i64 = pattern.trim_start_matches("seqno: +").parse().expect("a seqno");
         for (saved, is_unchanged) in [(seqno, true), (seqno * 10, false), (-1, false)] {
             let file = sandbox.write("grastate.dat", format!("version: 2.1\nseqno:   {saved}\nsafe_to_bootstrap: 0\n"));
-            let grep = std::process::Command::new("grep").args(["-qxE", pattern]).arg(file).status().expect("grep");
+            let grep =
+                std::process::Command::new("grep").args(["-qxE", pattern]).arg(file).timed_status().expect("grep");
             assert_eq!(grep.success(), is_unchanged, "{command} with {saved}");
         }
     }

@@ -14,6 +14,8 @@ use galera_rca_scan::naive;
 use galera_rca_scan::scanner::Scanner;
 use wait4::Wait4 as _;
 
+use crate::support::wait::{TIME_LIMIT, TimedCommand as _, within};
+
 /// The most lines that the literal prefilter may pass on for each line that a regex really matches, over the healthy
 /// samples.
 const MAX_CANDIDATES_PER_HIT: f64 = 2.0;
@@ -198,7 +200,7 @@ fn run_isolated(test: &str, body: impl FnOnce()) {
     let test = &format!("{module}::{test}");
     let test_binary = std::env::current_exe().expect("this binary");
     let output =
-        Command::new(test_binary).args(["--exact", test]).env(ISOLATED_ENV_VAR, "1").output().expect("it runs");
+        Command::new(test_binary).args(["--exact", test]).env(ISOLATED_ENV_VAR, "1").timed_output().expect("it runs");
     let stdout = String::from_utf8_lossy(&output.stdout);
     assert!(output.status.success(), "{stdout}");
     assert!(stdout.contains("1 passed"), "no test of this name: {test}");
@@ -211,26 +213,25 @@ fn run_isolated(test: &str, body: impl FnOnce()) {
 fn copy_binary(sandbox: &crate::support::Sandbox) -> PathBuf {
     let (from, to) = (env!("CARGO_BIN_EXE_galera-rca"), sandbox.path("galera-rca"));
     let script = r#"dd if="$0" of="$1" bs=4096 && chmod +x "$1""#;
-    assert!(Command::new("sh").args(["-c", script, from]).arg(&to).output().expect("it runs").status.success());
+    assert!(Command::new("sh").args(["-c", script, from]).arg(&to).timed_output().expect("it runs").status.success());
     to
 }
 
 /// Streams `blocks` into the binary's stdin and returns its peak resident memory in bytes.
-fn measure_peak_memory(blocks: impl Iterator<Item = Vec<u8>>, threads: &str) -> u64 {
+fn measure_peak_memory(blocks: impl Iterator<Item = Vec<u8>> + Send + 'static, threads: &str) -> u64 {
     let sandbox = crate::support::Sandbox::new();
-    let mut child = Command::new(copy_binary(&sandbox))
-        .args(["--format", "json", "--threads", threads, "-"])
-        .stdin(Stdio::piped())
-        .stdout(Stdio::null())
-        .stderr(Stdio::null())
-        .spawn()
-        .expect("the binary runs");
-    let mut input = child.stdin.take().expect("a pipe");
-    for block in blocks {
-        input.write_all(&block).expect("the binary reads");
-    }
-    drop(input);
-    let usage = child.wait4().expect("an end");
+    let mut command = Command::new(copy_binary(&sandbox));
+    command.args(["--format", "json", "--threads", threads, "-"]).stdin(Stdio::piped());
+    let run = move || {
+        let mut child = command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().expect("the binary runs");
+        let mut input = child.stdin.take().expect("a pipe");
+        for block in blocks {
+            input.write_all(&block).expect("the binary reads");
+        }
+        drop(input);
+        child.wait4().expect("its resource usage")
+    };
+    let usage = within(TIME_LIMIT, run).expect("an end");
     assert_eq!(usage.status.code(), Some(1), "it ran to its end and found something");
     usage.rusage.maxrss
 }
@@ -243,7 +244,7 @@ fn memory_does_not_grow_with_the_input() {
         let samples: Vec<Vec<u8>> = paths.iter().map(|path| std::fs::read(path).expect("a sample")).collect();
         let stream = |bytes: usize| {
             let rounds = bytes.div_ceil(samples.iter().map(Vec::len).sum());
-            samples.iter().cycle().take(samples.len() * rounds).cloned()
+            samples.clone().into_iter().cycle().take(samples.len() * rounds)
         };
         for threads in ["1", "2"] {
             let single_line = measure_peak_memory(std::iter::once(ERROR_LINE.to_vec()), threads);

@@ -12,6 +12,7 @@ use galera_rca_session::Session;
 use proptest::prelude::*;
 use serde_json::{Value, json};
 
+use crate::support::wait::{TIME_LIMIT, within};
 use crate::support::{RunOutput, Sandbox, read_sample};
 
 const NODES: [&str; 3] = ["node1", "node2", "node3"];
@@ -484,12 +485,16 @@ fn memory_does_not_grow_with_one_document() {
         drop(file);
         let mut command = std::process::Command::new(env!("CARGO_BIN_EXE_galera-rca"));
         command.arg(sandbox.path("all.json")).args(["--format", "json"]).stdout(std::process::Stdio::piped());
-        #[allow(clippy::zombie_processes, reason = "wait4 waits for it")]
-        let mut child = command.spawn().expect("it runs");
-        let document: Value =
-            serde_json::from_reader(std::io::BufReader::new(child.stdout.take().expect("a pipe"))).expect("JSON");
+        let run = move || {
+            #[allow(clippy::zombie_processes, reason = "wait4 waits for it")]
+            let mut child = command.spawn().expect("it runs");
+            let document: Value =
+                serde_json::from_reader(std::io::BufReader::new(child.stdout.take().expect("a pipe"))).expect("JSON");
+            (document, child.wait4().expect("its resource usage").rusage.maxrss)
+        };
+        let (document, peak_bytes) = within(TIME_LIMIT, run).expect("it ends");
         assert_eq!(summarize_document(&document), summarize_document(&analyze_plain_logs(KILLED_SAMPLE)));
-        child.wait4().expect("it ends").rusage.maxrss
+        peak_bytes
     };
     let (small, large) = (peak(3_000), peak(10_000));
     assert!(large < small + (12 << 20), "{small} bytes for 18 MB, {large} for 60 MB");

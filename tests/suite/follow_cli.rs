@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use crate::support::follower::{FollowProcess, events_of_type, parse_events};
 use crate::support::prerequisites::require_programs;
+use crate::support::wait::{TIME_LIMIT, TimedCommand as _, wait_until, within};
 use crate::support::{RunOutput, Sandbox, assert_terminal_safe, read_sample, run_command};
 
 const KILLED_SAMPLE: &str = "kill9-one-restart";
@@ -244,9 +245,7 @@ fn sighup_exits_with_state_saved() {
     let state = sandbox.path("state.json");
     let follower = FollowProcess::start(&sandbox, &["--state", "state.json", "bad.log"]);
     follower.wait_for("CAUSE");
-    while !state.exists() {
-        std::thread::sleep(Duration::from_millis(10));
-    }
+    wait_until("the state is saved", || state.exists());
     fs::remove_file(&state).expect("removed");
     let (output, text) = follower.stop_with_signal("HUP");
     assert_eq!(output.status.code(), Some(1), "{text}");
@@ -257,12 +256,12 @@ fn sighup_exits_with_state_saved() {
 fn timeout_applies_to_fifo_without_writer() {
     let sandbox = Sandbox::new();
     let pipe = sandbox.path("pipe");
-    assert!(Command::new("mkfifo").arg(&pipe).status().expect("mkfifo").success());
+    assert!(Command::new("mkfifo").arg(&pipe).timed_status().expect("mkfifo").success());
     let without_writer = sandbox.run(&["follow", "--timeout", "1", "pipe"]);
     assert_eq!(without_writer.code, 0, "{}", without_writer.stderr);
     let writer = std::thread::spawn(move || fs::write(pipe, read_sample("opt-unknown-key/node3.log")));
     let read = sandbox.run(&["follow", "--format", "ndjson", "pipe"]);
-    writer.join().expect("a writer").expect("written");
+    within(TIME_LIMIT, || writer.join()).expect("the pipe is read").expect("a writer").expect("written");
     assert_eq!(read.code, 1, "{}", read.stderr);
     assert_eq!(events_of_type(&parse_events(&read.text()), "opened").len(), 1, "{}", read.text());
 }
@@ -285,7 +284,8 @@ fn systemd_unit_is_valid_and_sandboxed() {
     let unit = sandbox.write("galera-rca-follow.service", unit).display().to_string();
     // The threshold is on systemd's exposure scale, where 100 is the worst.
     for check in [&["verify", "--man=no"][..], &["security", "--offline=true", "--no-pager", "--threshold=10"]] {
-        let output = Command::new("systemd-analyze").args(check).arg(&unit).output().expect("systemd-analyze runs");
+        let output =
+            Command::new("systemd-analyze").args(check).arg(&unit).timed_output().expect("systemd-analyze runs");
         let bytes = [output.stdout, output.stderr].concat();
         let report = String::from_utf8_lossy(&bytes);
         assert!(output.status.success(), "{report}");
@@ -335,7 +335,7 @@ fn metrics_are_written_even_if_stdout_is_on_a_full_disk() {
     sandbox.write("bad.log", read_sample("opt-unknown-key/node3.log"));
     let full =
         format!("{} follow --timeout 1 --metrics full.prom bad.log > /dev/full", env!("CARGO_BIN_EXE_galera-rca"));
-    let shell = Command::new("sh").args(["-c", &full]).current_dir(sandbox.path("")).status().expect("a shell");
+    let shell = Command::new("sh").args(["-c", &full]).current_dir(sandbox.path("")).timed_status().expect("a shell");
     assert_eq!(shell.code(), Some(1));
     assert!(sandbox.path("full.prom").exists());
 }

@@ -13,6 +13,7 @@ use galera_rca_host::probe::handshake::{
 use galera_rca_node::certificate::{read_certificates, read_key};
 
 use crate::support::pki::{CertificateSpec, ECDSA_521, TestPki};
+use crate::support::wait::{TimedChild as _, wait_until};
 
 /// An `openssl s_server` process on a port that was free a moment ago. It is killed when this value is dropped.
 struct OpensslServer {
@@ -43,9 +44,7 @@ impl OpensslServer {
             .stdout(Stdio::null())
             .stderr(Stdio::null());
         let process = openssl.spawn().expect("openssl is installed");
-        while !is_listening(address.port()) {
-            thread::sleep(Duration::from_millis(10));
-        }
+        wait_until("openssl listens", || is_listening(address.port()));
         Self { process, address }
     }
 }
@@ -60,7 +59,7 @@ fn is_listening(port: u16) -> bool {
 impl Drop for OpensslServer {
     fn drop(&mut self) {
         let _ = self.process.kill();
-        let _ = self.process.wait();
+        let _ = self.process.timed_wait();
     }
 }
 

@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
+use crate::support::wait::TimedChild as _;
 use crate::support::{RunOutput, Sandbox, read_sample, repo_root};
 
 const START: &str = "[Note] Starting MariaDB 10.11.19-MariaDB source revision 5843d847 as process 1";
@@ -87,7 +88,7 @@ fn server_process_with_the_log_open_proves_liveness() {
     let mut server = server.stderr(fs::File::options().append(true).open(log).expect("the log")).spawn().expect("sh");
     let analyze = |name| sandbox.run(&[name, "--format=json"]).json();
     let (original, copy) = (analyze("db1.log"), analyze("copy.log"));
-    server.wait().expect("the shell exits when its stdin is closed");
+    server.timed_wait().expect("the shell exits when its stdin is closed");
     assert_eq!(
         json!([original["verdict"], original["now"][0]["alive"], copy["verdict"]]),
         json!(["healthy", "process", "unknown"])
@@ -419,7 +420,7 @@ fn a_running_process_does_not_prove_the_last_state_in_a_journal() {
     let start = START.replace("process 1", &format!("process {}", server.id()));
     sandbox.write("db1.log", in_journal("11-24 08:00:00", &[&start, SYNCED]).replace("db1", host.trim()));
     let document = sandbox.run(&["db1.log", "--format=json"]).json();
-    server.wait().expect("it ends with its input");
+    server.timed_wait().expect("it ends with its input");
     let node = &document["now"][0];
     assert_eq!(json!([document["verdict"], node["state"], node["alive"]]), json!(["unknown", "unknown", "process"]));
     assert!(node["run"].as_str().is_some_and(|command| command.contains("wsrep_local_state_comment")));

@@ -18,6 +18,7 @@ use ratatui_core::layout::Rect;
 use regex::Regex;
 
 use crate::support::tmux::Tmux;
+use crate::support::wait::TimedCommand as _;
 use crate::support::{Sandbox, assert_terminal_safe, read_sample, repo_root};
 
 /// The message on line 327 of the sample's `node1.log` that proves the root cause, as the viewer shows it.
@@ -189,7 +190,7 @@ fn terminal_is_restored_after_any_exit() {
     let signal = |name: &str| {
         let mut kill = Command::new("sh");
         kill.current_dir(tmux.sandbox.path("")).args(["-c", &format!("kill -{name} $(cat pid)")]);
-        assert!(kill.status().expect("sh runs").success());
+        assert!(kill.timed_status().expect("sh runs").success());
     };
     let assert_restored = |cause: &str, prompt: &str| {
         tmux.wait_for(prompt);
@@ -355,7 +356,7 @@ fn terminal_is_restored_after_uncaught_signals() {
         // Rust's stack overflow handler swallows the first SIGSEGV that comes from `kill`, so the signal is sent
         // repeatedly.
         let kill = format!("while kill -{name} $(cat pid); do sleep 0.1; done");
-        Command::new("sh").current_dir(tmux.sandbox.path("")).args(["-c", &kill]).output().expect("sh runs");
+        Command::new("sh").current_dir(tmux.sandbox.path("")).args(["-c", &kill]).timed_output().expect("sh runs");
         tmux.wait_until(name, || (tmux.modes() == before).then_some(()));
     }
 }

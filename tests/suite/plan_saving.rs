@@ -18,6 +18,7 @@ use regex::Regex;
 use super::plan_safety::{nodes_of, outline, parse, runbook};
 use crate::support::incidents::incident;
 use crate::support::tmux::collapse_whitespace;
+use crate::support::wait::{TimedChild as _, TimedCommand as _};
 use crate::support::{Sandbox, repo_root};
 
 /// Limits each part of a command that is printed on a line of its own to about two rows of a terminal.
@@ -46,7 +47,7 @@ impl Case {
         let write = Command::new("sh")
             .args(["-c", r#"printf '#!/bin/sh\n%s\n' "$0" > "$1"; chmod +x "$1""#, script])
             .arg(path)
-            .status();
+            .timed_status();
         assert!(write.expect("sh").success());
     }
 
@@ -77,7 +78,7 @@ impl Case {
     /// Runs commands in the sandbox, and returns whether all succeeded and what they printed.
     fn shell(&self, commands: &[String]) -> (bool, String) {
         let script = format!("PATH=$PWD/bin:$PATH; sudo() {{ \"$@\"; }}\n{}", commands.join("\n"));
-        let output = Command::new("sh").args(["-ec", &script]).current_dir(self.0.path("")).output().expect("sh");
+        let output = Command::new("sh").args(["-ec", &script]).current_dir(self.0.path("")).timed_output().expect("sh");
         (output.status.success(), String::from_utf8_lossy(&output.stdout).into_owned())
     }
 
@@ -147,7 +148,7 @@ fn a_save_has_every_file_and_is_private_verified_and_never_replaced() {
         assert!(!case.follow(&steps[delete]), "{program}: {script}");
         case.stop_server();
     }
-    server.wait().expect("cat ends with its input");
+    server.timed_wait().expect("cat ends with its input");
     assert!(files.iter().all(|file| directory.path().join(file).exists()), "a refusal deletes nothing");
     // Another instance on the same host has another working directory.
     case.stand_in("pgrep", &format!("echo {}", std::process::id()));
@@ -191,7 +192,7 @@ fn a_deletion_without_a_copy_checks_the_host_and_its_reason_and_works_once() {
 fn the_printed_line_that_deletes_is_no_command_without_its_guards() {
     let text = Sandbox::new().run_at_root(&["runbook", &incident("volume-smaller-than-the-data")]).text();
     let line = text.lines().find(|line| line.contains("-exec rm")).expect("a deletion");
-    assert!(!Command::new("sh").args(["-nc", line]).output().expect("sh").status.success(), "{line}");
+    assert!(!Command::new("sh").args(["-nc", line]).timed_output().expect("sh").status.success(), "{line}");
 }
 
 /// The server logs the directory of its buffer pool dump, which is that of the system tablespace.

@@ -14,6 +14,7 @@ use galera_rca_readiness::repair::{Change, OptionEdit};
 use serde_json::Value;
 
 use crate::support::incidents::{Incident, evidence_in, incident, incident_directories};
+use crate::support::wait::TimedCommand as _;
 use crate::support::{Sandbox, repo_root};
 
 const GALERA_OPTIONS: &str = "/etc/mysql/mariadb.conf.d/60-galera.cnf";
@@ -238,7 +239,7 @@ fn the_printed_command_edits_the_line_in_effect_once_and_keeps_the_old_file() {
         Command::new("sh")
             .args(["-c", &script])
             .current_dir(collection.path(node, ""))
-            .output()
+            .timed_output()
             .expect("sh")
             .status
             .success()
@@ -356,7 +357,7 @@ fn guard_of_a_forced_primary_accepts_only_a_known_position_that_is_not_ahead() {
     let uuid = filter.split('"').nth(1).expect("the state UUID");
     for (uuid, seqno, is_included) in [(uuid, 1, true), (uuid, -1, false), (uuid, 9999, false), ("other", 1, false)] {
         let script = format!("echo 'Recovered position: {uuid}:{seqno}' | awk -F': ?'{filter}");
-        let output = Command::new("sh").args(["-c", &script]).output().expect("a shell");
+        let output = Command::new("sh").args(["-c", &script]).timed_output().expect("a shell");
         assert_eq!(String::from_utf8_lossy(&output.stdout).contains("included"), is_included, "{script}");
     }
 }

@@ -6,6 +6,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use assert_cmd::Command;
+use assert_cmd::assert::OutputAssertExt as _;
 use galera_rca_rules::directory::read_rule;
 use galera_rca_rules::fragments::Fragments;
 use galera_rca_rules::frequency::NgramFrequencies;
@@ -14,6 +15,8 @@ use galera_rca_rules::read::LoadedRule;
 use galera_rca_rules::schema::{Rule, Severity};
 use galera_rca_session::rule_tests;
 use tempfile::TempDir;
+
+use crate::support::wait::TimedCommand as _;
 
 /// A valid rule with the role `cause`. Each test case below introduces one mistake into it.
 const CAUSE_RULE: &str = r#"id         = "own-cause"
@@ -538,7 +541,13 @@ fn binary(home: &Path) -> Command {
 fn lint_points_at_the_line_and_fails() {
     let text = SYMPTOM_RULE.replace("{log}", "{lgo}");
     let rule_dir = RuleDir::new(&[("own/own-symptom.toml", &text)]);
-    let output = binary(rule_dir.path()).args(["rules", "lint", "--rules"]).arg(rule_dir.path()).assert().code(1);
+    let output = binary(rule_dir.path())
+        .args(["rules", "lint", "--rules"])
+        .arg(rule_dir.path())
+        .timed_output()
+        .expect("it runs")
+        .assert()
+        .code(1);
     let out = String::from_utf8_lossy(&output.get_output().stdout).into_owned();
     assert!(out.contains("{lgo} is neither a capture nor a fact; did you mean 'log'"), "{out}");
     assert!(out.contains("line 17, column 28\n  run      = \"grep frobnicat {lgo}\"\n"), "{out}");
@@ -549,8 +558,13 @@ fn lint_points_at_the_line_and_fails() {
 fn rules_test_counts_passed_and_failed_examples() {
     let text = SYMPTOM_RULE.replace("all frobnicates'''", "nothing frobnicates any more'''");
     let rule_dir = RuleDir::new(&[("own/own-symptom.toml", &text)]);
-    let output =
-        binary(rule_dir.path()).args(["rules", "test", "own-symptom", "--rules"]).arg(rule_dir.path()).assert().code(1);
+    let output = binary(rule_dir.path())
+        .args(["rules", "test", "own-symptom", "--rules"])
+        .arg(rule_dir.path())
+        .timed_output()
+        .expect("it runs")
+        .assert()
+        .code(1);
     let out = String::from_utf8_lossy(&output.get_output().stdout).into_owned();
     assert!(out.ends_with("1 rule: 1 example passed, 1 failed\n"), "{out}");
 }
@@ -566,7 +580,8 @@ fn required_symptom_must_reach_its_own_threshold() {
             "2026-11-24  8:15:52 0 [ERROR] WSREP: frobnicator /srv/f broke at tcp://10.0.0.1:4567\n".repeat(2);
         let symptom_lines = "2026-11-24  8:15:53 0 [Warning] WSREP: nothing frobnicates any more\n".repeat(hits);
         fs::write(&log, cause_lines + &symptom_lines).expect("a file");
-        let output = binary(home.path()).arg("--rules").arg(rule_dir.path()).arg(&log).output().expect("a report");
+        let output =
+            binary(home.path()).arg("--rules").arg(rule_dir.path()).arg(&log).timed_output().expect("a report");
         String::from_utf8_lossy(&output.stdout).contains("The frobnicator /srv/f of db1 broke.")
     };
     assert!(reports_cause(2) && !reports_cause(1));
@@ -595,7 +610,14 @@ fn published_schemas_are_up_to_date() {
             update_commands.push(format!("cp {generated} {file}"));
             continue;
         }
-        binary(home.path()).args(["rules", "schema"]).args(arguments).assert().success().stdout(current);
+        binary(home.path())
+            .args(["rules", "schema"])
+            .args(arguments)
+            .timed_output()
+            .expect("it runs")
+            .assert()
+            .success()
+            .stdout(current);
     }
     assert!(update_commands.is_empty(), "outdated schemas; if the code is right, run:\n{}", update_commands.join("\n"));
 }

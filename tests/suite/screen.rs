@@ -17,6 +17,7 @@ use galera_rca_session::Session;
 
 use crate::support::incidents::incident_directories;
 use crate::support::prerequisites::require_programs;
+use crate::support::wait::TimedCommand as _;
 use crate::support::{Sandbox, assert_snapshot, assert_terminal_safe, repo_root};
 
 static SCANNER: LazyLock<Scanner> =
@@ -155,7 +156,7 @@ fn terminal_gets_the_first_screen_and_long_output_is_paged() {
             ("TERM", "xterm"),
             ("SHELL", "/bin/sh"),
         ]);
-        let output = script.output().expect("script of util-linux");
+        let output = script.timed_output().expect("script of util-linux");
         assert_eq!(output.status.code(), Some(1));
         String::from_utf8_lossy(&output.stdout).into_owned()
     };

@@ -7,6 +7,7 @@ use std::process::Command;
 use tempfile::TempDir;
 
 use crate::support::incidents::incident;
+use crate::support::wait::TimedCommand as _;
 use crate::support::{Sandbox, repo_root};
 
 const LOCAL_OPTIONS: &str = "etc/mysql/mariadb.conf.d/90-local.cnf";
@@ -19,7 +20,9 @@ impl Evidence {
     fn of(name: &str) -> Self {
         let directory = TempDir::new().expect("a directory");
         let archive = repo_root().join(incident(name));
-        assert!(Command::new("tar").arg("-xf").arg(archive).current_dir(&directory).status().expect("tar").success());
+        assert!(
+            Command::new("tar").arg("-xf").arg(archive).current_dir(&directory).timed_status().expect("tar").success()
+        );
         Self(directory)
     }
 

@@ -6,6 +6,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use crate::support::wait::TimedCommand as _;
 use crate::support::{RunOutput, Sandbox, read_sample, repo_root, run_command};
 
 /// Id of the rule that diagnoses the sample logs.
@@ -47,7 +48,7 @@ impl UserHome {
         let mut command = Command::new(env!("CARGO_BIN_EXE_galera-rca"));
         let path = format!("{}:/usr/bin:/bin", self.0.path("bin").display());
         command.env_clear().env("HOME", self.0.path("")).env("PATH", path).current_dir(self.0.path(""));
-        let output = command.args(arguments.split_whitespace()).output().expect("it runs");
+        let output = command.args(arguments.split_whitespace()).timed_output().expect("it runs");
         RunOutput {
             code: output.status.code().expect("no signal"),
             stdout: output.stdout,

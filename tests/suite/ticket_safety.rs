@@ -9,6 +9,7 @@ use serde_json::json;
 use super::follow::scanner;
 use super::ticket::{assert_nothing_private, unpack};
 use crate::support::incidents::incident;
+use crate::support::wait::TimedChild as _;
 use crate::support::{RunOutput, Sandbox, repo_root};
 
 const FORMATS: [&str; 5] = ["syslog", "iso", "rfc5424", "json", "export"];
@@ -166,7 +167,7 @@ fn overlapping_runs_extend_one_map() {
         child.stdin.take().expect("a pipe").write_all(line.as_bytes()).expect("written");
     }
     let outputs =
-        Vec::from_iter(runs.into_iter().map(|(line, child)| (line, child.wait_with_output().expect("output"))));
+        Vec::from_iter(runs.into_iter().map(|(line, child)| (line, child.timed_wait_with_output().expect("output"))));
     for (line, output) in outputs {
         assert_eq!(reverse(&sandbox, &String::from_utf8_lossy(&output.stdout)).text(), line);
     }

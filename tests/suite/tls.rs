@@ -7,6 +7,7 @@ use std::process::Command;
 use serde_json::Value;
 
 use crate::support::prerequisites::require_programs;
+use crate::support::wait::TimedCommand as _;
 use crate::support::{Sandbox, repo_root};
 
 /// Space-separated fixture paths, each with the only rule that must be diagnosed.
@@ -119,7 +120,7 @@ fn node_at_fault_is_found_in_the_wording_of_every_release() {
     let sandbox = Sandbox::new();
     let mut respell = Command::new("python3");
     respell.current_dir(repo_root()).args(["scripts/respell_tls.py", "tests/incidents/tls"]).arg(sandbox.path("as"));
-    assert!(respell.output().expect("python3 runs").status.success());
+    assert!(respell.timed_output().expect("python3 runs").status.success());
     let newest = fs::read_to_string(sandbox.path("as/debian-sid/not-yet-valid/node1.log")).expect("a log");
     assert!(newest.contains("failed (SSL routines): certificate is not yet valid or the system clock"));
     for release in fs::read_dir(sandbox.path("as")).expect("a folder") {

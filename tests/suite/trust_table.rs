@@ -14,6 +14,7 @@ use crate::support::pki::{
 use crate::support::prerequisites::require_programs;
 use crate::support::repo_root;
 use crate::support::seeded::SeededChoices;
+use crate::support::wait::TimedCommand as _;
 
 const HIERARCHIES: usize = 50;
 const COMBINATIONS_PER_HIERARCHY: usize = 12;
@@ -116,7 +117,7 @@ fn the_table_never_disagrees_with_openssl() {
             let (_, table) = nodes::analyze(evidence, ValidityWindow { now: Utc::now(), min_validity: None });
             predictions.push((table.channels[0].rows[1][0], format!("{sent} with {own}, against {trusted}")));
         }
-        let output = openssl.output().expect("python3 starts");
+        let output = openssl.timed_output().expect("python3 starts");
         assert!(output.status.success(), "{output:?}");
         for (line, (answer, files)) in String::from_utf8_lossy(&output.stdout).lines().zip(predictions) {
             if answer != Acceptance::Unknown && answer.is_refusal() != (line == "False") {

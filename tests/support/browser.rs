@@ -11,6 +11,7 @@ use sha2::{Digest, Sha256};
 use tempfile::TempDir;
 
 use super::prerequisites::find_program;
+use super::wait::TimedCommand as _;
 
 /// The window size in pixels and the preferred color scheme.
 #[derive(Clone, Copy, Debug)]
@@ -54,7 +55,7 @@ pub(crate) fn evaluate_in_browser(page: &str, viewport: Viewport, script: &str) 
         .arg(format!("--user-data-dir={}", directory.path().join("profile").display()))
         .arg(format!("--window-size={},{}", viewport.width, viewport.height))
         .arg(format!("file://{}", file.display()))
-        .output()
+        .timed_output()
         .expect("chromium runs");
     let dom = String::from_utf8_lossy(&output.stdout);
     let encoded = dom.split_once("data-found=\"").and_then(|(_, rest)| rest.split_once('"')).map(|(value, _)| value);

@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use serde_json::Value;
 
 use super::Sandbox;
+use super::wait::{TimedChild as _, TimedCommand as _};
 
 /// Time limit for waiting on output. It is far longer than any normal operation, so reaching it means a hang.
 pub(crate) const FOLLOW_TIMEOUT: Duration = Duration::from_secs(60);
@@ -23,7 +24,7 @@ impl FollowProcess {
     pub(crate) fn start(sandbox: &Sandbox, arguments: &[&str]) -> Self {
         let stdout_path = sandbox.path("out");
         let file = File::create(&stdout_path).expect("a file");
-        let child = Command::new(env!("CARGO_BIN_EXE_galera-rca"))
+        let child = program_with_default_sighup()
             .arg("follow")
             .args(arguments)
             .current_dir(sandbox.path(""))
@@ -72,9 +73,9 @@ impl FollowProcess {
     /// Sends the named signal and waits for the exit. Returns the exit status with stderr, and the text of stdout.
     pub(crate) fn stop_with_signal(mut self, signal: &str) -> (Output, String) {
         let child = self.child.take().expect("it runs");
-        let kill = Command::new("sh").args(["-c", &format!("kill -s {signal} {}", child.id())]).status();
+        let kill = Command::new("sh").args(["-c", &format!("kill -s {signal} {}", child.id())]).timed_status();
         assert!(kill.expect("kill").success());
-        let output = child.wait_with_output().expect("an end");
+        let output = child.timed_wait_with_output().expect("an end");
         (output, self.text())
     }
 }
@@ -83,9 +84,22 @@ impl Drop for FollowProcess {
     fn drop(&mut self) {
         if let Some(child) = &mut self.child {
             let _ = child.kill();
-            let _ = child.wait();
+            let _ = child.timed_wait();
         }
     }
+}
+
+/// Returns a command for the binary. Under `nohup`, it would inherit the ignored SIGHUP and keep ignoring it.
+fn program_with_default_sighup() -> Command {
+    let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
+    let ignored = status.lines().find_map(|line| line.strip_prefix("SigIgn:")).unwrap_or_default();
+    let program = env!("CARGO_BIN_EXE_galera-rca");
+    if !u64::from_str_radix(ignored.trim(), 16).is_ok_and(|signals| signals & 1 == 1) {
+        return Command::new(program);
+    }
+    let mut command = Command::new("env");
+    command.args(["--default-signal=HUP", program]);
+    command
 }
 
 /// Parses NDJSON text. Panics on an invalid line.

@@ -19,6 +19,7 @@ pub(crate) mod replay;
 pub(crate) mod screen_properties;
 pub(crate) mod seeded;
 pub(crate) mod tmux;
+pub(crate) mod wait;
 
 use std::ffi::OsStr;
 use std::fs;
@@ -29,6 +30,7 @@ use assert_cmd::Command;
 use regex::Regex;
 use serde_json::Value;
 use tempfile::TempDir;
+use wait::TimedCommand as _;
 
 /// Returns the repository root. Samples are analyzed from here, so that reports show relative paths.
 pub(crate) fn repo_root() -> &'static Path {
@@ -153,7 +155,7 @@ fn write(path: &Path, bytes: &[u8]) -> PathBuf {
 
 /// Runs a prepared command to completion. Panics if a signal kills it or its stderr is not UTF-8.
 pub(crate) fn run_command(command: &mut Command) -> RunOutput {
-    let output = command.output().expect("the binary runs");
+    let output = command.timed_output().expect("the binary runs");
     RunOutput {
         code: output.status.code().expect("no signal"),
         stdout: output.stdout,

@@ -11,6 +11,7 @@ use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, Issuer, KeyPair};
 use tempfile::TempDir;
 
 use super::prerequisites::require_programs;
+use super::wait::TimedCommand as _;
 
 /// Generates a CA and a node certificate without `openssl`, for tests that need only a valid setup.
 ///
@@ -176,7 +177,7 @@ impl TestPki {
     pub(crate) fn try_openssl(&self, arguments: &[&str]) -> (bool, String) {
         let mut openssl = Command::new("openssl");
         openssl.args(arguments).env("OPENSSL_CONF", "openssl.cnf").current_dir(self.directory.path());
-        let output = openssl.output().expect("openssl is installed");
+        let output = openssl.timed_output().expect("openssl is installed");
         (output.status.success(), String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned())
     }
 

@@ -7,6 +7,8 @@ use galera_rca_plan::{Action, Plan, Step};
 use galera_rca_rules::lint::find_server_operation;
 use regex::Regex;
 
+use super::wait::TimedCommand as _;
+
 fn compile(expression: &str) -> Regex {
     Regex::new(expression).expect("a regex")
 }
@@ -34,7 +36,7 @@ pub(crate) fn violations(plan: &Plan) -> Vec<String> {
             problems.extend(check_command(step, command).err().map(|problem| format!("{problem}: {command}")));
         }
     }
-    let syntax = Command::new("sh").args(["-nc", &script]).output().expect("sh");
+    let syntax = Command::new("sh").args(["-nc", &script]).timed_output().expect("sh");
     problems.extend(String::from_utf8_lossy(&syntax.stderr).lines().map(str::to_owned));
     problems
 }

@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 
 use super::Sandbox;
 use super::prerequisites::require_programs;
+use super::wait::TimedCommand as _;
 
 /// Time limit for waiting on the screen. Reaching it fails the test.
 const TIMEOUT: Duration = Duration::from_secs(90);
@@ -38,7 +39,7 @@ impl Tmux {
         let path = format!("{}:{}", binary_dir.display(), std::env::var("PATH").unwrap_or_default());
         let mut tmux = Command::new("tmux");
         tmux.env_clear().env("PATH", path).env("LANG", "C.UTF-8").env("HOME", self.sandbox.path(""));
-        let output = tmux.current_dir(self.sandbox.path("")).arg("-S").arg(&self.socket).args(arguments).output();
+        let output = tmux.current_dir(self.sandbox.path("")).arg("-S").arg(&self.socket).args(arguments).timed_output();
         String::from_utf8_lossy(&output.expect("tmux runs").stdout).into_owned()
     }
 
@@ -80,7 +81,7 @@ impl Tmux {
     /// visibility and line wrapping.
     pub(crate) fn modes(&self) -> String {
         let tty = std::fs::File::open(self.run(&["display", "-p", "#{pane_tty}"]).trim()).expect("a terminal");
-        let settings = Command::new("stty").arg("-g").stdin(tty).output().expect("stty runs").stdout;
+        let settings = Command::new("stty").arg("-g").stdin(tty).timed_output().expect("stty runs").stdout;
         assert!(!settings.is_empty());
         self.run(&["display", "-p", "#{alternate_on} #{cursor_flag} #{wrap_flag}"])
             + &String::from_utf8_lossy(&settings)

@@ -9,6 +9,7 @@ use serde_json::Value;
 
 use crate::support::cluster::tools::{WITHOUT_SUDO, run};
 use crate::support::cluster::{TestCluster, TestNode};
+use crate::support::wait::TimedCommand as _;
 
 /// A condition on the output of a check command.
 #[derive(Clone, Copy)]
@@ -129,7 +130,7 @@ fn run_shell(node: &TestNode, command: &str) -> String {
     bash.args(["-c", &format!("exec 2>&1; {WITHOUT_SUDO}; {command}")])
         .env("MYSQL_HOME", &node.directory)
         .env("LC_ALL", "C");
-    let output = bash.output().expect("a shell");
+    let output = bash.timed_output().expect("a shell");
     assert_ne!(output.status.code(), Some(127), "a program is missing: {command}");
     String::from_utf8_lossy(&output.stdout).into_owned()
 }

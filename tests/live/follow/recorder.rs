@@ -12,6 +12,8 @@ use std::time::{Duration, Instant};
 use flate2::read::MultiGzDecoder;
 use galera_rca_input::tail::{StartPosition, Tail, TailOutput};
 
+use crate::support::wait::{TIME_LIMIT, within};
+
 /// A thread that tails a log and collects its bytes until it is stopped.
 pub(crate) struct TailRecorder {
     log: PathBuf,
@@ -45,7 +47,8 @@ impl TailRecorder {
     /// that text.
     pub(crate) fn assert_complete(self) -> String {
         self.stop.store(true, Ordering::Relaxed);
-        let received = String::from_utf8_lossy(&self.thread.join().expect("it reads")).into_owned();
+        let received = within(TIME_LIMIT, || self.thread.join()).expect("it stops").expect("it reads");
+        let received = String::from_utf8_lossy(&received).into_owned();
         let written = read_all_log_files(&self.log);
         let matching_lines =
             received.lines().zip(written.lines()).take_while(|(received, written)| received == written).count();

@@ -10,6 +10,10 @@ use galera_rca_plan::Postcondition;
 use super::operator::{Scenario, ScenarioFile};
 use crate::support::prerequisites::require_programs;
 use crate::support::repo_root;
+use crate::support::wait::{TimedChild as _, TimedCommand as _};
+
+/// A script may download packages or create a whole cluster.
+const SCRIPT_TIME_LIMIT: Duration = Duration::from_secs(1800);
 
 /// Where the servers run.
 #[derive(Clone, Copy)]
@@ -50,7 +54,10 @@ impl Site {
     /// are missing.
     fn prepare(self) -> (String, String) {
         let install = |script: &str, argument: &str| {
-            let output = Command::new(repo_root().join(script)).arg(argument).stderr(Stdio::inherit()).output();
+            let output = Command::new(repo_root().join(script))
+                .arg(argument)
+                .stderr(Stdio::inherit())
+                .output_within(SCRIPT_TIME_LIMIT);
             let output = output.expect("the script starts");
             assert!(output.status.success(), "`{script} {argument}` failed");
             String::from_utf8_lossy(&output.stdout).trim().to_owned()
@@ -108,7 +115,7 @@ impl Lab {
         while lab.init.is_empty() {
             assert!(Instant::now() < deadline, "the namespaces were not created");
             thread::sleep(Duration::from_millis(100));
-            let found = Command::new("pgrep").args(["-x", "bash", "-P", &lab.unshare.id().to_string()]).output();
+            let found = Command::new("pgrep").args(["-x", "bash", "-P", &lab.unshare.id().to_string()]).timed_output();
             lab.init = String::from_utf8_lossy(&found.expect("pgrep starts").stdout).trim().to_owned();
         }
         lab.run(r#"create_cluster "$@""#, &[&root, program, &lab.cgroup, &tools])?;
@@ -123,7 +130,7 @@ impl Lab {
             .arg(self.site.library())
             .args(arguments)
             .stdin(Stdio::null())
-            .output()
+            .output_within(SCRIPT_TIME_LIMIT)
             .expect("nsenter starts");
         let text = String::from_utf8_lossy(&output.stdout).trim().to_owned();
         if output.status.success() { Ok(text) } else { Err(format!("{text}\n{}", output.status)) }
@@ -144,8 +151,8 @@ impl Drop for Lab {
     fn drop(&mut self) {
         let _ = self.run("if declare -F remove_cluster; then remove_cluster; fi", &[]);
         drop(self.unshare.stdin.take());
-        let _ = self.unshare.wait();
+        let _ = self.unshare.timed_wait();
         let remove = r#"find "$(findmnt -nt cgroup2 -o TARGET | head -n 1)$0" -depth -type d -delete"#;
-        let _ = Command::new("sh").args(["-c", remove, &self.cgroup]).stderr(Stdio::null()).status();
+        let _ = Command::new("sh").args(["-c", remove, &self.cgroup]).stderr(Stdio::null()).timed_status();
     }
 }

@@ -7,6 +7,7 @@ use galera_rca_plan::{Action, Step};
 use galera_rca_readiness::repair::{Change, OptionEdit};
 
 use super::{Collection, GALERA_OPTIONS, edits};
+use crate::support::wait::TimedCommand as _;
 
 impl Collection {
     /// Replaces the listing of a node's data directory.
@@ -141,7 +142,12 @@ fn key_files_stay_in_a_data_directory_that_is_cleared() {
     let paths = files.map(|file| collection.0.write(&format!("data/{file}"), ""));
     let script = command[start..end].replace("/var/lib/mysql/", "data/") + "{} +";
     assert!(
-        Command::new("sh").args(["-c", &script]).current_dir(collection.0.path("")).status().expect("sh").success()
+        Command::new("sh")
+            .args(["-c", &script])
+            .current_dir(collection.0.path(""))
+            .timed_status()
+            .expect("sh")
+            .success()
     );
     assert_eq!(paths.map(|path| path.exists()), [true, true, false, false, false]);
 }

@@ -6,6 +6,7 @@ use std::path::Path;
 use galera_rca_input::tail::{GapReason, StartPosition, Tail, TailNotice};
 
 use super::fixture::TailFixture;
+use crate::support::wait::{TIME_LIMIT, TimedCommand as _, within};
 
 /// Returns a fixture in which 100 lines have been written and delivered, and its writer.
 fn started_fixture() -> (TailFixture, super::fixture::ServerLogWriter) {
@@ -597,9 +598,13 @@ fn directory_at_the_path_is_reported_once_and_retried() {
 #[test]
 fn fifo_at_the_path_does_not_block() {
     let mut fixture = TailFixture::new();
-    let mkfifo_status = std::process::Command::new("mkfifo").arg(&fixture.path).status();
+    let mkfifo_status = std::process::Command::new("mkfifo").arg(&fixture.path).timed_status();
     assert!(mkfifo_status.expect("mkfifo runs").success());
-    fixture.poll();
+    let poll = move || {
+        fixture.poll();
+        fixture
+    };
+    let fixture = within(TIME_LIMIT, poll).expect("the pipe is not opened");
     assert_eq!(fixture.received.count_notes(|note| matches!(note, TailNotice::Unreadable { .. })), 1);
 }
 

@@ -12,6 +12,7 @@ use std::time::Duration;
 use crate::support::cluster::certificates::{EXPIRED, TestCa, VALID};
 use crate::support::cluster::tools::run;
 use crate::support::prerequisites::{require_programs, require_root};
+use crate::support::wait::{TimedChild as _, TimedCommand as _};
 use crate::support::{RunOutput, Sandbox, run_command};
 
 /// The default log, which the fixture's rule matches.
@@ -336,7 +337,7 @@ impl VerifyFixture {
 impl Drop for VerifyFixture {
     fn drop(&mut self) {
         if self.has_all_faults {
-            let _ = Command::new("umount").arg(self.path("srv/disk")).status();
+            let _ = Command::new("umount").arg(self.path("srv/disk")).timed_status();
         }
     }
 }
@@ -347,6 +348,6 @@ pub(crate) struct FakeServer(Child);
 impl Drop for FakeServer {
     fn drop(&mut self) {
         let _ = self.0.kill();
-        let _ = self.0.wait();
+        let _ = self.0.timed_wait();
     }
 }

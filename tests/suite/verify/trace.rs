@@ -8,6 +8,7 @@ use galera_rca_rules::placeholder::{TemplateSegment, parse_template};
 use tempfile::TempDir;
 
 use crate::support::prerequisites::find_program;
+use crate::support::wait::TimedCommand as _;
 
 /// System calls that can create, change or remove something, run a program or signal a process.
 const TRACED_CALLS: &str = "execve,open,openat,openat2,creat,truncate,ftruncate,fallocate,unlink,unlinkat,rename,renameat,renameat2,\
@@ -37,7 +38,7 @@ impl SyscallTracer {
         traced.envs(command.get_envs().filter_map(|(name, value)| Some((name, value?))));
         traced.stdin(Stdio::null());
         traced.current_dir(command.get_current_dir().expect("set"));
-        let result = traced.output().expect("strace runs");
+        let result = traced.timed_output().expect("strace runs");
         let text = std::fs::read_to_string(&output).expect("calls");
         assert!(!text.is_empty(), "{}", String::from_utf8_lossy(&result.stderr));
         text.lines().map(str::to_owned).collect()

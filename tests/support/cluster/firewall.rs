@@ -4,6 +4,7 @@ use std::net::Ipv4Addr;
 use std::process::Command;
 
 use super::tools::run;
+use crate::support::wait::TimedCommand as _;
 
 /// Blocks one port or all ports of an address until this value is dropped. Creating one requires root, and panics if
 /// `nft` fails.
@@ -54,5 +55,5 @@ fn table_prefix(address: Ipv4Addr) -> String {
 }
 
 fn delete_table(table: &str) {
-    let _ = Command::new("nft").args(["delete", "table", "ip", table]).status();
+    let _ = Command::new("nft").args(["delete", "table", "ip", table]).timed_status();
 }

@@ -13,6 +13,7 @@ use std::time::{Duration, Instant};
 use super::certificates::{TestCa, VALID};
 use super::release::ServerRelease;
 use super::tools::{PROVIDER_LIBRARY, chown_to_server, command_as_server, run};
+use crate::support::wait::{TimedChild as _, TimedCommand as _};
 
 /// TCP port of Galera group communication.
 pub(crate) const GROUP_PORT: u16 = 4567;
@@ -245,7 +246,7 @@ impl TestNode {
     pub(crate) fn try_sql(&self, statement: &str) -> Option<String> {
         let defaults = format!("--defaults-file={}", self.config_path().display());
         let arguments = ["10", "mariadb", &defaults, "--batch", "--skip-column-names", "--execute", statement];
-        let output = Command::new("timeout").args(arguments).output().expect("the client starts");
+        let output = Command::new("timeout").args(arguments).timed_output().expect("the client starts");
         output.status.success().then(|| String::from_utf8_lossy(&output.stdout).into_owned())
     }
 
@@ -306,12 +307,12 @@ impl Drop for TestNode {
         if let Some(server) = &mut self.server {
             kill_session(server);
             let _ = server.kill();
-            let _ = server.wait();
+            let _ = server.timed_wait();
         }
     }
 }
 
 /// Kills all processes in the server's session, so that SST scripts end with their server as they do under systemd.
 fn kill_session(server: &Child) {
-    let _ = Command::new("pkill").args(["-KILL", "-s", &server.id().to_string()]).status();
+    let _ = Command::new("pkill").args(["-KILL", "-s", &server.id().to_string()]).timed_status();
 }

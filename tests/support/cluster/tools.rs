@@ -6,6 +6,7 @@ use std::process::Command;
 
 use super::release::ServerRelease;
 use crate::support::prerequisites::{require_programs, require_root};
+use crate::support::wait::TimedCommand as _;
 
 /// Shell code that makes `sudo` keep the environment, through which the tests select a node. They already run as root.
 pub(crate) const WITHOUT_SUDO: &str = r#"sudo() { "$@"; }"#;
@@ -43,7 +44,7 @@ pub(crate) fn run<S: AsRef<OsStr>>(program: &str, arguments: impl IntoIterator<I
 
 /// Runs a prepared command and returns its stdout. Panics unless it succeeds.
 pub(crate) fn run_checked(command: &mut Command) -> String {
-    let output = command.output().unwrap_or_else(|error| panic!("{command:?}: {error}"));
+    let output = command.timed_output().unwrap_or_else(|error| panic!("{command:?}: {error}"));
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
     let (out, err) = (text(&output.stdout), text(&output.stderr));
     assert!(output.status.success(), "{command:?}: {}\n{out}{err}", output.status);

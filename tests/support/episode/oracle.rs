@@ -14,6 +14,7 @@ use serde_json::Value;
 
 use super::chain::{self, ReportedIncident};
 use super::{Episode, Fault, ServerState, Truth};
+use crate::support::wait::TimedCommand as _;
 
 /// The names of the checks, in the order of [`Judgment::outcomes`].
 pub(crate) const CHECKS: [&str; 11] = [
@@ -153,7 +154,7 @@ pub(crate) fn judge(episode: &Episode, directory: &Path, program: &str) -> Judgm
 fn analyze(program: &str, archive: &Path) -> Result<Answer, String> {
     let mut command = Command::new(program);
     command.env_clear().env("GALERA_RCA_CONFIG", "").env("TZ", "UTC").args(["analyze", "--format=json"]).arg(archive);
-    let output = command.output().expect("the program starts");
+    let output = command.timed_output().expect("the program starts");
     serde_json::from_slice(&output.stdout).map_err(|error| format!("the output is not one document: {error}"))
 }
 

@@ -8,6 +8,7 @@ use serde_json::Value;
 
 use super::Episode;
 use super::oracle::Outcome;
+use crate::support::wait::TimedCommand as _;
 
 /// Returns the outcomes for the files, the plan, the service and `verify`.
 /// `names_fault` says whether the first diagnosis of `evidence` describes the fault and blames no other node.
@@ -33,7 +34,7 @@ fn planned_repairs(evidence: &Path, program: &str) -> BTreeSet<(String, String)>
     let mut command = Command::new(program);
     command.env_clear().env("GALERA_RCA_CONFIG", "").args(["runbook", "--format=json"]).arg(evidence);
     let plans: Value =
-        serde_json::from_slice(&command.output().expect("the program starts").stdout).unwrap_or_default();
+        serde_json::from_slice(&command.timed_output().expect("the program starts").stdout).unwrap_or_default();
     let mut repairs = BTreeSet::new();
     for step in plans[0]["steps"].as_array().into_iter().flatten() {
         let change = &step["repair"]["change"];

@@ -2,8 +2,9 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::time::Duration;
 
+use assert_cmd::Command;
 use serde_json::Value;
 use tempfile::TempDir;
 
@@ -53,10 +54,11 @@ impl Sandbox {
             .env("HOME", self.directory.path())
             .env("XDG_CONFIG_HOME", self.path("config"))
             .env("GALERA_RCA_CONFIG", "")
+            .timeout(Duration::from_secs(600))
             .output()
             .expect("the binary runs");
         RunOutput {
-            code: output.status.code().expect("no signal ends the binary"),
+            code: output.status.code().expect("the binary ends in time and without a signal"),
             stdout: output.stdout,
             stderr: String::from_utf8(output.stderr).expect("messages are UTF-8"),
         }

@@ -161,11 +161,13 @@ fn a_socket_is_refused_and_a_pipe_is_read() {
     let mkfifo_status = std::process::Command::new("mkfifo").arg(&fifo).status();
     assert!(mkfifo_status.expect("mkfifo runs").success());
     let to = fifo.clone();
-    let writer = std::thread::spawn(move || std::fs::write(to, gzip(LINE.as_bytes())));
-    let opened = open(&fifo).unwrap();
-    assert_eq!(opened.bytes_on_disk, None);
-    assert_eq!(read_all(opened), (LINE.as_bytes().to_vec(), None));
-    writer.join().unwrap().unwrap();
+    std::thread::spawn(move || std::fs::write(to, gzip(LINE.as_bytes())));
+    // Opening a pipe blocks until its other end is opened.
+    let (sender, read) = std::sync::mpsc::channel();
+    std::thread::spawn(move || sender.send(open(&fifo).map(|opened| (opened.bytes_on_disk, read_all(opened)))).is_ok());
+    let (bytes_on_disk, content) = read.recv_timeout(std::time::Duration::from_secs(60)).unwrap().unwrap();
+    assert_eq!(bytes_on_disk, None);
+    assert_eq!(content, (LINE.as_bytes().to_vec(), None));
 }
 
 #[test]
