@@ -96,3 +96,4 @@ mod versions;
 mod votes;
 mod whole_incident;
 mod wordings;
+mod years;
