@@ -135,7 +135,8 @@ fn status_symptom_is_folded_under_cause_from_log() {
     let output = Command::cargo_bin("galera-rca")
         .expect("it is built")
         .current_dir(crate::support::repo_root())
-        .args(["check", "--format", "json", "samples/opt-unknown-key"])
+        // The sample's series reaches its end of life one day.
+        .args(["check", "--format", "json", "--ignore=release-unmaintained", "samples/opt-unknown-key"])
         .arg(status)
         .timed_output()
         .expect("it runs");

@@ -126,7 +126,8 @@ fn each_fault_is_reported_once_with_node_and_connection() {
     for (case, rule, node, connection) in FAULTS {
         let sandbox = sandbox_with(&snapshot_files(case));
         for command in ["stall", "check"] {
-            let document = sandbox.run(&[command, "--format=json", "in"]).json();
+            // The series in the snapshots reaches its end of life one day.
+            let document = sandbox.run(&[command, "--format=json", "--ignore=release-unmaintained", "in"]).json();
             assert_eq!(top_diagnosis(&document), (rule, node, connection), "{command} {case}");
             assert!(document["diagnoses"][1].is_null(), "{case}: {}", document["diagnoses"][1]);
         }

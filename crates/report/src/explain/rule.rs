@@ -81,7 +81,7 @@ pub struct ExplainedRemedy {
 const MAX_RELATED_MESSAGES: usize = 6;
 
 /// The values that a rule captured from a line, as pairs of name and value.
-pub type CapturedValues = [(String, String)];
+pub(super) type CapturedValues = [(String, String)];
 
 /// Describes the rule `subject`, with the `captured` values filled into its text. Returns `None` if `subject` is not a
 /// rule.
