@@ -48,7 +48,7 @@ use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 pub use compare::compare_saved_catalogs;
 pub use logs::AnalysisArgs;
 // The maintainer tools in `xtask` load rules exactly as the program does.
-pub use options::{RuleDirArgs, load_rule_table, load_stall_rules};
+pub use options::{RuleDirArgs, load_rule_table};
 use terminal::{EXIT_ERROR, EXIT_OK};
 
 /// Find the root cause of MariaDB Galera Cluster failures.

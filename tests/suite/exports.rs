@@ -12,6 +12,7 @@ use galera_rca_session::Session;
 use proptest::prelude::*;
 use serde_json::{Value, json};
 
+use crate::support::wait::{TIME_LIMIT, within};
 use crate::support::{RunOutput, Sandbox, read_sample};
 
 const NODES: [&str; 3] = ["node1", "node2", "node3"];
@@ -199,7 +200,7 @@ fn escaping_wrapping_quoting_and_reversal_are_undone() {
         ("tac", original.split_inclusive('\n').rev().collect()),
         ("newest record first", records.iter().rev().map(|raw| String::from_utf8_lossy(raw)).collect()),
     ] {
-        let undone = String::from_utf8(decode_to_text(changed.as_bytes(), 2026)).expect("UTF-8");
+        let undone = String::from_utf8(decode_to_text(changed.as_bytes())).expect("UTF-8");
         for (line, original_line) in undone.lines().zip(original.lines()) {
             assert!(line.split_whitespace().eq(original_line.split_whitespace()), "{name}:\n{line}\n{original_line}");
         }
@@ -213,15 +214,15 @@ fn formats_are_detected_from_a_few_lines() {
     let rest = "ssl://10.0.0.3:4567 failed: asio.ssl:337047686: 'certificate verify";
     let rows =
         [start, rest, "failed' ( 337047686: 'error:1416F086:SSL", "routines:tls_process_server_certificate:failed')\n"];
-    assert_eq!(decode_to_text(rows.join("\n").as_bytes(), 2026), rows.join(" ").as_bytes());
+    assert_eq!(decode_to_text(rows.join("\n").as_bytes()), rows.join(" ").as_bytes());
     let line_at = |second| format!("2026-11-02 10:15:{second} 0 [Note] WSREP: x\n");
     assert_eq!(
-        decode_to_text([43, 12, 11].map(line_at).concat().as_bytes(), 2026),
+        decode_to_text([43, 12, 11].map(line_at).concat().as_bytes()),
         [11, 12, 43].map(line_at).concat().as_bytes()
     );
     let view = "2026-11-02 10:15:30 0 [Note] WSREP: Quorum results:\n\tversion    = 6,\n".to_owned() + &line_at(30);
     let upside_down: String = view.repeat(2).split_inclusive('\n').rev().collect();
-    assert_eq!(decode_to_text(upside_down.as_bytes(), 2026), view.repeat(2).as_bytes());
+    assert_eq!(decode_to_text(upside_down.as_bytes()), view.repeat(2).as_bytes());
     let quoted = "\"host\",\"_raw\"\n\"db2\",\"2026-11-02 10:15:30 0 [ERROR] Aborting\"\n";
     assert_eq!(summarize_document(&analyze_in_session(&[("export", quoted.into())]))[1], json!(["db2"]));
     // No line contains a node name or UUID, and no field has a name that suggests a host.
@@ -484,12 +485,16 @@ fn memory_does_not_grow_with_one_document() {
         drop(file);
         let mut command = std::process::Command::new(env!("CARGO_BIN_EXE_galera-rca"));
         command.arg(sandbox.path("all.json")).args(["--format", "json"]).stdout(std::process::Stdio::piped());
-        #[allow(clippy::zombie_processes, reason = "wait4 waits for it")]
-        let mut child = command.spawn().expect("it runs");
-        let document: Value =
-            serde_json::from_reader(std::io::BufReader::new(child.stdout.take().expect("a pipe"))).expect("JSON");
+        let run = move || {
+            #[allow(clippy::zombie_processes, reason = "wait4 waits for it")]
+            let mut child = command.spawn().expect("it runs");
+            let document: Value =
+                serde_json::from_reader(std::io::BufReader::new(child.stdout.take().expect("a pipe"))).expect("JSON");
+            (document, child.wait4().expect("its resource usage").rusage.maxrss)
+        };
+        let (document, peak_bytes) = within(TIME_LIMIT, run).expect("it ends");
         assert_eq!(summarize_document(&document), summarize_document(&analyze_plain_logs(KILLED_SAMPLE)));
-        child.wait4().expect("it ends").rusage.maxrss
+        peak_bytes
     };
     let (small, large) = (peak(3_000), peak(10_000));
     assert!(large < small + (12 << 20), "{small} bytes for 18 MB, {large} for 60 MB");
@@ -519,6 +524,6 @@ proptest! {
         bytes.chunks(61).for_each(|chunk| decoder.feed(chunk));
         decoder.finish();
         let decoded: Vec<u8> = std::iter::from_fn(|| decoder.next_block()).flat_map(|block| block.text).collect();
-        prop_assert_eq!(String::from_utf8_lossy(&decoded).into_owned(), String::from_utf8_lossy(&decode_to_text(&bytes, 2026)).into_owned());
+        prop_assert_eq!(String::from_utf8_lossy(&decoded).into_owned(), String::from_utf8_lossy(&decode_to_text(&bytes)).into_owned());
     }
 }

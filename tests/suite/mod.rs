@@ -95,3 +95,4 @@ mod verbose;
 mod verify;
 mod versions;
 mod votes;
+mod years;

@@ -9,6 +9,7 @@ use galera_rca_session::Session;
 use crate::support::analysis::scanner;
 use crate::support::prerequisites::require_programs;
 use crate::support::screen_properties::{incomplete_screen, render, without_whitespace};
+use crate::support::wait::TimedCommand as _;
 use crate::support::{Sandbox, assert_phrases, read_sample, repo_root};
 
 #[test]
@@ -54,7 +55,7 @@ fn terminal_gets_the_first_screen_and_long_output_is_paged() {
             ("TERM", "xterm"),
             ("SHELL", "/bin/sh"),
         ]);
-        let output = script.output().expect("script of util-linux");
+        let output = script.timed_output().expect("script of util-linux");
         assert_eq!(output.status.code(), Some(1));
         String::from_utf8_lossy(&output.stdout).into_owned()
     };

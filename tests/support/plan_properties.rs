@@ -7,6 +7,8 @@ use galera_rca_plan::{Action, Outline, Plan, Step};
 use galera_rca_rules::lint::find_server_operation;
 use regex::Regex;
 
+use super::wait::TimedCommand as _;
+
 fn compile(expression: &str) -> Regex {
     Regex::new(expression).expect("a regex")
 }
@@ -38,7 +40,7 @@ pub(crate) fn violations(plan: &Plan) -> Vec<String> {
         |step: &&Step| step.action == Action::Inspect && step.question.is_some() && step.outline == Outline::Omitted;
     let hidden = plan.steps.iter().chain(&plan.continuation).filter(is_hidden_check);
     problems.extend(hidden.map(|step| format!("FIX leaves out the check '{}'", step.text)));
-    let syntax = Command::new("sh").args(["-nc", &script]).output().expect("sh");
+    let syntax = Command::new("sh").args(["-nc", &script]).timed_output().expect("sh");
     problems.extend(String::from_utf8_lossy(&syntax.stderr).lines().map(str::to_owned));
     problems
 }
