@@ -145,7 +145,13 @@ fn outline(steps: &[Step]) -> Vec<OutlineItem> {
             || step.postcondition.is_some()
             || (step.action == Action::Protect && !step.run.is_empty())
     });
-    let listed = Vec::from_iter(steps.iter().enumerate().filter(|(_, step)| step.outline != Outline::Omitted));
+    let mut listed = Vec::from_iter(steps.iter().enumerate().filter(|(_, step)| step.outline != Outline::Omitted));
+    // A check after the last listed change can only protect a step that FIX leaves to the runbook.
+    let last_change = listed
+        .iter()
+        .rfind(|(_, step)| step.action.is_change() || step.action == Action::Wait)
+        .map(|(index, _)| *index);
+    listed.retain(|(index, step)| Some(*index) <= last_change || step.question != Some(Question::IsStopped));
     let is_same = |left: &Step, right: &Step| {
         left.outline == right.outline
             && (left.outline != Outline::Text || (&left.text, &left.paste) == (&right.text, &right.paste))

@@ -95,6 +95,15 @@ impl ClusterState {
         let is_planned = |name: &str| !self.choices.without.contains(&sanitize(name));
         let outdated = model.coverage().iter().filter(|coverage| coverage.is_outdated);
         let names = outdated.map(|coverage| model.logs()[coverage.log].name());
+        // A log that ends during a join lacks the transfer that has replaced the data, however little later that was.
+        let has_joined_unlogged = |node: &&NodeHistory<'_>| {
+            let is_joined =
+                node.current().is_some_and(|last| last.basis == Basis::PeerLog && last.state.is_available());
+            is_joined
+                && node.log.is_some()
+                && self.nodes.iter().any(|own| own.name == sanitize(node.name) && own.is_contested())
+        };
+        let names = names.chain(model.nodes().filter(has_joined_unlogged).map(|node| node.name));
         let stale = BTreeSet::from_iter(
             names.filter(|name| is_planned(name) && !sources.attempted_hosts.contains(name)).map(sanitize),
         );
@@ -200,6 +209,14 @@ impl ClusterState {
             } else if present.has_own_evidence || present.state != OperationalState::Disconnected {
                 // An arbitrator that left in order and has no log may only have taken a backup.
                 self.arbitrators.push(node);
+            }
+        }
+        // The state in which peers saw a node is outdated once they have been in a primary component without it.
+        let is_outdated = |node: &Node| node.host.is_none() && node.last_view == LastView::LeftEarlier;
+        if !self.nodes.iter().any(|node| node.condition.is_member() && !is_outdated(node)) {
+            let is_unproven = |node: &Node| matches!(node.condition, Condition::Unknown | Condition::PresumedMember);
+            for node in self.nodes.iter_mut().filter(|node| is_outdated(node) && is_unproven(node)) {
+                node.condition = Condition::Unreachable;
             }
         }
         if self.nodes.iter().any(|node| node.condition.is_member()) {
@@ -361,9 +378,7 @@ impl NodeReader<'_> {
         // Nothing is known about a host that does not answer, unless a peer would have noticed its loss.
         let is_unproven = matches!(node.condition, Condition::Unknown | Condition::PresumedMember);
         let has_observer = self.has_serving_node || self.model.has_serving_arbitrator();
-        // The state in which peers saw a node is outdated once they have been in a primary component without it.
-        let is_outdated = history.log.is_none() && node.last_view == LastView::LeftEarlier;
-        if is_unproven && (node.is_host_unreachable || is_outdated) && !has_observer {
+        if is_unproven && node.is_host_unreachable && !has_observer {
             node.condition = Condition::Unreachable;
         }
         if !node.condition.is_member() && !node.has_current_evidence() {

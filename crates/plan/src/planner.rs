@@ -1202,13 +1202,13 @@ impl Planner<'_> {
         }
     }
 
-    /// Asks for the files of the nodes without a log that were members, but are not in the component that runs now.
+    /// Asks for the files of the nodes without a log that are not known to be in the component that runs now.
     fn examine_members_left_behind(&mut self) {
         let has_member = self.state.nodes.iter().any(|node| node.condition.is_member() && node.host.is_some());
         let is_left_behind = |node: &Node| has_member && node.condition == Condition::Unknown && node.host.is_none();
         for node in self.select(is_left_behind) {
             let text = format!(
-                "Check {}, which is not in the running cluster. If it is down, do not start it yet: \
+                "Check {}, whose state no evidence shows. If it is down, do not start it yet: \
                  `galera-rca runbook` with its files checks for newer data, and plans its rejoin.",
                 node.name
             );

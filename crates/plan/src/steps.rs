@@ -1438,9 +1438,6 @@ impl<'a> Steps<'a> {
             _ => "Start the server.",
         };
         let mut step = Step::new(Rejoin, Action::Start, format!("{action}{}", describe_sst(donors)));
-        if let Some(warning) = describe_unknown_data(node).filter(|_| donors.is_none()) {
-            step.text = format!("{action} {warning}");
-        }
         if self.state.choices.keep.is_none()
             && self.state.nodes.iter().any(|other| {
                 other.condition == Condition::Member
@@ -1452,6 +1449,10 @@ impl<'a> Steps<'a> {
                 true => "Start {nodes}. Do not bootstrap: the cluster is running.",
                 false => "Start {nodes} if a peer is still Primary. Do not bootstrap.",
             });
+        }
+        if node.host.is_none() && donors.is_none() {
+            step.text = format!("{action} {SAVE_UNSEEN_DATA}");
+            step = step.outlined("Start {nodes}. If a server has run there without Galera, save its data first.");
         }
         let mut step = offer_to_resume(step, node).on_node(role_of(node), node).performing(
             &shell,
@@ -1469,8 +1470,8 @@ impl<'a> Steps<'a> {
         let shell = self.shell(&node.name);
         let action = "Restart the server.";
         let mut step = Step::new(Rejoin, Action::Restart, action).on_node(role_of(node), node);
-        if let Some(warning) = describe_unknown_data(node).filter(|_| !node.condition.is_member()) {
-            step.text = format!("{action} {warning}");
+        if node.host.is_none() && !node.condition.is_member() {
+            step.text = format!("{action} {SAVE_UNSEEN_DATA}");
         }
         let is_outside_unit = node.condition == Condition::Detached
             && shell.host.platform.manager.is_none()
@@ -1544,11 +1545,8 @@ fn rerun_without(names: &[String]) -> String {
     format!("run `galera-rca runbook` again with `{}`.", options.join(" "))
 }
 
-/// Returns the warning for a start that can end in an SST, if no log shows what that would overwrite.
-fn describe_unknown_data(node: &Node) -> Option<&'static str> {
-    let warning = "Its log is missing. If the server has run without Galera, save its data first.";
-    node.host.is_none().then_some(warning)
-}
+/// The warning for the start of a node without a log. No file shows that a server has run without Galera.
+const SAVE_UNSEEN_DATA: &str = "Its log is missing. If the server has run without Galera, save its data first.";
 
 fn describe_sst(donors: Option<&[String]>) -> String {
     match donors {

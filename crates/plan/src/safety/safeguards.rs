@@ -134,7 +134,7 @@ pub(crate) fn with_safeguards(state: &ClusterState, earlier: &[Step], planned: V
 
 impl<'a> Simulation<'a> {
     fn insert_safeguards(&mut self, planned: Vec<Step>) -> Vec<Step> {
-        let mut result = Vec::new();
+        let mut result: Vec<Step> = Vec::new();
         for mut step in planned {
             // A step that a branch may skip proves nothing, and neither would a safeguard before it.
             while self.optional_steps == 0
@@ -142,7 +142,13 @@ impl<'a> Simulation<'a> {
                 && let Some(safeguard) = missing.to_step(Steps::new(self.state))
             {
                 self.record(&safeguard);
+                // The checks for several stops in a row come before the first one.
+                let is_same_stop = |earlier: &&Step| {
+                    earlier.action == Action::Stop && (step.action, step.stage) == (earlier.action, earlier.stage)
+                };
+                let stops = result.split_off(result.len() - result.iter().rev().take_while(is_same_stop).count());
                 append(&mut result, Step { stage: step.stage, ..safeguard });
+                result.extend(stops);
             }
             for index in 0..step.branches.len() {
                 let own_steps = std::mem::take(&mut step.branches[index].steps);
@@ -179,7 +185,11 @@ impl<'a> Simulation<'a> {
         let for_rivals = rivals.map(|node| Safeguard::CheckNotPrimary(node.node));
 
         let for_arbitrators = self.arbitrators.iter().filter_map(|node| self.safeguard_for_arbitrator(step, node));
-        before_stops.chain(before_joins).chain(before_starts).chain(for_rivals).chain(for_arbitrators).next()
+        // No check is worth making before a step that must be refused anyway.
+        let refusal = before_starts.clone().find(|safeguard| matches!(safeguard, Safeguard::CheckNotMoved(_, None)));
+        refusal.or_else(|| {
+            before_stops.chain(before_joins).chain(before_starts).chain(for_rivals).chain(for_arbitrators).next()
+        })
     }
 
     /// Returns whether stopping `target` may leave no server in service.
@@ -301,15 +311,17 @@ impl<'a> Simulation<'a> {
     }
 
     fn safeguard_for_arbitrator(&self, step: &Step, arbitrator: &SimulatedArbitrator<'a>) -> Option<Safeguard<'a>> {
-        let needs_quorum = step.action == Action::Verify
-            || (matches!(step.action, Action::Start | Action::Restart)
-                && step.precondition == Precondition::PrimaryComponent);
+        let needs_quorum = match step.action {
+            Action::Start => step.precondition == Precondition::PrimaryComponent,
+            action => matches!(action, Action::Restart | Action::Verify),
+        };
         match (step.action, arbitrator.condition) {
             (_, Condition::Down) | (Action::ForcePrimary, Condition::NonPrimary) => None,
             // It is in the component that is made primary.
             (Action::ForcePrimary, Condition::Member) if self.members().next().is_some() => None,
             _ if forms_primary_component(step) => Some(Safeguard::StopArbitrator(arbitrator.node)),
             _ if !(needs_quorum && arbitrator.has_old_files) => None,
+            _ if arbitrator.has_checked_files && step.nodes.contains(&arbitrator.node.name) => None,
             _ if arbitrator.has_checked_files => Some(Safeguard::RestartArbitrator(arbitrator.node)),
             _ => Some(Safeguard::RenewArbitratorFiles(arbitrator.node)),
         }

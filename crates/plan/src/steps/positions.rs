@@ -8,7 +8,7 @@ use galera_rca_rules::schema::Risk;
 use galera_rca_rules::tables::RunbookStage::Rejoin;
 use galera_rca_rules::tables::platform::Operation;
 
-use super::{Steps, list, rerun_without};
+use super::{Steps, list};
 use crate::bootstrap::decision::RECOVERY_FILE_SUFFIX;
 use crate::shell::Shell;
 use crate::state::{Node, Position};
@@ -31,12 +31,8 @@ impl Steps<'_> {
                     safe_to_bootstrap: 1, and the node could have writes that the cluster lacks.";
         let step = Step::new(Rejoin, Action::Inspect, text).on_node(NodeRole::Joiner, node);
         let step = step.asking(&self.shell(&node.name), Question::HasNotRunAlone);
-        if node.host.is_some() {
-            return step;
-        }
-        let lost = format!("If the files of {} are lost, {}", node.name, rerun_without(&step.nodes));
-        let outline = "Check that grastate.dat has safe_to_bootstrap: 0 on {nodes}, and that no server has run there without Galera.";
-        step.outlined(outline).unless(lost, Vec::new())
+        let lost = "If the files of a node are lost, run `galera-rca runbook` again with `--without NODE`.";
+        if node.host.is_none() { step.unless(lost, Vec::new()) } else { step }
     }
 
     /// Says when the steps of a manual bootstrap apply. `is_fallback` means that the steps before them can repair the cluster.

@@ -82,7 +82,7 @@ impl ClusterModel<'_> {
     }
 
     /// Returns whether all `members` with a log have joined their primary component after a node left service. Unless the
-    /// replay connects that component with the node's, it may have been bootstrapped without the node's last writes.
+    /// replay connects that component with the node's, a node without a log may have bootstrapped it with older data.
     fn may_have_been_passed_over(&self, node: &NodeHistory<'_>, members: &[&NodeHistory<'_>]) -> bool {
         let Some((log, left_at)) = self.log_of(node).zip(node.open_outage().and_then(|outage| outage.start.at)) else {
             return false;
@@ -92,7 +92,10 @@ impl ClusterModel<'_> {
             outages.any(|outage| outage.end.is_some_and(|end| end.at > Some(left_at)))
         };
         let mut logged = members.iter().filter(|member| member.log.is_some()).peekable();
-        log.membership.views().any(|(_, view)| view.is_primary) && logged.peek().is_some() && logged.all(has_rejoined)
+        self.data_nodes_of(node.cluster).any(|other| other.log.is_none())
+            && log.membership.views().any(|(_, view)| view.is_primary)
+            && logged.peek().is_some()
+            && logged.all(has_rejoined)
     }
 
     /// Returns the nodes of each primary component, if `collect` has found several with one history. The largest and then
