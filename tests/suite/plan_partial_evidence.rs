@@ -5,7 +5,7 @@ use std::fs::{self, File};
 
 use galera_rca_plan::{Action, OutlineItem, Plan, Question, Step};
 
-use super::plan_safety::{fix, nodes_of, outline, parse, runbook};
+use super::plan_safety::{nodes_of, outline, parse, runbook};
 use crate::support::analysis::document_in;
 use crate::support::incidents::incident;
 use crate::support::{Sandbox, repo_root};
@@ -182,7 +182,9 @@ fn a_node_is_queried_before_it_is_stopped_for_a_bootstrap() {
 fn nodes_that_are_ahead_are_stopped_before_their_link_is_repaired() {
     let case = "site-boots-without-its-link";
     assert_eq!(outline(&runbook(case, &[]))[..3], ["Stop fra1", "Stop fra2", "Fix"]);
-    assert!(fix(case).starts_with("FIX 1. Stop fra1 and fra2"), "{}", fix(case));
+    let items = document_in(repo_root(), &[incident(case)]).fix.expect("a FIX").items;
+    let first_change = items.iter().find(|item| item.action.is_change()).expect("a change");
+    assert_eq!((first_change.action, first_change.nodes.join(" ")), (Action::Stop, "fra1 fra2".to_owned()));
 }
 
 #[test]

@@ -287,7 +287,7 @@ fn the_safety_check_enforces_each_rule() {
 
 #[test]
 fn a_node_without_current_evidence_is_neither_stopped_nor_started_unchecked() {
-    let unseen = Node { is_observed: false, ..node("db2", Condition::Down) };
+    let unseen = Node { is_observed: false, host: Some(Host::default()), ..node("db2", Condition::Down) };
     let cluster = |first| ClusterState { nodes: vec![node("db1", first), unseen.clone()], ..ClusterState::default() };
     assert_eq!(first_unsafe_step(&cluster(Condition::Member), &[(Action::Start, "db2")]), Some(0));
     assert_eq!(first_unsafe_step(&cluster(Condition::Member), &[(Action::Stop, "db2")]), None);

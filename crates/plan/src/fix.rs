@@ -185,20 +185,25 @@ fn outline(steps: &[Step]) -> Vec<OutlineItem> {
         }
         // The words of these items say what they risk.
         let risk = if step.risk == Risk::Restart && step.action != Action::Fix { Risk::Low } else { step.risk };
-        let (text, nodes) = (describe(step, &nodes), nodes.into_iter().cloned().collect());
         let changes = group.iter().filter_map(|(_, step)| step.change().cloned()).collect();
         let mut questions = Vec::new();
         for (_, step) in group {
             questions.extend(step.nodes.iter().cloned().zip(step.question.iter().cloned().cycle()));
         }
+        let (text, nodes) = (describe(step, &nodes, &questions), nodes.into_iter().cloned().collect());
         let Step { action, precondition, .. } = *step;
         items.push(OutlineItem { action, text, nodes, risk, lines, command_count, changes, precondition, questions });
     }
     items
 }
 
-fn describe(step: &Step, nodes: &[&String]) -> String {
-    let place = if nodes.is_empty() { step.on.clone() } else { list(nodes) };
+fn describe(step: &Step, nodes: &[&String], questions: &[(String, Question)]) -> String {
+    let with_seqno =
+        |name: &&String| match questions.iter().find(|(own, _)| own == *name).and_then(|(_, asked)| asked.seqno()) {
+            Some(seqno) => format!("{name} ({seqno})"),
+            None => (*name).clone(),
+        };
+    let place = if nodes.is_empty() { step.on.clone() } else { list(&Vec::from_iter(nodes.iter().map(with_seqno))) };
     let text = match &step.outline {
         Outline::Phrase(phrase) => {
             let is_sequence = nodes.len() > 1

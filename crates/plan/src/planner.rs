@@ -390,7 +390,7 @@ fn has_stopped_after_unseen_nodes(state: &ClusterState, nodes: &[Node]) -> bool 
         !node.is_host_unreachable && (node.condition == Condition::Down || (node.awaits_primary && !node.is_waiting()))
     };
     // After an orderly shutdown, only a start that has found no cluster suggests that nobody has done so.
-    let may_be_bootstrapped = state.describe_unseen_cluster_risk().is_some()
+    let may_be_bootstrapped = nodes.iter().any(|node| node.reason_not_to_join_unseen_cluster().is_some())
         && !unseen.iter().any(|node| node.is_host_unreachable)
         && !seen.iter().all(|node| node.runs.failed_starts > 0 || node.awaits_primary);
     // Under Pacemaker, such a plan bans every node, which would stop one that is Primary.
@@ -552,6 +552,12 @@ impl Planner<'_> {
                 && !is_left_to_platform
         };
         let looping: Vec<Node> = self.select(|node| is_looping(node) && !self.has_planned(Action::Stop, node));
+        // However current the evidence was, somebody may have repaired and bootstrapped one of them since.
+        if matches!(self.situation, Situation::Stopped | Situation::HostsMissing | Situation::EvidenceMissing) {
+            for node in &looping {
+                self.push(Step { stage: RunbookStage::Isolate, ..steps.check_not_primary(node) });
+            }
+        }
         for node in looping {
             let reason = ", so that no further start fails during the repair";
             let mut step = steps.stop_starting(&node, RunbookStage::Isolate, reason);
@@ -650,7 +656,8 @@ impl Planner<'_> {
 
     /// Returns the node on which the plan checks that the cluster is running.
     fn presumed_primary(&self) -> Option<&Node> {
-        let trusted = || self.nodes.iter().filter(|node| node.unique.is_none());
+        let (earlier, latest): (Vec<&Node>, Vec<&Node>) = self.nodes.iter().partition(|node| node.has_left_earlier());
+        let trusted = || latest.iter().chain(&earlier).copied().filter(|node| node.unique.is_none());
         let conditions = [Condition::PresumedMember, Condition::Unknown, Condition::Unreachable];
         let without_fault = conditions.into_iter().find_map(|condition| {
             trusted().find(|node| node.condition == condition && (condition.is_member() || !node.needs.restart))

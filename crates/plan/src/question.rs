@@ -66,10 +66,19 @@ impl Question {
             Self::IsStopped => "Check that no server is running on {nodes}.",
             Self::HasNotRunAlone => "Check that grastate.dat has safe_to_bootstrap: 0 on {nodes}.",
             Self::HasPosition => "Recover the last committed position of {nodes}.",
-            Self::IsNotAheadOf(_) => "Check that no newer data is on {nodes}.",
+            Self::IsNotAheadOf(_) => "Check that a recovery finds no higher seqno on {nodes}.",
             Self::IsAtRecoveredPosition(_) | Self::IsAtSavedSeqno { .. } => {
-                "Check that the position has not moved on {nodes}."
+                "Check that the seqno is unchanged on {nodes}."
             }
+        }
+    }
+
+    /// Returns the seqno that FIX shows after the name of the node, if the question has one.
+    pub(crate) fn seqno(&self) -> Option<i64> {
+        match self {
+            Self::IsNotAheadOf(position) | Self::IsAtRecoveredPosition(position) => Some(position.seqno),
+            Self::IsAtSavedSeqno { seqno, .. } => Some(*seqno),
+            _ => None,
         }
     }
 

@@ -38,7 +38,9 @@ pub struct Violation {
 /// # Errors
 /// Returns the first step that breaks one of the rules.
 pub fn check(state: &ClusterState, steps: &[Step]) -> Result<(), Violation> {
-    let excluded = |name: &String| Node { name: name.clone(), condition: Condition::Down, ..Node::default() };
+    // The operator has made sure that they are stopped.
+    let excluded =
+        |name: &String| Node { name: name.clone(), condition: Condition::Down, is_observed: true, ..Node::default() };
     let excluded_pods = Vec::from_iter(state.excluded_pods().map(excluded));
     let mut cluster = Simulation::new(state, &excluded_pods);
     for (index, step) in steps.iter().enumerate() {

@@ -432,8 +432,17 @@ impl ClusterState {
     /// Returns a sentence that says why the nodes must not join a primary component that the evidence does not show, if
     /// there is a reason.
     pub(crate) fn describe_unseen_cluster_risk(&self) -> Option<String> {
-        let (name, reason) =
-            self.nodes.iter().find_map(|node| Some((&node.name, node.reason_not_to_join_unseen_cluster()?)))?;
+        // Nodes that had left earlier can be Primary only after a bootstrap from their older data.
+        let is_candidate = |node: &Node| {
+            !node.has_left_earlier() && !matches!(node.condition, Condition::Down | Condition::NonPrimary)
+        };
+        let has_candidate = self.has_unseen_members || self.nodes.len() <= 1 || self.nodes.iter().any(is_candidate);
+        let later_node = self.nodes.iter().find(|node| !has_candidate && !node.has_left_earlier());
+        let (name, reason) = self
+            .nodes
+            .iter()
+            .find_map(|node| Some((&node.name, node.reason_not_to_join_unseen_cluster()?)))
+            .or(later_node.map(|node| (&node.name, "has outlasted every node that may be running")))?;
         Some(format!(
             "{name} {reason}, and it is not known whether a running cluster has its data. An SST would replace that data."
         ))
@@ -490,6 +499,14 @@ impl Node {
     /// Returns whether it has no log, and was last seen when the primary component continued without it.
     pub(crate) fn was_dropped(&self) -> bool {
         self.host.is_none() && self.departure_seqno.is_some()
+    }
+
+    /// Returns the seqno in its `grastate.dat`, if its log ends with a clean shutdown from the cluster.
+    pub(crate) fn seqno_after_shutdown(&self) -> Option<i64> {
+        let is_shut_down =
+            self.condition == Condition::Down && self.runs.last == LastRun::Stopped && self.runs.failed_starts == 0;
+        let is_exact = matches!(self.position, Position::Saved(_) | Position::Current(_));
+        self.seqno().filter(|seqno| is_shut_down && is_exact && self.departure_seqno == Some(*seqno))
     }
 
     /// Returns whether the last primary component that any log shows did not include the node.
@@ -569,7 +586,7 @@ impl Node {
 
     /// Returns why the node must not join a primary component that the evidence does not show, as the predicate of a
     /// sentence. Returns `None` if nothing suggests that such a component lacks some of its writes.
-    fn reason_not_to_join_unseen_cluster(&self) -> Option<&'static str> {
+    pub(crate) fn reason_not_to_join_unseen_cluster(&self) -> Option<&'static str> {
         if self.host.is_none() || self.condition.is_member() || self.condition == Condition::Unknown {
             return None;
         }

@@ -615,7 +615,6 @@ impl<'a> Steps<'a> {
     /// Checks that the data of a stopped node is still at the position on which the choice of the bootstrap node is
     /// based. Returns `None` if it has no such position.
     pub(crate) fn check_position(self, node: &Node) -> Option<Step> {
-        let shell = self.shell(&node.name);
         // Nothing starts such a server but a person, so a later -1 is the trace of a run.
         let is_file_final = node.has_saved_seqno && node.has_inactive_unit();
         let question = match &node.position {
@@ -630,10 +629,14 @@ impl<'a> Steps<'a> {
             }
             _ => return None,
         };
-        let text = "Check that the position of the data has not moved.";
-        let step = Step::new(Rejoin, Action::Inspect, text).on_node(NodeRole::Joiner, node);
-        Some(step.asking(&shell, question).requiring(Precondition::NodeStopped))
-            .filter(|step| step.postcondition.is_some())
+        Some(self.check_unmoved(node, question)).filter(|step| step.postcondition.is_some())
+    }
+
+    /// Checks with `question` that the data of a stopped node is where the evidence left it.
+    pub(crate) fn check_unmoved(self, node: &Node, question: Question) -> Step {
+        let step = Step::new(Rejoin, Action::Inspect, "Check that the position of the data has not moved.");
+        let step = step.on_node(NodeRole::Joiner, node).requiring(Precondition::NodeStopped);
+        step.asking(&self.shell(&node.name), question)
     }
 
     /// Replaces the restart or rebuild of a node whose name or state the evidence does not show. Only a plan for that

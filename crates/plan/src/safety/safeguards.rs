@@ -9,6 +9,7 @@
 //! - Before a bootstrap or `pc.bootstrap`, checks show that no other server is Primary, and arbitrators that may be are stopped.
 //! - After members have loaded other TLS files, a running arbitrator gets and loads them too, before the next join.
 
+use galera_rca_model::cluster::last_view::LastView;
 use galera_rca_rules::tables::TakesEffect;
 
 use super::{SimulatedNode, Simulation};
@@ -41,7 +42,7 @@ enum Service {
 impl Doubts {
     pub(super) fn about(node: &Node) -> Self {
         let service = match node.condition {
-            _ if !node.has_current_evidence() => Service::Unproven,
+            _ if !node.is_observed => Service::Unproven,
             Condition::Member => Service::Primary,
             Condition::Down => Service::Stopped,
             Condition::Joining | Condition::NonPrimary | Condition::Detached => Service::NotPrimary,
@@ -82,8 +83,12 @@ pub(super) enum Safeguard<'a> {
     CheckNotPrimary(&'a Node),
     CheckStopped(&'a Node),
     CheckNotRunAlone(&'a Node),
-    /// The number is the seqno at which the node left. Without one, no check can show that its data has not moved.
-    CheckNotMoved(&'a Node, Option<i64>),
+    /// The number is the seqno that its shutdown has saved.
+    CheckSavedSeqno(&'a Node, i64),
+    /// The number is the seqno at which the node left.
+    CheckNotAhead(&'a Node, i64),
+    /// No check can show that the cluster has the data of the node, so the plan must ask for its evidence.
+    UnknownData(&'a Node),
     StopArbitrator(&'a Node),
     RenewArbitratorFiles(&'a Node),
     RestartArbitrator(&'a Node),
@@ -95,7 +100,10 @@ impl Safeguard<'_> {
         match self {
             Self::CheckPrimary(node) => format!("Nothing proves that {} is still Primary.", node.name),
             Self::CheckNotPrimary(node) | Self::CheckStopped(node) => format!("{} may be Primary.", node.name),
-            Self::CheckNotRunAlone(node) | Self::CheckNotMoved(node, _) => {
+            Self::CheckNotRunAlone(node)
+            | Self::CheckSavedSeqno(node, _)
+            | Self::CheckNotAhead(node, _)
+            | Self::UnknownData(node) => {
                 format!(
                     "No evidence shows whether {} has been in another primary component, and has writes of its own.",
                     node.name
@@ -117,7 +125,11 @@ impl Safeguard<'_> {
             Self::CheckNotPrimary(node) => steps.check_not_primary(node),
             Self::CheckStopped(node) => steps.check_stopped(node, NodeRole::Joiner),
             Self::CheckNotRunAlone(node) => steps.check_never_bootstrapped(node),
-            Self::CheckNotMoved(node, seqno) => steps.check_not_ahead(node, seqno?, "its departure from the cluster"),
+            Self::CheckSavedSeqno(node, seqno) => {
+                steps.check_unmoved(node, Question::IsAtSavedSeqno { seqno, may_be_reset: false })
+            }
+            Self::CheckNotAhead(node, seqno) => steps.check_not_ahead(node, seqno, "its departure from the cluster"),
+            Self::UnknownData(_) => return None,
             Self::StopArbitrator(node) => steps.stop_arbitrator(node),
             Self::RenewArbitratorFiles(node) => Steps::renew_arbitrator_files(node),
             Self::RestartArbitrator(node) => steps.reload_arbitrator(node),
@@ -186,9 +198,9 @@ impl<'a> Simulation<'a> {
 
         let for_arbitrators = self.arbitrators.iter().filter_map(|node| self.safeguard_for_arbitrator(step, node));
         // No check is worth making before a step that must be refused anyway.
-        let refusal = before_starts.clone().find(|safeguard| matches!(safeguard, Safeguard::CheckNotMoved(_, None)));
+        let refusal = before_starts.clone().find(|safeguard| matches!(safeguard, Safeguard::UnknownData(_)));
         refusal.or_else(|| {
-            before_stops.chain(before_joins).chain(before_starts).chain(for_rivals).chain(for_arbitrators).next()
+            before_stops.chain(before_starts).chain(before_joins).chain(for_rivals).chain(for_arbitrators).next()
         })
     }
 
@@ -209,13 +221,17 @@ impl<'a> Simulation<'a> {
     }
 
     fn safeguard_for_stop(&self, step: &Step, target: &SimulatedNode<'a>) -> Option<Safeguard<'a>> {
+        // A node without a log may be the majority of the cluster, whatever else is in service.
+        if target.node.host.is_none() && target.doubts.service == Service::Unproven && !target.condition.is_member() {
+            return Some(Safeguard::CheckNotPrimary(target.node));
+        }
         if !self.may_end_service(step, target) {
             return None;
         }
         let mut members =
             self.members().filter(|other| !step.nodes.contains(&other.node.name) && !other.has_unique_writes);
         // An operator who keeps the data of a member expects that member to stay in service.
-        if target.condition.is_member() || self.state.is_keep_chosen() {
+        if target.condition.is_member() {
             return members.next().map(|member| Safeguard::CheckPrimary(member.node));
         }
         // The later start needs this check anyway.
@@ -235,7 +251,8 @@ impl<'a> Simulation<'a> {
             _ if node.has_unique_writes => false,
             // A person chooses among the members of the last view, of which one may rightly be marked.
             _ if forms_primary_component(step) && step.nodes.is_empty() => node.node.has_left_earlier(),
-            _ if forms_primary_component(step) => !is_target,
+            // The data of the others is saved if a bootstrap from the kept node may lack some of it.
+            _ if forms_primary_component(step) => !is_target && self.state.kept_node().is_none(),
             Action::Start | Action::Restart if is_target => true,
             // It may be the primary component that the others are meant to join.
             _ if node.condition == Condition::Unknown => false,
@@ -274,45 +291,56 @@ impl<'a> Simulation<'a> {
     /// Returns whether `safe_to_bootstrap` would show any primary component that `node` has formed unseen. The flag is set
     /// only in a view of one member, so no other member may have been able to join it unseen.
     fn is_flag_conclusive(&self, node: &SimulatedNode<'_>) -> bool {
-        let Node { name, host, last_service, .. } = node.node;
-        let is_partner = |other: &Node| other.name != *name && (other.was_dropped() || other.unique.is_some());
-        let has_member = self.state.nodes.iter().any(|other| other.condition.is_member());
+        let (state, Node { name, host, last_service, .. }) = (self.state, node.node);
+        let is_partner = |other: &Node| {
+            let is_unwatched =
+                !other.has_current_evidence() && !other.condition.is_member() && other.condition != Condition::Unknown;
+            other.name != *name && (is_unwatched || (host.is_none() && other.unique.is_some()))
+        };
+        let has_member = state.nodes.iter().any(|other| other.condition.is_member());
         let is_seen = |arbitrator: &Node| {
             arbitrator.condition == Condition::NonPrimary || (has_member && arbitrator.condition.is_member())
         };
         *last_service != LastService::LastMember
-            && (host.is_some() || !self.state.nodes.iter().any(is_partner))
-            && self.state.arbitrators.iter().all(is_seen)
+            && state.choices.without.is_empty()
+            && !state.nodes.iter().any(is_partner)
+            && state.arbitrators.iter().all(is_seen)
     }
 
     /// Returns the check of the position of a node that `step` lets join, if `safe_to_bootstrap` is not enough.
     fn safeguard_for_position(&self, step: &Step, node: &SimulatedNode<'a>) -> Option<Safeguard<'a>> {
-        if !node.doubts.may_have_moved || self.is_flag_conclusive(node) {
+        if !node.doubts.may_have_moved {
             return None;
         }
-        // Without a log, nothing shows that the node is not on the side of one whose data differs.
-        let has_log = node.node.host.is_some();
-        if !has_log && self.state.nodes.iter().any(|other| other.unique.is_some()) {
-            return Some(Safeguard::CheckNotMoved(node.node, None));
-        }
-        // Other steps can only reconnect running servers, whose positions no recovery can read.
         let is_started = matches!(step.action, Action::Start | Action::Restart) && step.nodes.contains(&node.node.name);
-        if !is_started && !forms_primary_component(step) {
+        let joins_now = is_started || forms_primary_component(step);
+        let departure = node.node.departure_seqno.filter(|_| self.state.state_uuid.is_some());
+        if node.node.host.is_none() {
+            // Only the logs of its peers can relate its data to that of the primary component.
+            let may_be_on_other_side = self.state.nodes.iter().any(|other| other.unique.is_some());
+            let is_unrelated = joins_now && departure.is_none() && node.node.last_view == LastView::LeftEarlier;
+            if may_be_on_other_side || is_unrelated {
+                return Some(Safeguard::UnknownData(node.node));
+            }
+        }
+        if self.is_flag_conclusive(node) {
             return None;
         }
-        let departure = node.node.departure_seqno.filter(|_| self.state.state_uuid.is_some());
-        match (departure, node.doubts.service) {
-            (Some(_), Service::Stopped) => Some(Safeguard::CheckNotMoved(node.node, departure)),
-            (Some(_), _) if node.condition == Condition::Down || !has_log => Some(Safeguard::CheckStopped(node.node)),
-            (None, _) if !has_log && node.node.has_left_earlier() => Some(Safeguard::CheckNotMoved(node.node, None)),
-            (_, Service::Unproven) if has_log => Some(Safeguard::CheckNotPrimary(node.node)),
+        match (node.node.seqno_after_shutdown(), departure, node.doubts.service) {
+            (Some(seqno), ..) => Some(Safeguard::CheckSavedSeqno(node.node, seqno)),
+            // Other steps can only reconnect running servers, whose positions no recovery can read.
+            _ if !joins_now => None,
+            (_, Some(seqno), Service::Stopped) => Some(Safeguard::CheckNotAhead(node.node, seqno)),
+            (_, Some(_), _) if node.node.host.is_none() => Some(Safeguard::UnknownData(node.node)),
+            (_, Some(_), _) if node.condition == Condition::Down => Some(Safeguard::CheckStopped(node.node)),
+            (_, _, Service::Unproven) => Some(Safeguard::CheckNotPrimary(node.node)),
             _ => None,
         }
     }
 
     fn safeguard_for_arbitrator(&self, step: &Step, arbitrator: &SimulatedArbitrator<'a>) -> Option<Safeguard<'a>> {
         let needs_quorum = match step.action {
-            Action::Start => step.precondition == Precondition::PrimaryComponent,
+            Action::Start => step.precondition != Precondition::NoPrimaryComponent,
             action => matches!(action, Action::Restart | Action::Verify),
         };
         match (step.action, arbitrator.condition) {
@@ -353,13 +381,21 @@ impl<'a> Simulation<'a> {
                 _ => is_manual_bootstrap || (is_target && step.action == Action::MoveDataAside),
             };
             if has_known_data {
-                (doubts.may_have_run_alone, doubts.may_have_moved) = (false, false);
+                // A rotated log can end at the right position, and lack the component in which the node got there.
+                let is_from_own_log =
+                    step.action == Action::Inspect && node.host.is_some() && self.state.bootstrap.is_none();
+                doubts.may_have_run_alone &= is_from_own_log && question != Some(&Question::IsSynced);
+                doubts.may_have_moved = false;
             }
             match (step.action, question) {
                 _ if !is_target => {}
                 (_, Some(Question::HasNotRunAlone)) => doubts.may_have_run_alone = false,
                 (_, Some(Question::IsSynced)) => doubts.service = Service::Primary,
-                (Action::Stop, _) | (_, Some(Question::IsStopped)) => doubts.service = Service::Stopped,
+                // A running server has the seqno -1 in its file.
+                (Action::Stop, _)
+                | (_, Some(Question::IsStopped | Question::IsAtSavedSeqno { may_be_reset: false, .. })) => {
+                    doubts.service = Service::Stopped
+                }
                 (_, Some(Question::IsNotPrimary | Question::IsNonPrimary { .. }))
                     if doubts.service != Service::Stopped =>
                 {

@@ -327,8 +327,8 @@ impl Steps<'_> {
             for branch in &mut step.branches {
                 branch.steps = self.with_open_volumes(std::mem::take(&mut branch.steps));
             }
-            use Action::{Bootstrap, Collect, Decide, Restart, Start};
-            if matches!(step.action, Start | Restart | Bootstrap | Collect | Decide) {
+            use Action::{Bootstrap, Collect, Decide, Restart, Start, Verify};
+            if matches!(step.action, Start | Restart | Bootstrap | Collect | Decide | Verify) {
                 self.close_volumes(std::mem::take(&mut open), &mut result);
             }
             if let Some(name) = step.nodes.first().filter(|name| step.needs_open_volume && !open.contains(name)) {
