@@ -23,6 +23,7 @@ jobs:
           - { name: live clusters, steps: live moving-suite }
           - { name: random incidents, steps: incidents }
           - { name: incomplete logs, steps: excerpts }
+          - { name: simulated plans, steps: simulator }
           - { name: ticket bundles, steps: bundles }
           - { name: instruction counts, steps: instructions }
           - { name: packages, steps: packages reproducible smoke }

@@ -355,6 +355,9 @@ impl Situation {
             state.bootstrap.is_none() && nodes.iter().any(|node| is_out_of_sight(node) || is_starting(node));
         // Such a manager does not let a server wait for quorum.
         let is_restarted = Steps::new(state).platform().restarts_servers();
+        let is_in_last_view = |node: &Node| node.condition == Condition::PresumedMember && !node.has_left_earlier();
+        let unseen_cluster =
+            if state.describe_unseen_cluster_risk().is_some() { Self::EvidenceMissing } else { Self::PresumedRunning };
         if state.kept_node().is_some_and(needs_bootstrap) {
             Self::Stopped
         } else if state.choices.keep.is_none() && nodes.iter().any(Node::is_contested) {
@@ -362,7 +365,7 @@ impl Situation {
         } else if has_trusted(Condition::Member) {
             Self::Running
         } else if has_trusted(Condition::PresumedMember) {
-            Self::PresumedRunning
+            if nodes.iter().any(is_in_last_view) { Self::PresumedRunning } else { unseen_cluster }
         } else if has(Condition::Member) || has(Condition::PresumedMember) {
             Self::Undecided
         } else if has(Condition::NonPrimary) && !is_restarted {
@@ -374,7 +377,7 @@ impl Situation {
         } else if can_recover(state, nodes) && !is_restarted {
             Self::Recovering
         } else if has(Condition::Unknown) || may_have_other_nodes || may_be_running {
-            if state.describe_unseen_cluster_risk().is_some() { Self::EvidenceMissing } else { Self::PresumedRunning }
+            unseen_cluster
         } else {
             Self::Stopped
         }
