@@ -18,7 +18,7 @@ use galera_rca_session::Session;
 use crate::support::analysis::scanner;
 use crate::support::simulator::history::{Evidence, History};
 use crate::support::simulator::operator::{Ending, Operator};
-use crate::support::simulator::{CLUSTER_UUID, ServerState, SimulatedCluster};
+use crate::support::simulator::{CLUSTER_UUID, ClusterAction, ServerState, SimulatedCluster};
 
 /// A recovery may ask for current evidence, for positions and for a decision, and each answer gives a new plan.
 const MAX_PLANS: usize = 5;
@@ -206,6 +206,22 @@ fn plans_without_one_log_do_no_harm() {
     let mut trials = Vec::new();
     for history in History::all(4) {
         trials.extend((0..3).map(|node| (history.clone(), Evidence::Missing { node })));
+    }
+    run_without_harm(trials);
+}
+
+/// Neither of two nodes that have formed a primary component together has `safe_to_bootstrap: 1`, so only their positions
+/// show their writes.
+#[test]
+fn plans_from_one_log_do_no_harm_after_a_bootstrap_of_the_other_nodes() {
+    use ClusterAction::{AttemptStart, Bootstrap, Kill, KillAll, Stop};
+    let mut trials = Vec::new();
+    for leave in [Stop, Kill] {
+        for end in [Stop, Kill] {
+            let actions = vec![Stop(1), leave(2), end(0), Bootstrap(1), AttemptStart(2), KillAll(1, 0)];
+            let history = History { weights: vec![1; 3], has_arbitrator: false, are_hosts_up: true, actions };
+            trials.extend((0..3).map(|node| (history.clone(), Evidence::Only { node })));
+        }
     }
     run_without_harm(trials);
 }

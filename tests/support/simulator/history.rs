@@ -30,6 +30,10 @@ pub(crate) enum Evidence {
     Missing {
         node: usize,
     },
+    /// All other logs are missing.
+    Only {
+        node: usize,
+    },
     /// The log was rotated after this many actions.
     Rotated {
         node: usize,
@@ -125,6 +129,7 @@ impl History {
             let length_after = |actions| self.cluster_after(actions).servers[index].log.len();
             let text = match evidence {
                 Evidence::Missing { node } if node == index => continue,
+                Evidence::Only { node } if node != index => continue,
                 Evidence::Rotated { node, actions } if node == index => &server.log[length_after(actions)..],
                 Evidence::CopiedEarly { node, actions } if node == index => &server.log[..length_after(actions)],
                 _ => &server.log,
