@@ -16,16 +16,16 @@ pub(super) fn needs_full_stop(state: &ClusterState, nodes: &[Node]) -> bool {
     let is_beyond_repair = has_lost_uuid(state)
         && !nodes.iter().any(|node| may_be_primary(node) || node.unique.is_some())
         && node_to_force(state, nodes).is_none();
-    (is_beyond_repair || are_survivors_outdated(nodes))
+    let mut survivors = nodes.iter().filter(|node| node.condition == Condition::NonPrimary);
+    (is_beyond_repair || survivors.all(is_outdated_survivor))
         && !state.has_unseen_members
         && !Steps::new(state).has_stateful_set()
 }
 
-/// Returns whether the primary component had continued without any of the running nodes. If its members come back, those
-/// nodes restore their own, older view, and the members abort because they are ahead of it.
-fn are_survivors_outdated(nodes: &[Node]) -> bool {
-    let mut survivors = nodes.iter().filter(|node| node.condition == Condition::NonPrimary);
-    survivors.all(|node| node.last_view == LastView::LeftEarlier)
+/// Returns whether a node runs without quorum, and the primary component had continued without it. If the members come back,
+/// it can restore its own, older view, and they abort because they are ahead of that.
+fn is_outdated_survivor(node: &Node) -> bool {
+    node.condition == Condition::NonPrimary && node.last_view == LastView::LeftEarlier
 }
 
 fn has_lost_uuid(state: &ClusterState) -> bool {
@@ -129,6 +129,10 @@ impl Planner<'_> {
         let steps = self.steps;
         let absent = Vec::from_iter(awaited.iter().filter(|node| is_absent(node) || may_be_primary(node)));
         absent.iter().for_each(|node| self.examine_if_unexplained(node));
+        let must_stop = |node: &Node| !absent.is_empty() && is_outdated_survivor(node) && !is_outdated_survivor(best);
+        for node in self.select(must_stop) {
+            self.push(steps.stop(&node, Rejoin, ", so that it cannot restore its own, older view"));
+        }
         // Several nodes without logs may have continued together, and would then be ahead of the view that they restore.
         let is_unseen = |node: &Node| node.host.is_none() && node.condition != Condition::Down;
         let may_be_ahead = absent.iter().filter(|node| is_unseen(node)).count() > 1;
