@@ -517,8 +517,11 @@ impl Node {
     /// Returns whether the node may have later transactions than `other`, and no evidence shows its position.
     pub(crate) fn may_be_ahead_of(&self, other: &Self) -> bool {
         let is_known = self.condition.is_member() || !matches!(self.position, Position::Unknown | Position::AtLeast(_));
-        let has_left_before = self.was_dropped() || self.departure_seqno.is_some_and(|own| Some(own) <= other.seqno());
-        self.name != other.name && !(is_known || (has_left_before && self.unique.is_none()) || self.is_new)
+        let has_left_before =
+            self.unique.is_none() && self.departure_seqno.is_some_and(|own| Some(own) <= other.seqno());
+        // The peers also log a departure when they reject a joiner for being ahead.
+        let was_left_behind = self.was_dropped() && self.reason() != Some(Reason::AheadOfBootstrap);
+        self.name != other.name && !(is_known || has_left_before || was_left_behind || self.is_new)
     }
 
     /// Returns whether the node is out of the cluster, and no input is from it.
