@@ -18,26 +18,10 @@ use galera_rca_session::Session;
 use crate::support::analysis::scanner;
 use crate::support::simulator::history::{Evidence, History};
 use crate::support::simulator::operator::{Ending, Operator};
-use crate::support::simulator::{CLUSTER_UUID, ClusterAction, ServerState, SimulatedCluster};
+use crate::support::simulator::{ARBITRATOR, CLUSTER_UUID, ClusterAction, ServerState, SimulatedCluster};
 
 /// A recovery may ask for current evidence, for positions and for a decision, and each answer gives a new plan.
 const MAX_PLANS: usize = 5;
-
-/// The longer histories whose plans are known to do harm. A test fails on any other one, and on an entry that does no harm.
-const KNOWN_HARMFUL_HISTORIES: [&str; 5] = [
-    // A running node without quorum has writes that no log shows, and a link that comes back lets it join.
-    "kill db2, kill db1, isolate garb, bootstrap db1; with garb",
-    "kill all members with db1, bootstrap db3, bootstrap db2, stop db3, bootstrap db1, start db3, isolate db3, stop db3; \
-     with garb; hosts die with their servers",
-    // The model misses a fork after which a node has met a primary component that consists of the arbitrator alone.
-    "stop db3, isolate db1, stop db2, force db1, stop db1, start db1, kill garb; with garb; hosts die with their servers",
-    // The model misses a second primary component whose log ends before the last view of the first one.
-    "kill garb, kill db1, stop db3, bootstrap db1, start db3, stop db3, stop db2, bootstrap db2; weights [1, 1, 5]; \
-     with garb; hosts die with their servers",
-    // An arbitrator that left in order is taken for a backup, and is not stopped. It has come back unseen.
-    "stop garb, isolate db1, start garb, stop db1, stop db2, bootstrap db1, start garb, stop db1; weights [1, 1]; \
-     with garb; hosts die with their servers",
-];
 
 /// What following the plans for one history with one form of evidence has shown.
 #[derive(Default)]
@@ -173,7 +157,7 @@ fn probe(cluster: &SimulatedCluster, node: usize) -> Option<LiveObservation> {
     Some(LiveObservation { node: SimulatedCluster::name(node), fact, citation: None })
 }
 
-/// Runs the trials on all processors, and returns the outcome of each. Panics if one does harm that is not known.
+/// Runs the trials on all processors, and returns the outcome of each. Panics if one does harm.
 #[expect(clippy::print_stdout, reason = "with --nocapture, a test shows the plans of the selected histories")]
 fn run_without_harm(mut trials: Vec<(History, Evidence)>) -> Vec<(History, Evidence, Outcome)> {
     let selection = env::var("GALERA_RCA_HISTORY").ok();
@@ -199,13 +183,7 @@ fn run_without_harm(mut trials: Vec<(History, Evidence)>) -> Vec<(History, Evide
                 fs::write(Path::new(env!("CARGO_TARGET_TMPDIR")).join(name), text).expect("written");
             }
         }
-        let is_known = KNOWN_HARMFUL_HISTORIES.contains(&history.to_string().as_str());
-        failures.extend((!harms.is_empty() && !is_known).then_some(report));
-    }
-    for known in KNOWN_HARMFUL_HISTORIES {
-        let trials = Vec::from_iter(outcomes.iter().filter(|(history, ..)| history.to_string() == known));
-        let is_corrected = !trials.is_empty() && trials.iter().all(|(.., outcome)| outcome.harms.is_empty());
-        assert!(!is_corrected, "remove this history from the known harmful ones: {known}");
+        failures.extend((!harms.is_empty()).then_some(report));
     }
     println!(
         "{} of {} trials end with a whole cluster",
@@ -275,6 +253,44 @@ fn no_side_is_recommended_while_a_rejected_joiner_has_no_position() {
     let actions = vec![Kill(0), Isolate(1), Stop(1), Bootstrap(0), KillAll(2, 0), AttemptStart(2), KillAll(0, 0)];
     let history = History { weights: vec![1, 1, 2], has_arbitrator: false, are_hosts_up: true, actions };
     run_without_harm(vec![(history, Evidence::Missing { node: 2 })]);
+}
+
+/// Follows the plans for data nodes with these weights and an arbitrator, whose hosts die with their servers.
+fn run_with_arbitrator(weights: &[u8], actions: &[ClusterAction], evidence: Evidence) {
+    let history =
+        History { weights: weights.to_vec(), has_arbitrator: true, are_hosts_up: false, actions: actions.to_vec() };
+    run_without_harm(vec![(history, evidence)]);
+}
+
+#[test]
+fn fork_is_not_hidden_by_a_later_view_in_which_only_the_arbitrator_has_the_state() {
+    use ClusterAction::{AttemptStart, ForcePrimary, Isolate, Kill, Stop};
+    let actions = [Stop(2), Isolate(0), Stop(1), ForcePrimary(0), Stop(0), AttemptStart(0), Kill(ARBITRATOR)];
+    run_with_arbitrator(&[1; 3], &actions, Evidence::AllLogs);
+}
+
+#[test]
+fn no_node_joins_a_member_whose_log_ends_before_the_last_view_of_the_others() {
+    use ClusterAction::{AttemptStart, Bootstrap, Isolate, Kill, KillAll, Stop};
+    let actions = [Kill(ARBITRATOR), Kill(0), Stop(2), Bootstrap(0), AttemptStart(2), Stop(2), Stop(1), Bootstrap(1)];
+    run_with_arbitrator(&[1, 1, 5], &actions, Evidence::Missing { node: 1 });
+    let actions =
+        [KillAll(0, 0), Bootstrap(2), Bootstrap(1), Stop(2), Bootstrap(0), AttemptStart(2), Isolate(2), Stop(2)];
+    run_with_arbitrator(&[1; 3], &actions, Evidence::Rotated { node: 1, actions: 5 });
+}
+
+#[test]
+fn plan_does_not_wait_for_a_node_that_a_bootstrap_has_left_behind() {
+    use ClusterAction::{Bootstrap, Isolate, Kill};
+    run_with_arbitrator(&[1; 3], &[Kill(1), Kill(0), Isolate(ARBITRATOR), Bootstrap(0)], Evidence::Missing { node: 2 });
+}
+
+#[test]
+fn arbitrator_that_may_have_returned_unseen_is_stopped_before_a_bootstrap() {
+    use ClusterAction::{AttemptStart, Bootstrap, Isolate, Stop};
+    let start_garbd = AttemptStart(ARBITRATOR);
+    let actions = [Stop(ARBITRATOR), Isolate(0), start_garbd, Stop(0), Stop(1), Bootstrap(0), start_garbd, Stop(0)];
+    run_with_arbitrator(&[1; 2], &actions, Evidence::Rotated { node: 0, actions: 7 });
 }
 
 #[test]

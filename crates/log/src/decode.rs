@@ -305,6 +305,6 @@ pub fn decode_to_text(text: &[u8]) -> Vec<u8> {
 
 /// Decodes a short input for a caller that does not use inferred years.
 fn blocks_without_year(text: &[u8]) -> impl Iterator<Item = Block> + use<> {
-    let mut decoder = decode_all(text, &DecodeOptions::with_year(2000));
+    let mut decoder = decode_all(text, &DecodeOptions::with_year(crate::format::syslog::LEAP_YEAR));
     std::iter::from_fn(move || decoder.next_block())
 }

@@ -207,12 +207,14 @@ impl ClusterState {
             if !history.is_arbitrator {
                 self.nodes.push(node);
             } else if present.has_own_evidence || present.state != OperationalState::Disconnected {
-                // An arbitrator that left in order and has no log may only have taken a backup.
                 self.arbitrators.push(node);
+            } else if !states.iter().any(|(_, known)| known.last_state.unwrap_or(known.state).is_available()) {
+                // It may have been stopped for good, but no member is left that would have logged its return.
+                self.arbitrators.push(Node { condition: Condition::Unknown, ..node });
             }
         }
-        // The state in which peers saw a node is outdated once they have been in a primary component without it.
-        let is_outdated = |node: &Node| node.host.is_none() && node.last_view == LastView::LeftEarlier;
+        // The last known state of a node is outdated once its peers have been in a primary component without it.
+        let is_outdated = |node: &Node| node.last_view == LastView::LeftEarlier && node.unique.is_none();
         if !self.nodes.iter().any(|node| node.condition.is_member() && !is_outdated(node)) {
             let is_unproven = |node: &Node| matches!(node.condition, Condition::Unknown | Condition::PresumedMember);
             for node in self.nodes.iter_mut().filter(|node| is_outdated(node) && is_unproven(node)) {

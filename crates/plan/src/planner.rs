@@ -17,6 +17,7 @@ use galera_rca_rules::tables::RunbookStage;
 use galera_rca_text::prose::capitalized;
 
 use super::fault::{Basis, Check, Fault, RemedyStep, Requirement};
+use super::safety::must_stop_arbitrator;
 use super::state::{
     ClusterState, Condition, KeepBasis, LastService, LastTransfer, Node, Origin, Position, Side, Suspicion, UniqueData,
 };
@@ -464,6 +465,10 @@ impl Planner<'_> {
 
     /// Appends a step unless it is already planned, and records its effect on the nodes.
     fn record(&mut self, step: Step) {
+        // The later steps start them again.
+        for arbitrator in self.arbitrators.clone().iter().filter(|node| must_stop_arbitrator(&step, node.condition)) {
+            self.record(self.steps.stop_arbitrator(arbitrator));
+        }
         for node in self.nodes.iter_mut().chain(&mut self.arbitrators).filter(|node| step.nodes.contains(&node.name)) {
             match step.action {
                 Action::Stop => node.condition = Condition::Down,
@@ -1043,7 +1048,6 @@ impl Planner<'_> {
             self.push(steps.choose_without_older_data(restored, Some(&chosen)));
             return Break(());
         }
-        self.stop_arbitrators();
         // Each attempt of a manager to bootstrap the chosen node moves it further ahead, which does not change the choice.
         let is_in_bootstrap_loop = |node: &Node| {
             node.name == chosen.name
@@ -1217,8 +1221,10 @@ impl Planner<'_> {
         let has_member = self.state.nodes.iter().any(|node| node.condition.is_member() && node.host.is_some());
         let is_left_behind = |node: &Node| has_member && node.condition == Condition::Unknown && node.host.is_none();
         for node in self.select(is_left_behind) {
+            // The plan does not bring the node back, so its last check must not wait for that.
+            self.nodes.retain(|other| other.name != node.name);
             let text = format!(
-                "Check {}, whose state no evidence shows. If it is down, do not start it yet: \
+                "Check {}, whose state no evidence shows. Unless it is Primary, keep it stopped: \
                  `galera-rca runbook` with its files checks for newer data, and plans its rejoin.",
                 node.name
             );
@@ -1321,13 +1327,6 @@ impl Planner<'_> {
         }
         for arbitrator in self.arbitrators.clone().iter().filter(|node| needs_start(node)) {
             self.push(self.steps.start_arbitrator(arbitrator, ""));
-        }
-    }
-
-    /// Stops the arbitrators before a bootstrap. One that keeps running could stay in the old primary component.
-    fn stop_arbitrators(&mut self) {
-        for arbitrator in self.arbitrators.clone().iter().filter(|node| node.condition != Condition::Down) {
-            self.push(self.steps.stop_arbitrator(arbitrator));
         }
     }
 
@@ -1439,7 +1438,7 @@ impl Planner<'_> {
         if !has_start && !state.is_comparison && self.planned.iter().any(is_on_unknown_node) {
             last = last.or_else(START_UNKNOWN_NODE, vec![steps.collect()]);
         }
-        let is_size_known = size > 1 && size == self.nodes.len() + self.arbitrators.len();
+        let is_size_known = size > 1 && size == state.nodes.len() + self.arbitrators.len();
         for mut step in checks.into_iter().chain([last]).map(|check| check.joining(size)) {
             if !is_size_known {
                 "every node reports Primary, Synced and the full cluster size".clone_into(&mut step.check);

@@ -17,8 +17,8 @@ mod safeguards;
 
 use galera_rca_rules::schema::Risk;
 
-pub(crate) use self::safeguards::with_safeguards;
 use self::safeguards::{Doubts, SimulatedArbitrator};
+pub(crate) use self::safeguards::{must_stop_arbitrator, with_safeguards};
 use super::shell::Shell;
 use super::state::{ClusterState, Condition, EvidenceGap, KeepBasis, Node};
 use super::steps::list;

@@ -34,7 +34,7 @@ mod python;
 pub mod sender;
 mod servers;
 pub mod spans;
-mod syslog;
+pub(crate) mod syslog;
 mod table;
 mod typeset;
 mod word_wrap;

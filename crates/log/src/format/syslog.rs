@@ -71,7 +71,7 @@ pub(super) fn parse(line: &[u8]) -> Option<(SyslogStyle, Envelope<'_>)> {
 }
 
 /// The placeholder for a missing year, until the decoder infers it. It is a leap year so that February 29 parses.
-const LEAP_YEAR: i32 = 2000;
+pub(crate) const LEAP_YEAR: i32 = 2000;
 
 /// Locates the syslog header and the host name within it, for redaction.
 pub(super) fn envelope_spans(line: &[u8]) -> Option<EnvelopeSpans> {

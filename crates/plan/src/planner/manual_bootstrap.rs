@@ -72,9 +72,8 @@ impl Planner<'_> {
         for node in &candidates {
             self.push(steps.show_position(node, self.has_planned(Action::RecoverPosition, node)));
         }
-        self.stop_arbitrators();
         self.clean_up_after_transfers();
-        self.planned.extend(steps.bootstrap_highest(&candidates));
+        steps.bootstrap_highest(&candidates).into_iter().for_each(|step| self.record(step));
         for fix in std::mem::take(&mut self.online_fixes) {
             self.planned.push(fix.on(NodeRole::MostAdvanced, &[]));
         }

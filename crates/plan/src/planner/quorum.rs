@@ -201,9 +201,6 @@ impl Planner<'_> {
                 append(&mut force, steps.check_not_ahead(observed, best.seqno().unwrap_or(-1), &best.name));
             }
         }
-        // One that has stayed primary without the data nodes would be a second primary component.
-        let may_be_primary = |node: &&Node| !matches!(node.condition, Condition::Down | Condition::NonPrimary);
-        force.extend(self.arbitrators.iter().filter(may_be_primary).map(|node| steps.stop_arbitrator(node)));
         force.push(steps.force_primary(best));
         force
     }

@@ -344,10 +344,10 @@ impl<'a> Simulation<'a> {
             action => matches!(action, Action::Restart | Action::Verify),
         };
         match (step.action, arbitrator.condition) {
-            (_, Condition::Down) | (Action::ForcePrimary, Condition::NonPrimary) => None,
             // It is in the component that is made primary.
             (Action::ForcePrimary, Condition::Member) if self.members().next().is_some() => None,
-            _ if forms_primary_component(step) => Some(Safeguard::StopArbitrator(arbitrator.node)),
+            (_, condition) if must_stop_arbitrator(step, condition) => Some(Safeguard::StopArbitrator(arbitrator.node)),
+            (_, Condition::Down) => None,
             _ if !(needs_quorum && arbitrator.has_old_files) => None,
             _ if arbitrator.has_checked_files && step.nodes.contains(&arbitrator.node.name) => None,
             _ if arbitrator.has_checked_files => Some(Safeguard::RestartArbitrator(arbitrator.node)),
@@ -420,6 +420,12 @@ impl<'a> Simulation<'a> {
             }
         }
     }
+}
+
+/// Returns whether an arbitrator in this condition is stopped before `step`, because it may be in another primary component.
+pub(crate) fn must_stop_arbitrator(step: &Step, condition: Condition) -> bool {
+    let becomes_member = step.action == Action::ForcePrimary && condition == Condition::NonPrimary;
+    forms_primary_component(step) && condition != Condition::Down && !becomes_member
 }
 
 /// Returns whether a step forms a primary component, or marks the node for that.

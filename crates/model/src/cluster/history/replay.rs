@@ -214,7 +214,10 @@ impl<'m, 'a> Replay<'m, 'a> {
             self.apply_stored_position(entry.node);
         }
         let (branch, is_new) = self.find_branch(index, &entries);
-        (self.branch_of_view[index], self.last_view) = (branch, Some(index));
+        self.branch_of_view[index] = branch;
+        if !(is_new && self.is_kept_up_by_arbitrators(index)) {
+            self.last_view = Some(index);
+        }
         let (view, current) = (&self.views[index], &mut self.branches[branch]);
         let previous = &self.views[current.last_view];
         if view.follows_omission && view.takes_seqno && previous.number < view.number {
@@ -233,6 +236,16 @@ impl<'m, 'a> Replay<'m, 'a> {
         for entry in &entries {
             self.apply_events(entry.node);
         }
+    }
+
+    /// Returns whether only arbitrators have the state of a view. Such a component has no data, and no donor for its joiners.
+    fn is_kept_up_by_arbitrators(&self, index: usize) -> bool {
+        let view = &self.views[index];
+        let log = &self.model.logs[view.line.log];
+        let names = view.members.iter().filter_map(|member| self.model.name_of_id(log, &member.uuid));
+        let arbitrators = names.filter(|name| self.arbitrators.contains(name)).count();
+        let joiners = view.entries.iter().filter(|entry| !entry.has_state).count();
+        arbitrators > 0 && arbitrators + joiners == view.size
     }
 
     /// Returns the branch of a view, and whether it begins with that view.
