@@ -141,6 +141,11 @@ impl Default for StatusBoard {
 
 impl StatusBoard {
     fn update(&mut self, states: &BTreeMap<String, FollowedNode>, open: &[&IncidentStatus], options: TextOptions) {
+        // A node is renamed when its log shows its name.
+        for (_, bar) in self.nodes.extract_if(.., |name, _| !states.get(name).is_some_and(|state| state.own_log)) {
+            bar.finish_and_clear();
+            self.bars.remove(&bar);
+        }
         for (name, state) in states.iter().filter(|(_, state)| state.own_log) {
             let bar = self.nodes.entry(name.clone()).or_insert_with(|| {
                 let style = ProgressStyle::with_template("{msg}").unwrap_or_else(|_| ProgressStyle::default_spinner());

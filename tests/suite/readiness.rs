@@ -206,6 +206,43 @@ fn the_paths_and_the_order_of_loose_logs_do_not_change_the_diagnosis() {
     });
 }
 
+/// The incidents whose truth cannot be compared with a part of their evidence.
+const INCOMPARABLE_IN_PART: [&str; 4] = [
+    // Another server has copied the name of the missing node, and is reported under that name.
+    "copied-name-without-galera",
+    "unread-group-and-copied-file",
+    // The truth is that of a time after the end of the only other log.
+    "fix-stops-the-only-primary",
+    // The remaining nodes have nothing in common, and are reported as separate clusters.
+    "stray-cluster-beside-a-blocked-joiner",
+];
+
+#[test]
+fn no_definite_state_is_false_if_the_evidence_of_one_node_is_missing() {
+    check_variations(15, |incident| {
+        let is_comparable = incident.arguments.is_none() && !INCOMPARABLE_IN_PART.contains(&incident.name());
+        if incident.truth.serves.is_empty() || !is_comparable {
+            return false;
+        }
+        let (_sandbox, evidence) = unpacked_evidence(&incident.directory);
+        let entries = fs::read_dir(&evidence).expect("a directory").flatten();
+        let mut files = Vec::from_iter(entries.map(|entry| entry.file_name().display().to_string()));
+        files.retain(|file| file != "incident.toml");
+        let mut is_checked = false;
+        for node in incident.truth.serves.keys() {
+            let (own, others): (Vec<_>, Vec<_>) =
+                files.iter().cloned().partition(|file| file.split('.').next() == Some(node));
+            let has_other_node = others.iter().any(|file| file.ends_with(".log") || file.ends_with(".node"));
+            if !own.is_empty() && has_other_node {
+                let contradictions = incident.truth.contradictions(&document_in(&evidence, &others));
+                assert!(contradictions.is_empty(), "without {node}: {contradictions:?}");
+                is_checked = true;
+            }
+        }
+        is_checked
+    });
+}
+
 #[test]
 fn an_added_fault_is_repaired_before_the_start_and_no_repair_is_asked_for_twice() {
     check_variations(8, |incident| {

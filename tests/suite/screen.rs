@@ -109,7 +109,7 @@ fn cluster_outage_is_shown_with_its_duration() {
         (None, "The whole cluster has been unavailable for at least 4min 12s, since 07:49:14."),
     ] {
         document.cluster_outage =
-            Some(ClusterOutage { uncertain_seconds: None, from: time("07:49:14"), to, seconds: 252 });
+            Some(ClusterOutage { is_certain: true, uncertain_seconds: None, from: time("07:49:14"), to, seconds: 252 });
         let text = render(&document, 120, false);
         assert!(text.contains(expected), "{text}");
     }
@@ -119,7 +119,8 @@ fn cluster_outage_is_shown_with_its_duration() {
 fn short_ongoing_outage_has_no_duration_and_a_clean_shutdown_is_not_an_outage() {
     let mut document = port_in_use_document();
     let from = ReportTimestamp::parse("2026-11-24T07:49:14").expect("a time");
-    document.cluster_outage = Some(ClusterOutage { uncertain_seconds: None, from, to: None, seconds: 59 });
+    document.cluster_outage =
+        Some(ClusterOutage { is_certain: true, uncertain_seconds: None, from, to: None, seconds: 59 });
     let text = render(&document, 120, false);
     assert!(text.contains("The whole cluster has been unavailable since 07:49:14."), "{text}");
     for node in &mut document.now {

@@ -19,6 +19,7 @@ use crate::support::analysis::scanner;
 use crate::support::simulator::history::{Evidence, History};
 use crate::support::simulator::operator::{Ending, Operator};
 use crate::support::simulator::{ARBITRATOR, CLUSTER_UUID, ClusterAction, ServerState, SimulatedCluster};
+use crate::support::truth::Truth;
 
 /// A recovery may ask for current evidence, for positions and for a decision, and each answer gives a new plan.
 const MAX_PLANS: usize = 5;
@@ -95,6 +96,9 @@ impl Trial<'_> {
         let mut inputs = session.finish();
         (inputs.choices, inputs.options.without) = (choices.clone(), choices.without.clone());
         let document = inputs.document(&scanner().table, inputs.host_env());
+        if !matches!(self.evidence, Evidence::CopiedEarly { .. }) && self.outcome.transcript.is_empty() {
+            self.outcome.harms.extend(false_statements(cluster, &document));
+        }
         let fix = document.fix.as_ref().map_or("", |fix| &fix.text);
         let _ = writeln!(self.outcome.transcript, "  {:?}\n  {choices:?}\n  FIX {fix}", cluster.summary());
         document
@@ -125,6 +129,13 @@ impl Trial<'_> {
         operator.harms.clear();
         ending
     }
+}
+
+/// Returns the definite answers about service that are wrong.
+fn false_statements(cluster: &SimulatedCluster, document: &Document) -> Vec<String> {
+    let serves = |node| (SimulatedCluster::name(node), cluster.state(node) == ServerState::Synced);
+    let truth = Truth { serves: (0..cluster.servers.len()).map(serves).collect(), ..Truth::default() };
+    truth.contradictions(document)
 }
 
 fn recommended_node(document: &Document) -> Option<&String> {

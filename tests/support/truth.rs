@@ -9,9 +9,8 @@ use std::fs;
 use std::sync::LazyLock;
 
 use galera_rca_document::data::DataAnswer;
-use galera_rca_document::node_status::NodeStatus;
+use galera_rca_document::node_status::{Answer, NodeStatus};
 use galera_rca_document::{Diagnosis, Document};
-use galera_rca_model::state::OperationalState;
 use galera_rca_plan::Action;
 use galera_rca_rules::schema::Severity;
 use regex::Regex;
@@ -105,7 +104,8 @@ impl Truth {
                 _ => {}
             }
         }
-        let is_said_to_be_down = document.cluster_outage.is_some_and(|outage| outage.to.is_none());
+        let is_said_to_be_down = document.serves == Answer::No
+            || document.cluster_outage.is_some_and(|outage| outage.to.is_none() && outage.is_certain);
         if is_said_to_be_down && self.serves.values().any(|serves| *serves) {
             misses.push("the cluster is said to be down".to_owned());
         }
@@ -126,14 +126,10 @@ impl Truth {
 
 /// Returns whether a document says that a node serves, or `None` if it is not definite about that.
 fn is_said_to_serve(status: &NodeStatus) -> Option<bool> {
-    use OperationalState::*;
-    match status.state {
-        Synced | Donor => Some(true),
-        // A node that only its peers have lost may serve on the other side of a partition.
-        Unreachable if !status.own_log => None,
-        Killed | Crashed | Aborted | Down | Unreachable | NonPrimary | Disconnected | Standalone | Joining
-        | Stopping | Stopped => Some(false),
-        Unknown | Running | Blocking | Stalled | Waiting => None,
+    match status.serves {
+        Answer::Yes => Some(true),
+        Answer::No => Some(false),
+        Answer::Probably | Answer::Unknown | Answer::ProbablyNot => None,
     }
 }
 

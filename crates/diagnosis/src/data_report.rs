@@ -350,6 +350,11 @@ impl ReportWriter<'_> {
                 self.history.doubt_lines.iter().any(|(known, end)| known == doubt && from <= end.at)
             }
             Doubt::UnknownPosition(node) => incident.is_open && outages(node).next().is_some(),
+            // The data that is in doubt now says nothing about an incident before the last outage of its node.
+            Doubt::UncomparedData(node) => {
+                let last = self.model.node(self.cluster, node).and_then(|node| node.outages.last()?.start.at);
+                incident.is_open || last <= incident.to.map(ReportTimestamp::instant)
+            }
             Doubt::UnexplainedPosition(node) => {
                 let lines = Vec::from_iter(self.history.doubt_lines.iter().filter(|(known, _)| known == doubt));
                 outages(node).any(|outage| {

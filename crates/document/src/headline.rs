@@ -161,20 +161,6 @@ impl Headline {
 }
 
 impl Document {
-    /// Returns the node that serves clients, if there are other nodes and each of them is down or has no quorum.
-    pub fn only_serving_node(&self) -> Option<&NodeStatus> {
-        let is_out = |node: &&NodeStatus| {
-            let is_down = node.state.has_ended() && node.state != OperationalState::Unreachable;
-            node.own_log && (is_down || node.awaits_primary || node.state == OperationalState::NonPrimary)
-        };
-        let [only] = Vec::from_iter(self.now.iter().filter(|node| !is_out(node)))[..] else { return None };
-        // Servers that keep crashing still receive the writes in between.
-        let is_data_node =
-            self.repairs.state.nodes.iter().any(|node| node.name == only.node && !node.depends_on_crashed_peers);
-        let has_all_nodes = self.now.len() > 1 && !self.repairs.state.has_unseen_members;
-        (has_all_nodes && is_data_node && only.state == OperationalState::Synced).then_some(only)
-    }
-
     /// Returns whether a node has probably died, because its log ends without the loss of another member.
     pub fn has_unlogged_deaths(&self) -> bool {
         self.now.iter().any(|node| node.missed_loss.is_some())

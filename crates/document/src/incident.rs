@@ -61,6 +61,9 @@ pub struct Incident {
     pub blocked_commits: Vec<ClusterOutage>,
     /// True if two primary components ran at the same time.
     pub split_brain: bool,
+    /// True if the only sign of that split brain is that the logs of one side end without a shutdown.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_split_unproven: bool,
     /// Whether transactions were lost in this incident. Null if the evidence shows no position.
     pub data: Option<DataStatement>,
     /// The chain of events from the trigger to the worst effect and the recovery, in chronological order.

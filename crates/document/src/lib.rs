@@ -88,6 +88,8 @@ pub struct Document {
     /// The latest period in which no node served clients. Absent if the logs show none in the requested time range.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cluster_outage: Option<ClusterOutage>,
+    /// Whether clients can write on any node at the end of the evidence. `now` has the answer for each node.
+    pub serves: node_status::Answer,
     /// Sentences that say on which nodes clients can write, and what the next failure would cost. Present only during a
     /// failure in which `cluster_outage` does not give that answer.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -179,6 +181,8 @@ pub struct ClusterOutage {
     pub to: Option<ReportTimestamp>,
     /// The duration in seconds, up to `to` or to the end of the logs.
     pub seconds: i64,
+    /// False if the outage is open, and a node without current evidence may have been bootstrapped since.
+    pub is_certain: bool,
 }
 
 /// Identifies the program that produced the document.
@@ -698,6 +702,7 @@ impl Document {
             now: Vec::new(),
             range_end: None,
             cluster_outage: None,
+            serves: node_status::Answer::Unknown,
             service: None,
             data: None,
             diagnoses: Vec::new(),

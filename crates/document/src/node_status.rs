@@ -3,6 +3,7 @@
 use galera_rca_log::keyword_enum;
 use galera_rca_model::cluster::live::UnitState;
 pub use galera_rca_model::cluster::present::Liveness;
+pub use galera_rca_model::cluster::service::{Answer, Sign};
 use galera_rca_model::state::OperationalState;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -31,6 +32,13 @@ pub const STATE_QUERY: &str = "mariadb -e \"SHOW GLOBAL STATUS LIKE 'wsrep_local
 pub struct NodeStatus {
     pub node: String,
     pub state: OperationalState,
+    /// Whether clients can write on the node. Only `yes` and `no` are definite.
+    pub serves: Answer,
+    /// The evidence on which `serves` rests.
+    pub because: Sign,
+    /// The end of that evidence. Absent if it has no time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub as_of: Option<ReportTimestamp>,
     /// When the state began, as printed in the log. For `unknown`, the time at which the log ends.
     pub since: Option<ReportTimestamp>,
     /// True if the server was already down at `since`, which is when a peer noticed that or when a start failed.
@@ -88,6 +96,9 @@ impl NodeStatus {
         Self {
             node,
             state,
+            serves: if state.is_available() { Answer::Yes } else { Answer::No },
+            because: if proof.is_some() { Sign::OwnLog } else { Sign::Observation },
+            as_of: since,
             since,
             may_have_begun_earlier: false,
             awaits_primary: false,
@@ -144,7 +155,7 @@ impl NodeStatus {
     /// Describes the state, its start time and a qualifier, as in `down since 07:49:14 (crashed)`. The date is included
     /// unless it is that of `end`, the end of the logs.
     pub fn describe(&self, end: Option<ReportTimestamp>) -> String {
-        if self.is_in_restart_loop || self.has_missed_end_of_wait {
+        if self.is_in_restart_loop || self.has_missed_end_of_wait || self.is_member_without_service() {
             return self.describe_briefly();
         }
         let is_unknown = self.state == OperationalState::Unknown;
@@ -188,8 +199,14 @@ impl NodeStatus {
         if self.has_missed_end_of_wait {
             return "probably down (the log ends during a start)".to_owned();
         }
+        match self.because {
+            Sign::NotResponding => return "not responding, although it is still a member".to_owned(),
+            Sign::ClosedClientPort => return "a member, but its firewall blocks clients".to_owned(),
+            _ => {}
+        }
         if let Some(last) = self.available_state_at_log_end() {
             return match &self.missed_loss {
+                None if self.because == Sign::SeenByPeer => format!("{} (seen by a peer)", last.display_parts().0),
                 Some(member) => format!("probably down (the log ends without the loss of {member})"),
                 None => format!("{} at the end of the log", last.display_parts().0),
             };
@@ -205,8 +222,14 @@ impl NodeStatus {
         format!("{state}{}", parenthesized(detail))
     }
 
+    /// Returns whether the node is in a primary component, and its clients cannot use it all the same.
+    pub fn is_member_without_service(&self) -> bool {
+        matches!(self.because, Sign::NotResponding | Sign::ClosedClientPort)
+    }
+
     fn state_name(&self) -> &'static str {
         match self.state {
+            OperationalState::Killed if self.serves != Answer::No => "probably down",
             OperationalState::Joining if self.awaits_primary => "waiting for quorum",
             state => state.display_parts().0,
         }

@@ -240,6 +240,8 @@ pub struct Phase {
     /// Number of times that a member was lost before. It ends only the bursts of causes without a threshold, so that two
     /// members that fail one after the other are two findings.
     pub loss_count: u64,
+    /// Whether the server has begun to shut down. It then logs a view without quorum, which is no part of an earlier fault.
+    pub is_stopping: bool,
 }
 
 /// Specifies what is kept of the hits of one match ID.

@@ -378,7 +378,8 @@ impl Log {
     /// Returns the part of the log that the next line belongs to.
     pub(crate) fn current_phase(&self) -> Phase {
         let Membership { sync_count, loss_count, .. } = self.membership;
-        Phase { process: self.process_count().saturating_sub(1), sync_count, loss_count }
+        let is_stopping = self.processes.last().is_some_and(|process| process.stopping);
+        Phase { process: self.process_count().saturating_sub(1), sync_count, loss_count, is_stopping }
     }
 
     /// Makes clones cheap by switching the large collections to shared storage.

@@ -51,6 +51,8 @@ pub enum Change {
     RemoveUnitArgument { file: String, argument: String },
     /// `filter` accepts new TCP connections to `ports` from or to the addresses `peers`, and no others.
     OpenPorts { ports: Vec<u16>, peers: Vec<String>, direction: Direction, filter: PacketFilter },
+    /// `filter` accepts clients on `port` from the networks `sources`. A plan does this only after its last check.
+    OpenClientPort { port: u16, sources: Vec<String>, filter: PacketFilter },
     /// A person installs `program`, which Debian ships in `package`.
     Install { program: String, package: String },
     /// A person creates the account `user@localhost` with the password in `wsrep_sst_auth`.
@@ -252,6 +254,11 @@ impl Change {
                     peers.join(", ")
                 )
             }
+            Self::OpenClientPort { port, sources, filter } => format!(
+                "Unless the port is closed on purpose, allow TCP port {port} from {} in {filter}, as the other nodes do. \
+                 Do this only once the node is Synced with the right data.",
+                sources.join(", ")
+            ),
             Self::Install { program, .. } => format!("Install {program}."),
             Self::CreateSstAccount { user } => {
                 format!("Create the account {user}@localhost with the password in wsrep_sst_auth.")

@@ -52,6 +52,7 @@ pub fn write_ndjson(out: &mut dyn Write, document: &Document) -> io::Result<()> 
         "headline": document.headline,
         "recovered": document.recovered,
         "now": document.now,
+        "serves": document.serves,
         "cluster_outage": document.cluster_outage,
     });
     write_record(out, "summary", &summary)?;

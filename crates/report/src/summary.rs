@@ -4,7 +4,7 @@
 use chrono::TimeDelta;
 use galera_rca_document::history::{Vote, VoteWinner};
 use galera_rca_document::incident::EventKind;
-use galera_rca_document::node_status::{Liveness, NodeStatus, join_as_label, join_as_prose};
+use galera_rca_document::node_status::{Answer, NodeStatus, join_as_label, join_as_prose};
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{
     ClusterOutage, ConfidenceLevel, Diagnosis, Document, Evidence, EvidenceRole, RangeEnd, Source, Verdict,
@@ -54,7 +54,8 @@ pub(crate) fn describe_node_groups(nodes: &[NodeStatus], logs_end: Option<Report
             is_unseen,
             node.displayed_state(),
             (node.awaits_primary, node.has_missed_end_of_wait),
-            node.is_in_restart_loop,
+            (node.is_in_restart_loop, node.is_member_without_service().then_some(node.because)),
+            node.state.has_ended().then_some(node.serves),
             node.missed_loss.is_none(),
             node.last_state.filter(|_| is_unseen),
         )
@@ -67,16 +68,13 @@ pub(crate) fn describe_node_groups(nodes: &[NodeStatus], logs_end: Option<Report
     };
     let is_watched =
         nodes.iter().any(|node| node.own_log && node.displayed_state().is_available() && node.missed_loss.is_none());
-    // Servers that confirm only each other may have died together, which is likely enough during a failure.
-    let may_be_outdated = nodes.iter().any(|node| node.state.has_failed())
-        && nodes.iter().all(|node| matches!(node.alive, None | Some(Liveness::Peer)));
     let mut descriptions = Vec::new();
     for (index, group) in nodes.chunk_by(is_same_group).enumerate() {
+        let may_be_outdated =
+            group.iter().all(|node| (node.state, node.serves) == (OperationalState::Synced, Answer::Probably));
         let state = match group[0].describe_last_sighting(logs_end).filter(|_| !is_watched) {
             Some(sighting) => Some(sighting),
-            None if may_be_outdated && group.iter().all(|node| node.state == OperationalState::Synced) => {
-                Some("Synced at the end of the logs".to_owned())
-            }
+            None if may_be_outdated => Some("Synced at the end of the logs".to_owned()),
             None => describe_state(group, index == 0, logs_end),
         };
         let unseen = Vec::from_iter(group.iter().copied().filter(|node| !node.own_log));
@@ -127,7 +125,7 @@ pub(crate) fn is_cluster_shut_down(document: &Document) -> bool {
 
 /// States when and for how long no node served clients, or returns `None` if that never happened.
 pub(crate) fn describe_outage(document: &Document) -> Option<String> {
-    let ClusterOutage { from, to, seconds, uncertain_seconds } = document.cluster_outage?;
+    let ClusterOutage { from, to, seconds, uncertain_seconds, is_certain } = document.cluster_outage?;
     if is_cluster_shut_down(document) {
         return Some("All nodes were shut down cleanly.".to_owned());
     }
@@ -143,6 +141,17 @@ pub(crate) fn describe_outage(document: &Document) -> Option<String> {
             other.number > shown.number && !document.is_open_failure() && document.selected_incident().is_none();
         return is_later.then(|| format!("Later, from {start}, the whole cluster was unavailable for {duration}."));
     }
+    let doubtful = Vec::from_iter(document.now.iter().filter(|node| node.serves != Answer::No && !node.excluded));
+    let doubtful = Vec::from_iter(
+        doubtful.into_iter().filter(|node| document.repairs.state.arbitrators.iter().all(|own| own.name != node.node)),
+    );
+    let exception = match &doubtful[..] {
+        _ if is_certain || doubtful.iter().any(|node| node.is_in_restart_loop) => String::new(),
+        [] => ", unless another host was bootstrapped".to_owned(),
+        [only] if !only.own_log => format!(", unless {} (no log) was bootstrapped", only.node),
+        [only] => format!(", unless {} was bootstrapped after its log ends", only.node),
+        several => format!(", unless one of {} was bootstrapped", join_as_prose(several)),
+    };
     let count = with_outage.map_or(0, |incident| incident.cluster_outages.len());
     if count >= MIN_OUTAGES_IN_LOOP {
         return Some(match to {
@@ -151,7 +160,7 @@ pub(crate) fn describe_outage(document: &Document) -> Option<String> {
                 format!("The whole cluster was unavailable at least {count} times, most recently until {end}.")
             }
             None => format!(
-                "The whole cluster is unavailable. It went down at least {count} times, most recently at {start}."
+                "The whole cluster is unavailable. It went down at least {count} times, most recently at {start}{exception}."
             ),
         });
     }
@@ -161,17 +170,13 @@ pub(crate) fn describe_outage(document: &Document) -> Option<String> {
         let began = format!("The whole cluster went down between {start} and {latest}");
         return Some(match to {
             Some(to) => format!("{began}, and was unavailable until {} ({duration}).", to.format_relative_to(from)),
-            None => format!("{began}, and has been unavailable since."),
+            None => format!("{began}, and has been unavailable since{exception}."),
         });
     }
     // No outage begins with a start, so the log of that node has lost the end of the server before it.
     let is_start = |node: &NodeStatus| {
         let is_failed_start = node.startup_failed && node.may_have_begun_earlier && node.since >= Some(from);
         is_failed_start || ((node.awaits_primary || node.may_have_begun_earlier) && node.since == Some(from))
-    };
-    let exception = match &document.departed_members()[..] {
-        [] => String::new(),
-        unseen => format!(", unless {} (no log) was bootstrapped", join_as_prose(unseen)),
     };
     Some(match to {
         None if document.now.iter().any(is_start) => {
@@ -180,7 +185,6 @@ pub(crate) fn describe_outage(document: &Document) -> Option<String> {
         Some(to) if count > 1 => {
             format!("The whole cluster was unavailable twice, last from {start} to {}.", to.format_relative_to(from))
         }
-        Some(_) if seconds == 0 => format!("The whole cluster was briefly unavailable at {start}."),
         Some(to) => {
             let has_earlier = document.incidents.iter().filter(|other| !other.cluster_outages.is_empty()).count() > 1;
             let last = if has_earlier { " last" } else { "" };

@@ -14,6 +14,8 @@ pub const FACTS: &[(&str, CaptureType)] = &[
     ("observers", CaptureType::Text),
     ("peer", CaptureType::Node),
     ("peer_address", CaptureType::Address),
+    ("peer_addresses", CaptureType::Text),
+    ("no_handshake", CaptureType::Text),
     ("cluster_name_option", CaptureType::Text),
     ("log", CaptureType::Path),
     ("datadir", CaptureType::Path),

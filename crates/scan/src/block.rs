@@ -375,7 +375,9 @@ fn record_end(text: &[u8], line_end: usize) -> usize {
 /// Returns whether the line starts a record. This approximates `parse_line_prefix` cheaply: continuation lines start with a
 /// tab, a space, a brace or a word.
 fn begins_record(line: &[u8]) -> bool {
-    line.first().is_some_and(u8::is_ascii_digit) || line.starts_with(b"WSREP_SST: ")
+    // A copy from a web page has lost the tab before a member of a view, such as `7c20e9b1,0` or `7c20e9b1-8a10,0`.
+    let is_view_member = matches!(line.get(8..14).or(line.get(8..9)), Some([b',', ..] | [b'-', _, _, _, _, b',']));
+    (line.first().is_some_and(u8::is_ascii_digit) && !is_view_member) || line.starts_with(b"WSREP_SST: ")
 }
 
 /// Counts the lines of a block that match count-only signatures.

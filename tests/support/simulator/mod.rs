@@ -581,6 +581,9 @@ impl SimulatedCluster {
     ) {
         let number = self.next_id();
         self.components[component].view += 1;
+        // A view is named after the member with the lowest UUID, so the two sides of a partition have different names.
+        let names = self.components[component].members.iter().map(|&member| self.short_uuid(member));
+        self.components[component].name = names.min().unwrap_or_default();
         self.log_primary_view(component, lost, joiners, rejected, is_forced);
         self.replicate(component, ReplicatedEvent { id: number, is_write: false }, joiners);
         let indexes = self.components[component].members.clone();

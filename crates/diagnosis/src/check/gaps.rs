@@ -33,6 +33,10 @@ const CONNECTION_ERROR: &str = "ERROR 2002 ";
 /// The end of the client's message if the connection was accepted, but the server's greeting timed out (`ETIMEDOUT`).
 pub const GREETING_TIMEOUT: &str = "reading initial communication packet', system error: 110";
 
+/// The start of the line that says that the client has not finished in time. A host that is lost during a collection leaves
+/// further lines.
+const NO_REPLY_PREFIX: &str = "the server: no response for ";
+
 /// The reason after [`UNREACHABLE_PREFIX`] for a pod that does not exist.
 pub const POD_NOT_CREATED: &str = "the StatefulSet has not created this pod";
 
@@ -47,6 +51,7 @@ pub(super) enum GapKind {
     ServerStopped,
     NotListening,
     GreetingTimeout,
+    NoReply,
     Other,
 }
 
@@ -60,6 +65,7 @@ impl GapKind {
             _ if line.contains(NO_SERVER_PROCESS) || line.contains(SERVER_STOPPED) => Self::ServerStopped,
             (_, Some(error)) if error.starts_with(CONNECTION_ERROR) => Self::NotListening,
             (_, Some(error)) if error.contains(GREETING_TIMEOUT) => Self::GreetingTimeout,
+            _ if line.starts_with(NO_REPLY_PREFIX) => Self::NoReply,
             _ => Self::Other,
         }
     }
@@ -76,10 +82,16 @@ pub struct CollectionGap {
     pub text: String,
 }
 
-/// Returns a finding for each unreachable server that has accepted a connection of `collect` or of a peer, and has not
+/// Returns a finding for each server that has accepted a connection of `collect` or of a peer, and has not
 /// answered it. A server that is starting does not greet clients either, but its peers are in contact with it.
 pub(super) fn frozen_servers(gaps: &[CollectionGap], model: &ClusterModel<'_>) -> Vec<CheckFinding> {
     let mut findings = Vec::new();
+    for gap in gaps.iter().filter(|gap| matches!(gap.kind, GapKind::NoReply | GapKind::GreetingTimeout)) {
+        if model.nodes().any(|node| node.name == gap.node && node.live.is_not_responding) {
+            let finding = CheckFinding::new("server-not-responding", &gap.node);
+            findings.push(finding.with_evidence(&gap.input, gap.line, &gap.text));
+        }
+    }
     for node in model.nodes().filter(|node| node.present_state() == Some(OperationalState::Unreachable)) {
         if let Some(gap) = gaps.iter().find(|gap| gap.kind == GapKind::GreetingTimeout && gap.node == node.name) {
             findings.push(CheckFinding::new("server-frozen", node.name).with_evidence(&gap.input, gap.line, &gap.text));
@@ -111,12 +123,19 @@ impl CollectionGap {
         self.kind == GapKind::ServerStopped
     }
 
+    /// Returns the server's message if it has refused the login, in the words that it also writes to its log.
+    pub fn refused_login(&self) -> Option<&str> {
+        let start = self.text.find("Access denied for user ").filter(|_| self.text.starts_with(NO_STATUS_PREFIX))?;
+        self.text[start..].split(';').next()
+    }
+
     /// Returns the observation that the node's server is not running, listening or answering, if that is why it was not queried.
     pub fn observation(&self) -> Option<LiveObservation> {
         let fact = match self.kind {
             GapKind::ServerStopped => LiveFact::NotRunning,
             GapKind::NotListening => LiveFact::NotListening,
             GapKind::GreetingTimeout => LiveFact::NotAnswering,
+            GapKind::NoReply => LiveFact::NoReply,
             _ => return None,
         };
         let citation = Citation { input: self.input.clone(), line: self.line, text: self.text.clone() };

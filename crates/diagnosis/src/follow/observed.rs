@@ -3,6 +3,7 @@
 use chrono::{NaiveDateTime, TimeDelta};
 use galera_rca_document::id::cluster_key;
 use galera_rca_document::incident::{Incident, IncidentKind, KeyEvent, NodeOutage};
+use galera_rca_document::node_status::{Answer, join_as_prose};
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{Diagnosis, Document, Effect, Source};
 use galera_rca_model::cluster::{Basis, ClusterModel, NodeHistory};
@@ -92,8 +93,8 @@ pub struct ObservedIncident {
     pub(super) wait: TimeDelta,
     /// The time without a new line after which the incident is closed, because no line would show its end.
     pub(super) expiry: Option<TimeDelta>,
-    /// Only its peers have lost a node, whose own log is still growing and may be about to say more.
-    pub(super) is_unconfirmed: bool,
+    /// How long to wait for the log of a node that only its peers show as lost. `None` if there is no such node.
+    pub(super) confirmation_wait: Option<TimeDelta>,
     /// A node that is out of service is starting or receiving a state transfer.
     pub(super) is_recovering: bool,
     /// A node is out of service that has failed, or that was shut down with the whole cluster or a side of it. Any other
@@ -198,7 +199,7 @@ impl<'a> Observer<'a> {
             last_fault: self.last_fault(incident, &diagnoses),
             wait: wait.unwrap_or_default(),
             expiry: self.expiry(level, &open),
-            is_unconfirmed: out.iter().any(|node| self.is_lost_while_logging(node)),
+            confirmation_wait: out.iter().filter_map(|node| self.wait_for_own_log(node)).max(),
             is_recovering: !out.iter().all(has_left),
             awaits_return: out
                 .iter()
@@ -261,7 +262,8 @@ impl<'a> Observer<'a> {
 
     fn serving(&self, incident: Option<&Incident>) -> impl Iterator<Item = &'a NodeHistory<'a>> + use<'a> {
         let cluster = incident.map_or(ClusterId::MAIN, |incident| incident.cluster);
-        self.model.nodes_of(cluster).filter(|node| node.is_serving() && !node.is_arbitrator)
+        let model = self.model;
+        model.data_nodes_of(cluster).filter(move |node| model.service_of(node).serves >= Answer::Probably)
     }
 
     /// Returns the nodes that are still out of service. A node that is out itself cannot tell what its peers do.
@@ -276,9 +278,16 @@ impl<'a> Observer<'a> {
         self.model.nodes_of(incident.cluster).filter(is_out).collect()
     }
 
-    fn is_lost_while_logging(&self, node: &NodeHistory<'_>) -> bool {
-        node.current().is_some_and(|current| current.basis == Basis::PeerLog && current.state.has_failed())
-            && self.model.log_of(node).is_some_and(|log| log.is_growing)
+    /// Returns how long the log of a node may take to refute its loss. Both sides of a partition list each other as lost, and
+    /// the side without quorum can notice that first.
+    fn wait_for_own_log(&self, node: &NodeHistory<'_>) -> Option<TimeDelta> {
+        let lost = node.current().filter(|current| current.basis == Basis::PeerLog && current.state.has_failed())?;
+        let has_quorum = self.model.node_of_log(lost.start.log).is_some_and(NodeHistory::is_serving);
+        if self.model.log_of(node)?.is_growing {
+            Some(MAX_ABSENCE_WAIT)
+        } else {
+            (!has_quorum).then_some(NEXT_STEP_DELAY)
+        }
     }
 
     fn is_committing(&self, diagnosis: &Diagnosis) -> bool {
@@ -479,6 +488,16 @@ impl<'a> Observer<'a> {
         }
     }
 
+    /// Says whether clients can write, and asks for a check if only the silence of the followed logs supports that.
+    fn describe_service(&self) -> String {
+        let service = self.document.service.clone().unwrap_or_default();
+        let silent = self.document.nodes_with_unproven_liveness();
+        match silent.iter().filter_map(|node| node.as_of).max().filter(|_| self.document.serves == Answer::Probably) {
+            Some(last) => format!("{service} Check {}: no line since {}.", join_as_prose(&silent), last.format_time()),
+            None => service,
+        }
+    }
+
     /// Says what clients feel, as far as the followed logs can show it.
     fn describe_impact(&self, incident: Option<&Incident>, status: &IncidentStatus) -> String {
         let nodes = || self.model.nodes_of(incident.map_or(ClusterId::MAIN, |incident| incident.cluster));
@@ -487,12 +506,14 @@ impl<'a> Observer<'a> {
         let has_observer = self.serving(incident).any(|node| node.log.is_some());
         let out = describe_nodes_out(&status.nodes_out);
         let sentences = match status.effect {
-            Impact::ClusterDown if is_complete => vec!["The cluster is down: no node serves clients.".to_owned()],
+            Impact::ClusterDown if self.document.serves == Answer::No => {
+                vec!["The cluster is down: no node serves clients.".to_owned()]
+            }
             Impact::ClusterDown => vec![format!("The cluster is down, as far as {} can see.", name_list(&followed))],
             Impact::SplitBrain => vec!["Split brain: two primary components accept writes.".to_owned()],
             Impact::DataAtRisk => vec!["Data is at risk.".to_owned(), out],
             Impact::CommitsBlocked => vec!["Commits are blocked.".to_owned(), out],
-            Impact::NodeOut if has_observer => vec![out, self.document.service.clone().unwrap_or_default()],
+            Impact::NodeOut if has_observer => vec![out, self.describe_service()],
             Impact::NodeOut if is_complete && followed.len() > 1 => vec![out],
             Impact::NodeOut => vec![out, "No followed log shows the other nodes now.".to_owned()],
             Impact::ClientsFailing => vec!["Clients or peers are getting errors.".to_owned()],

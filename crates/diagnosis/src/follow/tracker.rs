@@ -8,9 +8,7 @@ mod open;
 use chrono::{NaiveDateTime, TimeDelta};
 use galera_rca_document::InputSummary;
 use galera_rca_document::id::short_hash;
-use galera_rca_model::thresholds::{
-    INCIDENT_GAP, MAX_ABSENCE_WAIT, MAX_PLANNED_OPERATION, MAX_STATUS_AGE, SAME_EVENT_WINDOW,
-};
+use galera_rca_model::thresholds::{INCIDENT_GAP, MAX_PLANNED_OPERATION, MAX_STATUS_AGE, SAME_EVENT_WINDOW};
 use galera_rca_rules::duration::format_seconds;
 use galera_rca_rules::schema::Severity;
 use open::OpenIncident;
@@ -288,10 +286,10 @@ impl Tracked {
             (self.identity, self.is_seen) = (observed.identity.clone(), true);
         }
         self.expiry_seconds = observed.expiry.filter(|_| !is_down).map(|expiry| expiry.num_seconds());
-        self.doubted_since = observed.is_unconfirmed.then(|| self.doubted_since.unwrap_or(input.now).min(input.now));
+        self.doubted_since = observed.confirmation_wait.map(|_| self.doubted_since.unwrap_or(input.now).min(input.now));
         let began = observed.last_fault.map_or(self.since, |last| last.min(self.since));
         let is_reported = self.open.as_ref().is_some_and(|open| open.status.pages || level < Level::Failure);
-        self.doubted_since.is_none_or(|since| input.has_lasted(since, MAX_ABSENCE_WAIT))
+        self.doubted_since.zip(observed.confirmation_wait).is_none_or(|(since, wait)| input.has_lasted(since, wait))
             && (is_reported || input.has_lasted(began, observed.wait))
     }
 

@@ -32,6 +32,7 @@ use galera_rca_document::{
 };
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::cluster::incidents::Incidents;
+use galera_rca_model::ids::ClusterId;
 use galera_rca_model::log::Log;
 use galera_rca_plan::from_model::Sources;
 use galera_rca_plan::{ClusterState, OperatorChoices};
@@ -126,7 +127,16 @@ pub fn analyze<'a>(
 ) -> (Document, OpenFaults) {
     let (logs, read) = (model.logs(), inputs.read);
     let topology = LogTopology::new(logs);
-    let mut rule_matches = evaluate_rules(table, model, &topology);
+    let evaluate = |model: &ClusterModel<'_>| {
+        let mut matches = evaluate_rules(table, model, &topology);
+        matches.retain(|found| {
+            let process = found.burst(model).and_then(|burst| logs[found.log].process(burst.process));
+            let is_installation = process.is_some_and(|process| model.is_part_of_installation(found.log, process));
+            !is_installation && !inputs.nodes.is_own_refused_login(table, model, found)
+        });
+        matches
+    };
+    let mut rule_matches = evaluate(model);
     let losses_by_death = (!inputs.nodes.observations.is_empty()).then(|| model.count_quorum_losses_by_death());
     let exits = node_state::collect_exit_evidence(table, model, &rule_matches);
     node_state::record_exits(model, &exits);
@@ -136,7 +146,7 @@ pub fn analyze<'a>(
     let has_new_weights = model.nodes().any(|node| node.live.configured_weight.is_some_and(|weight| weight != 1));
     if has_new_deaths || (has_new_weights && !model.quorum_losses().is_empty()) {
         model.derive_events_again(table);
-        rule_matches = evaluate_rules(table, model, &topology);
+        rule_matches = evaluate(model);
     }
 
     let model = &*model;
@@ -158,7 +168,7 @@ pub fn analyze<'a>(
     write::merge_inputs(&mut document.inputs, &inputs.other_inputs);
     write::write_details(&mut document, table, model, inputs);
     since::hide_history(&mut document, read);
-    (with_headline(document), open)
+    (with_headline(document, model), open)
 }
 
 /// Chooses the outage of the cluster from the requested time range, and adds the states at the end of that range.
@@ -167,7 +177,7 @@ fn restrict_to_range(document: &mut Document, model: &ClusterModel<'_>, read: Re
         let has_begun = read.until.is_none_or(|until| outage.from.truncated_to_second() <= until);
         has_begun && outage.to.zip(read.since).is_none_or(|(end, since)| end.instant() >= since)
     };
-    if document.cluster_outage.is_some_and(|outage| !is_in_range(&outage)) {
+    if model.last_cluster_outage(ClusterId::MAIN).is_some() {
         document.cluster_outage = incidents::cluster_outages(model).into_iter().rfind(is_in_range);
     }
     if let Some(until) = read.until.filter(|until| Some(*until) < model.end_time()) {
@@ -194,7 +204,7 @@ pub fn analyze_node_files(files: &NodeFiles, host_env: &dyn HostEnv, options: &A
     document.now = node_state::node_states(&model, &BTreeMap::new());
     let inputs = AnalysisInputs::new(&nodes, options);
     let (document, open) = analyze_nodes(document, Vec::new(), &model, &model.incidents(), &inputs);
-    with_plan(with_headline(document), open, &model)
+    with_plan(with_headline(document, &model), open, &model)
 }
 
 /// Adds the plan that follows from the model alone, without a choice of the node to bootstrap.
@@ -215,7 +225,7 @@ pub(crate) fn conclude(
     let incidents = model.incidents();
     let effects = ClusterEffects::new(&model, &incidents, ReadSummary::default(), &options.without);
     let (document, open) = decide_and_write(document, findings, &Readiness::default(), &effects, options);
-    let mut document = with_headline(document);
+    let mut document = with_headline(document, &model);
     add_plan(&mut document, open, observed);
     document
 }
@@ -268,7 +278,8 @@ fn analyze_nodes(
     (document, open)
 }
 
-fn with_headline(document: Document) -> Document {
+fn with_headline(mut document: Document, model: &ClusterModel<'_>) -> Document {
+    service::add_service(model, &mut document);
     Document { headline: Headline::choose(&document), ..document }
 }
 

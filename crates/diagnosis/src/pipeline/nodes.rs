@@ -1,13 +1,18 @@
 //! Parses the inputs other than logs once, for the model, the checks and the stall rules.
 
+use galera_rca_log::parse::line_prefix::parse_line_prefix;
+use galera_rca_model::burst::Hit;
 use galera_rca_model::cluster::ClusterModel;
-use galera_rca_model::cluster::live::{LiveFact, LiveObservation};
+use galera_rca_model::cluster::live::{LiveFact, LiveObservation, ProcessProbe};
+use galera_rca_readiness::joining;
+use galera_rca_rules::table::RuleTable;
 
-use crate::check::gaps::CollectionGap;
+use crate::check::gaps::{CollectionGap, SERVER_STOPPED};
 use crate::check::live::status_observations;
 use crate::check::node_files::{HostEnv, NodeFiles};
 use crate::check::status::attribution::StatusByNode;
 use crate::check::{NodeConfig, durability};
+use crate::diagnose::matching::rule_match::RuleMatch;
 use crate::diagnose::text::summary::summarize_cluster;
 use crate::stall::sample::NodeSample;
 
@@ -33,7 +38,22 @@ impl<'a> NodeEvidence<'a> {
             sample.has_logged_sst = model.logs().iter().any(|log| log.name() == sample.name && log.ends_during_sst());
         }
         let mut observations = files.observations.clone();
-        observations.extend(files.gaps.iter().filter_map(CollectionGap::observation));
+        for mut observation in files.gaps.iter().filter_map(CollectionGap::observation) {
+            // The listener was seen, whereas a socket unit only suggests that the server is stopped.
+            let is_listening = |node: &NodeConfig| node.name == observation.node && joining::is_server_listening(node);
+            let is_inferred = observation.citation.as_ref().is_some_and(|line| line.text.contains(SERVER_STOPPED));
+            if is_inferred && configurations.iter().any(is_listening) {
+                observation.fact = LiveFact::Probe(ProcessProbe::WritesLog);
+            }
+            observations.push(observation);
+        }
+        for node in configurations.iter().filter(|node| joining::is_client_port_closed(node, &configurations)) {
+            observations.push(LiveObservation {
+                node: node.name.clone(),
+                fact: LiveFact::ClientPortClosed,
+                citation: None,
+            });
+        }
         for node in configurations.iter().filter(|node| !node.cluster.members.is_empty()) {
             let fact =
                 LiveFact::ClusterAddress(node.cluster.members.iter().map(|member| member.host.clone()).collect());
@@ -45,6 +65,17 @@ impl<'a> NodeEvidence<'a> {
         observations.extend(durability::observations(files, &configurations, &statuses.snapshots));
         observations.extend(status_observations(&statuses.snapshots));
         Self { files, host_env, configurations, statuses, samples, observations }
+    }
+
+    /// Returns whether the lines of a rule match are refusals of the very login that `collect` has tried on that node. An
+    /// SST can use the same account, and its rules require a failed transfer too.
+    pub(super) fn is_own_refused_login(&self, table: &RuleTable, model: &ClusterModel<'_>, found: &RuleMatch) -> bool {
+        let gaps = self.files.gaps.iter().filter(|gap| gap.node == model.logs()[found.log].name());
+        let Some(refusal) = gaps.filter_map(CollectionGap::refused_login).next() else { return false };
+        let is_refusal =
+            |hit: &Hit| parse_line_prefix(&hit.text).is_some_and(|line| line.message == refusal.as_bytes());
+        table.rule(found.rule).is_some_and(|compiled| !compiled.rule.transfer)
+            && found.burst(model).is_some_and(|burst| burst.hits().all(is_refusal))
     }
 
     /// Returns the effective configuration of each node that has option files.

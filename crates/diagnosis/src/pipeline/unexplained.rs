@@ -1,6 +1,6 @@
 //! Reports the effects that no finding explains, so that an outage without an error line is still a failure.
 
-use galera_rca_document::node_status::NodeStatus;
+use galera_rca_document::node_status::{Answer, NodeStatus};
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{CheckResult, Document, Effect, Source};
 use galera_rca_model::cluster::history::{DataAnswer, NodeData, Reason};
@@ -9,6 +9,7 @@ use galera_rca_model::cluster::replaced_data::OlderData;
 use galera_rca_model::cluster::retries::RetriedTransfer;
 use galera_rca_model::cluster::transfers::TransferFacts;
 use galera_rca_model::cluster::{Basis, ClusterModel, Moment, NodeHistory};
+use galera_rca_model::ids::ClusterId;
 use galera_rca_model::state::OperationalState;
 use galera_rca_plan::describe_progress;
 use galera_rca_rules::schema::Role;
@@ -26,7 +27,7 @@ use galera_rca_text::prose::format_name_list;
 
 /// The highest confidence of a diagnosis that reports only an effect, because its real cause is not in the evidence. It
 /// does not apply to members that were shut down cleanly.
-const UNEXPLAINED_CONFIDENCE: f64 = 0.7;
+pub(super) const UNEXPLAINED_CONFIDENCE: f64 = 0.7;
 
 /// A failing member, and its state as the document reports it.
 #[derive(Clone, Copy)]
@@ -196,6 +197,9 @@ fn has_died_unnoticed(node: &NodeHistory<'_>) -> bool {
 /// Creates the finding that no node is in service. It first cites the node that left last, if that is known.
 fn describe_cluster_outage(members: &[FailingMember<'_>], effects: &ClusterEffects<'_>) -> CheckFinding {
     let mut check = finding_for("cluster-out-of-service", members, effects.model);
+    if effects.model.service_of_cluster(ClusterId::MAIN) != Answer::No {
+        check = check.with_text("down", "probably down").with_text("in_service", "known to be in service");
+    }
     // An outage begins with a start if the log has lost the end of the server before.
     let Some(last) = effects.last_of_down_cluster.filter(|node| node.departure() != Some(OperationalState::Joining))
     else {
@@ -271,7 +275,8 @@ fn to_fault<'a>(
     let starts = members.iter().filter_map(|member| member.node.current()).map(|current| current.start.at);
     let began = starts.min().flatten();
     finding.role = Some(Role::Symptom);
-    if members.iter().any(|member| member.status.state != OperationalState::Stopped) {
+    let is_unproven = effect == Effect::ClusterDown && effects.model.service_of_cluster(ClusterId::MAIN) != Answer::No;
+    if is_unproven || members.iter().any(|member| member.status.state != OperationalState::Stopped) {
         finding.observed.confidence = finding.observed.confidence.min(UNEXPLAINED_CONFIDENCE);
     }
     finding.observed.first_seen = members.iter().filter_map(|member| member.status.since).min();

@@ -9,8 +9,8 @@ use galera_rca_document::node_names::NodeNames;
 use galera_rca_document::node_status::NodeStatus;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{
-    CheckResult, Diagnosis, Document, Effect, Evidence, EvidenceRole, FoldedSymptom, InputSummary, RemedyStep,
-    UndecidedPrerequisite, Verdict,
+    CheckResult, ConfidenceLevel, Diagnosis, Document, Effect, Evidence, EvidenceRole, FoldedSymptom, InputSummary,
+    RemedyStep, UndecidedPrerequisite, Verdict,
 };
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::cluster::incidents::IncidentId;
@@ -28,7 +28,7 @@ use super::fold::Fault;
 use super::incidents::totals::totals;
 use super::incidents::{self, ListedIncident};
 use super::rank::rank;
-use super::service::service;
+use super::unexplained::UNEXPLAINED_CONFIDENCE;
 use super::{AnalysisInputs, AnalysisOptions, Detail, open_faults, since};
 use crate::data_report::data_report;
 use crate::diagnose::commands::answers::answer_checks;
@@ -213,7 +213,6 @@ fn complete_incidents(document: &mut Document, table: &RuleTable, model: &Cluste
     for incident in &mut document.incidents {
         incident.blocked_commits = incidents::blocked_commits(table, model, incident, &document.diagnoses);
     }
-    document.service = service(model, document);
     incidents::add_chains(model, &mut document.incidents, &document.diagnoses);
     explain_split_brains(document);
 }
@@ -225,6 +224,10 @@ fn explain_split_brains(document: &mut Document) {
         let Some(diagnosis) = incident.root.and_then(|rank| document.diagnoses.get_mut(rank - 1)) else { continue };
         if let Some(cause) = incident.cause.as_ref().filter(|_| diagnosis.tags.contains(&Tag::SplitBrain)) {
             (diagnosis.title, diagnosis.cause) = (incident.title.clone(), cause.clone());
+            if incident.is_split_unproven {
+                diagnosis.confidence = diagnosis.confidence.min(UNEXPLAINED_CONFIDENCE);
+                diagnosis.confidence_level = ConfidenceLevel::from_confidence(diagnosis.confidence);
+            }
         }
     }
 }

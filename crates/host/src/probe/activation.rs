@@ -114,7 +114,8 @@ impl Endpoint<'_> {
     fn matches(self, listen: &str) -> bool {
         let address = listen.rsplit_once(" (").map_or(listen, |(address, _)| address);
         match self {
-            Self::DefaultSocket => true,
+            // A client without options never uses TCP on the local host. A socket unit of a health check does.
+            Self::DefaultSocket => address.starts_with(['/', '@']),
             // The directories may differ by a link, as /var/run and /run do.
             Self::Socket(path) => path.file_name() == Path::new(address).file_name(),
             Self::Tcp(own) => address.ends_with(&format!(":{}", own.port())),
@@ -209,6 +210,12 @@ mod tests {
         for endpoint in [socket("/run/mysqld/second.sock"), port(3307), port(306)] {
             assert_eq!(check_units(UNITS, endpoint), Ok(()));
         }
+    }
+
+    #[test]
+    fn socket_unit_of_a_health_check_does_not_stand_for_the_server() {
+        let units = "Listen=[::]:9200 (Stream)\nId=mariadbcheck.socket\nSubState=listening\n";
+        assert_eq!(check_units(units, Endpoint::DefaultSocket), Ok(()));
     }
 
     #[test]

@@ -76,6 +76,7 @@ pub(super) fn parse(line: &[u8]) -> Option<(JsonLogKind, Envelope<'static>)> {
         return Some((JsonLogKind::Journal, journald::from_json(fields)));
     }
     let text = message(fields)?;
+    let text = if is_of_post_processing_server(fields, &text) { Cow::Borrowed("") } else { text };
     let stream = string_field(fields, "stream");
     let kind = if stream.is_some() { JsonLogKind::Docker } else { JsonLogKind::Other };
     let envelope = Envelope {
@@ -91,6 +92,14 @@ pub(super) fn parse(line: &[u8]) -> Option<(JsonLogKind, Envelope<'static>)> {
         ..Envelope::default()
     };
     Some((kind, envelope))
+}
+
+/// Returns whether a record is an ordinary line of the server that Percona's SST script runs beside the joiner. The operator's
+/// log collector sends that file late and between the lines of the node, where it would look like a second server.
+fn is_of_post_processing_server(fields: &Map<String, Value>, text: &str) -> bool {
+    string_field(fields, "file").is_some_and(|file| file.ends_with("/mysqld.post.processing.log"))
+        && !text.starts_with("---- ")
+        && !text.contains(" [ERROR] ")
 }
 
 /// Returns the log message. Go loggers put the cause in a separate field, which is appended:

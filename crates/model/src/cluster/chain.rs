@@ -10,6 +10,7 @@ use galera_rca_log::parse::vocabulary::{MemberState, TransferKind, TransferOutco
 
 use super::history::{BootstrapPoint, DataHistory, Divergence, Formation, Loss, Reason, Writes};
 use super::quorum::{Fate, QuorumLoss};
+use super::service::Answer;
 use super::transfers::{StateTransfer, TransferFacts};
 use super::{Basis, ClusterModel, Moment, NodeHistory, Outage, StateInterval};
 use crate::hash::HashMap;
@@ -112,6 +113,8 @@ pub struct NewComponent<'a> {
     pub point: &'a BootstrapPoint,
     /// The nodes that went on serving in another primary component. If there are any, this is a split brain.
     pub beside: Vec<&'a str>,
+    /// Whether one of those nodes has shown a sign of life since. Otherwise their logs may only be older copies.
+    pub is_split_proven: bool,
     /// The nodes that had, or probably had, later transactions than the new component.
     pub behind: Vec<&'a str>,
     /// The server was bootstrapped after a crash without a recovery of its position, and so began a new history.
@@ -477,6 +480,14 @@ impl<'a> ClusterEvents<'a> {
             let overwritten = history.losses.iter().filter(|loss| began_here(&loss.divergence));
             let mut behind = Vec::from_iter(ahead.map(|node| &*node.name).chain(overwritten.map(|loss| &*loss.node)));
             let beside = self.model.nodes_serving_beside(history, point);
+            let is_split_proven = beside.iter().filter_map(|name| self.model.node(history.cluster, name)).any(|node| {
+                self.model.service_of(node).serves == Answer::Yes
+                    || self.model.log_of(node).and_then(Log::end_time) >= point.line.at
+                    || node
+                        .current()
+                        .is_some_and(|current| current.basis != Basis::Live && current.start.at > point.line.at)
+                    || point.formation != Formation::Bootstrap
+            });
             behind.retain(|name| !beside.contains(name));
             behind.sort_unstable();
             behind.dedup();
@@ -487,7 +498,7 @@ impl<'a> ClusterEvents<'a> {
                 point.seqno <= Some(0) && process.is_some_and(|process| process.follows_unclean_end);
             let event = ChainEvent::new(
                 nodes,
-                Change::Formed(NewComponent { point, beside, behind, has_lost_position }),
+                Change::Formed(NewComponent { point, beside, is_split_proven, behind, has_lost_position }),
                 point.line,
             );
             self.shared.push(ChainEvent { seqno: point.seqno.filter(|seqno| *seqno >= 0), ..event });

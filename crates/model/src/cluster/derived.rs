@@ -159,7 +159,7 @@ impl ClusterModel<'_> {
             let Some((absence, death)) = process.absence.as_ref().zip(tail.death(self.logs)) else { continue };
             events.push(DerivedEvent {
                 log: tail.log,
-                phase: Phase { process: tail.process, sync_count: 0, loss_count: 0 },
+                phase: Phase { process: tail.process, ..Phase::default() },
                 line: EvidenceLine { position: death.position, text: absence.line.text.clone() },
                 event: process.end_event(ProcessEnding::Killed),
                 occurrence: Occurrence::AtLine,

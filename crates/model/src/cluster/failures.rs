@@ -1,6 +1,7 @@
 //! Determines which members are out of service at the end of the evidence in a way that counts as a failure.
 
 use super::positions::seqno_before_view;
+use super::service::Answer;
 use super::{Basis, ClusterModel, NodeHistory};
 use crate::ids::ClusterId;
 use crate::log::Log;
@@ -21,6 +22,7 @@ impl<'a> ClusterModel<'a> {
             _ if self.was_removed(node) => false,
             _ if node.live.is_not_running() => is_member,
             _ if state.has_failed() => true,
+            _ if state.is_available() => self.service_of(node).serves == Answer::No,
             OperationalState::Disconnected if node.live.status().is_some() => true,
             OperationalState::Disconnected => {
                 !node.is_arbitrator && node.log.is_none() && self.is_missing_from_snapshot(node)

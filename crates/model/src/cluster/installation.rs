@@ -4,6 +4,7 @@ use galera_rca_log::parse::event::Event;
 use galera_rca_node::state_file::NIL_STATE_UUID;
 
 use super::{ClusterModel, NodeHistory, StateInterval};
+use crate::event_log::TimedEvent;
 use crate::facts::LogFact;
 use crate::ids::LogId;
 use crate::log::Log;
@@ -14,10 +15,29 @@ impl ClusterModel<'_> {
     /// Returns whether a run without Galera may have left data of a user. The listing of the data directory decides,
     /// unless an SST has begun since. Otherwise, only the log sequence number of a fresh installation rules it out.
     pub(super) fn may_have_left_data(&self, log: LogId, process: &ServerProcess) -> bool {
+        if self.is_part_of_installation(log, process) {
+            return false;
+        }
         let mut later = self.logs[log].event_log.events.iter().rev().take_while(|timed| timed.process > process.number);
         let is_replaced = later.any(|timed| matches!(timed.event, Event::SstRun { .. } | Event::Synchronized));
         let listing = self.node_of_log(log).and_then(NodeHistory::has_user_databases);
         listing.filter(|_| !is_replaced).unwrap_or(!process.is_unused)
+    }
+
+    /// Returns whether a server had no networking, and its node has then created the cluster, which therefore has its data.
+    pub fn is_part_of_installation(&self, log: LogId, process: &ServerProcess) -> bool {
+        if process.provider_loaded.is_some() || !process.synced {
+            return false;
+        }
+        let events = self.logs[log].event_log.events.iter();
+        let is_local = |timed: &TimedEvent| {
+            timed.process == process.number && matches!(timed.event, Event::ServerReady { port: Some(0), .. })
+        };
+        let mut views = events.clone().filter(|timed| matches!(timed.event, Event::Quorum { .. }));
+        let creates_cluster = |timed: &TimedEvent| {
+            timed.process > process.number && matches!(timed.event, Event::Quorum { total: 1, act_id: Some(..=0), .. })
+        };
+        views.next().is_some_and(creates_cluster) && events.into_iter().any(is_local)
     }
 
     /// Returns whether no log shows the node with the state of a cluster, and its listing shows no database of a user.

@@ -50,6 +50,10 @@ pub enum LiveFact {
     NotListening,
     /// The server's socket accepted a connection, but the server did not greet the client.
     NotAnswering,
+    /// The client has sent a status query to a running server, and got no reply in time.
+    NoReply,
+    /// The firewall of the host blocks the client port for all sources that the other nodes admit.
+    ClientPortClosed,
     /// The description of the server's container or pod, taken just before its log was read.
     Container(Box<Container>),
     /// The state of the server's systemd unit. A server can also be started without its unit, so this does not show
@@ -151,6 +155,10 @@ pub struct LiveEvidence<'a> {
     pub cluster_address: Option<&'a [String]>,
     pub durability: Durability,
     pub configured_weight: Option<u32>,
+    /// The server is a member and takes no part in a state transfer, but has not answered a query in time.
+    pub is_not_responding: bool,
+    /// See [`LiveFact::ClientPortClosed`].
+    pub is_client_port_closed: bool,
 }
 
 /// A status snapshot and a log that disagree on whether a node serves clients.
@@ -233,14 +241,12 @@ impl<'a> ClusterModel<'a> {
     pub fn observe(&mut self, observations: &'a [LiveObservation]) {
         self.mark_down(Self::precedes_boot);
         // What a failed query means depends on the unit and on the other nodes, so it is applied last.
-        let (failed_queries, others): (Vec<_>, Vec<_>) = observations
-            .iter()
-            .partition(|observation| matches!(observation.fact, LiveFact::NotListening | LiveFact::NotAnswering));
+        let (failed_queries, others): (Vec<_>, Vec<_>) = observations.iter().partition(|observation| {
+            matches!(observation.fact, LiveFact::NotListening | LiveFact::NotAnswering | LiveFact::NoReply)
+        });
         for observation in others.into_iter().chain(failed_queries) {
             let name = observation.node.as_str();
-            if matches!(observation.fact, LiveFact::NotAnswering) && self.would_peers_notice(name) {
-                continue;
-            }
+            let is_still_member = matches!(observation.fact, LiveFact::NotAnswering) && self.would_peers_notice(name);
             let key = self.nodes.keys().copied().find(|(_, known)| *known == name);
             let key = key.unwrap_or((ClusterId::MAIN, self.display_name(ClusterId::MAIN, name)));
             let mut node = match self.nodes.remove(&key) {
@@ -253,11 +259,14 @@ impl<'a> ClusterModel<'a> {
                 LiveFact::Status(status) => self.observe_status(&mut node, observation, status),
                 LiveFact::NotRunning => self.observe_absence(&mut node, observation),
                 LiveFact::NotListening => self.observe_closed_socket(&mut node),
-                LiveFact::NotAnswering => {
-                    if node.current().is_some_and(|current| current.state.is_available()) {
-                        self.push_live_state(&mut node, OperationalState::Unreachable);
-                    }
+                LiveFact::NotAnswering if !is_still_member && node.is_serving() => {
+                    self.push_live_state(&mut node, OperationalState::Unreachable);
                 }
+                LiveFact::NotAnswering | LiveFact::NoReply => {
+                    let is_synced = node.present_state() == Some(OperationalState::Synced);
+                    node.live.is_not_responding = is_synced && node.live.present.is_none();
+                }
+                LiveFact::ClientPortClosed => node.live.is_client_port_closed = true,
                 LiveFact::Container(container) => {
                     node.live.container = Some(container);
                     if container.is_stopped() {

@@ -7,8 +7,8 @@ use chrono::NaiveDateTime;
 use galera_rca_log::parse::timestamp::Timestamp;
 use galera_rca_log::parse::vocabulary::ProcessEnding;
 
-use super::{Basis, ClusterModel, ClusterOutage, Moment, NodeHistory, Outage};
-use crate::ids::{ClusterId, LogId};
+use super::{Basis, ClusterModel, Moment, NodeHistory, Outage};
+use crate::ids::LogId;
 use crate::log::Log;
 use crate::process::{LinePosition, ServerProcess};
 use crate::state::OperationalState;
@@ -94,23 +94,15 @@ impl NodeHistory<'_> {
 }
 
 impl ClusterModel<'_> {
-    /// Returns the earliest cluster time at which an outage of the whole cluster can have begun. If only live evidence
-    /// shows the death of the last members, that is their last sign of life.
-    pub fn earliest_start(&self, cluster: ClusterId, outage: &ClusterOutage) -> Option<NaiveDateTime> {
-        if !outage.start.is_after_log() {
-            return outage.start.at;
+    /// Returns the earliest cluster time at which an outage can have begun. If only an observation or the next start shows
+    /// that the server had ended, that is its last sign of life.
+    pub fn earliest_start(&self, node: &NodeHistory<'_>, outage: &Outage) -> Option<NaiveDateTime> {
+        if outage.start.is_after_log() {
+            let last_line = self.log_of(node).and_then(Log::end_time);
+            return last_line.max(node.final_lost_tail().map(|tail| tail.last_seen)).or(outage.start.at);
         }
-        let mut last_signs = Vec::new();
-        for node in self.data_nodes_of(cluster) {
-            let Some(own) = node.open_outage() else { continue };
-            if own.start.is_after_log() {
-                last_signs.extend(self.log_of(node).and_then(Log::end_time));
-                last_signs.extend(node.final_lost_tail().map(|tail| tail.last_seen));
-            } else {
-                last_signs.extend(own.start.at.filter(|_| own.not_before.is_some()));
-            }
-        }
-        last_signs.into_iter().max().or(outage.start.at)
+        let is_noticed_by_peer = node.log != Some(outage.start.log);
+        outage.not_before.filter(|_| !is_noticed_by_peer).or(outage.start.at)
     }
 
     /// Returns the latest cluster time at which an outage can have begun. It is later than its start if the server died

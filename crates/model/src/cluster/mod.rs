@@ -46,6 +46,7 @@ pub mod restart_loops;
 pub mod retries;
 pub mod runs;
 pub mod separate;
+pub mod service;
 pub mod sightings;
 pub mod silence;
 pub mod sizes;
@@ -118,7 +119,10 @@ pub struct ClusterModel<'a> {
 pub struct ClusterOutage {
     /// When the last node went out of service.
     pub start: Moment,
-    /// The latest cluster time at which the period can have begun, if `start` is only the last sign of life of a server.
+    /// The cluster time of the last sign that a node was in service. It precedes `start` if that is only a restart or an
+    /// observation.
+    pub earliest_start: Option<NaiveDateTime>,
+    /// The cluster time of the first sign of the failure, unless that directly follows `earliest_start`.
     pub latest_start: Option<NaiveDateTime>,
     /// When the first node returned to service, or `None` if none did.
     pub end: Option<Moment>,
@@ -459,10 +463,15 @@ impl<'a> ClusterModel<'a> {
             let end = ends.into_iter().min_by_key(|(end, _)| end.at);
             let may_end_earlier = end.is_some_and(|(_, is_own_line)| !is_own_line);
             let end = end.map(|(end, _)| end);
+            let earliest_start = outages.iter().filter_map(|(node, outage)| self.earliest_start(node, outage)).max();
             let latest = outages.iter().filter_map(|(node, outage)| self.latest_start(node, outage)).max();
-            let latest = end.map_or(latest, |end| latest.min(end.at));
-            let latest_start = latest.filter(|latest| Some(*latest - thresholds::CLOCK_SKEW) > candidate.start.at);
-            found.push(ClusterOutage { start: candidate.start, latest_start, end, may_end_earlier });
+            // A server that has found no primary component has seen the outage too.
+            let waits =
+                nodes.iter().filter(|node| self.awaits_primary(node)).filter_map(|node| node.current()?.start.at);
+            let signs = waits.filter(|at| Some(*at) > earliest_start).chain(end.and_then(|end| end.at));
+            let latest = latest.map(|latest| signs.fold(latest, NaiveDateTime::min));
+            let latest_start = latest.filter(|latest| Some(*latest - thresholds::CLOCK_SKEW) > earliest_start);
+            found.push(ClusterOutage { start: candidate.start, earliest_start, latest_start, end, may_end_earlier });
         }
         // Several nodes can leave in the same second.
         found.dedup_by_key(|outage| outage.start.at);

@@ -143,7 +143,12 @@ impl<'a> NodeHistory<'a> {
 
     /// Returns the outage that a line belongs to: the one in progress, or a failure that follows within `impact_window`.
     pub fn outage_of(&self, moment: Moment, impact_window: TimeDelta) -> Option<&Outage> {
-        let outage = self.outages_from(moment).next()?;
+        let mut outages = self.outages_from(moment);
+        let first = outages.next()?;
+        // The clocks leave open whether the line precedes the end of the first outage, so its own second decides.
+        let is_next_closer =
+            |next: &&Outage| first.end.is_some_and(|end| end.at < moment.at) && next.start.at <= moment.at;
+        let outage = outages.next().filter(is_next_closer).unwrap_or(first);
         let Some((not_before, at)) = outage.not_before.zip(moment.at) else { return Some(outage) };
         let belongs =
             if outage.is_planned { outage.start.may_precede(moment) } else { not_before - at <= impact_window };

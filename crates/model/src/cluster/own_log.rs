@@ -22,6 +22,16 @@ pub(super) fn own_intervals(logs: &[Log], own_logs: &[LogId], node: &mut NodeHis
         // The lines of one log stay in their order even if its clock was set back.
         let mut latest = None;
         for process in log.processes.iter() {
+            // A rotation has removed the end of the last server, but a recovery needs a stopped one.
+            if let Some(end) = process.ended.filter(|_| process.ending == ProcessEnding::Recovery)
+                && ordered.is_empty()
+                && process.number + 1 == log.process_count()
+                && own_logs.len() == 1
+            {
+                let (state, start) = (OperationalState::Down, Moment::new(logs, id, end));
+                let (reason, basis, not_before) = ("Recovered position".into(), Basis::OwnLog, start.at);
+                ordered.push((start.at, StateInterval { state, start, reason, basis, process: None, not_before }));
+            }
             // The start that a package makes is no outage of the node.
             if process.is_auxiliary() || (process.is_unused && process.number + 1 < log.process_count()) {
                 continue;

@@ -139,8 +139,10 @@ pub(super) fn merge(
     for tail in &node.lost_tails {
         add_death_in_tail(logs, tail, &mut own);
     }
-    if let Some(first) = own.first_mut().filter(|first| first.state == OperationalState::Aborted) {
-        // The log begins with a failed start, so the node has left at some time since its peers last reported it.
+    if let Some(first) =
+        own.first_mut().filter(|first| matches!(first.state, OperationalState::Aborted | OperationalState::Down))
+    {
+        // The log begins with a failed start or a recovery, so the node has left at some time since its peers last reported it.
         let last_report = of_members(observations).rfind(|observation| Some(observation.at) < first.start.at);
         first.not_before = last_report.map(|observation| observation.at).or(first.not_before);
     }

@@ -58,10 +58,13 @@ impl ClusterModel<'_> {
             self.nodes().partition(|node| count_recent(node, &failures) >= MIN_STOPS_IN_LOOP);
         stable.retain(|node| node.log.is_none() || node.is_serving());
         let members = Vec::from_iter(stable.iter().filter(|node| !node.is_arbitrator).map(|node| node.name));
+        let has_failed_again = |node: &&NodeHistory<'_>| {
+            node.open_outage().is_some_and(|outage| node.intervals_of(outage).iter().any(|own| failures(own) > 0))
+        };
         let is_in_force = (stable.len() == 1 || keeps_losing_quorum)
             && !members.is_empty()
             && stable.iter().all(|node| node.log.is_some())
-            && looping.iter().any(|node| !node.is_serving());
+            && looping.iter().any(has_failed_again);
         is_in_force.then(|| CrashLoop { members, looping: looping.iter().map(|node| node.name).collect() })
     }
 

@@ -166,9 +166,14 @@ pub(crate) fn ongoing_splits(logs: &[&Log], lineages: &[DataLineage<'_>]) -> Vec
             let met_since =
                 lineages[younger].all_spans().any(|span| span.from > old_view.to && includes(span, old_log));
             // A running server logs a new view when a member restarts, so this one has died with that member.
-            let has_missed_loss = logs.iter().any(|log| {
+            let has_missed_loss = logs.iter().zip(lineages).any(|(log, lineage)| {
                 let started = log.processes.last().and_then(|process| log.cluster_time(process.started?.time));
-                includes(old_view, log) && started > Some(old_view.to + CLOCK_SKEW)
+                // It also logs the view in which the others continue without it.
+                let lacks_node = |span: &PrimarySpan<'_>| {
+                    span.continues_previous && span.from > old_view.to + CLOCK_SKEW && !includes(span, old_log)
+                };
+                includes(old_view, log)
+                    && (started > Some(old_view.to + CLOCK_SKEW) || lineage.spans.iter().any(lacks_node))
             });
             // After a restart, the node has a UUID that no log owns, so only its name shows that it has joined.
             let has_rejoined = new_view.from > old_view.to

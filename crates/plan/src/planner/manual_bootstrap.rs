@@ -14,7 +14,8 @@ use crate::steps::{Ban, Steps};
 use crate::{Action, NodeRole, Step};
 
 impl Planner<'_> {
-    /// Returns whether the highest seqno is all that decides: the nodes are known, and nothing suggests a second history.
+    /// Returns whether the highest seqno is all that decides: the nodes are known, none is chosen, and nothing suggests
+    /// a second history.
     pub(super) fn can_bootstrap_manually(&self) -> bool {
         let (state, platform) = (self.state, self.steps.platform());
         let is_comparable = |node: &Node| {
@@ -31,6 +32,7 @@ impl Planner<'_> {
                 && !may_be_only_copy
         };
         self.nodes.len() > 1
+            && state.choices.keep.is_none()
             && self.nodes.iter().all(is_comparable)
             && self.nodes.iter().any(is_trusted)
             && !state.has_unexplained_last_member()

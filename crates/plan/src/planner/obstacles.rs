@@ -16,7 +16,21 @@ pub(super) fn remove_before_starts(repairs: &Repairs, planned: Vec<Step>) -> Vec
     if repairs.obstacles.is_empty() && !repairs.faults.iter().any(|fault| fault.is_corrected) {
         return planned;
     }
-    insert_repairs(repairs, &[], planned).into_iter().map(|step| with_fallback(repairs, step)).collect()
+    let mut result =
+        Vec::from_iter(insert_repairs(repairs, &[], planned).into_iter().map(|step| with_fallback(repairs, step)));
+    // Clients must not reach a node before it has passed the last check.
+    result.retain(|step| !step.change().is_some_and(admits_clients));
+    if let Some(last) = result.iter().rposition(|step| step.action == Action::Verify) {
+        let due = repairs.obstacles.iter().filter(|obstacle| admits_clients(&obstacle.repair.change));
+        let steps = due.map(|obstacle| Steps::new(&repairs.state).repair(&obstacle.repair, RunbookStage::Verify));
+        let rest = result.split_off(last + 1);
+        result.extend(steps.chain(rest));
+    }
+    result
+}
+
+fn admits_clients(change: &Change) -> bool {
+    matches!(change, Change::OpenClientPort { .. })
 }
 
 /// Completes `planned`, which follows the steps `earlier`.
@@ -70,6 +84,7 @@ fn is_in_the_way(obstacle: &Obstacle, step: &Step, is_on_member: bool) -> bool {
     let is_mutual = obstacle.fails.prerequisite().is_mutual;
     let needs_restart = obstacle.repair.takes_effect == TakesEffect::AtNextStart;
     match step.action {
+        _ if admits_clients(&obstacle.repair.change) => false,
         // A member does not use an option that was changed after its start, so that does not keep a joiner out.
         Action::Start | Action::Restart => is_own || (is_on_member && (is_kept_out || (is_mutual && !needs_restart))),
         Action::Wait => !needs_restart && !is_mutual && (is_kept_out || (is_own && !obstacle.is_latent)),

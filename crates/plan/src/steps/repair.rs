@@ -80,11 +80,10 @@ impl Steps<'_> {
                 changing(step, Operation::RemoveUnitArgument, Operation::VerifyUnitArgument, values)
             }
             Change::OpenPorts { ports, peers, direction, filter } => {
-                let step = peers.iter().fold(step, |step, peer| opening(step, &shell, filter, *direction, peer, ports));
-                if matches!(filter, PacketFilter::Ufw | PacketFilter::Firewalld) {
-                    return step;
-                }
-                step.unless("This lasts until the rules are reloaded, so add it to the saved rules too.", Vec::new())
+                opening_all(step, &shell, filter, *direction, peers, ports)
+            }
+            Change::OpenClientPort { port, sources, filter } => {
+                opening_all(step, &shell, filter, Direction::Incoming, sources, &[*port])
             }
             Change::Install { program, package } => {
                 let values = paths([("program", program), ("package", package)]);
@@ -168,6 +167,22 @@ fn sst_grant(user: &str) -> String {
 fn having_sst_privileges(step: Step, shell: &Shell, user: &str) -> Step {
     let query = format!("SELECT 'granted' FROM mysql.user WHERE User = '{user}' AND Reload_priv = 'Y'");
     step.printing(shell, Operation::Sql, &format!("-Ne \"{query}\""), CommandValues::new(), "granted")
+}
+
+/// Adds the commands that open `ports` for all `peers`, and says if they do not last.
+fn opening_all(
+    step: Step,
+    shell: &Shell,
+    filter: &PacketFilter,
+    direction: Direction,
+    peers: &[String],
+    ports: &[u16],
+) -> Step {
+    let step = peers.iter().fold(step, |step, peer| opening(step, shell, filter, direction, peer, ports));
+    if matches!(filter, PacketFilter::Ufw | PacketFilter::Firewalld) {
+        return step;
+    }
+    step.unless("This lasts until the rules are reloaded, so add it to the saved rules too.", Vec::new())
 }
 
 /// Adds the commands that open `ports` for the address of one peer.

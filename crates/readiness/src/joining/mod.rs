@@ -5,6 +5,7 @@
 //! their addresses, users and packet filters.
 
 mod addresses;
+mod client_port;
 mod donor;
 mod firewall;
 mod group;
@@ -13,6 +14,7 @@ mod member;
 mod plain_rules;
 mod transfer;
 
+pub use client_port::{is_client_port_closed, is_server_listening};
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_node::catalog::Catalog;
 pub use host::ignored_option_file;
@@ -41,6 +43,7 @@ pub fn add_findings(
     group::replace_example_addresses(findings, &members);
     for member in &members {
         findings.extend(firewall::findings(member, &members));
+        findings.extend(client_port::finding(member.config, nodes));
         findings.extend(transfer::findings(member, &members));
         findings.extend(donor::check_donor_list(member, &members, model));
     }

@@ -234,8 +234,10 @@ fn blocking_firewalld_zone(host: &HostFacts, attempt: Attempt) -> Option<&FileLi
     let lines = lines_of(host, FirewallTool::Firewalld).filter(|_| attempt.direction == Direction::Incoming)?;
     let own_chain = format!("goto filter_IN_{}", lines.first()?.value.split(' ').next()?);
     let dispatch = lines_of(host, FirewallTool::Nftables)?.iter().map(|line| line.value.replace("jump ", "goto "));
-    let mut dispatch =
-        dispatch.skip_while(|line| !line.starts_with("chain filter_INPUT_")).take_while(|line| line != "}");
+    // The chain that selects the zone has the first name up to firewalld 1.3, and the second one later.
+    let selects_zone =
+        |line: &String| ["chain filter_INPUT_ZONES {", "chain filter_INPUT_POLICIES {"].contains(&&**line);
+    let mut dispatch = dispatch.skip_while(|line| !selects_zone(line)).take_while(|line| line != "}");
     let zones =
         Vec::from_iter(dispatch.by_ref().filter(|line| line.contains("filter_IN_") && !line.contains("_policy_")));
     let may_accept = |line: &Cited<String>| {

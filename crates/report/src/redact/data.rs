@@ -59,6 +59,8 @@ const FIXED_FIELDS: &[&str] = &[
     "direction",
     "channel",
     "tags",
+    "serves",
+    "because",
 ];
 
 /// Fields that hold log lines or parts of them.

@@ -12,7 +12,7 @@ use std::io::{self, Write};
 use causes::Causes;
 use galera_rca_document::data::{DataAnswer, DataPosition, DataReport, DataScope, DataStatement};
 use galera_rca_document::incident::{EventKind, IncidentKind, KeyEvent};
-use galera_rca_document::node_status::{Liveness, NodeStatus};
+use galera_rca_document::node_status::{Answer, Liveness, NodeStatus};
 use galera_rca_document::printable::truncate_chars;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{Diagnosis, DiagnosisCheck, Document, Effect, UnexplainedSummary, Verdict};
@@ -167,7 +167,6 @@ impl<'a> FirstScreen<'a> {
         let service = match &document.service {
             _ if is_down && outage.is_some() => outage.as_deref(),
             _ if is_down => Some("Clients cannot write."),
-            None if document.is_open_failure() => Some("The input does not show whether clients can write."),
             service => service.as_deref(),
         };
         let priority = if is_down || self.needs_repair() { Fact } else { Explanation };
@@ -293,7 +292,9 @@ impl<'a> FirstScreen<'a> {
         let mut events = document.headline_incident().into_iter().flat_map(|incident| &incident.events);
         // The weights matter only if they are the fault, or if the fault has cost a node its quorum in this incident.
         let has_cost_quorum = causes::is_about_votes(fault) && events.any(|event| event.kind == EventKind::Partition);
-        if !fault.tags.contains(&Tag::QuorumArithmetic) && !has_cost_quorum {
+        let is_loss = fault.tags.contains(&Tag::QuorumArithmetic)
+            || (fault.is_symptom() && fault.tags.contains(&Tag::NonPrimary));
+        if !is_loss && !has_cost_quorum {
             for loss in &document.history.quorum_losses {
                 text = text.replace(&format!(" {}", loss.reason), "");
             }
@@ -449,8 +450,6 @@ impl<'a> FirstScreen<'a> {
                 self.layout.add_text("DATA", Fact, format!("An unfinished SST has left {} without data.", node.name));
             }
         }
-        let only_copy = document.only_serving_node().map(|node| format!(" New writes exist only on {}.", node.node));
-        let only_copy = only_copy.unwrap_or_default();
         let is_only_doubt = |statement: &DataStatement| {
             statement.answer == DataAnswer::Unknown && statement.scope != DataScope::CachedWriteSets
         };
@@ -472,10 +471,8 @@ impl<'a> FirstScreen<'a> {
                     true => POSSIBLE_LOSS_IN_CRASH,
                     false => "No loss is proven, but the evidence is incomplete.",
                 };
-                self.layout.add_text("DATA", Fact, format!("{text}{only_copy}"));
+                self.layout.add_text("DATA", Fact, text);
                 self.layout.add_text("DATA", Fact, self.describe_last_positions().unwrap_or_default());
-            } else if statement.answer == DataAnswer::NoneLost {
-                self.layout.add_text("DATA", Fact, format!("{}{only_copy}", statement.text));
             } else {
                 self.layout.add_text("DATA", Fact, &statement.text);
                 if statement.answer == DataAnswer::MayBeLost && statements.len() == 1 && self.has_several_causes {
@@ -518,7 +515,6 @@ impl<'a> FirstScreen<'a> {
         if !is_at_risk && matches!(answer, Some(DataAnswer::NoneLost | DataAnswer::Unknown)) {
             let text =
                 if document.has_unlogged_deaths() { POSSIBLE_LOSS_IN_CRASH } else { "No sign of a loss so far." };
-            let text = format!("{text}{only_copy}");
             self.layout.add_text("DATA", if is_urgent { Fact } else { Explanation }, text);
         }
     }
@@ -526,13 +522,7 @@ impl<'a> FirstScreen<'a> {
     /// Lists the seqno of each node, if the whole cluster is down.
     fn describe_last_positions(&self) -> Option<String> {
         let positions = &self.document.data.as_ref()?.positions;
-        let mut serving = self.document.now.iter().filter(|node| node.displayed_state().is_available()).peekable();
-        let has_serving = serving.peek().is_some();
-        let have_all_died = has_serving && serving.all(|node| node.missed_loss.is_some());
-        let is_down = (self.has_several_causes && !has_serving)
-            || self.document.is_cluster_down()
-            || have_all_died
-            || self.document.repairs.state.last_member.is_some();
+        let is_down = self.document.serves < Answer::Unknown || self.document.repairs.state.last_member.is_some();
         let highest = positions.iter().max_by_key(|position| position.seqno)?;
         let mut seqnos = Vec::new();
         for DataPosition { node, seqno, is_exact, uuid, .. } in positions.iter().take(MAX_FAULTS) {

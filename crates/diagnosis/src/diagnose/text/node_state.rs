@@ -13,6 +13,7 @@ use galera_rca_log::parse::vocabulary::ProcessEnding;
 use galera_rca_model::burst::Hit;
 use galera_rca_model::cluster::live::UnitState;
 use galera_rca_model::cluster::present::PresentState;
+use galera_rca_model::cluster::service::{NodeService, Sign};
 use galera_rca_model::cluster::{Basis, ClusterModel, Moment, NodeHistory, NodeKey, StateInterval};
 use galera_rca_model::ids::{LogId, logs_with_ids};
 use galera_rca_model::log::Log;
@@ -144,6 +145,8 @@ pub(crate) fn node_states(model: &ClusterModel<'_>, exits: &ExitsByNode<'_>) -> 
     let mut states = Vec::new();
     for (node, present) in model.present_states() {
         let exits = exits.get(&(node.cluster, node.name)).map_or(&[][..], Vec::as_slice);
+        let NodeService { serves, because, as_of } = model.service_of(node);
+        let present = PresentState { needs_check: present.needs_check || because == Sign::LostByPeers, ..present };
         let status = match (model.log_of(node), node.current()) {
             (Some(log), _) => with_check(status_with_log(model, node, log, exits), node, log, present),
             (None, Some(current)) if node.live.present.is_none() => status_from_interval(model, node, current),
@@ -155,7 +158,9 @@ pub(crate) fn node_states(model: &ClusterModel<'_>, exits: &ExitsByNode<'_>) -> 
         let is_unproven = state == OperationalState::Unknown && alive.is_none();
         let missed = model.log_of(node).filter(|_| is_unproven).and_then(|log| model.missed_loss(log));
         let missed_loss = missed.map(|member| sanitize(member.name));
-        let status = NodeStatus { is_in_restart_loop: model.is_in_restart_loop(node), ..status };
+        let state = if because == Sign::NotResponding { OperationalState::Stalled } else { state };
+        let (is_in_restart_loop, as_of) = (because == Sign::RestartLoop, as_of.map(ReportTimestamp::from));
+        let status = NodeStatus { serves, because, as_of, is_in_restart_loop, ..status };
         states.push(NodeStatus { state, since, last_state, alive, own_log, suppressed_lines, missed_loss, ..status });
     }
     states.sort_by(|left, right| left.node.cmp(&right.node));
@@ -188,6 +193,7 @@ fn status_from_interval(model: &ClusterModel<'_>, node: &NodeHistory<'_>, interv
     let may_have_begun_earlier = match interval.state {
         OperationalState::Killed => is_noticed_later,
         OperationalState::Unreachable => interval.basis == Basis::Host,
+        OperationalState::Down => true,
         _ => false,
     };
     NodeStatus { may_have_begun_earlier, ..NodeStatus::new(sanitize(node.name), interval.state, Some(proof)) }

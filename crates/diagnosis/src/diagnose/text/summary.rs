@@ -5,14 +5,10 @@ use std::collections::BTreeMap;
 
 use chrono::NaiveDateTime;
 use galera_rca_document::printable::printable;
-use galera_rca_document::timestamp::ReportTimestamp;
-use galera_rca_document::{
-    BenignCount, ClusterInfo, ClusterOutage, Document, InputSummary, NodeInfo, ToolInfo, UnexplainedSummary,
-};
+use galera_rca_document::{BenignCount, ClusterInfo, Document, InputSummary, NodeInfo, ToolInfo, UnexplainedSummary};
 use galera_rca_log::block::file_line_number;
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::facts::LogFact;
-use galera_rca_model::ids::ClusterId;
 use galera_rca_model::ids::{LogId, logs_with_ids};
 use galera_rca_model::log::Log;
 use galera_rca_model::time_zone::ReportZone;
@@ -33,25 +29,10 @@ pub(crate) fn describe_logs(table: &RuleTable, model: &ClusterModel<'_>) -> Docu
     Document {
         inputs: summarize_inputs(logs),
         cluster: summarize_cluster(model),
-        cluster_outage: cluster_outage(model),
         unexplained: collect_unexplained(logs, None),
         benign: count_benign(table, logs),
         ..Document::empty(ToolInfo::with_rules(table.rules.len()))
     }
-}
-
-/// Returns the latest period in which the cluster with the most logs had no node in service.
-fn cluster_outage(model: &ClusterModel<'_>) -> Option<ClusterOutage> {
-    let outage = model.last_cluster_outage(ClusterId::MAIN)?;
-    let start = model.earliest_start(ClusterId::MAIN, &outage)?;
-    let end = outage.end.map_or_else(|| model.end_of_open_period(start), |end| end.at)?;
-    let logged = outage.start.report_time(model.logs()).map(ReportTimestamp::from);
-    Some(ClusterOutage {
-        from: logged.or(outage.latest_start.map(|_| start.into()))?,
-        to: outage.end.and_then(|end| end.report_time(model.logs())).map(ReportTimestamp::from),
-        uncertain_seconds: outage.latest_start.map(|latest| (latest - start).num_seconds()),
-        seconds: (end - start).num_seconds().max(0),
-    })
 }
 
 /// Returns whether any input has a line with a recognized log prefix or a line that matches a rule or event.

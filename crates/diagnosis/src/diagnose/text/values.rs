@@ -12,6 +12,7 @@ use galera_rca_document::run_on_label;
 use galera_rca_log::parse::version::Version;
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::cluster::arbitrator::is_arbitrator;
+use galera_rca_model::cluster::service::Sign;
 use galera_rca_model::compare::resolve::{NodeResolver, first_peer_host, host_of_node, name_of_host};
 use galera_rca_model::facts::LogFact;
 use galera_rca_model::identity::id::host_of;
@@ -34,6 +35,10 @@ use galera_rca_model::transfer_peers::TransferPeers;
 use galera_rca_model::versions::{RunningVersions, latest_server_version};
 use galera_rca_text::fill;
 use galera_rca_text::printable::sanitize;
+use galera_rca_text::prose::format_name_list;
+
+/// The ID that the provider logs for a peer that has not completed its first handshake (`gcomm/src/gmcast.cpp`).
+const NO_PEER_ID: &str = "00000000-0000";
 
 /// The placeholder values for one diagnosis of a log rule.
 pub(crate) struct MatchPlaceholders<'a> {
@@ -107,8 +112,13 @@ impl Placeholders for MatchPlaceholders<'_> {
                 state.has_ended().then(|| ("was".to_owned(), CaptureType::Text))
             }
             "unproven_death" => {
-                let state = self.model.node_of_log(self.rule_match.log)?.present_state()?;
-                (state == OperationalState::Unreachable).then(|| ("froze or died".to_owned(), CaptureType::Text))
+                let node = self.model.node_of_log(self.rule_match.log)?;
+                let words = match node.present_state()? {
+                    OperationalState::Unreachable => "froze or died",
+                    _ if self.model.service_of(node).because == Sign::LostByPeers => "probably died",
+                    _ => return None,
+                };
+                Some((words.to_owned(), CaptureType::Text))
             }
             "member_cluster_name" => Some((self.model.last_cluster_name()?.to_owned(), CaptureType::Text)),
             "plaintext_members" => {
@@ -123,6 +133,15 @@ impl Placeholders for MatchPlaceholders<'_> {
                 [only] => Some((only.to_owned(), CaptureType::Node)),
                 _ => None,
             },
+            "peer_addresses" => {
+                let captures = self.rule_match.burst(self.model)?.hits().flat_map(|hit| hit.captures());
+                let addresses =
+                    captures.filter(|(name, _)| name.ends_with("address")).map(|(_, address)| address.as_str());
+                let list = format_name_list(&Vec::from_iter(BTreeSet::from_iter(addresses)));
+                (!list.is_empty()).then_some((list, CaptureType::Text))
+            }
+            "no_handshake" => (self.capture("peer")? == NO_PEER_ID)
+                .then(|| ("the other end never answered".to_owned(), CaptureType::Text)),
             "other_variables" => Some((self.describe_other_variables()?, CaptureType::Text)),
             "repeated_joins" => Some((self.describe_repeated_joins()?, CaptureType::Text)),
             "member_provider" => {
@@ -412,7 +431,7 @@ impl<'a> MatchPlaceholders<'a> {
 
     /// Returns a capture with its type. A peer id or UUID is replaced by the node name if that is known.
     fn typed_capture(&self, name: &str) -> Option<(String, CaptureType)> {
-        let value = self.capture(name)?.to_owned();
+        let value = self.capture(name).filter(|value| name != "peer" || *value != NO_PEER_ID)?.to_owned();
         let kind = self.compiled.rule.captures.get(name).copied().unwrap_or_default();
         if name == "peer" || kind == CaptureType::Uuid {
             let named = self.names.name_of_id(&self.logs[self.rule_match.log], &value).map(str::to_owned);

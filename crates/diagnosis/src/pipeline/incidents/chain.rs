@@ -514,16 +514,18 @@ fn choose_root_cause(incident: &mut Incident, links: &[Option<&Link<'_>>], diagn
     let mut root_event =
         formation.or(loss.filter(|_| incident.root.is_none() || incident.kind != IncidentKind::Failure));
     if let Some(index) = root_event {
-        let event = &events[index];
+        let (event, mut request) = (&events[index], None);
         incident.title = match links[index].map(|link| &link.event) {
             Some(source @ ChainEvent { change: Change::Formed(component), .. }) => {
+                request = sentences::request_newer_logs(component);
+                incident.is_split_unproven = request.is_some();
                 sanitize(&sentences::title_of_formation(source, component))
             }
             _ => event.description.clone(),
         };
         let effects = events.iter().filter(|other| other.caused_by == Some(index));
         let sentences = [event].into_iter().chain(effects).map(|event| event.sentence(incident.from));
-        incident.cause = Some(Vec::from_iter(sentences).join(" "));
+        incident.cause = Some(Vec::from_iter(sentences.chain(request)).join(" "));
         (incident.kind, incident.root) = (IncidentKind::Failure, event.diagnosis);
     } else {
         // The ranking has already put the cause of an open incident's worst effect first.

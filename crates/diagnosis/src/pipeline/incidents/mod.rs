@@ -10,6 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(super) use chain::add_chains;
 use chrono::NaiveDateTime;
 use galera_rca_document::incident::{Incident, IncidentKind, NodeOutage};
+use galera_rca_document::node_status::Answer;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{ClusterOutage, Diagnosis, Source};
 use galera_rca_model::cluster::incidents::IncidentId;
@@ -191,6 +192,7 @@ impl ListedIncident<'_> {
             title: root.map_or_else(|| self.title_without_cause(&nodes), |root| root.title.clone()),
             diagnoses: diagnoses.iter().map(|diagnosis| diagnosis.rank).collect(),
             nodes: nodes.into_iter().map(str::to_owned).collect(),
+            is_split_unproven: false,
             cluster_outages: cluster_outages.iter().filter(is_own).copied().collect(),
             blocked_commits: Vec::new(),
             split_brain: tags.any(|tags| tags.contains(&Tag::SplitBrain)),
@@ -222,13 +224,20 @@ pub(super) fn cluster_outages(model: &ClusterModel<'_>) -> Vec<ClusterOutage> {
     let mut written = Vec::new();
     for outage in model.cluster_outages(ClusterId::MAIN) {
         let to = outage.end.and_then(|end| end.at);
-        let Some(from) = outage.start.at else { continue };
+        let Some(from) = outage.earliest_start else { continue };
         let Some(end) = to.or_else(|| model.end_of_open_period(from)) else { continue };
         // A node may be back in the second in which the last one leaves, as in a rolling restart.
         if to.is_none() || end - from >= CLOCK_SKEW {
             let seconds = (end - from).num_seconds().max(0);
             let uncertain_seconds = outage.latest_start.map(|latest| (latest - from).num_seconds());
-            written.push(ClusterOutage { from: from.into(), uncertain_seconds, to: to.map(Into::into), seconds });
+            let is_certain = to.is_some() || model.service_of_cluster(ClusterId::MAIN) == Answer::No;
+            written.push(ClusterOutage {
+                from: from.into(),
+                uncertain_seconds,
+                to: to.map(Into::into),
+                seconds,
+                is_certain,
+            });
         }
     }
     written
@@ -257,7 +266,8 @@ pub(super) fn blocked_commits(
         let to = departure.into_iter().chain(resumed).min();
         let seconds = to.or_else(|| model.end_of_open_period(from)).map_or(0, |end| (end - from).num_seconds());
         if to.is_none() || seconds > CLOCK_SKEW.num_seconds() {
-            periods.push(ClusterOutage { from: from.into(), uncertain_seconds: None, to: to.map(Into::into), seconds });
+            let (from, to) = (from.into(), to.map(Into::into));
+            periods.push(ClusterOutage { from, uncertain_seconds: None, to, seconds, is_certain: true });
         }
     }
     periods

@@ -79,7 +79,18 @@ pub(super) fn describe(event: &ChainEvent<'_>) -> String {
 pub(super) fn title_of_formation(event: &ChainEvent<'_>, component: &NewComponent<'_>) -> String {
     let (names, was) = (format_name_list(&event.nodes), if event.nodes.len() == 1 { "was" } else { "were" });
     let sentence = format!("{}{}", describe_formation(component, &names, was, ""), describe_danger(component));
-    if component.beside.is_empty() { sentence } else { format!("Split brain: {sentence}") }
+    match component.is_split_proven {
+        _ if component.beside.is_empty() => sentence,
+        true => format!("Split brain: {sentence}"),
+        false => format!("Possible split brain: {sentence}"),
+    }
+}
+
+/// Returns an escaped sentence that asks for newer copies of the logs whose silence is the only sign of a split brain.
+pub(super) fn request_newer_logs(component: &NewComponent<'_>) -> Option<String> {
+    let names = galera_rca_text::printable::sanitize(&format_name_list(&component.beside));
+    (!component.beside.is_empty() && !component.is_split_proven)
+        .then(|| format!("No line of {names} is that recent, so copy the older logs again."))
 }
 
 fn describe_formation(component: &NewComponent<'_>, names: &str, was: &str, position: &str) -> String {
@@ -100,6 +111,9 @@ fn describe_danger(component: &NewComponent<'_>) -> String {
     match (&component.beside[..], &component.behind[..]) {
         ([], []) => String::new(),
         ([], behind) => format!(", behind {}", format_name_list(behind)),
+        (beside, _) if !component.is_split_proven => {
+            format!(" while {} may still have been Primary", format_name_list(beside))
+        }
         ([only], _) => format!(" while {only} was Primary"),
         (beside, _) => format!(" while {} were Primary", format_name_list(beside)),
     }

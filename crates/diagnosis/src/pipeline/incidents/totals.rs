@@ -47,8 +47,8 @@ pub(in crate::pipeline) fn totals(
     let (mut nodes, mut ssts) = (Vec::new(), 0);
     for node in model.nodes_of(ClusterId::MAIN) {
         ssts += node.ssts.iter().filter_map(|sst| sst.at).filter(|at| (covered.from..=covered.to).contains(at)).count();
-        let outages =
-            node.outages.iter().filter_map(|outage| Some((outage.start.at?, outage.end.and_then(|end| end.at))));
+        let period = |outage| Some((model.earliest_start(node, outage)?, outage.end.and_then(|end| end.at)));
+        let outages = node.outages.iter().filter_map(period);
         if let Some(availability) = first_service(node).and_then(|since| availability(retained, since, outages)) {
             nodes.push(NodeAvailability { node: sanitize(node.name), availability });
         }

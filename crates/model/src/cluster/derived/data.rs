@@ -37,7 +37,7 @@ pub(super) fn derive_events(model: &ClusterModel<'_>) -> Vec<DerivedEvent> {
         let lines = &model.logs()[at.log].history_lines;
         let Some(cited) = lines.iter().rfind(is_up_to).or(lines.first()) else { continue };
         // A phase of its own keeps the event from continuing the burst of the previous one.
-        let phase = Phase { process: cited.process, sync_count: number, loss_count: 0 };
+        let phase = Phase { process: cited.process, sync_count: number, ..Phase::default() };
         let line = cited.line.clone();
         derived.push(DerivedEvent { log: at.log, phase, line, event, occurrence: Occurrence::Conclusion });
     }
