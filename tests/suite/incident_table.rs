@@ -29,6 +29,9 @@ const TEXT_OPTIONS: TextOptions = TextOptions { width: 80, color: false };
 /// A program that is never definite contradicts no truth, so this share of the known states must have a definite answer.
 const MIN_PERCENT_OF_DEFINITE_STATES: usize = 60;
 
+/// The share of the incidents with known faults in which CAUSE must have one entry for each fault, and no other.
+const MIN_PERCENT_OF_EXACT_CAUSES: usize = 90;
+
 /// All that the tests need from the documents of one incident.
 #[derive(Default)]
 struct Findings {
@@ -42,6 +45,8 @@ struct Findings {
     /// The confidence of each first diagnosis whose cause is known, and whether it is right.
     confidences: Vec<(ConfidenceLevel, bool)>,
     definite_states: usize,
+    /// How the entries of CAUSE differ from the faults. `None` if no fault is known, or the screen is a list of incidents.
+    missed_causes: Option<Vec<String>>,
 }
 
 /// The selected incidents, and the findings of each by its name.
@@ -97,6 +102,22 @@ fn answers_agree_with_the_truth() {
 }
 
 #[test]
+fn cause_lists_exactly_the_faults() {
+    if are_incidents_named() {
+        return;
+    }
+    let (mut compared, mut rows) = (0, Vec::new());
+    for (name, found) in &results().findings {
+        let Some(misses) = &found.missed_causes else { continue };
+        compared += 1;
+        rows.extend((!misses.is_empty()).then(|| format!("{name}: {}", misses.join("; "))));
+    }
+    let exact = compared - rows.len();
+    assert_snapshot("causes", &format!("CAUSE is exact in {exact} of {compared} incidents.\n{}", rows.join("\n")));
+    assert!(100 * exact >= MIN_PERCENT_OF_EXACT_CAUSES * compared, "CAUSE is exact in only {exact} of {compared}");
+}
+
+#[test]
 fn plans_and_diagnoses_keep_their_invariants() {
     let violations = Vec::from_iter(results().findings.values().flat_map(|found| found.violations.clone()));
     assert!(violations.is_empty(), "{}", describe_failures(&violations));
@@ -129,7 +150,8 @@ fn incidents_have_unique_names_and_name_only_existing_rules() {
     ids.extend(compare_rules().iter().map(|rule| rule.id.clone()));
     for pattern in FAULT_KINDS.values().flatten() {
         let expression = truth::whole(pattern);
-        assert!(ids.iter().any(|id| expression.is_match(id)), "faults.toml: there is no rule {pattern}");
+        let is_event = pattern.starts_with("event-") || pattern == "unlogged";
+        assert!(is_event || ids.iter().any(|id| expression.is_match(id)), "faults.toml: there is no rule {pattern}");
     }
     let mut names = BTreeSet::new();
     for directory in incident_directories() {
@@ -152,6 +174,9 @@ fn examine(incident: &Incident) -> Findings {
         let flaws = screen_properties::violations(&incident.directory, &document, &first_screen);
         findings.misses.extend(flaws.iter().map(|flaw| format!("{name}: {flaw}")));
     }
+    let faults =
+        incident.truth.faults.as_deref().filter(|faults| !faults.is_empty() && !document.leads_with_incidents());
+    findings.missed_causes = faults.map(|faults| truth::missed_causes(faults, &document));
     findings.reports = first_screen;
     findings.add_reports(&document, &incident.snapshots);
     for variant in &incident.variants {

@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::sync::LazyLock;
 
+use galera_rca_document::cause::Cause;
 use galera_rca_document::data::DataAnswer;
 use galera_rca_document::node_status::{Answer, NodeStatus};
 use galera_rca_document::{Diagnosis, Document};
@@ -159,6 +160,16 @@ impl Fault {
         })
     }
 
+    /// Returns whether an entry of CAUSE is about the fault, by its diagnosis or by one of its events.
+    fn is_described_by(&self, cause: &Cause, document: &Document) -> bool {
+        let diagnosis = cause.diagnosis.and_then(|rank| document.diagnosis_with_rank(rank));
+        let is_on_node = diagnosis.is_some_and(|diagnosis| !diagnosis.node_known)
+            || cause.nodes.is_empty()
+            || cause.nodes.iter().any(|node| self.may_be_on(node));
+        let rules = self.rules();
+        is_on_node && names_of(cause, document).iter().any(|name| rules.is_match(name))
+    }
+
     fn label(&self) -> String {
         let name = self.kind.as_deref().or(self.rule.as_deref()).unwrap_or("the fault");
         if self.nodes.is_empty() { name.to_owned() } else { format!("{name} on {}", self.nodes.join(", ")) }
@@ -192,6 +203,45 @@ pub(crate) fn missed_faults(faults: &[Fault], document: &Document) -> Vec<String
     for fault in faults {
         if !fault.over && !fault.hidden && !fault.is_reported(document) {
             misses.push(format!("{} has no open diagnosis", fault.label()));
+        }
+    }
+    misses
+}
+
+/// Returns the rule of an entry of CAUSE, or else the kinds and rules of its events. A kind has the prefix `event-`.
+fn names_of(cause: &Cause, document: &Document) -> Vec<String> {
+    let rule_of = |rank: Option<usize>| Some(document.diagnosis_with_rank(rank?)?.rule.clone());
+    let mut names = Vec::from_iter(rule_of(cause.diagnosis));
+    for event in &cause.events {
+        names.push(format!("event-{}", keyword(event.kind)));
+        names.extend(rule_of(event.diagnosis));
+    }
+    if names.is_empty() {
+        names.push("unlogged".to_owned());
+    }
+    names
+}
+
+/// Returns the differences between the entries of CAUSE and the faults that the evidence shows. A clean shutdown, and a fault
+/// that is over, need no entry.
+pub(crate) fn missed_causes(faults: &[Fault], document: &Document) -> Vec<String> {
+    let (mut misses, mut described) = (Vec::new(), BTreeSet::new());
+    for cause in &document.causes {
+        let own = (0..faults.len()).filter(|index| faults[*index].is_described_by(cause, document));
+        let mut own = own.filter(|index| !described.contains(index)).collect::<Vec<_>>();
+        // One diagnosis can stand for the same kind of fault on several nodes, but not for two kinds.
+        if let Some(first) = own.first().map(|index| &faults[*index]).filter(|_| cause.diagnosis.is_some()) {
+            own.retain(|index| (&faults[*index].kind, &faults[*index].rule) == (&first.kind, &first.rule));
+        }
+        if own.is_empty() {
+            misses.push(format!("{} on {} is listed", names_of(cause, document)[0], cause.nodes.join(", ")));
+        }
+        described.extend(own);
+    }
+    for (index, fault) in faults.iter().enumerate() {
+        let is_optional = fault.hidden || fault.over || fault.kind.as_deref() == Some("stop");
+        if !is_optional && !described.contains(&index) {
+            misses.push(format!("{} is not listed", fault.label()));
         }
     }
     misses

@@ -23,6 +23,7 @@
 //! assert_eq!(document.verdict, Verdict::Unknown);
 //! ```
 
+mod causes;
 pub mod check;
 pub mod compare;
 mod data_report;

@@ -9,6 +9,8 @@ use galera_rca_readiness::Obstacle;
 use galera_rca_rules::schema::{CheckSubject, RemedyKind, Risk, RunOn, Severity};
 use galera_rca_rules::tag::Tag;
 
+use crate::causes::add_causes;
+
 /// Limits the diagnoses that get a FIX of their own, because each takes time in proportion to the number of nodes.
 const MAX_DIAGNOSES_WITH_FIX: usize = 20;
 
@@ -24,9 +26,14 @@ pub struct OpenFaults {
     pub(crate) unsafe_to_restart: Vec<String>,
 }
 
-/// Plans the repair of the `open` faults in the `observed` cluster, and adds the result to a document that has its
-/// diagnoses and headline.
+/// Plans the repair of the `open` faults in the `observed` cluster, and adds the result and the list of causes to a
+/// document that has its diagnoses and headline.
 pub fn add_plan(document: &mut Document, open: OpenFaults, observed: &ClusterState) {
+    add_repairs(document, open, observed);
+    add_causes(document);
+}
+
+fn add_repairs(document: &mut Document, open: OpenFaults, observed: &ClusterState) {
     if document.describes_past() {
         document.fix = document.headline_diagnosis().map(prevention_fix);
         return;

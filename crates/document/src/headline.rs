@@ -205,6 +205,13 @@ impl Document {
         is_short && self.verdict == Verdict::Unknown && !self.benign.is_empty() && self.now.iter().all(has_no_state)
     }
 
+    /// Returns whether all nodes are Synced, and the headline is only a warning about their configuration.
+    pub fn has_only_advice(&self) -> bool {
+        self.headline_diagnosis().is_some_and(|first| first.source == Source::Check && first.severity < Severity::Error)
+            && self.now.len() > 1
+            && self.now.iter().all(|node| node.displayed_state() == OperationalState::Synced)
+    }
+
     /// Returns the diagnosis whose title is the headline.
     pub fn headline_diagnosis(&self) -> Option<&Diagnosis> {
         self.diagnoses.iter().find(|diagnosis| Some(diagnosis.rank) == self.headline.diagnosis)

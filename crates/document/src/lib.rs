@@ -16,6 +16,7 @@
 //! assert_eq!(document.verdict, Verdict::Unknown);
 //! ```
 
+pub mod cause;
 pub mod check;
 pub mod command;
 pub mod comparison;
@@ -97,6 +98,12 @@ pub struct Document {
     /// Whether transactions were lost or are at risk. Absent if the evidence shows no position.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub data: Option<data::DataReport>,
+    /// The independent faults of the headline's incident, in the order in which they began. If it is over, its trigger.
+    #[serde(default)]
+    pub causes: Vec<cause::Cause>,
+    /// The notable events of that incident that are no causes, oldest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub other_events: Vec<incident::KeyEvent>,
     /// The diagnoses by rank. The first is the cause of the worst open effect. Open warnings, resolved faults and
     /// advice on the configuration follow.
     pub diagnoses: Vec<Diagnosis>,
@@ -705,6 +712,8 @@ impl Document {
             serves: node_status::Answer::Unknown,
             service: None,
             data: None,
+            causes: Vec::new(),
+            other_events: Vec::new(),
             diagnoses: Vec::new(),
             unexplained: Vec::new(),
             startup: Vec::new(),

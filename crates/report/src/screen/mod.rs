@@ -3,13 +3,12 @@
 //! A single fault on three nodes fits a terminal of 80 by 24. No fact is left out to make room; see [`layout`]. The CHECK
 //! section only ever shows a read-only command. Anything that changes the system is under FIX.
 
-mod causes;
 mod command;
 mod layout;
 
 use std::io::{self, Write};
 
-use causes::Causes;
+use galera_rca_document::cause::Cause;
 use galera_rca_document::data::{DataAnswer, DataPosition, DataReport, DataScope, DataStatement};
 use galera_rca_document::incident::{EventKind, IncidentKind, KeyEvent};
 use galera_rca_document::node_status::{Answer, Liveness, NodeStatus};
@@ -62,7 +61,7 @@ pub fn write(out: &mut dyn Write, document: &Document, options: TextOptions) -> 
     if document.leads_with_incidents() {
         screen.add_incident_list();
     } else {
-        screen.add_incident(&Causes::of(document));
+        screen.add_incident();
     }
     screen.layout.into_lines(options).iter().try_for_each(|line| writeln!(out, "{line}"))
 }
@@ -81,20 +80,20 @@ struct FirstScreen<'a> {
 }
 
 impl<'a> FirstScreen<'a> {
-    fn add_incident(&mut self, causes: &Causes<'_>) {
+    fn add_incident(&mut self) {
         let document = self.document;
         let headline = document.headline_diagnosis();
         if let Some(diagnosis) = headline {
             self.add_rule_and_recovery(diagnosis);
         }
         self.add_status();
-        self.add_causes(causes);
+        self.add_causes();
         match headline {
             Some(diagnosis) => self.add_diagnosis(diagnosis),
             None => self.add_state_without_fault(),
         }
         self.add_bootstrap_advice();
-        self.add_other_diagnoses(causes);
+        self.add_other_diagnoses();
         self.add_notes(headline.is_some());
         let more = match headline {
             Some(first) if first.stall.is_some() => "Add --full for details, or --watch to keep monitoring.",
@@ -224,40 +223,36 @@ impl<'a> FirstScreen<'a> {
         at.format_relative_to(self.document.end_time().unwrap_or(at))
     }
 
-    /// Adds the trigger and the faults, with numbers if there are several, and then the later events.
-    fn add_causes(&mut self, causes: &Causes<'_>) {
-        let mut entries = Vec::new();
-        if let Some(first) = causes.trigger.first() {
-            let mut rows = Vec::from_iter(causes.trigger.iter().map(|event| self.describe_event(event)));
-            let file = summary::short_file_name(self.document, &first.input);
-            rows[0].text = format!("{} ({file}:{})", rows[0].text, first.line);
-            rows.extend(causes.describe_quorum_loss(self.document).map(Paragraph::prose));
-            entries.push(rows);
-        }
-        entries.extend(causes::describe_unlogged_deaths(self.document).map(|text| vec![Paragraph::prose(text)]));
-        entries.extend(causes.faults.iter().take(MAX_FAULTS).map(|fault| self.describe_fault(fault)));
-        let mut later = Vec::from_iter(causes.later.iter().map(|event| self.describe_event(event)));
-        if causes.has_later_death(self.document) {
-            entries.push(std::mem::take(&mut later));
-        }
-        entries.extend(causes::describe_unlogged_starts(self.document).map(|text| vec![Paragraph::prose(text)]));
-        entries.extend(causes::describe_idle_pacemaker(self.document).map(|text| vec![Paragraph::prose(text)]));
-        self.has_several_causes = entries.len() > 1;
-        for (number, mut paragraphs) in (1..).zip(entries) {
+    /// Adds the causes, with numbers if there are several, and then the other events.
+    fn add_causes(&mut self) {
+        let document = self.document;
+        self.has_several_causes = document.causes.len() > 1;
+        for (number, cause) in (1..).zip(document.causes.iter().take(MAX_FAULTS)) {
             let number = if self.has_several_causes { format!("{number}. ") } else { String::new() };
+            let mut paragraphs = match cause.diagnosis.and_then(|rank| document.diagnosis_with_rank(rank)) {
+                Some(fault) => self.describe_fault(fault, &cause.statement),
+                None => self.describe_events(cause),
+            };
             for (index, paragraph) in paragraphs.iter_mut().enumerate() {
                 paragraph.marker.insert_str(0, &if index == 0 { number.clone() } else { " ".repeat(number.len()) });
             }
             self.layout.add("CAUSE", Fact, paragraphs);
         }
-        if let Some(count @ 1..) = causes.faults.len().checked_sub(MAX_FAULTS) {
+        if let Some(count @ 1..) = document.causes.len().checked_sub(MAX_FAULTS) {
             self.layout.add_text("CAUSE", Fact, format!("Add --full for the other faults ({count})."));
         }
-        if causes.faults.is_empty() && causes.trigger.is_empty() {
-            let cause = self.document.selected_incident().and_then(|incident| incident.cause.as_deref());
-            self.layout.add_text("CAUSE", Fact, cause.unwrap_or_default());
+        let events = document.other_events.iter().map(|event| self.describe_event(event)).collect();
+        self.layout.add("EVENTS", Fact, events);
+    }
+
+    /// Returns the events of a cause with the place of the first, and then its statement.
+    fn describe_events(&self, cause: &Cause) -> Vec<Paragraph> {
+        let mut rows = Vec::from_iter(cause.events.iter().map(|event| self.describe_event(event)));
+        if let Some(first) = cause.events.first() {
+            rows[0].text += &format!(" ({}:{})", summary::short_file_name(self.document, &first.input), first.line);
         }
-        self.layout.add("EVENTS", Fact, later);
+        rows.push(Paragraph::prose(&*cause.statement));
+        rows
     }
 
     fn describe_event(&self, event: &KeyEvent) -> Paragraph {
@@ -286,19 +281,8 @@ impl<'a> FirstScreen<'a> {
     }
 
     /// Returns the cause of a fault with its node and its time, and the line that proves it.
-    fn describe_fault(&self, fault: &Diagnosis) -> Vec<Paragraph> {
+    fn describe_fault(&self, fault: &Diagnosis, text: &str) -> Vec<Paragraph> {
         let document = self.document;
-        let mut text = fault.cause.clone();
-        let mut events = document.headline_incident().into_iter().flat_map(|incident| &incident.events);
-        // The weights matter only if they are the fault, or if the fault has cost a node its quorum in this incident.
-        let has_cost_quorum = causes::is_about_votes(fault) && events.any(|event| event.kind == EventKind::Partition);
-        let is_loss = fault.tags.contains(&Tag::QuorumArithmetic)
-            || (fault.is_symptom() && fault.tags.contains(&Tag::NonPrimary));
-        if !is_loss && !has_cost_quorum {
-            for loss in &document.history.quorum_losses {
-                text = text.replace(&format!(" {}", loss.reason), "");
-            }
-        }
         let is_named = !fault.node_known || fault.nodes().any(|node| text.contains(node));
         let node = if is_named { String::new() } else { format!("On {}: ", fault.node) };
         let time = summary::describe_start(document, fault).map(|time| format!(" {time}")).unwrap_or_default();
@@ -362,7 +346,7 @@ impl<'a> FirstScreen<'a> {
         }
         let is_optional =
             self.document.plan.is_none() && self.document.repairs.obstacles.is_empty() && !self.needs_repair();
-        self.add_fix(match (causes::has_only_advice(self.document), is_optional) {
+        self.add_fix(match (self.document.has_only_advice(), is_optional) {
             (true, true) => "The cluster needs no repair. To remove the warning, change one node at a time.",
             (true, false) => "All nodes are in service. Change one node at a time, and wait for Synced.",
             (false, _) => "",
@@ -628,11 +612,12 @@ impl<'a> FirstScreen<'a> {
     }
 
     /// Lists the diagnoses that are no causes. During a failure, those are only the obstacles to the next restart.
-    fn add_other_diagnoses(&mut self, causes: &Causes<'_>) {
+    fn add_other_diagnoses(&mut self) {
         let document = self.document;
         let is_told = |other: &Diagnosis| {
-            causes.faults.iter().any(|fault| fault.rank == other.rank)
-                || causes.trigger.iter().chain(&causes.later).any(|event| event.diagnosis == Some(other.rank))
+            let mut events = document.causes.iter().flat_map(|cause| &cause.events).chain(&document.other_events);
+            document.causes.iter().any(|cause| cause.diagnosis == Some(other.rank))
+                || events.any(|event| event.diagnosis == Some(other.rank))
         };
         let is_listed = |other: &&Diagnosis| match document.is_open_failure() {
             true => {
@@ -653,7 +638,8 @@ impl<'a> FirstScreen<'a> {
             let text = format!("{}{total}", truncate_chars(&summary, MAX_SENTENCE_CHARS));
             self.layout.add_text("ALSO", if index == 0 { Fact } else { Stock }, text);
         }
-        if let Some(error) = self.unknown_errors().max_by_key(|error| error.time).filter(|_| !causes.faults.is_empty())
+        if let Some(error) =
+            self.unknown_errors().max_by_key(|error| error.time).filter(|_| document.headline.diagnosis.is_some())
         {
             let file = summary::short_file_name(document, &error.input);
             self.layout.add_text("ALSO", Explanation, format!("Unrecognized error at {file}:{}", error.line));

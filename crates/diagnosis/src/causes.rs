@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use chrono::TimeDelta;
+use galera_rca_document::cause::Cause;
 use galera_rca_document::incident::{EventKind, KeyEvent, select_events};
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{Diagnosis, Document, Effect, Source};
@@ -19,8 +20,51 @@ const MAX_EVENTS: usize = 5;
 /// Fewer failed transfers than this are only a detail of a failed start.
 const MIN_FAILURES_IN_LOOP: usize = 10;
 
+/// Adds the causes and the other events to a document that has its diagnoses, its headline and its plan.
+pub(crate) fn add_causes(document: &mut Document) {
+    let selected = Causes::of(document);
+    let mut later = selected.later.clone();
+    let of_events = |events: Vec<KeyEvent>| {
+        let nodes = Vec::from_iter(BTreeSet::from_iter(events.iter().flat_map(|event| event.nodes.clone())));
+        Cause { nodes, events, ..Cause::default() }
+    };
+    let of_statement = |statement| Cause { statement, ..Cause::default() };
+    let mut causes = Vec::new();
+    if !selected.trigger.is_empty() {
+        let statement = selected.describe_quorum_loss(document).unwrap_or_default().to_owned();
+        causes.push(Cause { statement, ..of_events(selected.trigger.clone()) });
+    }
+    causes.extend(describe_unlogged_deaths(document).map(of_statement));
+    causes.extend(selected.faults.iter().map(|fault| of_diagnosis(document, fault)));
+    if selected.has_later_death(document) {
+        causes.push(of_events(std::mem::take(&mut later)));
+    }
+    causes.extend(describe_unlogged_starts(document).map(of_statement));
+    causes.extend(describe_idle_pacemaker(document).map(of_statement));
+    if selected.faults.is_empty() && selected.trigger.is_empty() {
+        causes.extend(document.selected_incident().and_then(|incident| incident.cause.clone()).map(of_statement));
+    }
+    (document.causes, document.other_events) = (causes, later);
+}
+
+fn of_diagnosis(document: &Document, fault: &Diagnosis) -> Cause {
+    let mut statement = fault.cause.clone();
+    let mut events = document.headline_incident().into_iter().flat_map(|incident| &incident.events);
+    // The weights matter only if they are the fault, or if the fault has cost a node its quorum in this incident.
+    let has_cost_quorum = is_about_votes(fault) && events.any(|event| event.kind == EventKind::Partition);
+    let is_loss =
+        fault.tags.contains(&Tag::QuorumArithmetic) || (fault.is_symptom() && fault.tags.contains(&Tag::NonPrimary));
+    if !is_loss && !has_cost_quorum {
+        for loss in &document.history.quorum_losses {
+            statement = statement.replace(&format!(" {}", loss.reason), "");
+        }
+    }
+    let nodes = fault.nodes().map(str::to_owned).collect();
+    Cause { nodes, diagnosis: Some(fault.rank), events: Vec::new(), statement }
+}
+
 /// What brought an incident about, and what keeps it open.
-pub(super) struct Causes<'a> {
+struct Causes<'a> {
     /// The events with which the incident began, if no fault explains them.
     pub trigger: Vec<KeyEvent>,
     /// The diagnosis of the headline and the independent faults, in the order in which they began. Those that only the
@@ -31,11 +75,11 @@ pub(super) struct Causes<'a> {
 }
 
 impl<'a> Causes<'a> {
-    pub(super) fn of(document: &'a Document) -> Self {
+    fn of(document: &'a Document) -> Self {
         let headline = document.headline_diagnosis();
         // Advice belongs to no incident, but STATUS mentions the last outage, and so the screen must explain it.
         let last_outage =
-            document.incidents.last().filter(|last| has_only_advice(document) && !last.cluster_outages.is_empty());
+            document.incidents.last().filter(|last| document.has_only_advice() && !last.cluster_outages.is_empty());
         let chain = document.headline_incident().or(last_outage).map_or(&[][..], |incident| &incident.events);
         // The event says all that such a diagnosis does, in one line.
         let is_told_by_event = |fault: &Diagnosis| {
@@ -121,7 +165,7 @@ impl<'a> Causes<'a> {
     }
 
     /// Returns whether one of the later events is the death of a node that is still out of service, and so a cause too.
-    pub(super) fn has_later_death(&self, document: &Document) -> bool {
+    fn has_later_death(&self, document: &Document) -> bool {
         let is_out = |name: &String| {
             document.now.iter().any(|node| node.node == *name && !node.displayed_state().is_available())
         };
@@ -129,7 +173,7 @@ impl<'a> Causes<'a> {
     }
 
     /// Returns the weights by which the trigger has cost the running nodes their quorum, unless a fault gives them.
-    pub(super) fn describe_quorum_loss(&self, document: &'a Document) -> Option<&'a str> {
+    fn describe_quorum_loss(&self, document: &'a Document) -> Option<&'a str> {
         let loss = document.history.quorum_losses.last()?;
         let is_in_force = document.now.iter().any(|node| node.state == OperationalState::NonPrimary);
         let is_triggered = self.trigger.iter().any(|event| event.nodes.iter().any(|node| loss.lost.contains(node)));
@@ -138,15 +182,8 @@ impl<'a> Causes<'a> {
     }
 }
 
-/// Returns whether all nodes are Synced, and the headline is only a warning about their configuration.
-pub(super) fn has_only_advice(document: &Document) -> bool {
-    document.headline_diagnosis().is_some_and(|first| first.source == Source::Check && first.severity < Severity::Error)
-        && document.now.len() > 1
-        && document.now.iter().all(|node| node.displayed_state() == OperationalState::Synced)
-}
-
 /// Says that Pacemaker has not tried to start the servers that are down, unless a diagnosis or its own state says why.
-pub(super) fn describe_idle_pacemaker(document: &Document) -> Option<String> {
+fn describe_idle_pacemaker(document: &Document) -> Option<String> {
     let nodes = &document.repairs.state.nodes;
     if document.repairs.state.may_pacemaker_recover() {
         return None;
@@ -194,7 +231,7 @@ pub(super) fn describe_idle_pacemaker(document: &Document) -> Option<String> {
 }
 
 /// Names the nodes that have probably died although no line says so, because no event or diagnosis can cite that.
-pub(super) fn describe_unlogged_deaths(document: &Document) -> Option<String> {
+fn describe_unlogged_deaths(document: &Document) -> Option<String> {
     let silent =
         document.now.iter().filter(|node| node.missed_loss.is_some() && node.available_state_at_log_end().is_some());
     let names = Vec::from_iter(silent.map(|node| node.node.as_str()));
@@ -207,7 +244,7 @@ pub(super) fn describe_unlogged_deaths(document: &Document) -> Option<String> {
 }
 
 /// Names the servers whose start only their hosts show, if no node is in service.
-pub(super) fn describe_unlogged_starts(document: &Document) -> Option<String> {
+fn describe_unlogged_starts(document: &Document) -> Option<String> {
     let waiting = document.repairs.state.nodes.iter().filter(|node| node.awaits_primary);
     let mut names = Vec::from_iter(waiting.map(|node| node.name.as_str()));
     names.retain(|name| document.now.iter().any(|status| status.node == *name && !status.awaits_primary));
@@ -362,7 +399,7 @@ fn is_restart_of_last_member(document: &Document, stop: &KeyEvent) -> bool {
 }
 
 /// Returns whether a fault is a loss of quorum, or the loss of members.
-pub(super) fn is_about_votes(fault: &Diagnosis) -> bool {
+fn is_about_votes(fault: &Diagnosis) -> bool {
     (fault.source == Source::Model && fault.role != Some(Role::Cause))
         || fault.tags.iter().any(|tag| matches!(tag, Tag::QuorumArithmetic | Tag::Departure | Tag::ServerDeath))
 }

@@ -1,0 +1,22 @@
+//! The entries of CAUSE: one for each independent fault.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::incident::KeyEvent;
+
+/// An independent fault that is in force, or the trigger of an incident that is over.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+pub struct Cause {
+    /// The nodes that have the fault, sorted by name.
+    pub nodes: Vec<String>,
+    /// The rank of the diagnosis that has the evidence and the repair. Absent if events or states are all that is known.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub diagnosis: Option<usize>,
+    /// The events in which the fault consists, oldest first, such as the deaths in one power failure.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub events: Vec<KeyEvent>,
+    /// The fault in complete sentences. It follows `events`, and is empty if those tell all of it.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub statement: String,
+}
