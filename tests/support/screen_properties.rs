@@ -5,7 +5,7 @@ use std::io::Read;
 use std::path::Path;
 use std::sync::LazyLock;
 
-use galera_rca_document::{Document, EvidenceRole};
+use galera_rca_document::{Diagnosis, Document, EvidenceRole};
 use galera_rca_report::screen;
 use galera_rca_report::text::TextOptions;
 use galera_rca_rules::schema::Severity;
@@ -52,7 +52,7 @@ pub(crate) fn violations(directory: &str, document: &Document, screen: &str) -> 
             problems.push("it has standing advice".to_owned());
         }
     }
-    if let Some(first) = document.headline_diagnosis().filter(|_| !document.leads_with_incidents()) {
+    if let Some(first) = first_cause(document).filter(|_| !document.leads_with_incidents()) {
         if first.node_known && !first.nodes().any(|node| cause.contains(node)) {
             problems.push("CAUSE lacks the node".to_owned());
         }
@@ -75,6 +75,12 @@ pub(crate) fn violations(directory: &str, document: &Document, screen: &str) -> 
         problems.push(format!("the screen has more than {ROWS} rows"));
     }
     problems
+}
+
+/// Returns the diagnosis with the highest rank among the entries of CAUSE. It is that of the headline, unless the headline
+/// only reports the outage that other faults have caused.
+fn first_cause(document: &Document) -> Option<&Diagnosis> {
+    document.diagnosis_with_rank(document.causes.iter().filter_map(|cause| cause.diagnosis).min()?)
 }
 
 /// Returns the first screen.
@@ -101,7 +107,11 @@ pub(crate) fn incomplete_screen(document: &Document) -> Option<String> {
         document.diagnoses.first().filter(|first| first.severity > Severity::Info && !document.leads_with_incidents());
     let is_complete = first.is_none_or(|first| {
         let shows = |part: &str| without_whitespace(&text).contains(&without_whitespace(part));
-        let last_word = first.evidence.first().and_then(|line| line.deciding.split_whitespace().last());
+        let last_word = first_cause(document)
+            .unwrap_or(first)
+            .evidence
+            .first()
+            .and_then(|line| line.deciding.split_whitespace().last());
         let last_word = last_word.filter(|word| word.chars().all(char::is_alphabetic)).unwrap_or_default();
         // If the present state is known, the check of a fault that is over cannot change FIX.
         let check = document.next_check().filter(|_| !first.is_resolved() || document.has_only_logs());

@@ -211,7 +211,8 @@ pub(crate) fn missed_faults(faults: &[Fault], document: &Document) -> Vec<String
 /// Returns the rule of an entry of CAUSE, or else the kinds and rules of its events. A kind has the prefix `event-`.
 fn names_of(cause: &Cause, document: &Document) -> Vec<String> {
     let rule_of = |rank: Option<usize>| Some(document.diagnosis_with_rank(rank?)?.rule.clone());
-    let mut names = Vec::from_iter(rule_of(cause.diagnosis));
+    let ranks = cause.diagnosis.iter().chain(&cause.further_diagnoses);
+    let mut names = Vec::from_iter(ranks.filter_map(|rank| rule_of(Some(*rank))));
     for event in &cause.events {
         names.push(format!("event-{}", keyword(event.kind)));
         names.extend(rule_of(event.diagnosis));
@@ -230,7 +231,7 @@ pub(crate) fn missed_causes(faults: &[Fault], document: &Document) -> Vec<String
         let own = (0..faults.len()).filter(|index| faults[*index].is_described_by(cause, document));
         let mut own = own.filter(|index| !described.contains(index)).collect::<Vec<_>>();
         // One diagnosis can stand for the same kind of fault on several nodes, but not for two kinds.
-        if let Some(first) = own.first().map(|index| &faults[*index]).filter(|_| cause.diagnosis.is_some()) {
+        if let Some(first) = own.first().map(|index| &faults[*index]).filter(|_| cause.events.is_empty()) {
             own.retain(|index| (&faults[*index].kind, &faults[*index].rule) == (&first.kind, &first.rule));
         }
         if own.is_empty() {

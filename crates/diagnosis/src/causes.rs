@@ -1,8 +1,10 @@
-//! Lists the causes of the headline's incident: its trigger, the faults that are in force, and what happened after them.
+//! Lists the causes of the headline's incident: one entry for each independent fault in force, or else its trigger.
+//!
+//! [`crate::pipeline`] has already folded the consequences of each fault. Shutdowns, restarts and past errors are only
+//! events, and the members that were lost without a known reason are one entry.
 
 use std::collections::BTreeSet;
 
-use chrono::TimeDelta;
 use galera_rca_document::cause::Cause;
 use galera_rca_document::incident::{EventKind, KeyEvent, select_events};
 use galera_rca_document::timestamp::ReportTimestamp;
@@ -10,7 +12,7 @@ use galera_rca_document::{Diagnosis, Document, Effect, Source};
 use galera_rca_model::state::OperationalState;
 use galera_rca_model::thresholds::SAME_EVENT_WINDOW;
 use galera_rca_plan::state::{Condition, LastService};
-use galera_rca_rules::schema::{Role, Severity};
+use galera_rca_rules::schema::Role;
 use galera_rca_rules::tag::Tag;
 use galera_rca_text::prose::format_name_list;
 
@@ -22,36 +24,127 @@ const MIN_FAILURES_IN_LOOP: usize = 10;
 
 /// Adds the causes and the other events to a document that has its diagnoses, its headline and its plan.
 pub(crate) fn add_causes(document: &mut Document) {
-    let selected = Causes::of(document);
-    let mut later = selected.later.clone();
-    let of_events = |events: Vec<KeyEvent>| {
-        let nodes = Vec::from_iter(BTreeSet::from_iter(events.iter().flat_map(|event| event.nodes.clone())));
-        Cause { nodes, events, ..Cause::default() }
+    let faults = faults_in_force(document);
+    let mut events = notable_events(document, &faults);
+    let (outcomes, faults): (Vec<&Diagnosis>, Vec<&Diagnosis>) =
+        faults.into_iter().partition(|fault| is_outcome(fault));
+    let mut causes: Vec<Cause> = Vec::new();
+    for fault in &faults {
+        let is_same = |cause: &&mut Cause| {
+            cause
+                .diagnosis
+                .and_then(|rank| document.diagnosis_with_rank(rank))
+                .is_some_and(|first| is_same_fault(first, fault))
+        };
+        match causes.iter_mut().find(is_same) {
+            Some(cause) => add_to_cause(cause, fault),
+            None => causes.push(of_diagnosis(document, fault)),
+        }
+    }
+    let mut losses = losses_of_members(document, &mut events, &faults);
+    // The outcome of a loss of members is told with that loss. Beside other causes, the headline is enough.
+    let headline = outcomes.iter().find(|outcome| Some(outcome.rank) == document.headline.diagnosis);
+    let is_needed =
+        |outcome: &&&Diagnosis| causes.is_empty() || losses.is_some() || outcome.tags.contains(&Tag::ServerDeath);
+    if let Some(outcome) = headline.filter(is_needed) {
+        let lost = losses.take().unwrap_or_default();
+        let mut cause = of_diagnosis(document, outcome);
+        cause.nodes = Vec::from_iter(BTreeSet::from_iter(cause.nodes.into_iter().chain(lost.nodes)));
+        if lost.events.is_empty() && !lost.statement.is_empty() {
+            cause.statement = format!("{} {}", lost.statement, cause.statement);
+        }
+        losses = Some(Cause { events: lost.events, ..cause });
+    }
+    causes.extend(losses);
+    causes.extend(describe_idle_pacemaker(document).map(|statement| Cause { statement, ..Cause::default() }));
+    if causes.is_empty() {
+        let cause =
+            document.selected_incident().and_then(|incident| incident.cause.clone()).filter(|_| events.is_empty());
+        let trigger = Cause { statement: cause.unwrap_or_default(), ..of_events(std::mem::take(&mut events)) };
+        causes.extend(Some(trigger).filter(|trigger| !trigger.events.is_empty() || !trigger.statement.is_empty()));
+    }
+    causes.sort_by_cached_key(|cause| {
+        let fault = cause.diagnosis.and_then(|rank| document.diagnosis_with_rank(rank));
+        let began = cause.events.first().and_then(|event| event.at).or_else(|| document.start_of(fault?));
+        (began.is_none(), began.map(ReportTimestamp::instant))
+    });
+    let other_events = select_events(&events, MAX_EVENTS).into_iter().map(|index| events[index].clone()).collect();
+    (document.causes, document.other_events) = (causes, other_events);
+}
+
+/// Returns the events of the headline's incident.
+fn chain_of(document: &Document) -> &[KeyEvent] {
+    // Advice belongs to no incident, but STATUS mentions the last outage, and so the screen must explain it.
+    let last_outage =
+        document.incidents.last().filter(|last| document.has_only_advice() && !last.cluster_outages.is_empty());
+    document.headline_incident().or(last_outage).map_or(&[][..], |incident| &incident.events)
+}
+
+/// Returns the diagnosis of the headline and, if that is an open failure, the other independent faults, by rank.
+fn faults_in_force(document: &Document) -> Vec<&Diagnosis> {
+    let mut faults = Vec::from_iter(document.headline_diagnosis());
+    if faults.first().is_some_and(|first| first.effect.is_some()) {
+        // The event says all that such a diagnosis does, in one line.
+        let is_told_by_event = |fault: &Diagnosis| {
+            fault.tags.contains(&Tag::ServerDeath)
+                && !fault.is_obstacle()
+                && chain_of(document).iter().any(|event| event.diagnosis == Some(fault.rank))
+        };
+        faults.extend(document.further_faults().filter(|fault| !is_told_by_event(fault)));
+        faults.extend(document.diagnoses.iter().filter(|warning| hinders_recovery(document, warning)));
+    }
+    faults
+}
+
+/// Returns whether a diagnosis says only that members are out of service, or what their absence does to the others.
+fn is_outcome(fault: &Diagnosis) -> bool {
+    let is_state = fault.source == Source::Model && fault.role != Some(Role::Cause);
+    is_state
+        || fault.tags.iter().any(|tag| matches!(tag, Tag::MembersAbsent | Tag::ServerDeath)) && !fault.is_obstacle()
+}
+
+/// Returns whether two diagnoses describe one fault: one prerequisite that several checks or nodes fail, one firewall, one
+/// copied option file, one inconsistency, or one split of the cluster, which each pair of logs shows.
+fn is_same_fault(first: &Diagnosis, other: &Diagnosis) -> bool {
+    let have_tag = |tag| first.tags.contains(&tag) && other.tags.contains(&tag);
+    let is_split = |fault: &Diagnosis| {
+        fault.tags.contains(&Tag::SplitBrain)
+            || (fault.tags.contains(&Tag::Bootstrap) && fault.effect == Some(Effect::DataAtRisk))
     };
-    let of_statement = |statement| Cause { statement, ..Cause::default() };
-    let mut causes = Vec::new();
-    if !selected.trigger.is_empty() {
-        let statement = selected.describe_quorum_loss(document).unwrap_or_default().to_owned();
-        causes.push(Cause { statement, ..of_events(selected.trigger.clone()) });
+    let has_same_node = first.nodes().any(|node| other.node.contains(node));
+    let has_same_subject = match (&first.fails, &other.fails) {
+        (Some(own), Some(its))
+            if own.prerequisite().needs_network && its.prerequisite().needs_network && has_same_node =>
+        {
+            true
+        }
+        // Another subject of the same prerequisite, such as another unknown option, is another fault.
+        (Some(own), Some(its)) => own.overlaps(its) && (has_same_node || first.rule == other.rule),
+        _ => first.rule == other.rule,
+    };
+    has_same_subject
+        || have_tag(Tag::CopiedIdentity)
+        || (have_tag(Tag::Inconsistency) && has_same_node)
+        || (is_split(first) && is_split(other))
+}
+
+/// Adds another diagnosis of the same fault to its entry, and names the nodes that the statement lacks.
+fn add_to_cause(cause: &mut Cause, fault: &Diagnosis) {
+    let is_new = |node: &&str| !cause.nodes.iter().any(|known| known == node);
+    let new = Vec::from_iter(fault.nodes().filter(is_new));
+    cause.nodes.extend(new.iter().map(|node| (*node).to_owned()));
+    cause.nodes.sort();
+    cause.further_diagnoses.push(fault.rank);
+    if new.iter().any(|node| !cause.statement.contains(node)) {
+        cause.statement += &format!(" This also concerns {}.", format_name_list(&new));
     }
-    causes.extend(describe_unlogged_deaths(document).map(of_statement));
-    causes.extend(selected.faults.iter().map(|fault| of_diagnosis(document, fault)));
-    if selected.has_later_death(document) {
-        causes.push(of_events(std::mem::take(&mut later)));
-    }
-    causes.extend(describe_unlogged_starts(document).map(of_statement));
-    causes.extend(describe_idle_pacemaker(document).map(of_statement));
-    if selected.faults.is_empty() && selected.trigger.is_empty() {
-        causes.extend(document.selected_incident().and_then(|incident| incident.cause.clone()).map(of_statement));
-    }
-    (document.causes, document.other_events) = (causes, later);
 }
 
 fn of_diagnosis(document: &Document, fault: &Diagnosis) -> Cause {
     let mut statement = fault.cause.clone();
-    let mut events = document.headline_incident().into_iter().flat_map(|incident| &incident.events);
     // The weights matter only if they are the fault, or if the fault has cost a node its quorum in this incident.
-    let has_cost_quorum = is_about_votes(fault) && events.any(|event| event.kind == EventKind::Partition);
+    let has_cost_quorum =
+        is_about_votes(fault) && chain_of(document).iter().any(|event| event.kind == EventKind::Partition);
     let is_loss =
         fault.tags.contains(&Tag::QuorumArithmetic) || (fault.is_symptom() && fault.tags.contains(&Tag::NonPrimary));
     if !is_loss && !has_cost_quorum {
@@ -60,126 +153,103 @@ fn of_diagnosis(document: &Document, fault: &Diagnosis) -> Cause {
         }
     }
     let nodes = fault.nodes().map(str::to_owned).collect();
-    Cause { nodes, diagnosis: Some(fault.rank), events: Vec::new(), statement }
+    Cause { nodes, diagnosis: Some(fault.rank), statement, ..Cause::default() }
 }
 
-/// What brought an incident about, and what keeps it open.
-struct Causes<'a> {
-    /// The events with which the incident began, if no fault explains them.
-    pub trigger: Vec<KeyEvent>,
-    /// The diagnosis of the headline and the independent faults, in the order in which they began. Those that only the
-    /// files show come last.
-    pub faults: Vec<&'a Diagnosis>,
-    /// The later events that no fault explains.
-    pub later: Vec<KeyEvent>,
+fn of_events(events: Vec<KeyEvent>) -> Cause {
+    let nodes = Vec::from_iter(BTreeSet::from_iter(events.iter().flat_map(|event| event.nodes.clone())));
+    Cause { nodes, events, ..Cause::default() }
 }
 
-impl<'a> Causes<'a> {
-    fn of(document: &'a Document) -> Self {
-        let headline = document.headline_diagnosis();
-        // Advice belongs to no incident, but STATUS mentions the last outage, and so the screen must explain it.
-        let last_outage =
-            document.incidents.last().filter(|last| document.has_only_advice() && !last.cluster_outages.is_empty());
-        let chain = document.headline_incident().or(last_outage).map_or(&[][..], |incident| &incident.events);
-        // The event says all that such a diagnosis does, in one line.
-        let is_told_by_event = |fault: &Diagnosis| {
-            fault.tags.contains(&Tag::ServerDeath)
-                && !fault.is_obstacle()
-                && chain.iter().any(|event| event.diagnosis == Some(fault.rank))
-        };
-        let mut faults = Vec::from_iter(headline);
-        if headline.is_some_and(|first| first.effect.is_some()) {
-            // Each pair of logs shows the same split brain.
-            let is_same_split = |fault: &Diagnosis| {
-                let has_same_cause = |first: &Diagnosis| first.rule == fault.rule;
-                fault.tags.contains(&Tag::SplitBrain)
-                    && fault.effect != Some(Effect::DataAtRisk)
-                    && headline.is_some_and(has_same_cause)
-            };
-            faults.extend(document.further_faults().filter(|fault| !is_told_by_event(fault) && !is_same_split(fault)));
-            faults.extend(document.diagnoses.iter().filter(|warning| hinders_recovery(document, warning)));
+/// Moves the deaths and losses of contact that none of `faults` explains out of `events`, and returns them as one cause.
+/// The loss of a node that has returned since is a cause only if nothing else is.
+fn losses_of_members(document: &Document, events: &mut Vec<KeyEvent>, faults: &[&Diagnosis]) -> Option<Cause> {
+    let chain = chain_of(document);
+    let is_in_force = |loss: &KeyEvent, node: &String| {
+        let mut own = chain.iter().filter(|event| event.nodes.contains(node));
+        let has_returned =
+            document.now.iter().any(|status| status.node == *node && status.displayed_state().is_available());
+        // The end of a server that was already out of service is a step of its repair, or of its failing start.
+        let previous = own.rfind(|event| event.at < loss.at && event.kind != EventKind::Unreachable);
+        let was_out = previous.is_some_and(|event| !event.is_recovery() && !loss.is_host_failure);
+        // The peers see only that a node is gone, whereas a fault of that node, or of the network, shows why.
+        let is_seen_by_peers = loss.kind == EventKind::Unreachable || loss.is_noticed_death;
+        let is_explained = faults.iter().any(|fault| {
+            let is_cut_off = fault.tags.contains(&Tag::Departure)
+                || fault.fails.as_ref().is_some_and(|failed| failed.prerequisite().needs_network);
+            (loss.kind == EventKind::Unreachable && is_cut_off)
+                || (is_seen_by_peers && fault.node.contains(node) && fault.source != Source::Log)
+        });
+        !has_returned && !was_out && !is_explained
+    };
+    let is_loss = |event: &mut KeyEvent| {
+        matches!(event.kind, EventKind::Kill | EventKind::Crash | EventKind::Unreachable)
+            && (faults.is_empty()
+                || (document.is_open_failure() && event.nodes.iter().any(|node| is_in_force(event, node))))
+    };
+    let losses = Vec::from_iter(events.extract_if(.., is_loss));
+    let mut cause =
+        of_events(select_events(&losses, MAX_EVENTS).into_iter().map(|index| losses[index].clone()).collect());
+    let is_non_primary = document.now.iter().any(|node| node.state == OperationalState::NonPrimary);
+    let quorum_loss = document.history.quorum_losses.last().filter(|loss| {
+        let is_told = faults.iter().any(|fault| is_about_votes(fault) && fault.cause.contains(&loss.reason));
+        is_non_primary && !is_told && cause.nodes.iter().any(|node| loss.lost.contains(node))
+    });
+    let sentences = [
+        describe_unlogged_deaths(document),
+        describe_unlogged_starts(document).filter(|_| faults.is_empty()),
+        quorum_loss.map(|loss| loss.reason.clone()),
+    ];
+    cause.statement = Vec::from_iter(sentences.into_iter().flatten()).join(" ");
+    (!cause.events.is_empty() || !cause.statement.is_empty()).then_some(cause)
+}
+
+/// Returns the events of the headline's incident that are no routine, and that none of `faults` tells.
+fn notable_events(document: &Document, faults: &[&Diagnosis]) -> Vec<KeyEvent> {
+    let chain = chain_of(document);
+    let is_fault = |event: &KeyEvent| faults.iter().any(|fault| event.diagnosis == Some(fault.rank));
+    let has_bootstrap_fault = faults.iter().any(|fault| fault.tags.contains(&Tag::Bootstrap));
+    let is_untold_restart = |event: &KeyEvent| !has_bootstrap_fault && is_restart_of_last_member(document, event);
+    let mut events = Vec::new();
+    for (index, event) in chain.iter().enumerate() {
+        if is_untold_restart(event) {
+            let description = format!("{} as the last member, and started without a bootstrap", event.description);
+            events.push(KeyEvent { description, ..event.clone() });
+            continue;
         }
-        let began = |fault: &Diagnosis| document.start_of(fault).map(ReportTimestamp::instant);
-        faults.sort_by_key(|fault| (began(fault).is_none(), began(fault)));
-        // A mismatch between several nodes has a repair for each of them, but only one description.
-        let mut described = BTreeSet::new();
-        faults.retain(|fault| described.insert((&fault.rule, &fault.cause)));
-
-        let is_fault = |event: &KeyEvent| faults.iter().any(|fault| event.diagnosis == Some(fault.rank));
-        let has_bootstrap_fault = faults.iter().any(|fault| fault.tags.contains(&Tag::Bootstrap));
-        let is_untold_restart = |event: &KeyEvent| !has_bootstrap_fault && is_restart_of_last_member(document, event);
-        let mut events = Vec::new();
-        for (index, event) in chain.iter().enumerate() {
-            let cause = event.caused_by.and_then(|cause| chain.get(cause));
-            let is_loop = event.kind == EventKind::FailedTransfer && event.count >= MIN_FAILURES_IN_LOOP;
-            let is_restart = begins_failed_restart(chain, index);
-            if is_untold_restart(event) {
-                let description = format!("{} as the last member, and started without a bootstrap", event.description);
-                events.push(KeyEvent { description, ..event.clone() });
-                continue;
-            }
-            let is_routine = event.importance() < 2
-                || is_restart
-                || index < installation_length(chain)
-                || (document.is_open_failure() && has_passed_without_effect(chain, index));
-            // The start of a fault that is not in force does not explain an open failure.
-            let is_irrelevant = event.kind == EventKind::Fault && document.is_open_failure();
-            // Ending a server that has already failed is a reaction.
-            let explanation = event.diagnosis.and_then(|rank| document.diagnosis_with_rank(rank));
-            let is_irrelevant = is_irrelevant
-                || (event.kind == EventKind::Kill
-                    && !event.is_host_failure
-                    && explanation.is_some_and(|death| death.follows_error));
-            let is_told = is_fault(event) || cause.is_some_and(is_fault);
-            // A loss of data or the length of a loop is a fact of its own, even if a fault explains it.
-            if event.kind == EventKind::DataLoss
-                || is_loop
-                || !(is_routine || is_irrelevant || is_told || is_repeated_fault(event, explanation, &faults))
-            {
-                let mut event = event.clone();
-                let tags = explanation.map_or(&[][..], |death| &death.tags);
-                if event.kind == EventKind::Unreachable && tags.contains(&Tag::ServerDeath) {
-                    match tags.contains(&Tag::PeerLost) {
-                        // The description has all that a peer has seen.
-                        true => event.reason = None,
-                        false => event.description += " (dead or frozen)",
-                    }
-                }
-                events.push(event);
+        let is_routine = event.importance() < 2
+            || begins_failed_restart(chain, index)
+            || index < installation_length(chain)
+            || (document.is_open_failure() && has_passed_without_effect(chain, index));
+        let explanation = event.diagnosis.and_then(|rank| document.diagnosis_with_rank(rank));
+        // The start of a fault that is not in force does not explain an open failure.
+        let is_past_fault = event.kind == EventKind::Fault && document.is_open_failure();
+        // Ending a server that has already failed is a reaction.
+        let is_reaction = event.kind == EventKind::Kill
+            && !event.is_host_failure
+            && explanation.is_some_and(|death| death.follows_error);
+        let is_told = is_fault(event) || event.caused_by.and_then(|cause| chain.get(cause)).is_some_and(is_fault);
+        // A loss of data or the length of a loop is a fact of its own, even if a fault explains it.
+        let is_fact = event.kind == EventKind::DataLoss
+            || (event.kind == EventKind::FailedTransfer && event.count >= MIN_FAILURES_IN_LOOP);
+        if !is_fact
+            && (is_routine || is_past_fault || is_reaction || is_told || is_repeated_fault(event, explanation, faults))
+        {
+            continue;
+        }
+        let mut event = event.clone();
+        let tags = explanation.map_or(&[][..], |death| &death.tags);
+        if event.kind == EventKind::Unreachable && tags.contains(&Tag::ServerDeath) {
+            match tags.contains(&Tag::PeerLost) {
+                // The description has all that a peer has seen.
+                true => event.reason = None,
+                false => event.description += " (dead or frozen)",
             }
         }
-        events.dedup_by(|later, earlier| later.description == earlier.description);
-        let events = combine_shutdowns(combine_crashes(events, chain), is_untold_restart);
-        let mut trigger =
-            Vec::from_iter(select_events(&events, MAX_EVENTS).into_iter().map(|index| events[index].clone()));
-        let first_fault = faults.first().and_then(|fault| began(fault));
-        let is_earlier = |event: &KeyEvent| {
-            // The deaths in one power failure are noticed at different times.
-            let is_further_death =
-                event.is_noticed_death && chain.first().is_some_and(|first| first.kind == EventKind::Kill);
-            let delay = if is_further_death { SAME_EVENT_WINDOW } else { TimeDelta::zero() };
-            last_outage.is_none() && (first_fault.is_none() || event.at.map(|at| at.instant() - delay) <= first_fault)
-        };
-        let later = trigger.split_off(trigger.iter().take_while(|event| is_earlier(event)).count());
-        Self { trigger, faults, later }
+        events.push(event);
     }
-
-    /// Returns whether one of the later events is the death of a node that is still out of service, and so a cause too.
-    fn has_later_death(&self, document: &Document) -> bool {
-        let is_out = |name: &String| {
-            document.now.iter().any(|node| node.node == *name && !node.displayed_state().is_available())
-        };
-        self.later.iter().any(|event| event.kind == EventKind::Kill && event.nodes.iter().any(is_out))
-    }
-
-    /// Returns the weights by which the trigger has cost the running nodes their quorum, unless a fault gives them.
-    fn describe_quorum_loss(&self, document: &'a Document) -> Option<&'a str> {
-        let loss = document.history.quorum_losses.last()?;
-        let is_in_force = document.now.iter().any(|node| node.state == OperationalState::NonPrimary);
-        let is_triggered = self.trigger.iter().any(|event| event.nodes.iter().any(|node| loss.lost.contains(node)));
-        let is_told = self.faults.iter().any(|fault| is_about_votes(fault) && fault.cause.contains(&loss.reason));
-        (is_in_force && is_triggered && !is_told).then_some(&loss.reason)
-    }
+    events.dedup_by(|later, earlier| later.description == earlier.description);
+    combine_shutdowns(combine_crashes(events, chain), is_untold_restart)
 }
 
 /// Says that Pacemaker has not tried to start the servers that are down, unless a diagnosis or its own state says why.

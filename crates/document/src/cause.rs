@@ -13,6 +13,9 @@ pub struct Cause {
     /// The rank of the diagnosis that has the evidence and the repair. Absent if events or states are all that is known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub diagnosis: Option<usize>,
+    /// The ranks of the other diagnoses of the same fault, such as those of further nodes.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub further_diagnoses: Vec<usize>,
     /// The events in which the fault consists, oldest first, such as the deaths in one power failure.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub events: Vec<KeyEvent>,

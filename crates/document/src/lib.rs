@@ -43,6 +43,7 @@ use galera_rca_log::parse::vocabulary::ProcessEnding;
 use galera_rca_plan::bootstrap::BootstrapAdvice;
 pub use galera_rca_plan::fault::RemedyStep;
 use galera_rca_plan::{FixOutline, Plan, Repairs, SuccessCheck};
+use galera_rca_readiness::Requirement;
 pub use galera_rca_readiness::corrections::OptionFilePatch;
 pub use galera_rca_readiness::tls::{Acceptance, Channel, TrustTable};
 use galera_rca_rules::command::platform::Platform;
@@ -447,6 +448,9 @@ pub struct Diagnosis {
     pub cause_in_files: Option<String>,
     #[serde(skip)]
     pub tags: Vec<Tag>,
+    /// The prerequisite that the fault fails, with the option or file that it concerns.
+    #[serde(skip)]
+    pub fails: Option<Requirement>,
     /// True if it is an open fault that no other one explains.
     #[serde(skip)]
     pub is_independent: bool,
@@ -472,6 +476,9 @@ impl Diagnosis {
             Some(Resolution::Reconnect) => format!("The connection to the primary component was restored at {time}."),
             Some(Resolution::Replication) => format!("Asynchronous replication was started again at {time}."),
             Some(Resolution::Status) => "The node was in service again when its status was queried.".to_owned(),
+            Some(Resolution::OtherDirectory) => {
+                "These lines describe another data directory than the present one.".to_owned()
+            }
             Some(Resolution::QuietPeriod) => format!("This problem has not recurred since {time}."),
             Some(Resolution::Rejoin | Resolution::Restart | Resolution::Sst) | None => {
                 format!("This problem was resolved at {time}.")
@@ -539,6 +546,8 @@ pub enum Resolution {
     LaterStart,
     /// An asynchronous replica was started again.
     Replication,
+    /// The server was using another data directory than its present one, such as an empty mount point.
+    OtherDirectory,
     /// The fault has not recurred for some time.
     QuietPeriod,
     /// The node was in service when its status was queried. `in_service_since` is then the end of the logs.

@@ -119,6 +119,9 @@ pub struct RemedyStep {
     pub repair: Option<Repair>,
     #[serde(default)]
     pub kind: RemedyKind,
+    /// The option and the value that the step sets, if it does nothing else.
+    #[serde(skip)]
+    pub sets: Option<(String, String)>,
     /// The roles in which nodes take part. Empty if the text says where the step is done.
     #[serde(skip)]
     pub targets: Vec<StepTarget>,
@@ -167,6 +170,7 @@ impl RemedyStep {
             paste,
             repair,
             kind,
+            sets: None,
             targets,
             nodes,
             role,

@@ -352,6 +352,7 @@ impl NodeReader<'_> {
                 && history
                     .current()
                     .is_some_and(|current| (current.state, current.basis) == (OperationalState::Joining, Basis::Live));
+            node.has_met_all = self.model.has_met_all_without_primary(history);
             node.awaits_primary = self.model.awaits_primary(history) || (is_unlogged_start && !self.has_serving_node);
             node.seqno_before_restore = self.model.older_data(history).map(|older| older.shutdown.gtid.seqno);
             node.has_missed_death = self.model.has_missed_death(log)

@@ -377,6 +377,8 @@ impl Situation {
             Self::HostsMissing
         } else if can_recover(state, nodes) && !is_restarted {
             Self::Recovering
+        } else if nodes.iter().any(|node| node.has_met_all) {
+            Self::Stopped
         } else if has(Condition::Unknown) || may_have_other_nodes || may_be_running {
             unseen_cluster
         } else {

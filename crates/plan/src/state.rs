@@ -150,6 +150,8 @@ pub struct Node {
     pub runs: ServerRuns,
     /// Whether its server is starting, and has found no primary component.
     pub awaits_primary: bool,
+    /// It awaits a primary component, although it is connected to all listed hosts.
+    pub has_met_all: bool,
     /// Its relation to the last primary view. It has its default value while a node is serving.
     pub last_view: LastView,
     /// Whether its log ends in service, but lacks the loss of a member that has died.

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use galera_rca_log::parse::version::Series;
 use galera_rca_node::configuration::address::{ClusterAddress, HostAndPort, is_wildcard};
+use galera_rca_node::configuration::server::parse_bool;
 use galera_rca_node::configuration::table::{OptionKind, OptionTable, tables_for};
 use galera_rca_node::configuration::{Configuration, ProviderOptionSet, ServerSetting, ServerSettings};
 use galera_rca_node::host_facts::HostFacts;
@@ -117,6 +118,12 @@ impl NodeConfig {
     /// Returns whether `wsrep_on` is enabled. An unset or invalid value counts as off.
     pub fn is_wsrep_on(&self) -> bool {
         self.server.is_on("wsrep_on")
+    }
+
+    /// Returns whether the files set a server option or provider option to `value`, in any spelling of that value.
+    pub fn has_value(&self, option: &str, value: &str) -> bool {
+        let Some(present) = self.server.value(option).or_else(|| self.provider.get(option)) else { return false };
+        present.eq_ignore_ascii_case(value) || parse_bool(present).is_some_and(|is_on| parse_bool(value) == Some(is_on))
     }
 
     /// Returns the server's release series, if known.

@@ -33,6 +33,7 @@ pub const FACTS: &[(&str, CaptureType)] = &[
     ("address_owner", CaptureType::Text),
     ("ended_tense", CaptureType::Text),
     ("unproven_death", CaptureType::Text),
+    ("exception_text", CaptureType::Text),
     ("intended", CaptureType::Identifier),
     ("listen_address", CaptureType::Address),
     ("node_address", CaptureType::Host),

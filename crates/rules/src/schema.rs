@@ -660,6 +660,9 @@ pub struct Remedy {
     /// The server option or provider option that the step edits. A plan shows how to find the files that set it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub option: Option<String>,
+    /// The value to which the step sets `option`. The step is left out if the option files already have this value.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub value: Option<String>,
     /// The nodes on which the step is done, in the order of its text. The default is the node at fault. An empty list
     /// means that the text itself says where, as in "bootstrap the most advanced node".
     #[serde(default)]
@@ -705,8 +708,8 @@ pub enum ServerKind {
 impl Remedy {
     /// Creates a fix for the node at fault.
     pub fn fix(step: String, risk: Risk) -> Self {
-        let (option, on, then, run, example, online, offline) = Default::default();
-        Self { step, option, on, risk, kind: RemedyKind::Fix, then, online, offline, run, example, only: None }
+        let (option, value, on, then, run, example, online, offline) = Default::default();
+        Self { step, option, value, on, risk, kind: RemedyKind::Fix, then, online, offline, run, example, only: None }
     }
 
     /// Returns the text of the step, with the sentence for `offline`. Placeholders are not filled in.

@@ -69,6 +69,14 @@ pub enum Tag {
     FoundNoPrimary,
     /// The server finds this mistake only after its state transfer, so a start that fails earlier does not rule it out.
     CheckedAfterJoin,
+    /// It reports that a node lacks space, inodes, file descriptors or memory.
+    Shortage,
+    /// It reports only that a state transfer did not arrive in time, which any other fault of that transfer explains.
+    Timeout,
+    /// It reports that a node cannot serve without members that are absent. The reason for their absence is the fault.
+    MembersAbsent,
+    /// It reports a name or an address that belongs to another node, as in a copied option file.
+    CopiedIdentity,
     /// `collect` could not reach the node.
     NotCollected,
     /// A change to all nodes, such as a CA rotation, has been made on only some of them.

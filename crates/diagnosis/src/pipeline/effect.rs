@@ -5,13 +5,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use chrono::NaiveDateTime;
 use galera_rca_document::{CheckResult, Effect, Source};
 use galera_rca_model::cluster::incidents::Incidents;
 use galera_rca_model::cluster::{ClusterModel, NodeHistory};
 use galera_rca_model::ids::ClusterId;
 use galera_rca_model::state::OperationalState;
 use galera_rca_model::thresholds::{INCIDENT_GAP, SAME_EVENT_WINDOW};
-use galera_rca_readiness::{Obstacle, Stage};
+use galera_rca_readiness::{NodeConfig, Obstacle, Stage};
 use galera_rca_rules::schema::{ResolvedBy, Role, Severity};
 use galera_rca_rules::tag::Tag;
 
@@ -30,6 +31,8 @@ pub(super) struct ClusterEffects<'a> {
     /// The user asks that before the first bootstrap, when it is normal that no node is in service.
     pub is_preflight: bool,
     pub detail: Detail,
+    /// The option files of the nodes, against which repairs are tested.
+    pub configurations: &'a [NodeConfig],
     /// All nodes, by their escaped name.
     nodes: BTreeMap<String, &'a NodeHistory<'a>>,
     /// The members whose absence is a failure, by their escaped name.
@@ -69,6 +72,7 @@ impl<'a> ClusterEffects<'a> {
             is_configuration_check: false,
             is_preflight: false,
             detail: Detail::Full,
+            configurations: &[],
             nodes,
             failing,
             last_of_down_cluster,
@@ -84,6 +88,11 @@ impl<'a> ClusterEffects<'a> {
             if fault.effect.is_some() && fault.root.role == Some(Role::Cause) {
                 explained.extend(fault.root.scope.nodes_out.iter().cloned());
             }
+        }
+        let is_outage = |fault: &&Fault<'_>| fault.effect > Some(Effect::ClientsFailing);
+        let last_onset = faults.iter().filter(is_outage).filter_map(|fault| Some(fault.root.observed.latest?.0)).max();
+        for fault in faults.iter_mut().filter(|fault| self.has_survived(fault, last_onset)) {
+            (fault.effect, fault.root.severity) = (None, Severity::Warning);
         }
         // The only report of a member's loss, or of a joiner's endless wait, may be a warning.
         let needs_cause = |node: &str| self.failing.contains_key(node) && !explained.contains(node);
@@ -208,6 +217,20 @@ impl<'a> ClusterEffects<'a> {
         } else {
             Effect::MemberOut
         }
+    }
+
+    /// Returns whether the nodes of an error in the logs are in service, and had stopped logging it before a worse failure
+    /// began at `onset`. It does not explain that failure, unless its rule says that it lasts.
+    fn has_survived(&self, fault: &Fault<'_>, onset: Option<NaiveDateTime>) -> bool {
+        let Finding { source, scope, observed, .. } = &fault.root;
+        let is_lasting = matches!(scope.resolved_by, Some(ResolvedBy::Restart | ResolvedBy::Replication));
+        let is_earlier = observed.latest.zip(onset).is_some_and(|((_, last_line), onset)| last_line < onset);
+        fault.effect == Some(Effect::ClientsFailing)
+            && *source == Source::Log
+            && fault.confirmations.is_empty()
+            && is_earlier
+            && !is_lasting
+            && self.are_in_service(&fault.root)
     }
 
     /// Returns whether the nodes of an error in the logs have stayed in service and have stopped logging it.

@@ -10,12 +10,13 @@ use galera_rca_document::id::{cluster_key, short_hash};
 use galera_rca_document::node_names::NodeNames;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{CheckOutcome, CheckResult, ClusterInfo, DiagnosisCheck, Effect, Resolution, Source};
-use galera_rca_model::thresholds::{MAX_CAUSE_TO_STALL_GAP, MIN_ATTEMPTS_PER_START, SAME_EVENT_WINDOW};
+use galera_rca_model::thresholds::{MAX_CAUSE_TO_STALL_GAP, SAME_EVENT_WINDOW};
 use galera_rca_readiness::{MissingFact, Obstacle, Readiness, Stage, Status};
 use galera_rca_rules::schema::{ResolvedBy, Role, Severity};
-use galera_rca_rules::tables::{Handshake, Prerequisite, Proof};
+use galera_rca_rules::tables::{Handshake, Proof};
 use galera_rca_rules::tag::Tag;
 
+use super::consequences::fold_consequences;
 use crate::diagnose::matching::finding::Finding;
 use crate::verify::verdict::{combined_outcome, confirms_claim};
 
@@ -42,6 +43,8 @@ pub(super) struct Fault<'a> {
     pub missing_fact: Option<MissingFact>,
     /// Whether the files contradict or complete the log rule, so that the confirmations have the nodes and the cause.
     pub is_overruled: bool,
+    /// Whether another fault has caused it. It then gets no repair, but the data that it has changed is still restored.
+    pub is_consequence: bool,
 }
 
 impl<'a> Fault<'a> {
@@ -57,6 +60,7 @@ impl<'a> Fault<'a> {
             is_corrected: false,
             missing_fact: None,
             is_overruled: false,
+            is_consequence: false,
         }
     }
 
@@ -95,6 +99,7 @@ impl<'a> Fault<'a> {
     /// Gives the fault the nodes, the cause and the repair of a check. Its times and its log lines remain.
     fn replace_cause(&mut self, check: Finding<'a>) {
         let root = &mut self.root;
+        root.scope.tags.extend(check.scope.tags.iter().filter(|tag| **tag == Tag::Shortage));
         (root.rule, root.role, root.observed.confidence) = (check.rule, Some(Role::Cause), check.observed.confidence);
         root.observed.node.clone_from(&check.observed.node);
         root.observed.follows_error = false;
@@ -107,12 +112,19 @@ impl<'a> Fault<'a> {
         self.add_confirmation(check);
     }
 
+    /// Returns a key that is greater for the fault that is more likely to be in force.
+    pub(super) fn currency(&self) -> impl Ord + use<> {
+        let Finding { role, observed, precedence, .. } = &self.root;
+        let precedence = (precedence * 100.0) as i64;
+        (self.root.is_open(), *role == Some(Role::Cause), observed.node.is_some(), observed.last_seen, precedence)
+    }
+
     /// Returns the first obstacle that the files show for this fault.
-    fn obstacle(&self) -> Option<&Obstacle> {
+    pub(super) fn obstacle(&self) -> Option<&Obstacle> {
         [&self.root].into_iter().chain(&self.confirmations).find_map(|finding| finding.scope.obstacle.as_ref())
     }
 
-    fn add_symptom(&mut self, symptom: Self) {
+    pub(super) fn add_symptom(&mut self, symptom: Self) {
         if !symptom.root.scope.is_state {
             self.root.severity = self.root.severity.max(symptom.root.severity);
         }
@@ -203,11 +215,7 @@ pub(super) fn fold<'a>(
             Status::Met | Status::Unmet(_) => None,
         });
     }
-    fold_other_ends(&mut faults);
-    fold_reactions(&mut faults);
-    fold_loops(&mut faults);
-    fold_waits(&mut faults);
-    fold_partitions(&mut faults);
+    fold_consequences(&mut faults);
     faults
 }
 
@@ -225,96 +233,6 @@ fn is_corrected(logged: &Finding<'_>, readiness: &Readiness) -> bool {
     logged.nodes().any(is_removed) && logged.nodes().all(|node| is_removed(node) || is_explained(node))
 }
 
-/// Folds the open reactions of a supervisor under a fault that keeps a server from starting.
-fn fold_reactions(faults: &mut Vec<Fault<'_>>) {
-    let is_reaction = |finding: &Finding<'_>| finding.scope.tags.contains(&Tag::SupervisorReaction);
-    let prevents_start = |cause: &Finding<'_>| {
-        // A supervisor starts a server again after its death or its loss of contact.
-        let is_passing =
-            cause.scope.tags.contains(&Tag::ServerDeath) || cause.scope.resolved_by == Some(ResolvedBy::Reconnect);
-        let is_logged = cause.role == Some(Role::Cause) && !cause.observed.follows_error && !is_passing;
-        cause.is_open_error() && !is_reaction(cause) && (is_logged || cause.scope.prevents_start)
-    };
-    fold_consequences(faults, is_reaction, |cause, _| prevents_start(cause));
-    // After each failed promotion of a peer, the agents wait for all positions again.
-    let is_wait = |finding: &Finding<'_>| is_reaction(finding) && finding.scope.prevents_bootstrap;
-    fold_consequences(faults, is_wait, |promotion, wait| {
-        let is_of_peer = promotion.nodes().all(|node| promotion.observed.observed_by.iter().all(|own| own != node));
-        let ends = promotion.observed.latest.zip(wait.observed.latest);
-        let continues = ends.is_some_and(|((_, failed), (_, waited))| waited - failed <= SAME_EVENT_WINDOW);
-        promotion.is_open_error() && is_reaction(promotion) && is_of_peer && continues
-    });
-}
-
-/// Folds the wait of a node for a primary component under a fault that keeps it from connecting to the members.
-fn fold_waits(faults: &mut Vec<Fault<'_>>) {
-    let is_wait = |finding: &Finding<'_>| {
-        finding.scope.tags.iter().any(|tag| matches!(tag, Tag::WaitsForSavedView | Tag::WaitsForPrimary))
-    };
-    fold_consequences(faults, is_wait, |cause, wait| {
-        let failed = failed_prerequisite(cause);
-        let is_about_group = failed.is_some_and(|failed| failed.is_mutual && !failed.is_for_transfer);
-        let is_blamed = |node: &str| cause.observed.node.as_ref().is_some_and(|nodes| nodes.contains(node));
-        let is_kept_out =
-            |node: &str| wait.nodes().any(is_blamed) && cause.scope.nodes_out.iter().any(|out| out == node);
-        cause.is_open_error() && is_about_group && wait.nodes().all(|node| is_blamed(node) || is_kept_out(node))
-    });
-}
-
-/// Folds both sides of a partition under the unanswered start of one of them, which shows whose network is at fault, and
-/// a loss of quorum under the refused handshakes that preceded it.
-fn fold_partitions(faults: &mut Vec<Fault<'_>>) {
-    let is_partition = |finding: &Finding<'_>| {
-        finding.scope.tags.contains(&Tag::Departure) && finding.scope.resolved_by == Some(ResolvedBy::Reconnect)
-    };
-    fold_consequences(faults, is_partition, |start, partition| {
-        let is_side = |node: &str| partition.involves(node) || partition.observed.peers.iter().any(|peer| peer == node);
-        start.is_open_error() && start.scope.tags.contains(&Tag::UnansweredStart) && start.nodes().all(is_side)
-    });
-    let is_quorum_loss = |finding: &Finding<'_>| finding.scope.tags.contains(&Tag::QuorumArithmetic);
-    fold_consequences(faults, is_quorum_loss, |refusal, loss| {
-        let is_earlier = refusal.observed.began.is_some() && refusal.observed.began <= loss.observed.began;
-        refusal.is_open_error() && refusal.observed.node.is_some() && is_earlier && is_split_by(loss, refusal)
-    });
-}
-
-/// Folds the repeated crashes of nodes whose TLS handshakes are refused. That fault has a repair, which must come first.
-fn fold_loops(faults: &mut Vec<Fault<'_>>) {
-    let is_loop = |failure: &Finding<'_>| failure.observed.count > 1 && failure.scope.tags.contains(&Tag::Crash);
-    fold_consequences(faults, is_loop, |refusal, failure| {
-        let handshake = failed_prerequisite(refusal).and_then(|failed| failed.handshake);
-        let is_related = failure.scope.tags.contains(&Tag::Tls) || failure.nodes().all(|node| refusal.involves(node));
-        refusal.is_open_error() && handshake == Some(Handshake::Group) && is_related
-    });
-}
-
-/// Returns the prerequisite that a finding shows to have failed, whether it comes from a log or from the files.
-fn failed_prerequisite(finding: &Finding<'_>) -> Option<&'static Prerequisite> {
-    let of_files = finding.scope.obstacle.as_ref().map(|obstacle| &obstacle.fails);
-    Some(finding.scope.fails.as_ref().or(of_files)?.prerequisite())
-}
-
-/// Folds each open fault that `is_consequence` selects under the most current other fault that `explains` it.
-fn fold_consequences(
-    faults: &mut Vec<Fault<'_>>,
-    is_consequence: impl Fn(&Finding<'_>) -> bool,
-    explains: impl Fn(&Finding<'_>, &Finding<'_>) -> bool,
-) {
-    let mut index = 0;
-    while let Some(fault) = faults.get(index) {
-        if fault.root.is_open() && is_consequence(&fault.root) {
-            let consequence = faults.remove(index);
-            if let Some(cause) = most_current(faults, |cause| explains(cause, &consequence.root)) {
-                cause.root.scope.prevents_bootstrap |= consequence.root.scope.prevents_bootstrap;
-                cause.add_symptom(consequence);
-                continue;
-            }
-            faults.insert(index, consequence);
-        }
-        index += 1;
-    }
-}
-
 /// Returns whether the other end of a connection, which the logs do not name, may be no member. It is one if all nodes have
 /// logged a mismatch of their settings, and it does not matter if the nodes that logged it have changed their own.
 fn may_blame_stranger(logged: &Finding<'_>, readiness: &Readiness) -> bool {
@@ -324,33 +242,6 @@ fn may_blame_stranger(logged: &Finding<'_>, readiness: &Readiness) -> bool {
                 || logged.nodes().all(|node| readiness.has_changed_option_of(node, failed)))
     });
     logged.observed.node.is_none() && !is_among_members
-}
-
-/// Folds a node's complaint about an unknown peer under the fault that the files or several peers have placed on that
-/// node itself. Both ends of a connection log the same mismatch.
-fn fold_other_ends(faults: &mut Vec<Fault<'_>>) {
-    let is_other_end = |complaint: &Fault<'_>, decided: &Fault<'_>| {
-        let (Some(failed), Some(known)) = (&complaint.root.scope.fails, &decided.root.scope.fails) else {
-            return false;
-        };
-        let (None, Some(at_fault)) = (&complaint.root.observed.node, &decided.root.observed.node) else { return false };
-        let is_blamed_by_several = decided.root.is_open() && decided.root.observed.observed_by.len() > 1;
-        // A node dials its own address once per start, but a peer again and again.
-        let is_about_itself = decided.root.is_open()
-            && complaint.root.observed.count * MIN_ATTEMPTS_PER_START <= decided.root.observed.count;
-        let is_decided =
-            decided.is_corrected || !decided.confirmations.is_empty() || is_blamed_by_several || is_about_itself;
-        let is_same = failed.prerequisite().is_mutual && failed.overlaps(known) && complaint.confirmations.is_empty();
-        is_decided && is_same && complaint.root.is_open() && complaint.root.nodes().all(|node| at_fault.contains(node))
-    };
-    for index in (0..faults.len()).rev() {
-        if faults[index].root.scope.fails.is_some()
-            && let Some(cause) = faults.iter().position(|decided| is_other_end(&faults[index], decided))
-        {
-            let complaint = faults.remove(index);
-            faults[cause - usize::from(cause > index)].add_symptom(complaint);
-        }
-    }
 }
 
 /// Returns whether an open fault in the logs, which no other obstacle explains, is a known symptom of `obstacle`.
@@ -383,16 +274,7 @@ fn most_current<'f, 'a>(
     faults: &'f mut [Fault<'a>],
     predicate: impl Fn(&Finding<'_>) -> bool,
 ) -> Option<&'f mut Fault<'a>> {
-    faults.iter_mut().filter(|fault| predicate(&fault.root)).max_by_key(|fault| {
-        let root = &fault.root;
-        (
-            root.is_open(),
-            root.role == Some(Role::Cause),
-            root.observed.node.is_some(),
-            root.observed.last_seen,
-            (root.precedence * 100.0) as i64,
-        )
-    })
+    faults.iter_mut().filter(|fault| predicate(&fault.root)).max_by_key(|fault| fault.currency())
 }
 
 /// Returns whether a check shows that a node is kept out by a setting in which it must agree with the members.

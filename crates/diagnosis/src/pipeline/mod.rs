@@ -2,13 +2,14 @@
 //!
 //! 1. The model takes the logs and the live evidence, and each source produces its [`Finding`]s. An inconsistency
 //!    is traced back to its origin ([`inconsistency`]).
-//! 2. [`fold`] combines the findings that describe one fault.
+//! 2. [`fold`] combines the findings that describe one fault, and [`consequences`] those that another one explains.
 //! 3. [`effect`] determines what each open fault does to the cluster, and adds the effects that nothing explains.
 //! 4. [`rank`] orders the faults, and [`open_faults`] chooses those that a plan repairs.
 //! 5. [`mod@write`] turns them into diagnoses and incidents, and derives the verdict. The headline is chosen last.
 //!
 //! Nothing here does IO or can fail.
 
+mod consequences;
 mod effect;
 mod fold;
 mod incidents;
@@ -265,7 +266,7 @@ fn analyze_nodes(
         (effects.is_preflight, effects.last_of_down_cluster) = (true, None);
         effects.failing.clear();
     }
-    effects.detail = inputs.detail;
+    (effects.detail, effects.configurations) = (inputs.detail, &nodes.configurations);
     let (mut document, open) = decide_and_write(document, findings, &readiness, &effects, options);
 
     let mut missing = coverage::missing_log_evidence(model, &document);

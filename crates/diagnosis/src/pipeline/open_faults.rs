@@ -19,6 +19,8 @@ pub(super) enum Part {
     None,
     /// All of its remedies apply.
     Repaired,
+    /// Another fault has caused it, so only its remedies for the data and the servers apply.
+    Consequence,
     /// It is a symptom, whose fixes only guess at the cause.
     Guess {
         /// Another fault of the plan is a cause.
@@ -49,7 +51,9 @@ pub(super) fn choose_parts(ranked: &[Fault<'_>], obstacles: &[Obstacle]) -> Vec<
     for (index, fault) in selected {
         let root = &fault.root;
         let is_observed_effect = root.source == Source::Status && root.role.is_none() && root.scope.obstacle.is_none();
-        parts[index] = if index > 0 && (root.role == Some(Role::Symptom) || is_observed_effect) {
+        parts[index] = if fault.is_consequence {
+            Part::Consequence
+        } else if index > 0 && (root.role == Some(Role::Symptom) || is_observed_effect) {
             Part::Guess { has_cause, is_explained_by_files: fault.nodes().iter().all(is_kept_out) }
         } else {
             Part::Repaired
@@ -126,6 +130,12 @@ pub(super) fn add(open: &mut OpenFaults, mut fault: fault::Fault, part: Part, wr
     match part {
         Part::None => return false,
         Part::Repaired => {}
+        Part::Consequence => {
+            use RemedyKind::{Alternative, Fix, Investigate};
+            fault.remedies.retain(|remedy| !matches!(remedy.kind, Fix | Alternative | Investigate));
+            open.planned.push(fault);
+            return false;
+        }
         Part::Guess { has_cause, is_explained_by_files } => {
             // A guess would only distract from a known cause. Without one, one guess for each node is enough.
             let has_guess = open.planned.iter().any(|earlier| {

@@ -240,7 +240,7 @@ fn rank_key(
         !root.is_open() && first_sign.zip(first_other_cause).is_some_and(|(own, other)| own - other > CLOCK_SKEW);
     let role = match root.role {
         _ if root.source == Source::Model => RoleOrder::Effect,
-        Some(_) if root.observed.follows_error => RoleOrder::FollowsError,
+        Some(_) if root.observed.follows_error || fault.is_consequence => RoleOrder::FollowsError,
         Some(Role::Cause) => RoleOrder::Cause,
         Some(_) => RoleOrder::Symptom,
         None => RoleOrder::Check,

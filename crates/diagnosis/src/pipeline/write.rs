@@ -16,7 +16,7 @@ use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::cluster::incidents::IncidentId;
 use galera_rca_model::thresholds::INCIDENT_GAP;
 use galera_rca_readiness::repair::Change;
-use galera_rca_readiness::{MissingFact, Readiness, Requirement};
+use galera_rca_readiness::{MissingFact, NodeConfig, Readiness, Requirement};
 use galera_rca_rules::schema::{RemedyKind, Risk, Severity};
 use galera_rca_rules::table::RuleTable;
 use galera_rca_rules::tables::StartupOutcome;
@@ -103,6 +103,7 @@ pub(super) fn write(
         let incident = fault.root.scope.incident.filter(|_| fault.root.severity >= Severity::Warning);
         let to_repair = open_faults::describe(&fault, rank);
         let mut diagnosis = write_fault(fault);
+        replace_refuted_repairs(&mut diagnosis, effects.configurations);
         if let Some(to_repair) = to_repair {
             diagnosis.is_independent = open_faults::add(&mut open, to_repair, part, &diagnosis);
         }
@@ -125,6 +126,28 @@ pub(super) fn write(
         document.cluster_outage = selected.cluster_outages.last().copied();
     }
     (document, open)
+}
+
+/// Replaces each repair that would set an option to its present value by the fact that refutes it. A restart that the
+/// repair needs remains, because the running server may not have read the file.
+fn replace_refuted_repairs(diagnosis: &mut Diagnosis, configurations: &[NodeConfig]) {
+    let nodes = &diagnosis.node;
+    for remedy in diagnosis.remedy.iter_mut().filter(|remedy| remedy.repair.is_none()) {
+        let Some((option, value)) = remedy.sets.clone() else { continue };
+        let has_value =
+            |node| configurations.iter().any(|files| files.name == node && files.has_value(&option, &value));
+        if !nodes.iter().all(has_value) {
+            continue;
+        }
+        let fact = format!(
+            "The option files of {nodes} already have {option}={value}, so the known repair applies only if the running \
+             server has another value."
+        );
+        match &mut remedy.then {
+            Some(then) => (remedy.step, then.fix_text) = (format!("{fact} {}", then.action.describe()), fact),
+            None => *remedy = RemedyStep::new(RemedyKind::Investigate, Risk::None, fact),
+        }
+    }
 }
 
 /// Withdraws the good forecast of each node that a fault in the logs keeps out, although the files do not show it.
@@ -304,6 +327,7 @@ fn set_verdict(document: &mut Document, faults: &[Fault<'_>], effects: &ClusterE
 /// also replaces the explanation, the checks and the nodes at fault, and the remedies for the symptom are dropped.
 fn write_fault(fault: Fault<'_>) -> Diagnosis {
     let adopted_nodes = fault.adopted_cause().map(|_| fault.nodes());
+    let fails = fault.obstacle().map(|obstacle| &obstacle.fails).or(fault.root.scope.fails.as_ref()).cloned();
     let Fault { id, effect, verified, is_corrected, .. } = fault;
     let rule = fault.root.rule.to_owned();
     // An obstacle has no effect only while its nodes are in service.
@@ -315,7 +339,8 @@ fn write_fault(fault: Fault<'_>) -> Diagnosis {
         run: run.to_owned(),
     });
     let intended = fault.root.scope.fails.as_ref().and_then(Requirement::intended_option);
-    let mut diagnosis = Diagnosis { id, rule, effect, verified, is_corrected, undecided, ..write_finding(fault.root) };
+    let mut diagnosis =
+        Diagnosis { id, rule, fails, effect, verified, is_corrected, undecided, ..write_finding(fault.root) };
     if let Some(name) = intended.filter(|_| diagnosis.source == Source::Log) {
         diagnosis.cause += &format!(" It is probably a misspelling of {name}.");
     }
@@ -350,6 +375,7 @@ fn write_fault(fault: Fault<'_>) -> Diagnosis {
         diagnosis.cause = causes.join(" ");
     }
     for check in checks {
+        diagnosis.tags.extend(check.tags.iter().filter(|tag| **tag == Tag::CopiedIdentity));
         add_supporting_lines(&mut diagnosis, check.evidence);
         check.remedy.into_iter().for_each(|fix| prefer_fix(&mut diagnosis.remedy, fix));
     }

@@ -55,6 +55,8 @@ pub struct FinalPosition {
     /// The node's last primary component had no other member, not even an arbitrator. Only then does the provider set
     /// `safe_to_bootstrap`. [`ClusterModel::was_last_data_node`] says whether it had the last data.
     pub was_only_member: bool,
+    /// The starts since the last shutdown found no state, although the present `grastate.dat` is that of the shutdown.
+    has_used_other_directory: bool,
     /// The node is Synced or a donor at the current event, so it receives every write-set of the group.
     is_synced: bool,
 }
@@ -113,7 +115,23 @@ impl ClusterModel<'_> {
                 position.left_cleanly = last.ending == ProcessEnding::Shutdown && tail.is_none();
             }
         }
+        let collected = own_logs.last().and_then(|id| self.collected_position(self.node_of_log(*id)?));
+        position.discard_runs_on_other_directory(collected);
         (position, last_primary_view)
+    }
+
+    /// Returns the position in the `grastate.dat` that `collect` has read together with the log of a node.
+    pub(super) fn collected_position(&self, node: &NodeHistory<'_>) -> Option<&Gtid> {
+        node.live.collection?;
+        self.saved_positions.iter().find(|saved| saved.node == node.name).map(|saved| &saved.gtid)
+    }
+
+    /// Returns the line of a node's last clean shutdown, if all later starts have used another data directory than the
+    /// present one, such as the empty mount point of its volume.
+    pub fn last_use_of_data_directory(&self, node: &NodeHistory<'_>) -> Option<Moment> {
+        self.collected_position(node)?;
+        let (position, _) = self.own_final_position(node.log.as_slice());
+        position.last_shutdown.filter(|_| position.has_used_other_directory).map(|shutdown| shutdown.line)
     }
 
     /// Returns whether the node that wrote `own_logs` was the only data node of its last primary component. An
@@ -276,6 +294,17 @@ impl FinalPosition {
                 }
             }
             _ => {}
+        }
+    }
+
+    /// Returns to the last shutdown if the `collected` state file is still the one that it wrote, whereas the next start
+    /// found none. A start resets the seqno in the file that it opens.
+    fn discard_runs_on_other_directory(&mut self, collected: Option<&Gtid>) {
+        let has_found_no_state = self.first_saved_state.as_ref().is_some_and(|saved| is_nil_uuid(&saved.uuid));
+        if has_found_no_state && self.last_shutdown.as_ref().is_some_and(|shutdown| Some(&shutdown.gtid) == collected) {
+            self.at_shutdown.clone_from(&self.last_shutdown);
+            (self.stored, self.first_saved_state, self.recovered, self.safe_to_bootstrap) = (None, None, None, None);
+            (self.has_failed_start, self.has_used_other_directory) = (false, true);
         }
     }
 

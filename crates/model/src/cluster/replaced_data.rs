@@ -29,8 +29,7 @@ impl ClusterModel<'_> {
         let id = node.log.filter(|_| !node.is_serving() && node.final_lost_tail().is_none())?;
         let (position, _) = self.own_final_position(&[id]);
         let shutdown = position.last_shutdown?;
-        let collected = self.saved_positions.iter().find(|saved| saved.node == node.name);
-        let collected = collected.filter(|_| node.live.collection.is_some()).map(|saved| saved.gtid.clone());
+        let collected = self.collected_position(node).cloned();
         let is_earlier = |gtid: &&Gtid| gtid.uuid == shutdown.gtid.uuid && gtid.seqno < shutdown.gtid.seqno;
         let saved = position.first_saved_state.as_ref().or(collected.as_ref()).filter(is_earlier);
         let current = position.stored.as_ref().map(|stored| &stored.gtid).or(saved);

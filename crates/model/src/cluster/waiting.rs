@@ -151,6 +151,16 @@ impl<'a> ClusterModel<'a> {
         process.availability.awaits_first_primary && process.availability.has_non_primary_view
     }
 
+    /// Returns whether a starting node is connected to all hosts of its `wsrep_cluster_address`, and none of them is in a
+    /// primary component. Waiting cannot create one.
+    pub fn has_met_all_without_primary(&self, node: &NodeHistory<'_>) -> bool {
+        let view = self.log_of(node).and_then(|log| log.membership.views().next_back());
+        let listed = self.count_listed_hosts(node.cluster);
+        self.awaits_primary(node)
+            && listed > 1
+            && view.is_some_and(|(_, view)| !view.is_primary && view.members.len() >= listed)
+    }
+
     /// Returns how long a joiner has been refused a donor in its present state, or `None` if its latest request was not
     /// refused.
     pub(super) fn current_donor_wait(&self, node: &NodeHistory<'_>) -> Option<TimeDelta> {

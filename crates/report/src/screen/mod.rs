@@ -229,10 +229,11 @@ impl<'a> FirstScreen<'a> {
         self.has_several_causes = document.causes.len() > 1;
         for (number, cause) in (1..).zip(document.causes.iter().take(MAX_FAULTS)) {
             let number = if self.has_several_causes { format!("{number}. ") } else { String::new() };
-            let mut paragraphs = match cause.diagnosis.and_then(|rank| document.diagnosis_with_rank(rank)) {
-                Some(fault) => self.describe_fault(fault, &cause.statement),
-                None => self.describe_events(cause),
-            };
+            let mut paragraphs = self.describe_events(cause);
+            match cause.diagnosis.and_then(|rank| document.diagnosis_with_rank(rank)) {
+                Some(fault) => paragraphs.extend(self.describe_fault(fault, &cause.statement)),
+                None => paragraphs.push(Paragraph::prose(&*cause.statement)),
+            }
             for (index, paragraph) in paragraphs.iter_mut().enumerate() {
                 paragraph.marker.insert_str(0, &if index == 0 { number.clone() } else { " ".repeat(number.len()) });
             }
@@ -241,17 +242,18 @@ impl<'a> FirstScreen<'a> {
         if let Some(count @ 1..) = document.causes.len().checked_sub(MAX_FAULTS) {
             self.layout.add_text("CAUSE", Fact, format!("Add --full for the other faults ({count})."));
         }
+        // FIX does not depend on the other events, unless they have put data at risk.
+        let has_fact = document.other_events.iter().any(|event| event.endangers_data || event.count > 1);
         let events = document.other_events.iter().map(|event| self.describe_event(event)).collect();
-        self.layout.add("EVENTS", Fact, events);
+        self.layout.add("EVENTS", if has_fact { Fact } else { Explanation }, events);
     }
 
-    /// Returns the events of a cause with the place of the first, and then its statement.
+    /// Returns the events of a cause with the place of the first.
     fn describe_events(&self, cause: &Cause) -> Vec<Paragraph> {
         let mut rows = Vec::from_iter(cause.events.iter().map(|event| self.describe_event(event)));
         if let Some(first) = cause.events.first() {
             rows[0].text += &format!(" ({}:{})", summary::short_file_name(self.document, &first.input), first.line);
         }
-        rows.push(Paragraph::prose(&*cause.statement));
         rows
     }
 
@@ -616,7 +618,10 @@ impl<'a> FirstScreen<'a> {
         let document = self.document;
         let is_told = |other: &Diagnosis| {
             let mut events = document.causes.iter().flat_map(|cause| &cause.events).chain(&document.other_events);
-            document.causes.iter().any(|cause| cause.diagnosis == Some(other.rank))
+            document
+                .causes
+                .iter()
+                .any(|cause| cause.diagnosis == Some(other.rank) || cause.further_diagnoses.contains(&other.rank))
                 || events.any(|event| event.diagnosis == Some(other.rank))
         };
         let is_listed = |other: &&Diagnosis| match document.is_open_failure() {

@@ -11,6 +11,7 @@ use galera_rca_document::printable::printable;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{Evidence, EvidenceRole, FoldedSymptom};
 use galera_rca_log::block::file_line_number;
+use galera_rca_log::parse::errno;
 use galera_rca_model::burst::Hit;
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::cluster::incidents::{IncidentId, Incidents};
@@ -241,6 +242,12 @@ impl<'a> FindingBuilder<'a> {
             resolved_by: Some(rule.resolved_by.unwrap_or_default()),
             is_retried: matches!(progress, Progress::Retrying),
             prevents_bootstrap: rule.prevents_bootstrap,
+            is_transfer: rule.transfer,
+            errors: bursts
+                .iter()
+                .flat_map(|burst| errno::find_all(&burst.first.text))
+                .map(|found| found.errno)
+                .collect(),
             tags: rule.known_tags().collect(),
             fails: rule.fails.as_ref().and_then(|id| Requirement::new(id, &values.render_text(&rule.subject))),
             ..Scope::default()

@@ -7,6 +7,7 @@ use chrono::NaiveDateTime;
 use galera_rca_document::node_names::NodeNames;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{Diagnosis, Effect, Evidence, FoldedSymptom, Resolution, Source};
+use galera_rca_log::parse::errno::Errno;
 use galera_rca_model::cluster::incidents::IncidentId;
 use galera_rca_plan::fault::DataDifference;
 use galera_rca_readiness::{Obstacle, Requirement};
@@ -104,6 +105,10 @@ pub(crate) struct Scope<'a> {
     pub is_silent_end: bool,
     /// The fault keeps a stopped cluster from forming a primary component.
     pub prevents_bootstrap: bool,
+    /// The lines are about a state transfer.
+    pub is_transfer: bool,
+    /// The errors of system calls that the lines report.
+    pub errors: Vec<Errno>,
     /// The tags of the log rule.
     pub tags: Vec<Tag>,
     /// The prerequisite that the lines of a log rule show to have been unmet.
@@ -130,6 +135,10 @@ impl Finding<'_> {
     /// Returns whether `node` is at fault or has observed the fault.
     pub(crate) fn involves(&self, node: &str) -> bool {
         self.nodes().any(|own| own == node) || self.observed.observed_by.iter().any(|observer| observer == node)
+    }
+
+    pub(crate) fn has_tag(&self, tag: Tag) -> bool {
+        self.scope.tags.contains(&tag)
     }
 
     /// Returns whether the fault may still be active.

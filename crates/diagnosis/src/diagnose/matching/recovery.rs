@@ -134,6 +134,7 @@ impl<'a> FaultScope<'a> {
     /// Returns the resolution according to the fault's rule. `faults` holds all faults of the analysis.
     pub(crate) fn resolve(&self, model: &ClusterModel<'_>, faults: &[FaultScope<'_>]) -> Option<Resolved> {
         let (line, how) = match self.rule.resolved_by.unwrap_or_default() {
+            _ if self.is_about_other_directory(model) => (self.last, Resolution::OtherDirectory),
             ResolvedBy::Restart => (self.next_restart(model)?, Resolution::Restart),
             ResolvedBy::Sst | ResolvedBy::SharedHistory => match self.recovery_by_sst(model) {
                 Some(recovery) => (recovery, Resolution::Sst),
@@ -147,6 +148,12 @@ impl<'a> FaultScope<'a> {
             ResolvedBy::Rejoin | ResolvedBy::Reconnect | ResolvedBy::Setting => self.end_of_outage(model, faults)?,
         };
         resolved_at(model, line, how)
+    }
+
+    /// Returns whether a server has logged the fault while it used another data directory than its present one.
+    fn is_about_other_directory(&self, model: &ClusterModel<'_>) -> bool {
+        let shutdown = model.node_of_log(self.last.log).and_then(|node| model.last_use_of_data_directory(node));
+        self.rule.blame != Blame::Peer && shutdown.is_some_and(|shutdown| shutdown.is_above(self.last))
     }
 
     /// Resolves a fault that takes nodes out of service or keeps them from joining.

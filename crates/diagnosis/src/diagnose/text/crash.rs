@@ -97,7 +97,7 @@ fn latest_crash<'a>(rule: &Rule, lines: &[RuleLines<'_>], logs: &'a [Log]) -> Op
     let (record, log, process) =
         crashes.into_iter().max_by_key(|(record, log, _)| log.cluster_time(record.position.time))?;
     let has_fix = rule.remedy.iter().any(|remedy| remedy.kind == RemedyKind::Fix);
-    let is_unexplained = rule.has_tag(Tag::Crash) && !rule.follows_error && !has_fix;
+    let is_unexplained = rule.has_tag(Tag::Crash) && !(rule.follows_error && record.error.is_some()) && !has_fix;
     Some(DiagnosedCrash {
         record,
         log,

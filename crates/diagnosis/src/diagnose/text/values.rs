@@ -140,6 +140,10 @@ impl Placeholders for MatchPlaceholders<'_> {
                 let list = format_name_list(&Vec::from_iter(BTreeSet::from_iter(addresses)));
                 (!list.is_empty()).then_some((list, CaptureType::Text))
             }
+            "exception_text" => {
+                let mut captures = self.rule_match.burst(self.model)?.hits().flat_map(|hit| hit.captures());
+                captures.find(|(name, _)| name == "what").map(|(_, text)| (text.to_string(), CaptureType::Text))
+            }
             "no_handshake" => (self.capture("peer")? == NO_PEER_ID)
                 .then(|| ("the other end never answered".to_owned(), CaptureType::Text)),
             "other_variables" => Some((self.describe_other_variables()?, CaptureType::Text)),
