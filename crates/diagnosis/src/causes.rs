@@ -42,10 +42,18 @@ pub(crate) fn add_causes(document: &mut Document) {
         }
     }
     let mut losses = losses_of_members(document, &mut events, &faults);
-    // The outcome of a loss of members is told with that loss. Beside other causes, the headline is enough.
+    // The outcome of a loss of members is told with that loss. Beside other causes, the headline is enough, unless it
+    // reports a missing bootstrap that they do not explain.
     let headline = outcomes.iter().find(|outcome| Some(outcome.rank) == document.headline.diagnosis);
-    let is_needed =
-        |outcome: &&&Diagnosis| causes.is_empty() || losses.is_some() || outcome.tags.contains(&Tag::ServerDeath);
+    let is_needed = |outcome: &&&Diagnosis| {
+        causes.is_empty()
+            || losses.is_some()
+            || outcome.tags.contains(&Tag::ServerDeath)
+            || (outcome.tags.contains(&Tag::Bootstrap)
+                && !faults
+                    .iter()
+                    .any(|fault| fault.tags.contains(&Tag::Bootstrap) || fault.tags.contains(&Tag::Departure)))
+    };
     if let Some(outcome) = headline.filter(is_needed) {
         let lost = losses.take().unwrap_or_default();
         let mut cause = of_diagnosis(document, outcome);
@@ -104,7 +112,7 @@ fn is_outcome(fault: &Diagnosis) -> bool {
 }
 
 /// Returns whether two diagnoses describe one fault: one prerequisite that several checks or nodes fail, one firewall, one
-/// copied option file, one inconsistency, or one split of the cluster, which each pair of logs shows.
+/// copied option file, one inconsistency, the symptoms of one failed operation, or one split of the cluster, which each pair of logs shows.
 fn is_same_fault(first: &Diagnosis, other: &Diagnosis) -> bool {
     let have_tag = |tag| first.tags.contains(&tag) && other.tags.contains(&tag);
     let is_split = |fault: &Diagnosis| {
@@ -122,7 +130,9 @@ fn is_same_fault(first: &Diagnosis, other: &Diagnosis) -> bool {
         (Some(own), Some(its)) => own.overlaps(its) && (has_same_node || first.rule == other.rule),
         _ => first.rule == other.rule,
     };
+    let mentions = |node: &str| first.node.contains(node) || first.peers.iter().any(|peer| peer == node);
     has_same_subject
+        || (first.is_symptom() && other.is_symptom() && other.nodes().all(mentions))
         || have_tag(Tag::CopiedIdentity)
         || (have_tag(Tag::Inconsistency) && has_same_node)
         || (is_split(first) && is_split(other))
@@ -171,14 +181,18 @@ fn losses_of_members(document: &Document, events: &mut Vec<KeyEvent>, faults: &[
             document.now.iter().any(|status| status.node == *node && status.displayed_state().is_available());
         // The end of a server that was already out of service is a step of its repair, or of its failing start.
         let previous = own.rfind(|event| event.at < loss.at && event.kind != EventKind::Unreachable);
-        let was_out = previous.is_some_and(|event| !event.is_recovery() && !loss.is_host_failure);
+        let was_out = previous.is_some_and(|event| {
+            matches!(event.kind, EventKind::FailedStart | EventKind::FailedTransfer | EventKind::Vote)
+        });
         // The peers see only that a node is gone, whereas a fault of that node, or of the network, shows why.
         let is_seen_by_peers = loss.kind == EventKind::Unreachable || loss.is_noticed_death;
         let is_explained = faults.iter().any(|fault| {
             let is_cut_off = fault.tags.contains(&Tag::Departure)
                 || fault.fails.as_ref().is_some_and(|failed| failed.prerequisite().needs_network);
             (loss.kind == EventKind::Unreachable && is_cut_off)
-                || (is_seen_by_peers && fault.node.contains(node) && fault.source != Source::Log)
+                || (is_seen_by_peers
+                    && fault.node.contains(node)
+                    && (loss.kind == EventKind::Unreachable || fault.source == Source::Status))
         });
         !has_returned && !was_out && !is_explained
     };

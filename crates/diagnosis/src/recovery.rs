@@ -2,7 +2,7 @@
 
 use galera_rca_document::headline::CheckRef;
 use galera_rca_document::{CheckResult, CommandKind, Diagnosis, DiagnosisCheck, Document, Source};
-use galera_rca_plan::fault::{Check, Fault, Requirement};
+use galera_rca_plan::fault::{Check, Fault, RemedyStep, Requirement};
 use galera_rca_plan::state::Node;
 use galera_rca_plan::{ClusterState, FixOutline, Repairs, plan, success_check};
 use galera_rca_readiness::Obstacle;
@@ -24,6 +24,8 @@ pub struct OpenFaults {
     pub(crate) obstacles: Vec<Obstacle>,
     /// The members that must keep running until the TLS files are repaired.
     pub(crate) unsafe_to_restart: Vec<String>,
+    /// The read-only steps that belong to no fault, such as those for the leads.
+    pub(crate) inspections: Vec<RemedyStep>,
 }
 
 /// Plans the repair of the `open` faults in the `observed` cluster, and adds the result and the list of causes to a
@@ -38,7 +40,7 @@ fn add_repairs(document: &mut Document, open: OpenFaults, observed: &ClusterStat
         document.fix = document.headline_diagnosis().map(prevention_fix);
         return;
     }
-    let OpenFaults { all, planned, obstacles, unsafe_to_restart } = open;
+    let OpenFaults { all, planned, obstacles, unsafe_to_restart, inspections } = open;
     let mut faults = Vec::new();
     for fault in planned {
         // Only the diagnosis knows which of its checks the inputs have answered.
@@ -49,7 +51,7 @@ fn add_repairs(document: &mut Document, open: OpenFaults, observed: &ClusterStat
         let title = diagnosis.map_or(&fault.title, |diagnosis| &diagnosis.title).clone();
         faults.push(Fault { checks, title, ..fault.placed(observed) });
     }
-    let repairs = Repairs { obstacles, unsafe_to_restart, ..Repairs::new(observed, faults) };
+    let repairs = Repairs { obstacles, unsafe_to_restart, inspections, ..Repairs::new(observed, faults) };
     let mut plan = plan(observed, &repairs);
     if let Some(plan) = &mut plan {
         // The failures that `--min-severity` hides are ranked after the last diagnosis.

@@ -26,6 +26,10 @@ const DEFAULT: &str = "the default";
 /// Stands for a text that may be a secret.
 const HIDDEN: &str = "another value";
 
+/// The settings that each node may choose, but that are usually equal, and that can make a start or a transfer fail.
+const CHOSEN_PER_NODE: [&str; 7] =
+    ["datadir", "tmpdir", "user", "wsrep_notify_cmd", "wsrep_provider", "wsrep_sst_donor", "wsrep_sst_method"];
+
 /// What is known about the settings of one node.
 #[derive(Clone, Copy)]
 pub(crate) struct NodeSettings<'a> {
@@ -62,6 +66,15 @@ pub(crate) struct NodeValue {
 
 /// Returns the differences. Those that the table knows come first, in its order.
 pub(crate) fn compare(nodes: &[NodeSettings<'_>]) -> Vec<Difference> {
+    compare_settings(nodes, false)
+}
+
+/// Works like [`compare`], but includes the settings that cannot make the data differ, such as limits and the SST method.
+pub(crate) fn compare_all(nodes: &[NodeSettings<'_>]) -> Vec<Difference> {
+    compare_settings(nodes, true)
+}
+
+fn compare_settings(nodes: &[NodeSettings<'_>], includes_harmless: bool) -> Vec<Difference> {
     let (running, configured): (Vec<_>, Vec<_>) =
         nodes.iter().map(|node| (node.running.map(running_values), node.files.map(configured_values))).unzip();
     let names =
@@ -69,6 +82,8 @@ pub(crate) fn compare(nodes: &[NodeSettings<'_>]) -> Vec<Difference> {
     let mut differences = Vec::new();
     for name in BTreeSet::from_iter(names) {
         let spec = match settings().class_of(name) {
+            SettingClass::Harmless if includes_harmless => None,
+            SettingClass::Specific if includes_harmless && CHOSEN_PER_NODE.contains(&name.as_str()) => None,
             SettingClass::Specific | SettingClass::Harmless => continue,
             SettingClass::Equal(spec) => Some(spec),
             // A misspelled option stops the server, and changes no data.
@@ -259,6 +274,13 @@ impl Difference {
     /// Returns whether the nodes have different values. Otherwise they all have a harmful one.
     pub(crate) fn differs(&self) -> bool {
         self.values.iter().any(|value| value.key != self.values[0].key)
+    }
+
+    /// Returns the names of the nodes, grouped by their value.
+    pub(crate) fn groups(&self) -> Vec<Vec<&str>> {
+        let mut groups = BTreeMap::<&str, Vec<&str>>::new();
+        self.values.iter().for_each(|value| groups.entry(&value.key).or_default().push(&value.node));
+        groups.into_values().collect()
     }
 
     /// Returns whether some node has a value that is harmful even if all nodes have it.

@@ -361,9 +361,18 @@ fn node_absent_beside_advice(document: &Document) -> Option<&NodeStatus> {
     document.now.iter().find(is_absent).filter(|_| is_advice && document.verdict == Verdict::Warning)
 }
 
+/// Says that nothing was diagnosed. That does not mean that the logs have no errors, because some are harmless.
+fn describe_absence_of_faults(document: &Document) -> &'static str {
+    match document.verdict {
+        Verdict::Warning => "No new errors found",
+        _ if document.coverage.has_error_lines => "No fault found",
+        _ => "No errors found",
+    }
+}
+
 /// Describes in one sentence the state of a node that no fault explains.
 fn describe_unexplained_state(document: &Document, node: &NodeStatus) -> String {
-    let no_errors = if document.verdict == Verdict::Warning { "No new errors found" } else { "No errors found" };
+    let no_errors = describe_absence_of_faults(document);
     let (name, state) = (&node.node, node.describe(document.end_time()));
     match node.state {
         OperationalState::Stopped if document.is_cluster_stopped() => {
@@ -422,7 +431,9 @@ fn no_problems_headline(document: &Document) -> String {
     let synced: Vec<&NodeStatus> = document.now.iter().filter(is_synced).collect();
     let departed = document.departed_members();
     match synced.len() {
-        1.. if !departed.is_empty() => format!("No errors found, but {} left the cluster", join_as_prose(&departed)),
+        1.. if !departed.is_empty() => {
+            format!("{}, but {} left the cluster", describe_absence_of_faults(document), join_as_prose(&departed))
+        }
         0 => "No problems found in these logs".to_owned(),
         1 => format!("No problems found; {} was Synced at the end of the log", join_as_prose(&synced)),
         _ => format!("No problems found; {} were Synced at the end of the logs", join_as_prose(&synced)),

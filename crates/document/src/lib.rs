@@ -26,6 +26,7 @@ pub mod headline;
 pub mod history;
 pub mod id;
 pub mod incident;
+pub mod lead;
 pub mod node_status;
 pub mod outcome;
 pub mod recovery;
@@ -102,6 +103,10 @@ pub struct Document {
     /// The independent faults of the headline's incident, in the order in which they began. If it is over, its trigger.
     #[serde(default)]
     pub causes: Vec<cause::Cause>,
+    /// Up to five observations that may point to the cause, the most specific first. Present only if a failure has no
+    /// proven cause, or if the only findings are errors that no rule knows.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub leads: Vec<lead::Lead>,
     /// The notable events of that incident that are no causes, oldest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub other_events: Vec<incident::KeyEvent>,
@@ -220,6 +225,8 @@ pub struct InputCoverage {
     pub is_outside_window: bool,
     /// True if too little is known about a running node to call it healthy.
     pub is_inconclusive: bool,
+    /// True if a log has a line of the level `ERROR`, even a harmless one.
+    pub has_error_lines: bool,
     /// True if the records of old incidents were discarded to limit memory use.
     pub has_discarded_history: bool,
 }
@@ -451,6 +458,9 @@ pub struct Diagnosis {
     /// The prerequisite that the fault fails, with the option or file that it concerns.
     #[serde(skip)]
     pub fails: Option<Requirement>,
+    /// True if the failed operation of its node has an error that no rule knows, which may be the cause.
+    #[serde(skip)]
+    pub is_beside_unknown_error: bool,
     /// True if it is an open fault that no other one explains.
     #[serde(skip)]
     pub is_independent: bool,
@@ -722,6 +732,7 @@ impl Document {
             service: None,
             data: None,
             causes: Vec::new(),
+            leads: Vec::new(),
             other_events: Vec::new(),
             diagnoses: Vec::new(),
             unexplained: Vec::new(),

@@ -43,8 +43,11 @@ use super::process::{AbsenceSign, EvidenceLine, LinePosition, ServerProcess, Set
 use super::quorum_log::EventSource;
 use super::template::template;
 use crate::crash;
+use crate::log::GoodStart;
+use crate::recent::ClassifiedHit;
 use crate::retention::{Compactor, RetentionFactor};
 use crate::thresholds::MAX_BURST_GAP_SECONDS;
+use crate::unusual::LineClass;
 
 /// Maximum number of bytes kept of a matching line.
 const MAX_LINE_BYTES: usize = 2 << 10;
@@ -184,7 +187,8 @@ impl<'a> Collector<'a> {
             let match_id = self.table.signatures[signature as usize].match_id;
             *self.log.count_only_hits.entry(match_id).or_default() += count;
         }
-        self.log.recent.add_block(file, &scanned.block);
+        let classes = if self.log.recent.is_enabled { self.classify_hits(scanned) } else { Vec::new() };
+        self.log.recent.add_block(file, &scanned.block, classes);
         lifecycle::record_first_output(&mut self.log, &scanned.block.text);
         crash::continue_report(&mut self.log, &scanned.block.text);
         let mut last_hit = None;
@@ -247,6 +251,21 @@ impl<'a> Collector<'a> {
             (log_file.first_time, log_file.last_time) =
                 (in_server_zone(log_file.first_time), in_server_zone(log_file.last_time));
         }
+    }
+
+    /// Returns the class of each line that the scanner has reported.
+    fn classify_hits(&self, scanned: &ScannedBlock) -> Vec<ClassifiedHit> {
+        let classify = |hit: &HitLine| {
+            let of_text = hit.signatures.iter().map(|index| self.table.signatures[*index as usize].match_id);
+            let of_events = hit.events.clone().flat_map(|event| scanned.event_matches.for_event(event));
+            let rules = of_text.chain(of_events.map(|event| event.match_id)).filter_map(|id| self.table.rule(id));
+            let is_failure = |event: &Event| matches!(event, Event::TlsFailed { .. } | Event::CallFailed { .. });
+            let has_error =
+                hit.level == Some(Level::Error) || scanned.events[hit.events.clone()].iter().any(is_failure);
+            let class = LineClass::of(rules.map(|compiled| &compiled.rule), has_error);
+            ClassifiedHit { line: hit.number, time: hit.timestamp, class }
+        };
+        scanned.hits.iter().map(classify).collect()
     }
 
     /// Records a new boot of the host. Its line does not extend the period that the server's log covers.
@@ -378,6 +397,10 @@ impl<'a> Collector<'a> {
         match event {
             Event::GcommView { status: ViewStatus::Primary, .. } => {
                 self.log.last_primary_view = Some(EvidenceLine::new(position, text));
+            }
+            Event::Synchronized if let Some(line) = self.log.processes.last().and_then(|process| process.started) => {
+                let facts = self.log.facts.clone();
+                self.log.good_start = Some(Box::new(GoodStart { process: process_index, line, facts }));
             }
             Event::Connecting { .. } => {
                 self.log.last_connection_attempt = Some((phase, EvidenceLine::new(position, text)));

@@ -36,6 +36,8 @@ keyword_enum! {
         IstBindAddress,
         /// The provider option `gmcast.mcast_addr`.
         MulticastAddress,
+        /// All provider options, as the last start has listed them. The server may truncate the list.
+        ProviderOptions,
         /// The method of the last SST.
         SstMethod,
         /// The data directory, or the provider's `base_dir`, whichever was logged last.
@@ -209,6 +211,7 @@ impl LogFacts {
     }
 
     fn observe_options(&mut self, options: &OptionList) {
+        self.set(LogFact::ProviderOptions, &options.0);
         // The provider gives these options a value only if they are set.
         self.values.retain(|(fact, _)| !matches!(fact, LogFact::IstBindAddress | LogFact::MulticastAddress));
         for (name, fact) in PROVIDER_OPTION_FACTS {

@@ -58,4 +58,5 @@ pub mod thresholds;
 pub mod time_zone;
 pub mod transfer_peers;
 mod unanswered_links;
+pub mod unusual;
 pub mod versions;

@@ -81,6 +81,17 @@ impl LogFileStats {
     }
 }
 
+/// The last start of a server that ended with its node being Synced.
+#[derive(Clone, Debug)]
+pub struct GoodStart {
+    /// The number of its process.
+    pub process: usize,
+    /// Its first line.
+    pub line: super::process::LinePosition,
+    /// The facts that the log had shown by the end of that start.
+    pub facts: LogFacts,
+}
+
 /// The errors or warnings with one message template that no rule or event matched. The position and text are those of
 /// the first occurrence.
 #[derive(Clone, Debug)]
@@ -129,6 +140,7 @@ pub struct Log {
     /// Number of dropped processes whose start line was in the log.
     pub dropped_starts: usize,
     pub facts: LogFacts,
+    pub good_start: Option<Box<GoodStart>>,
     /// How the server is run, if more than this log shows it: its container, the logs of other nodes, or the user.
     pub platform: Option<galera_rca_rules::command::platform::Platform>,
     /// The first line of the latest primary view.

@@ -1,10 +1,14 @@
 //! Keeps the last lines of a log verbatim, so that a suggested check that searches the log can be answered without
-//! reading it again.
+//! reading it again, and so that its unusual lines can be found.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use galera_rca_log::decode::Block;
+use galera_rca_log::parse::timestamp::Timestamp;
+
+use crate::process::LinePosition;
+use crate::unusual::LineClass;
 
 /// Size of the kept tail, which is a few thousand lines.
 const MAX_TAIL_BYTES: usize = 512 << 10;
@@ -34,11 +38,20 @@ struct BufferedBlock {
     /// The number of each line in the file. Empty if the lines are consecutive from `first_line`.
     line_numbers: Vec<u64>,
     text: Vec<u8>,
+    hits: Vec<ClassifiedHit>,
+}
+
+/// A line that a rule or an event matches, or an error or warning that nothing matches.
+#[derive(Debug)]
+pub(crate) struct ClassifiedHit {
+    pub line: u64,
+    pub time: Option<Timestamp>,
+    pub class: LineClass,
 }
 
 impl RecentLines {
     /// Appends the next block and drops blocks that are no longer needed. `file` is the index of its file in the log.
-    pub fn add_block(&mut self, file: usize, block: &Block) {
+    pub(crate) fn add_block(&mut self, file: usize, block: &Block, hits: Vec<ClassifiedHit>) {
         self.total_bytes += block.text.len();
         if !self.is_enabled || self.total_bytes > MAX_LOG_BYTES {
             *self = Self::default();
@@ -56,12 +69,25 @@ impl RecentLines {
             first_line: block.first_line,
             line_numbers,
             text: block.text.clone(),
+            hits,
         }));
     }
 
     /// Returns whether [`Self::lines`] yields the entire log.
     pub fn has_entire_log(&self) -> bool {
         self.is_enabled && self.total_bytes <= MAX_TAIL_BYTES
+    }
+
+    /// Works like [`Self::lines`], and adds the class of each line that the scanner has reported. Any other line has the time
+    /// of the last such line.
+    pub(crate) fn classified_lines(&self) -> impl Iterator<Item = (LinePosition, &[u8], Option<LineClass>)> {
+        let hits = self.blocks.iter().flat_map(|block| block.hits.iter().map(|hit| ((block.file, hit.line), hit)));
+        let (hits, mut time) = (BTreeMap::from_iter(hits), None);
+        self.lines().map(move |(file, line, text)| {
+            let hit = hits.get(&(file, line));
+            time = hit.and_then(|hit| hit.time).or(time);
+            (LinePosition { file, line, time }, text, hit.map(|hit| hit.class))
+        })
     }
 
     /// Returns the file index, line number and text of each kept line. The result does not depend on block boundaries.

@@ -53,6 +53,18 @@ pub struct HostFacts {
     pub data_entries: Option<FactList<FileEntry>>,
     /// The tables with a `DATA DIRECTORY`, as `SCHEMA/TABLE.isl`.
     pub linked_tables: Option<FactList<String>>,
+    /// The file systems that are mounted at the data directory or above it, from the outermost one.
+    pub mounts: Option<FactList<Mount>>,
+    /// The entries of `/etc/fstab` for the same directories.
+    pub fstab_entries: Option<FactList<Mount>>,
+    /// The space on the file system of the error log, if that is a file.
+    pub log_space: Option<FactList<Space>>,
+    /// The soft limits of the running server, with their names in `/proc/PID/limits`, such as `Max open files`.
+    pub limits: Option<FactList<UnitProperty>>,
+    /// The number of its open file descriptors.
+    pub open_files: Option<FactList<u64>>,
+    /// The wait channels in which its threads are in uninterruptible sleep.
+    pub wait_channels: Option<FactList<String>>,
     /// The text that was parsed, from which redaction learns the names.
     pub text: String,
 }
@@ -70,6 +82,24 @@ pub struct FactList<T> {
 pub struct Cited<T> {
     pub value: T,
     pub line: FileLine,
+}
+
+/// A file system, without its source and its own options, which can contain credentials.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Mount {
+    pub target: String,
+    /// The type, such as `xfs`.
+    pub kind: String,
+    /// The flags that every file system has, such as `rw,noatime`.
+    pub flags: String,
+}
+
+/// The space on the file system of a directory, in KiB.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Space {
+    pub directory: String,
+    pub used: u64,
+    pub free: u64,
 }
 
 /// One address of a network interface.
@@ -225,6 +255,18 @@ pub enum RowKind {
     DataEntry,
     /// Path.
     LinkedTable,
+    /// Mount point, type, flags.
+    Mount,
+    /// As for `Mount`.
+    FstabEntry,
+    /// Directory, KiB in use, KiB available.
+    LogSpace,
+    /// Name, soft limit.
+    Limit,
+    /// Number.
+    OpenFiles,
+    /// Wait channel, number of threads.
+    WaitChannel,
 }
 
 impl HostFacts {
@@ -252,6 +294,12 @@ impl HostFacts {
                 RowKind::OptionEntry => facts.option_entries = section.parse(parse_entry),
                 RowKind::DataEntry => facts.data_entries = section.parse(parse_entry),
                 RowKind::LinkedTable => facts.linked_tables = section.parse(parse_text),
+                RowKind::Mount => facts.mounts = section.parse(parse_mount),
+                RowKind::FstabEntry => facts.fstab_entries = section.parse(parse_mount),
+                RowKind::LogSpace => facts.log_space = section.parse(parse_space),
+                RowKind::Limit => facts.limits = section.parse(parse_property),
+                RowKind::OpenFiles => facts.open_files = section.parse(|cells| cells.first()?.parse().ok()),
+                RowKind::WaitChannel => facts.wait_channels = section.parse(parse_text),
             }
         }
         facts
@@ -280,6 +328,12 @@ impl HostFacts {
     /// Returns the first value of a property of the unit, or `None` if it is empty or unknown.
     pub fn unit_property(&self, name: &str) -> Option<&Cited<UnitProperty>> {
         self.unit_properties.as_ref()?.items.iter().find(|item| item.value.name == name)
+    }
+
+    /// Returns the line that shows threads of the server waiting for a frozen file system (`sb_start_write` in Linux).
+    pub fn frozen_file_system(&self) -> Option<&FileLine> {
+        let channel = self.wait_channels.as_ref()?.items.iter().find(|channel| channel.value == "percpu_rwsem_wait")?;
+        Some(&channel.line)
     }
 
     /// Returns the directories of the data directory other than [`SYSTEM_DIRECTORIES`], or `None` if it was not listed.
@@ -329,6 +383,16 @@ impl Section<'_> {
 
 fn parse_text(cells: &[&str]) -> Option<String> {
     cells.first().copied().map(str::to_owned)
+}
+
+fn parse_mount(cells: &[&str]) -> Option<Mount> {
+    let [target, kind, flags] = *cells else { return None };
+    Some(Mount { target: target.into(), kind: kind.into(), flags: flags.into() })
+}
+
+fn parse_space(cells: &[&str]) -> Option<Space> {
+    let [directory, used, free] = *cells else { return None };
+    Some(Space { directory: directory.into(), used: used.parse().ok()?, free: free.parse().ok()? })
 }
 
 fn parse_address(cells: &[&str]) -> Option<InterfaceAddress> {

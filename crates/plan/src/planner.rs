@@ -145,6 +145,16 @@ fn draft_plan(repairs: &Repairs) -> Option<Plan> {
     if !repairs_first {
         planner.check_primary_component(RunbookStage::Confirm);
     }
+    for inspection in &repairs.inspections {
+        for step in planner.steps.remedy(inspection, RunbookStage::Confirm, Action::Inspect) {
+            // The first screen has the leads themselves.
+            planner.push(if step.run.is_empty() {
+                step.omitted_from_outline()
+            } else {
+                Step { outline: Outline::Text, ..step }
+            });
+        }
+    }
     planner.confirm(&urgent);
     planner.prepare_containers();
     planner.fix(&urgent, is_urgent);

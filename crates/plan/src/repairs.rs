@@ -20,6 +20,8 @@ pub struct Repairs {
     pub obstacles: Vec<Obstacle>,
     /// The members that must keep running until the TLS files are repaired.
     pub unsafe_to_restart: Vec<String>,
+    /// The read-only steps that belong to no fault, and precede all repairs.
+    pub inspections: Vec<RemedyStep>,
     /// Advice for after the recovery.
     pub prevention: Vec<String>,
 }

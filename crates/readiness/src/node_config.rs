@@ -12,6 +12,9 @@ use galera_rca_node::layout::NODE_DIR_SUFFIX;
 
 use crate::tls::settings::Encryption;
 
+/// The data directory of all packages.
+pub(crate) const DEFAULT_DATADIR: &str = "/var/lib/mysql";
+
 /// The parsed settings of one node. This is the input of the configuration checks.
 #[derive(Clone, Debug, Default)]
 pub struct NodeConfig {
@@ -118,6 +121,11 @@ impl NodeConfig {
     /// Returns whether `wsrep_on` is enabled. An unset or invalid value counts as off.
     pub fn is_wsrep_on(&self) -> bool {
         self.server.is_on("wsrep_on")
+    }
+
+    /// Returns the data directory that the files set, or else the default.
+    pub fn datadir(&self) -> &str {
+        self.server.value("datadir").unwrap_or(DEFAULT_DATADIR)
     }
 
     /// Returns whether the files set a server option or provider option to `value`, in any spelling of that value.

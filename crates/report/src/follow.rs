@@ -111,6 +111,9 @@ impl EventWriter<'_> {
         self.write_event_line(event.at, severity_style(status.severity), &label, headline)?;
         let place = details.evidence.first().map(|line| format!(" ({}:{})", line.input, line.line));
         self.text.write_field("CAUSE", &format!("{cause}{}", place.unwrap_or_default()))?;
+        for (index, lead) in details.leads.iter().enumerate() {
+            self.text.write_field(if index == 0 { "LEADS" } else { "" }, &lead.summary())?;
+        }
         if !status.node_known {
             self.text.write_field("NODE", &describe_unnamed_peer(&status.node.to_string()))?;
         }

@@ -17,6 +17,9 @@ use galera_rca_text::prose::format_name_list;
 
 use crate::html::picture::time::format_duration;
 
+/// Introduces the leads of a document.
+pub(crate) const LEADS_HEADING: &str = "No cause is proven. These observations are leads:";
+
 /// Nodes that reached their state further apart than this are not reported with a common time.
 const SAME_TIME_WINDOW: TimeDelta = TimeDelta::seconds(5);
 

@@ -4,6 +4,7 @@
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::cluster::live::{Citation, LiveFact, LiveObservation};
 use galera_rca_model::state::OperationalState;
+use galera_rca_readiness::NodeConfig;
 
 use super::CheckFinding;
 use crate::diagnose::text::history::log_position;
@@ -84,7 +85,11 @@ pub struct CollectionGap {
 
 /// Returns a finding for each server that has accepted a connection of `collect` or of a peer, and has not
 /// answered it. A server that is starting does not greet clients either, but its peers are in contact with it.
-pub(super) fn frozen_servers(gaps: &[CollectionGap], model: &ClusterModel<'_>) -> Vec<CheckFinding> {
+pub(super) fn frozen_servers(
+    gaps: &[CollectionGap],
+    nodes: &[NodeConfig],
+    model: &ClusterModel<'_>,
+) -> Vec<CheckFinding> {
     let mut findings = Vec::new();
     for gap in gaps.iter().filter(|gap| matches!(gap.kind, GapKind::NoReply | GapKind::GreetingTimeout)) {
         if model.nodes().any(|node| node.name == gap.node && node.live.is_not_responding) {
@@ -99,6 +104,13 @@ pub(super) fn frozen_servers(gaps: &[CollectionGap], model: &ClusterModel<'_>) -
             let place = log_position(&model.logs()[line.log], line.position);
             let finding = CheckFinding::new("server-probably-frozen", node.name);
             findings.push(finding.with_evidence(&place.input, place.line, "timed out, no messages seen"));
+        }
+    }
+    for finding in &mut findings {
+        let host = nodes.iter().find(|node| finding.node.contains(&node.name)).map(|node| &node.host);
+        if let Some(line) = host.and_then(|host| host.frozen_file_system()) {
+            *finding = CheckFinding { node: finding.node.clone(), ..CheckFinding::new("file-system-frozen", "") }
+                .with_line(line);
         }
     }
     findings

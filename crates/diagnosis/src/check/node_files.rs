@@ -205,7 +205,7 @@ impl NodeFiles {
             self.containers().any(|(name, own)| name == node && own.is_stopped() && own.last_exit.is_none())
         };
         observed.extend(self.gaps.iter().filter(|gap| !has_never_run(&gap.node)).filter_map(CollectionGap::finding));
-        observed.extend(super::gaps::frozen_servers(&self.gaps, model));
+        observed.extend(super::gaps::frozen_servers(&self.gaps, nodes, model));
         observed.extend(failures);
         observed.extend(pacemaker::findings(model));
         for gap in self.gaps.iter().filter(|gap| gap.finding().is_none() && !gap.is_server_stopped()) {

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use chrono::NaiveDateTime;
 use galera_rca_document::data::DataAnswer;
+use galera_rca_document::lead::Lead;
 use galera_rca_document::node_names::NodeNames;
 use galera_rca_document::node_status::NodeStatus;
 use galera_rca_document::timestamp::ReportTimestamp;
@@ -149,6 +150,9 @@ pub struct IncidentDetails {
     pub evidence: Vec<Evidence>,
     pub verify: Vec<DiagnosisCheck>,
     pub remedy: Vec<RemedyStep>,
+    /// The observations that may point to the cause, if none is proven.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub leads: Vec<Lead>,
     /// The command to run first, which text output shows as CHECK.
     pub check: Option<DiagnosisCheck>,
     /// The command that will show that the fix has worked. Present only if no check of the cause is left to run.

@@ -477,6 +477,7 @@ impl<'a> Observer<'a> {
             evidence: root.iter().flat_map(|root| &root.evidence).take(MAX_EVIDENCE_LINES).cloned().collect(),
             verify: root.map(|root| root.verify.clone()).unwrap_or_default(),
             remedy: root.map(|root| root.remedy.clone()).unwrap_or_default(),
+            leads: if is_headline { self.document.leads.clone() } else { Vec::new() },
             check: check.cloned(),
             success_check: self.document.success_check.clone().filter(|_| is_headline),
             fix: fix.cloned(),

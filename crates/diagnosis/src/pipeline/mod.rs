@@ -6,6 +6,7 @@
 //! 3. [`effect`] determines what each open fault does to the cluster, and adds the effects that nothing explains.
 //! 4. [`rank`] orders the faults, and [`open_faults`] chooses those that a plan repairs.
 //! 5. [`mod@write`] turns them into diagnoses and incidents, and derives the verdict. The headline is chosen last.
+//! 6. [`leads`] adds observations if a failure has no proven cause.
 //!
 //! Nothing here does IO or can fail.
 
@@ -13,6 +14,7 @@ mod consequences;
 mod effect;
 mod fold;
 mod incidents;
+mod leads;
 mod nodes;
 mod open_faults;
 mod rank;
@@ -159,17 +161,22 @@ pub fn analyze<'a>(
     document.now = node_state::node_states(model, &exits);
     document.coverage = InputCoverage {
         has_server_data,
+        has_error_lines: logs.iter().any(|log| log.errors.last().is_some()),
         is_incomplete: read.is_incomplete,
         is_outside_window: read.is_outside_window,
         has_discarded_history: model.forgotten_until(table).is_some(),
         ..InputCoverage::default()
     };
     restrict_to_range(&mut document, model, read);
-    let (mut document, open) = analyze_nodes(document, findings, model, &incidents, inputs);
+    let (mut document, mut open) = analyze_nodes(document, findings, model, &incidents, inputs);
     write::merge_inputs(&mut document.inputs, &inputs.other_inputs);
     write::write_details(&mut document, table, model, inputs);
     since::hide_history(&mut document, read);
-    (with_headline(document, model), open)
+    let mut document = with_headline(document, model);
+    if inputs.detail != Detail::Brief {
+        leads::add_leads(&mut document, &mut open, model, inputs.nodes);
+    }
+    (document, open)
 }
 
 /// Chooses the outage of the cluster from the requested time range, and adds the states at the end of that range.

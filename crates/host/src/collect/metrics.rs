@@ -39,6 +39,7 @@ impl NodeCollector<'_> {
         match self.location {
             ShellLocation::Host => {
                 facts.add_host_commands(process.map(|process| &*process.control_group).filter(|unit| !unit.is_empty()));
+                self.process_id.into_iter().for_each(|id| facts.add_process_commands(id));
             }
             ShellLocation::Container => {}
             // Its programs and files are not those of the server.
@@ -70,9 +71,13 @@ impl NodeCollector<'_> {
         let limits = self.options.limits;
         let (sudo, time_limit) = match question {
             Question::Resolution(_) => (Sudo::Never, Some(limits.lookup)),
-            Question::Listeners => (Sudo::Preferred, None),
+            Question::Listeners | Question::Threads => (Sudo::Preferred, None),
             Question::LinkedTables => (Sudo::Optional, Some(limits.directory_scan)),
-            Question::Firewall(_) | Question::Path(_) | Question::DataEntries => (Sudo::Optional, None),
+            Question::Firewall(_)
+            | Question::Path(_)
+            | Question::DataEntries
+            | Question::OpenFiles
+            | Question::LogSpace(_) => (Sudo::Optional, None),
             _ => (Sudo::Never, None),
         };
         RemoteCommand { sudo, time_limit, ..RemoteCommand::new(argv) }

@@ -118,6 +118,8 @@ pub(super) struct NodeCollector<'a> {
     pub(super) bundle: NodeBundle,
     /// What runs the server on a host.
     pub(super) supervision: Supervision,
+    /// The process ID of the running server on a host.
+    pub(super) process_id: Option<u32>,
     pub(super) files: ServerFiles,
     pub(super) logs: GrowingLogs,
     pub(super) server: ServerAccess,
@@ -136,7 +138,8 @@ impl<'a> NodeCollector<'a> {
             connection.sudo = SudoState::Refused(String::new());
         }
         let (supervision, files, logs, server) = Default::default();
-        let mut collector = Self { connection, location, options, bundle, supervision, files, logs, server };
+        let mut collector =
+            Self { connection, location, options, bundle, supervision, process_id: None, files, logs, server };
         if let Err(error) = collector.collect_all(container) {
             collector.bundle.log_error.get_or_insert(error.to_string());
         }
@@ -244,7 +247,7 @@ impl<'a> NodeCollector<'a> {
                 target.filter(|path| path.starts_with('/') && !path.starts_with("/dev/") && !path.ends_with(')'));
             arguments.extend(file.map(|file| format!("--log-error={file}")));
         }
-        self.supervision.process = Some(process);
+        (self.supervision.process, self.process_id) = (Some(process), Some(*id));
         Ok(arguments)
     }
 

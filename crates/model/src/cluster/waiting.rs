@@ -161,6 +161,17 @@ impl<'a> ClusterModel<'a> {
             && view.is_some_and(|(_, view)| !view.is_primary && view.members.len() >= listed)
     }
 
+    /// Returns whether a joiner has been refused a donor more than once, and still waits for one.
+    pub fn is_refused_a_donor(&self, node: &NodeHistory<'_>) -> bool {
+        node.present_state() == Some(OperationalState::Joining) && self.current_donor_wait(node) > Some(CLOCK_SKEW)
+    }
+
+    /// Returns whether a node has requested a state transfer during its open outage.
+    pub fn has_requested_transfer(&self, node: &NodeHistory<'_>) -> bool {
+        let Some((log, outage)) = self.log_of(node).zip(node.open_outage()) else { return false };
+        log.event_log.of_kinds(&["sst-run"]).last().is_some_and(|(_, timed)| timed.at >= outage.start.at)
+    }
+
     /// Returns how long a joiner has been refused a donor in its present state, or `None` if its latest request was not
     /// refused.
     pub(super) fn current_donor_wait(&self, node: &NodeHistory<'_>) -> Option<TimeDelta> {

@@ -6,14 +6,16 @@ use galera_rca_model::facts::LogFact;
 use galera_rca_model::versions::latest_server_version;
 use galera_rca_node::configuration::load::is_misnamed_option_file;
 use galera_rca_node::host_facts::{Cited, FileEntry, HostFacts};
+use galera_rca_rules::schema::CaptureType;
 
+use super::has_lost_its_data;
 use super::member::Member;
 use crate::CheckFinding;
+use crate::node_config::DEFAULT_DATADIR;
 use crate::repair::Change;
 
 /// The directories that `ProtectHome` hides from a unit (`systemd.exec(5)`).
 const HOME_DIRECTORIES: [&str; 3] = ["/home", "/root", "/run/user"];
-const DEFAULT_DATADIR: &str = "/var/lib/mysql";
 /// Write permission for the group. An access control list shows in this bit too.
 const WRITABLE_BY_GROUP: u32 = 0o020;
 const WRITABLE_BY_OTHERS: u32 = 0o002;
@@ -109,7 +111,7 @@ fn check_owner(member: &Member<'_>) -> Option<CheckFinding> {
     let (host, server) = (&member.config.host, &member.config.server);
     let of_unit = host.unit_property("User").map(|property| property.value.value.as_str());
     let user = of_unit.filter(|user| *user != "root").or(server.value("user")).filter(|user| *user != "root")?;
-    let datadir = server.value("datadir").unwrap_or(DEFAULT_DATADIR);
+    let datadir = member.config.datadir();
     let is_needed = |entry: &&Cited<FileEntry>| {
         entry.value.path == "mysql" || entry.value.metadata.as_ref().is_some_and(|metadata| !metadata.is_directory)
     };
@@ -125,6 +127,11 @@ fn check_owner(member: &Member<'_>) -> Option<CheckFinding> {
         let writable = if is_taken_over { WRITABLE_BY_OTHERS } else { WRITABLE_BY_GROUP | WRITABLE_BY_OTHERS };
         if metadata.owner == user || metadata.mode & writable != 0 || user.parse::<u32>().is_ok() {
             return None;
+        }
+        // The owner of a mount point is root, and a server that may write there fills the file system below it.
+        if host.fstab_entries.is_none() && member.history.is_some_and(|node| has_lost_its_data(member.config, node)) {
+            let finding = member.finding("datadir-emptied").with_line(&entry.line).with_text("user", user);
+            return Some(finding.with_value("path", datadir, CaptureType::Path).with_text("owner", &metadata.owner));
         }
         let finding = member.finding("datadir-wrong-owner").with_line(&entry.line).with_text("user", user);
         let finding = finding.with_text("path", Path::new(datadir).join(&entry.value.path).display());

@@ -12,6 +12,7 @@ mod group;
 mod host;
 mod member;
 mod plain_rules;
+mod storage;
 mod transfer;
 
 pub use client_port::{is_client_port_closed, is_server_listening};
@@ -19,6 +20,7 @@ use galera_rca_model::cluster::ClusterModel;
 use galera_rca_node::catalog::Catalog;
 pub use host::ignored_option_file;
 use member::Member;
+pub use storage::has_lost_its_data;
 
 use crate::{CheckFinding, NodeConfig};
 
@@ -32,7 +34,9 @@ pub fn add_findings(
 ) {
     let members = Member::all(nodes, catalogs, model);
     for member in &members {
-        let mut own = host::findings(member);
+        let (mut own, of_storage) = (host::findings(member), Vec::from_iter(storage::findings(member)));
+        own.retain(|earlier| !of_storage.iter().any(|finding| finding.supersedes(earlier)));
+        own.extend(of_storage);
         if member.config.is_galera_enabled() {
             own.extend(addresses::findings(member, &members, model));
             own.extend(group::findings(member, &members));

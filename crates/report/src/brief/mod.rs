@@ -49,6 +49,7 @@ pub fn brief(document: &Document, index: usize) -> Value {
         "now": summary::summarize_nodes(&document.now, document.end_time()),
         "cluster_outage": summary::describe_outage(document),
         "service": document.service,
+        "leads": document.leads,
         "story": story(document, selected),
         "positions": Vec::from_iter(document.data.iter().flat_map(|data| &data.positions).map(DataPosition::brief)),
         "fix": document.fix.as_ref().filter(|_| index == 0),

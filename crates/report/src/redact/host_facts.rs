@@ -132,7 +132,9 @@ fn classify(cells: &[&str], column: usize) -> Cell {
         (RowKind::Path | RowKind::OptionEntry | RowKind::DataEntry, 3 | 4) => Cell::Text(NameKind::User),
         (RowKind::UnitArgument, 1) => Cell::Argument,
         (RowKind::UnitArgument, 2) if matches!(cells[2], "ExecStart" | "MYSQLD_OPTS") => Cell::Fixed,
-        (RowKind::UnitProperty, 2) | (RowKind::UnitArgument, _) | (RowKind::Path | RowKind::OptionEntry, 1) => {
+        (RowKind::UnitProperty, 2)
+        | (RowKind::UnitArgument, _)
+        | (RowKind::Path | RowKind::OptionEntry | RowKind::Mount | RowKind::FstabEntry | RowKind::LogSpace, 1) => {
             Cell::Text(NameKind::Directory)
         }
         (RowKind::DataEntry, 1) if cells.get(2) == Some(&"file") || SYSTEM_DIRECTORIES.contains(&cells[1]) => {

@@ -14,7 +14,7 @@ use galera_rca_document::incident::{EventKind, IncidentKind, KeyEvent};
 use galera_rca_document::node_status::{Answer, Liveness, NodeStatus};
 use galera_rca_document::printable::truncate_chars;
 use galera_rca_document::timestamp::ReportTimestamp;
-use galera_rca_document::{Diagnosis, DiagnosisCheck, Document, Effect, UnexplainedSummary, Verdict};
+use galera_rca_document::{Diagnosis, DiagnosisCheck, Document, Effect, Verdict};
 use galera_rca_log::parse::line_prefix::Level;
 use galera_rca_model::state::OperationalState;
 use galera_rca_plan::{Action, OutlineItem};
@@ -30,7 +30,7 @@ use super::labels::describe_location;
 use super::summary;
 use super::text::{LABEL_WIDTH, TextOptions, risk_suffix, verdict_style, wrap};
 
-/// Maximum number of further diagnoses, possible causes or harmless messages that are listed.
+/// Maximum number of further diagnoses or harmless messages that are listed.
 const MAX_LISTED: usize = 4;
 
 /// Maximum number of numbered faults. A cluster of hundreds of nodes can have one for each.
@@ -242,10 +242,27 @@ impl<'a> FirstScreen<'a> {
         if let Some(count @ 1..) = document.causes.len().checked_sub(MAX_FAULTS) {
             self.layout.add_text("CAUSE", Fact, format!("Add --full for the other faults ({count})."));
         }
+        self.add_leads();
         // FIX does not depend on the other events, unless they have put data at risk.
         let has_fact = document.other_events.iter().any(|event| event.endangers_data || event.count > 1);
         let events = document.other_events.iter().map(|event| self.describe_event(event)).collect();
         self.layout.add("EVENTS", if has_fact { Fact } else { Explanation }, events);
+    }
+
+    fn add_leads(&mut self) {
+        let document = self.document;
+        let mut paragraphs = Vec::from_iter(document.leads.first().map(|_| Paragraph::prose(summary::LEADS_HEADING)));
+        for lead in &document.leads {
+            let place = lead.source.as_ref().map(|line| summary::cite(document, line));
+            paragraphs.push(match (&lead.source, place) {
+                (Some(line), Some(place)) if lead.statement.is_empty() => {
+                    quote("| ", &place, "", &HighlightedMessage::new(&line.text, ""), "")
+                }
+                (_, Some(place)) => Paragraph::new(TextKind::Prose, "- ", format!("{} See {place}.", lead.statement)),
+                (_, None) => Paragraph::new(TextKind::Prose, "- ", &*lead.statement),
+            });
+        }
+        self.layout.add("CAUSE", Fact, paragraphs);
     }
 
     /// Returns the events of a cause with the place of the first.
@@ -325,9 +342,6 @@ impl<'a> FirstScreen<'a> {
         let lists_causes = diagnosis.alternatives.iter().any(|alternative| !alternative.repair.is_empty())
             && !diagnosis.is_resolved()
             && diagnosis.verified.is_none();
-        if diagnosis.is_symptom() && !lists_causes && !diagnosis.is_resolved() {
-            self.add_possible_causes(diagnosis);
-        }
         if let Some(answer) = &diagnosis.verified {
             self.layout.add_text("RESULT", Fact, answer.summary());
         }
@@ -367,16 +381,6 @@ impl<'a> FirstScreen<'a> {
         }
     }
 
-    /// Adds the first sentence of each cause of a symptom that the logs do not rule out.
-    fn add_possible_causes(&mut self, diagnosis: &Diagnosis) {
-        let proven = diagnosis.settled.iter().filter(|settled| settled.holds).map(|settled| &settled.cause);
-        let causes = proven.chain(diagnosis.alternatives.iter().map(|alternative| &alternative.cause));
-        for cause in causes.take(MAX_LISTED) {
-            let sentence = cause.split_inclusive(". ").next().unwrap_or_default().trim_end();
-            self.layout.add("POSSIBLE", Explanation, vec![Paragraph::new(TextKind::Prose, "- ", sentence)]);
-        }
-    }
-
     /// Adds the likely causes in order with their checks, and then their repairs under the same numbers.
     fn add_likely_causes(&mut self, diagnosis: &Diagnosis) {
         let mut repairs = Vec::new();
@@ -392,10 +396,9 @@ impl<'a> FirstScreen<'a> {
         self.layout.add("FIX", Fact, repairs);
     }
 
-    /// Adds what explains a headline that is no diagnosis: the state of one node, or the latest unknown error.
+    /// Adds what explains a headline that is no diagnosis: the meaning of harmless lines, or the state of one node.
     fn add_state_without_fault(&mut self) {
         self.add_data();
-        let latest_error = self.unknown_errors().max_by_key(|error| (error.time, std::cmp::Reverse(error.line)));
         if self.document.is_harmless_excerpt() {
             // What the messages of a short excerpt mean is what its reader asks.
             for message in self.document.benign.iter().take(MAX_LISTED) {
@@ -404,8 +407,6 @@ impl<'a> FirstScreen<'a> {
             }
         } else if let Some(node) = self.document.headline_node() {
             self.add_node_state(node);
-        } else if let Some(error) = latest_error {
-            self.add_unknown_error(error);
         } else if let Some(node) = self.document.node_to_check() {
             self.add_state_evidence(node);
             if let Some(departed) = self.document.departed_members().first() {
@@ -602,17 +603,6 @@ impl<'a> FirstScreen<'a> {
         self.layout.add_text("BOOTSTRAP", Stock, details.trim_start());
     }
 
-    fn unknown_errors(&self) -> impl Iterator<Item = &'a UnexplainedSummary> + use<'a> {
-        self.document.unexplained.iter().filter(|message| message.level == Level::Error)
-    }
-
-    fn add_unknown_error(&mut self, error: &UnexplainedSummary) {
-        let message = HighlightedMessage::new(&error.text, "");
-        let place = format!("{}:{}", summary::short_file_name(self.document, &error.input), error.line);
-        self.layout.add("EVIDENCE", Fact, vec![quote("", &place, "", &message, &describe_repeats(error.count))]);
-        self.layout.add_text("CHECK", Fact, format!("Read the lines before line {} of {}.", error.line, error.input));
-    }
-
     /// Lists the diagnoses that are no causes. During a failure, those are only the obstacles to the next restart.
     fn add_other_diagnoses(&mut self) {
         let document = self.document;
@@ -643,11 +633,12 @@ impl<'a> FirstScreen<'a> {
             let text = format!("{}{total}", truncate_chars(&summary, MAX_SENTENCE_CHARS));
             self.layout.add_text("ALSO", if index == 0 { Fact } else { Stock }, text);
         }
-        if let Some(error) =
-            self.unknown_errors().max_by_key(|error| error.time).filter(|_| document.headline.diagnosis.is_some())
-        {
-            let file = summary::short_file_name(document, &error.input);
-            self.layout.add_text("ALSO", Explanation, format!("Unrecognized error at {file}:{}", error.line));
+        let errors =
+            document.unexplained.iter().filter(|message| message.level == Level::Error && document.leads.is_empty());
+        if let Some(error) = errors.max_by_key(|error| error.time) {
+            let place = format!("{}:{}", summary::short_file_name(document, &error.input), error.line);
+            let message = HighlightedMessage::new(&error.text, "");
+            self.layout.add("ALSO", Explanation, vec![quote("", &place, "Unrecognized error: ", &message, "")]);
         }
     }
 

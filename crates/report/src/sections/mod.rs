@@ -251,6 +251,9 @@ fn summary_section(document: &Document, stands_alone: bool) -> Section<'_> {
     blocks.push(field("", scopes.into_iter().map(|scope| Item::Text(scope.to_owned()))));
     blocks.extend(document.headline_diagnosis().map(diagnosis::facts));
     blocks.push(status_field(document, stands_alone));
+    let heading = document.leads.first().map(|_| Item::Text(summary::LEADS_HEADING.to_owned()));
+    blocks
+        .push(field("LEADS", heading.into_iter().chain(document.leads.iter().map(|lead| Item::Entry(lead.summary())))));
     // This precedes every fix, because a start can destroy data.
     let statements = document.data.iter().flat_map(|data| &data.statements);
     let shown = statements.filter(|statement| statement.is_current || !stands_alone);

@@ -57,7 +57,7 @@ pub(crate) const PROGRAMS: &[AllowedProgram] = &[
     automatic("dpkg", "-l -L -s -S -V", "NAME..."),
     automatic("du", "-a -b -c -h -k -m -s -x -d: --apparent-size --exclude= --max-depth=", "FILE..."),
     automatic("find", "-H -L !-maxdepth: -mindepth: -name: -printf:", "FILE..."),
-    automatic("findmnt", "-D -l -n -o: -O: -t: -T:", "FILE..."),
+    automatic("findmnt", "-D -l -n -o: -O: -s -t: -T:", "FILE..."),
     automatic("firewall-cmd", "--list-all --list-ports --list-services --state --zone=", ""),
     automatic("free", "-b -g -h -k -m -t -w", ""),
     automatic("fuser", "-a -m -u -v", "FILE..."),

@@ -110,6 +110,7 @@ pub(crate) fn build_diagnosis(
         is_corrected: false,
         cause_in_files: None,
         is_independent: false,
+        is_beside_unknown_error: false,
         fails: None,
         undecided: None,
         tags: template.tags.to_vec(),

@@ -7,11 +7,12 @@
 mod files;
 mod firewall;
 mod network;
+mod resources;
 mod unit;
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::thread;
 use std::time::Duration;
 
@@ -60,6 +61,12 @@ pub(crate) enum Question {
     OptionEntries,
     DataEntries,
     LinkedTables,
+    Mounts,
+    Fstab,
+    LogSpace(String),
+    Limits,
+    OpenFiles,
+    Threads,
 }
 
 /// The result of one command.
@@ -82,6 +89,7 @@ pub(crate) struct FactCommands {
     pub(crate) commands: Vec<(Question, Vec<String>)>,
     /// The ports on which the server and its peers listen.
     ports: BTreeSet<u16>,
+    datadir: PathBuf,
 }
 
 impl FactCommands {
@@ -92,7 +100,8 @@ impl FactCommands {
         let peer_ports = node.cluster.members.iter().filter_map(|member| member.port).take(MAX_SUBJECTS);
         let cluster_ports =
             BTreeSet::from_iter(own_ports.iter().skip(1).copied().chain(peer_ports).chain(network::DEFAULT_PORTS));
-        let mut all = Self { commands: Vec::new(), ports: cluster_ports.iter().copied().chain(own_ports).collect() };
+        let ports = cluster_ports.iter().copied().chain(own_ports).collect();
+        let mut all = Self { commands: Vec::new(), ports, datadir: datadir.to_owned() };
         all.add(Question::Addresses, &["ip", "-o", "address"]);
         all.add(Question::Listeners, &["ss", "-ltnp"]);
         let filter = Vec::from_iter(cluster_ports.iter().map(|port| format!("sport = :{port} or dport = :{port}")));
@@ -111,6 +120,10 @@ impl FactCommands {
         let directories = Vec::from_iter(node.configuration.directories.iter().map(String::as_str));
         if !directories.is_empty() && directories.iter().all(|directory| directory.starts_with('/')) {
             all.add(Question::OptionEntries, &files::list_command(&directories));
+        }
+        let log_directory = node.server.value("log_error").and_then(|file| Path::new(file).parent()?.to_str());
+        if let Some(directory) = log_directory.filter(|directory| directory.starts_with('/')) {
+            all.add(Question::LogSpace(directory.to_owned()), &["df", "-P", "-k", directory]);
         }
         let datadir = datadir.to_string_lossy();
         all.add(Question::DataEntries, &files::list_command(&[&datadir]));
@@ -132,6 +145,15 @@ impl FactCommands {
         self.add(Question::Unit, &[&["systemctl", "show", unit::PROPERTIES], &units[..]].concat());
         self.add(Question::UnitFiles, &[&["systemctl", "cat"], &units[..]].concat());
         self.add(Question::ManagerEnvironment, &["systemctl", "show", "--property=Environment"]);
+        self.add(Question::Mounts, &["findmnt", "-l", "-n", "-o", resources::MOUNT_COLUMNS]);
+        self.add(Question::Fstab, &["findmnt", "-s", "-l", "-n", "-o", resources::MOUNT_COLUMNS]);
+    }
+
+    /// Adds the commands for the limits and the threads of the running server, which has this process ID.
+    pub(crate) fn add_process_commands(&mut self, id: u32) {
+        self.add(Question::Limits, &["cat", &format!("/proc/{id}/limits")]);
+        self.add(Question::OpenFiles, &["ls", &format!("/proc/{id}/fd")]);
+        self.add(Question::Threads, &["ps", "-L", "-o", "stat=,wchan:40=", "-p", &id.to_string()]);
     }
 
     fn add_program(&mut self, name: &str) {
@@ -149,6 +171,7 @@ impl FactCommands {
         let output = |question| answer_to(question)?.if_successful();
         let (mut resolutions, mut programs, mut paths) = (Rows::new(), Rows::new(), Rows::new());
         let mut firewalls: Vec<(&str, Option<Rows>)> = Vec::new();
+        let (mut log_space, mut fstab) = (None, None);
         for (question, answer) in answered().filter(|(_, answer)| answer.status.is_some()) {
             match question {
                 Question::Resolution(name) => resolutions.extend(network::resolution(name, answer)),
@@ -157,6 +180,11 @@ impl FactCommands {
                 }
                 Question::Path(path) => paths.extend(files::path(path, answer)),
                 Question::Firewall(tool) => firewalls.push((tool.into(), firewall::rules(*tool, answer, &self.ports))),
+                Question::LogSpace(directory) => log_space = resources::log_space(directory, &answer.output),
+                // `findmnt` exits with 1 if the table is empty.
+                Question::Fstab if answer.status <= Some(1) && answer.error.is_empty() => {
+                    fstab = Some(resources::mounts(&answer.output, &self.datadir))
+                }
                 _ => {}
             }
         }
@@ -180,6 +208,18 @@ impl FactCommands {
                 RowKind::LinkedTable,
                 output(Question::LinkedTables).map(|text| text.lines().map(|path| row([path])).collect()),
             ),
+            (
+                RowKind::Mount,
+                output(Question::Mounts).map(|text| resources::mounts(text, &self.datadir)).and_then(unless_empty),
+            ),
+            (RowKind::FstabEntry, fstab),
+            (RowKind::LogSpace, log_space),
+            (RowKind::Limit, output(Question::Limits).map(resources::limits)),
+            (
+                RowKind::OpenFiles,
+                output(Question::OpenFiles).map(|text| vec![row([&text.lines().count().to_string()])]),
+            ),
+            (RowKind::WaitChannel, output(Question::Threads).map(resources::blocked_threads)),
         ];
         let mut text = HEADER.to_owned();
         for (kind, rows) in facts.into_iter().map(|(kind, rows)| (kind.into(), rows)).chain(firewalls) {

@@ -11,7 +11,8 @@ pub(super) const NAMES: [&str; 3] = ["mariadb.service", "mysql.service", "mysqld
 /// The option that selects the arguments and the sandbox of a unit.
 pub(super) const PROPERTIES: &str = "--property=Id,LoadState,NeedDaemonReload,User,Group,DropInPaths,Environment,\
     EnvironmentFiles,ExecStart,ProtectHome,ProtectSystem,PrivateNetwork,PrivateTmp,ReadWritePaths,ReadOnlyPaths,\
-    InaccessiblePaths,BindPaths";
+    InaccessiblePaths,BindPaths,LimitNOFILE,LimitFSIZE,LimitAS,MemoryMax,MemoryHigh,CPUQuotaPerSecUSec,TimeoutStartUSec,\
+    IPAddressDeny,NoNewPrivileges,UMask";
 
 /// The unit sets this variable itself before each start.
 const START_POSITION_VARIABLE: &str = "_WSREP_START_POSITION";

@@ -1,0 +1,140 @@
+//! Finds the lines that healthy servers do not log, for a failure that no rule explains.
+//!
+//! A line is unusual if it is an error or a warning, or has a word of failure. It is not if a rule calls it harmless, or if a
+//! server among the inputs has logged the same message during a start that succeeded.
+
+use std::collections::BTreeSet;
+
+use chrono::NaiveDateTime;
+use galera_rca_log::parse::line_prefix::{Level, parse_line_prefix};
+use galera_rca_log::parse::stack::Frame;
+use galera_rca_rules::schema::{Role, Rule, Severity};
+
+use crate::log::Log;
+use crate::process::{EvidenceLine, LinePosition};
+use crate::template::template;
+
+/// The parts of words with which programs report a failure, in lower case.
+const FAILURE_WORDS: [&str; 24] = [
+    "abort",
+    "assert",
+    "can't",
+    "cannot",
+    "corrupt",
+    "could not",
+    "couldn't",
+    "denied",
+    "error:",
+    "exception",
+    "failed",
+    "failure",
+    "fatal",
+    "impossible",
+    "invalid",
+    "killed",
+    "mismatch",
+    "no such",
+    "not found",
+    "not permitted",
+    "refused",
+    "terminate",
+    "timed out",
+    "unable",
+];
+
+/// The tags of the rules for the messages with which every failed start, transfer or connection ends.
+const FINAL_MESSAGE_TAGS: [&str; 5] = ["non-primary", "peer-lost", "process-died", "start-failed", "transfer-failed"];
+
+/// How much a line can tell about a cause, from the most to the least.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum LineClass {
+    /// No rule says what the line means for a failure.
+    Unknown,
+    /// A rule knows the line as a cause, or as a symptom of several.
+    Known,
+    /// The line reports only that an earlier step has failed, as `Aborting` does.
+    FollowsError,
+    Harmless,
+}
+
+impl LineClass {
+    /// Returns the class of a line that `rules` match. `has_error` is whether it is an error, or has the error of a
+    /// system call or of TLS.
+    pub(crate) fn of<'a>(rules: impl Iterator<Item = &'a Rule>, has_error: bool) -> Self {
+        let class_of = |rule: &Rule| match rule.role {
+            Role::Context if has_error => Self::Unknown,
+            Role::Benign | Role::Context => Self::Harmless,
+            _ if rule.severity == Severity::Info => Self::Harmless,
+            Role::Symptom if rule.tags.iter().any(|tag| FINAL_MESSAGE_TAGS.contains(&tag.as_str())) => {
+                Self::FollowsError
+            }
+            _ if rule.follows_error => Self::FollowsError,
+            _ => Self::Known,
+        };
+        rules.map(class_of).max().unwrap_or(Self::Unknown)
+    }
+}
+
+/// The first occurrence of an unusual message.
+#[derive(Clone, Debug)]
+pub struct UnusualLine {
+    pub line: EvidenceLine,
+    pub class: LineClass,
+    pub level: Option<Level>,
+    /// The message with its variable parts masked.
+    pub template: String,
+}
+
+/// Returns the templates of the alarming messages that servers have logged during starts that succeeded.
+pub fn usual_templates(logs: &[Log]) -> BTreeSet<String> {
+    let mut usual = BTreeSet::new();
+    for log in logs {
+        let order = |position: LinePosition| (position.file, position.line);
+        let starts = log.processes.iter().filter(|process| process.provider_loaded.is_some());
+        let starts =
+            Vec::from_iter(starts.filter_map(|process| Some(order(process.started?)..order(process.synced_at?))));
+        let is_in_start = |found: &UnusualLine| starts.iter().any(|start| start.contains(&order(found.line.position)));
+        usual.extend(alarming_lines(log, None).filter(is_in_start).map(|found| found.template));
+    }
+    usual
+}
+
+/// Returns the unusual lines that `log` has from the cluster time `since` on, oldest first, and each message only once.
+pub fn unusual_lines(log: &Log, since: Option<NaiveDateTime>, usual: &BTreeSet<String>) -> Vec<UnusualLine> {
+    let mut seen = BTreeSet::new();
+    let lines = alarming_lines(log, since);
+    lines.filter(|found| !usual.contains(&found.template) && seen.insert(found.template.clone())).collect()
+}
+
+/// Iterates over the alarming lines among those that are kept verbatim, or else over the latest errors.
+fn alarming_lines(log: &Log, since: Option<NaiveDateTime>) -> impl Iterator<Item = UnusualLine> {
+    let errors = log.errors.iter().filter(|_| !log.recent.is_enabled);
+    let errors = errors.map(|error| (error.position, &error.text[..], Some(LineClass::Known)));
+    log.recent.classified_lines().chain(errors).filter_map(move |(position, text, class)| {
+        let is_in_period = log.cluster_time(position.time).is_none_or(|at| Some(at) >= since);
+        if class == Some(LineClass::Harmless) || !is_in_period || !log.window.admits(position.time) {
+            return None;
+        }
+        let prefix = parse_line_prefix(text);
+        let (level, message) = prefix.as_ref().map_or((None, text), |prefix| (prefix.level, prefix.message));
+        let is_of_server = prefix.as_ref().is_some_and(|prefix| prefix.thread.is_some());
+        let is_alarming = match level {
+            // The scanner reports every error and warning of the server, except those that it only counts as harmless.
+            Some(Level::Error | Level::Warning) if is_of_server => class.is_some(),
+            Some(Level::Error) => true,
+            _ => has_failure_word(message),
+        };
+        let has_words = message.iter().filter(|byte| byte.is_ascii_lowercase()).count() > 3;
+        (is_alarming && has_words && Frame::parse(text.trim_ascii()).is_none()).then(|| UnusualLine {
+            line: EvidenceLine::new(position, text.trim_ascii_end()),
+            class: class.unwrap_or(LineClass::Unknown),
+            level,
+            template: template(message.trim_ascii()),
+        })
+    })
+}
+
+fn has_failure_word(message: &[u8]) -> bool {
+    let message = String::from_utf8_lossy(message).to_ascii_lowercase();
+    FAILURE_WORDS.iter().any(|word| message.contains(word))
+}
