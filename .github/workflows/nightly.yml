@@ -24,6 +24,7 @@ jobs:
           - { name: random incidents, steps: incidents }
           - { name: incomplete logs, steps: excerpts }
           - { name: simulated plans, steps: simulator }
+          - { name: faults without their rules, steps: leads }
           - { name: ticket bundles, steps: bundles }
           - { name: instruction counts, steps: instructions }
           - { name: packages, steps: packages reproducible smoke }

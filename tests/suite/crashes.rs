@@ -160,3 +160,21 @@ fn no_example_of_a_rule_has_the_statement_of_a_crash() {
         assert!(queries.all(|line| line.ends_with("(null)") || line.ends_with("invalid pointer")), "{}", example.log);
     }
 }
+
+#[test]
+fn an_uncaught_exception_shows_its_message_its_release_and_its_frames() {
+    let log = "\
+2026-05-06  6:00:00 0 [Note] Starting MariaDB 10.11.19-MariaDB source revision 0 as process 100
+2026-05-06  6:00:02 2 [Note] WSREP: Synchronized with group, ready for connections
+terminate called after throwing an instance of 'std::out_of_range'
+  what():  example message
+260506  7:00:00 [ERROR] mysqld got signal 6 ;
+Server version: 10.11.19-MariaDB source revision: 0
+/usr/lib/galera/libgalera_smm.so(example_function+0x10)[0x7fc3e2577ebc]
+";
+    let screen = crate::support::Sandbox::new().run_with_input(&["--brief", "--width=120", "-"], log.as_bytes()).text();
+    for part in ["std::out_of_range", "example message", "example_function"] {
+        assert!(screen.contains(part), "{part} is missing from\n{screen}");
+    }
+    assert!(!screen.contains("what() line") && !screen.contains("If the log shows"), "{screen}");
+}

@@ -43,6 +43,7 @@ mod incident_list;
 mod incident_table;
 mod injection;
 mod invisible_characters;
+mod leads;
 mod log_excerpts;
 mod long_incidents;
 mod membership_and_names;

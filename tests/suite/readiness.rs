@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use galera_rca_document::Document;
+use galera_rca_node::host_facts::format_fact;
 use galera_rca_plan::{Action, Plan, Step};
 use galera_rca_readiness::repair::{Change, OptionEdit};
 use serde_json::Value;
@@ -387,4 +388,54 @@ fn guard_of_a_forced_primary_accepts_only_a_known_position_that_is_not_ahead() {
         let output = Command::new("sh").args(["-c", &script]).timed_output().expect("a shell");
         assert_eq!(String::from_utf8_lossy(&output.stdout).contains("included"), is_included, "{script}");
     }
+}
+
+/// Appends the lines of facts that the archive lacks, and returns the rules of the causes.
+fn causes_with_facts(collection: &Collection, node: &str, facts: &[(&str, &[&str])]) -> Vec<String> {
+    for (kind, cells) in facts {
+        let row = Vec::from_iter(cells.iter().map(|cell| (*cell).to_owned()));
+        collection.edit(node, "/host-facts.tsv", |text| text + &format_fact(kind, &[row]));
+    }
+    let document = collection.analyze();
+    let diagnoses = document.causes.iter().filter_map(|cause| document.diagnosis_with_rank(cause.diagnosis?));
+    diagnoses.map(|diagnosis| diagnosis.rule.clone()).collect()
+}
+
+#[test]
+fn an_unmounted_volume_is_a_proven_cause_and_its_mount_point_keeps_its_owner() {
+    let collection = Collection::of("empty-mount-point");
+    let changes_owner = || collection.steps().iter().any(|step| matches!(step.change(), Some(Change::SetOwner { .. })));
+    assert!(!changes_owner());
+    let facts = [("mount", &["/", "ext4", "rw"][..]), ("fstab-entry", &["/var/lib/mysql", "xfs", "rw"])];
+    assert_eq!(causes_with_facts(&collection, "db3", &facts), ["data-volume-not-mounted"]);
+    assert!(!changes_owner());
+}
+
+#[test]
+fn a_frozen_file_system_is_a_proven_cause() {
+    let facts = [("wait-channel", &["percpu_rwsem_wait", "3"][..])];
+    assert_eq!(causes_with_facts(&Collection::of("frozen-data-volume"), "db3", &facts), ["file-system-frozen"]);
+}
+
+#[test]
+fn a_full_log_volume_of_the_donors_explains_the_failed_transfers() {
+    let (collection, facts) =
+        (Collection::of("log-volume-of-the-donors-is-full"), [("log-space", &["/var/log/mysql", "900", "0"][..])]);
+    causes_with_facts(&collection, "db1", &facts);
+    assert_eq!(causes_with_facts(&collection, "db2", &facts), ["log-volume-full"]);
+    assert!(collection.analyze().leads.is_empty());
+}
+
+#[test]
+fn a_client_port_that_all_nodes_close_is_no_fault() {
+    let collection = Collection::of("firewalld-closes-the-client-port");
+    let facts = fs::read_to_string(collection.path("db3", "/host-facts.tsv")).expect("a file");
+    let is_of_firewall = |line: &&str| line.starts_with("nft\t") || line.starts_with("firewall-cmd\t");
+    let rules = Vec::from_iter(facts.lines().filter(is_of_firewall)).join("\n");
+    for node in ["db1", "db2"] {
+        collection.edit(node, "/host-facts.tsv", |text| {
+            format!("{}\n{rules}\n", Vec::from_iter(text.lines().filter(|line| !is_of_firewall(line))).join("\n"))
+        });
+    }
+    assert!(collection.analyze().diagnoses.iter().all(|diagnosis| diagnosis.rule != "firewall-blocks-clients"));
 }

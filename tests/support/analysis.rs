@@ -44,6 +44,11 @@ pub(crate) struct Request<'a> {
 impl Request<'_> {
     /// Returns the result. Panics if an argument is invalid, an input cannot be read, or an input has several clusters.
     pub(crate) fn document(&self) -> Document {
+        self.document_with(scanner())
+    }
+
+    /// Works like [`Self::document`], with the rules of another scanner.
+    pub(crate) fn document_with(&self, scanner: &Scanner) -> Document {
         // The year of a syslog line would otherwise depend on the date of the test run.
         let arguments = self.arguments.iter().map(String::as_str).chain(["--year=2026"]);
         let mut options = CommandLine::try_parse_from(arguments).expect("valid arguments").analysis;
@@ -57,14 +62,14 @@ impl Request<'_> {
             return comparison.document_with(&AnalysisOptions::default(), &containers);
         }
         let started = SystemTime::now();
-        let scan = options.scan(scanner(), DIAGNOSIS_LIMITS, |logs, session| {
+        let scan = options.scan(scanner, DIAGNOSIS_LIMITS, |logs, session| {
             session.node_files.options.needs_snapshots = self.command == DiagnosingCommand::Stall;
             Ok(logs)
         });
         let mut scanned = scan.expect("readable inputs");
         assert!(scanned.split_off_other_clusters().is_empty(), "an input was taken for several clusters");
         scanned.choices.keep = keep;
-        options.evaluate_quietly(scanned, &scanner().table, started).document
+        options.evaluate_quietly(scanned, &scanner.table, started).document
     }
 }
 

@@ -108,7 +108,8 @@ fn faults_in_force(document: &Document) -> Vec<&Diagnosis> {
 fn is_outcome(fault: &Diagnosis) -> bool {
     let is_state = fault.source == Source::Model && fault.role != Some(Role::Cause);
     is_state
-        || fault.tags.iter().any(|tag| matches!(tag, Tag::MembersAbsent | Tag::ServerDeath)) && !fault.is_obstacle()
+        || fault.tags.iter().any(|tag| matches!(tag, Tag::MembersAbsent | Tag::RestartLoop | Tag::ServerDeath))
+            && !fault.is_obstacle()
 }
 
 /// Returns whether two diagnoses describe one fault: one prerequisite that several checks or nodes fail, one firewall, one

@@ -201,7 +201,7 @@ impl NodeStatus {
         }
         match self.because {
             Sign::NotResponding => return "not responding, although it is still a member".to_owned(),
-            Sign::ClosedClientPort => return "a member, but its firewall blocks clients".to_owned(),
+            Sign::ClosedClientPort => return "a member, but its client port is closed".to_owned(),
             _ => {}
         }
         if let Some(last) = self.available_state_at_log_end() {

@@ -14,7 +14,7 @@ mod vote_outcome;
 
 use auxiliary::ScriptServer;
 use blocked_host::BlockedHostDetector;
-use capture::matches_text;
+pub(crate) use capture::matches_text;
 pub use capture::{event_captures, line_captures};
 use chrono::NaiveDateTime;
 use galera_rca_log::format::LineOrigin;

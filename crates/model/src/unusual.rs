@@ -9,7 +9,9 @@ use chrono::NaiveDateTime;
 use galera_rca_log::parse::line_prefix::{Level, parse_line_prefix};
 use galera_rca_log::parse::stack::Frame;
 use galera_rca_rules::schema::{Role, Rule, Severity};
+use galera_rca_rules::table::RuleTable;
 
+use crate::collect::matches_text;
 use crate::log::Log;
 use crate::process::{EvidenceLine, LinePosition};
 use crate::template::template;
@@ -85,29 +87,41 @@ pub struct UnusualLine {
     pub template: String,
 }
 
-/// Returns the templates of the alarming messages that servers have logged during starts that succeeded.
-pub fn usual_templates(logs: &[Log]) -> BTreeSet<String> {
-    let mut usual = BTreeSet::new();
-    for log in logs {
-        let order = |position: LinePosition| (position.file, position.line);
-        let starts = log.processes.iter().filter(|process| process.provider_loaded.is_some());
-        let starts =
-            Vec::from_iter(starts.filter_map(|process| Some(order(process.started?)..order(process.synced_at?))));
-        let is_in_start = |found: &UnusualLine| starts.iter().any(|start| start.contains(&order(found.line.position)));
-        usual.extend(alarming_lines(log, None).filter(is_in_start).map(|found| found.template));
-    }
-    usual
+/// Tells the unusual lines of the inputs from those that healthy servers log.
+pub struct UnusualLines<'a> {
+    table: &'a RuleTable,
+    /// The templates of the alarming messages that servers have logged during starts that succeeded.
+    usual: BTreeSet<String>,
 }
 
-/// Returns the unusual lines that `log` has from the cluster time `since` on, oldest first, and each message only once.
-pub fn unusual_lines(log: &Log, since: Option<NaiveDateTime>, usual: &BTreeSet<String>) -> Vec<UnusualLine> {
-    let mut seen = BTreeSet::new();
-    let lines = alarming_lines(log, since);
-    lines.filter(|found| !usual.contains(&found.template) && seen.insert(found.template.clone())).collect()
+impl<'a> UnusualLines<'a> {
+    /// Learns the usual messages from the successful starts in `logs`.
+    pub fn new(table: &'a RuleTable, logs: &[Log]) -> Self {
+        let order = |position: LinePosition| (position.file, position.line);
+        let mut usual = BTreeSet::new();
+        for log in logs {
+            let starts = log.processes.iter().filter(|process| process.provider_loaded.is_some());
+            let starts =
+                Vec::from_iter(starts.filter_map(|process| Some(order(process.started?)..order(process.synced_at?))));
+            let is_in_start =
+                |found: &UnusualLine| starts.iter().any(|start| start.contains(&order(found.line.position)));
+            usual.extend(alarming_lines(table, log, None).filter(is_in_start).map(|found| found.template));
+        }
+        Self { table, usual }
+    }
+
+    /// Returns the unusual lines that `log` has from the cluster time `since` on, oldest first, and each message only once.
+    pub fn of(&self, log: &Log, since: Option<NaiveDateTime>) -> Vec<UnusualLine> {
+        let mut seen = BTreeSet::new();
+        let lines = alarming_lines(self.table, log, since);
+        lines.filter(|found| !self.usual.contains(&found.template) && seen.insert(found.template.clone())).collect()
+    }
 }
 
 /// Iterates over the alarming lines among those that are kept verbatim, or else over the latest errors.
-fn alarming_lines(log: &Log, since: Option<NaiveDateTime>) -> impl Iterator<Item = UnusualLine> {
+fn alarming_lines(table: &RuleTable, log: &Log, since: Option<NaiveDateTime>) -> impl Iterator<Item = UnusualLine> {
+    let harmless = table.signatures.iter().filter(|signature| log.count_only_hits.contains_key(&signature.match_id));
+    let harmless = Vec::from_iter(harmless);
     let errors = log.errors.iter().filter(|_| !log.recent.is_enabled);
     let errors = errors.map(|error| (error.position, &error.text[..], Some(LineClass::Known)));
     log.recent.classified_lines().chain(errors).filter_map(move |(position, text, class)| {
@@ -117,15 +131,14 @@ fn alarming_lines(log: &Log, since: Option<NaiveDateTime>) -> impl Iterator<Item
         }
         let prefix = parse_line_prefix(text);
         let (level, message) = prefix.as_ref().map_or((None, text), |prefix| (prefix.level, prefix.message));
-        let is_of_server = prefix.as_ref().is_some_and(|prefix| prefix.thread.is_some());
         let is_alarming = match level {
-            // The scanner reports every error and warning of the server, except those that it only counts as harmless.
-            Some(Level::Error | Level::Warning) if is_of_server => class.is_some(),
-            Some(Level::Error) => true,
+            Some(Level::Error | Level::Warning) => true,
             _ => has_failure_word(message),
         };
         let has_words = message.iter().filter(|byte| byte.is_ascii_lowercase()).count() > 3;
-        (is_alarming && has_words && Frame::parse(text.trim_ascii()).is_none()).then(|| UnusualLine {
+        // The scanner only counts the lines of harmless rules.
+        let is_harmless = || class.is_none() && harmless.iter().any(|signature| matches_text(signature, text));
+        (is_alarming && has_words && !is_harmless() && Frame::parse(text.trim_ascii()).is_none()).then(|| UnusualLine {
             line: EvidenceLine::new(position, text.trim_ascii_end()),
             class: class.unwrap_or(LineClass::Unknown),
             level,

@@ -220,7 +220,7 @@ pub struct Readiness {
 struct NodeFacts {
     /// All option files were provided.
     has_options: bool,
-    /// The files were fetched together with the log, and no container adds options to them.
+    /// The files were fetched together with the log, the server can read them, and no container adds options to them.
     is_current: bool,
     is_stopped: bool,
     /// Its server is still joining, so no statement can have set an option.
@@ -256,7 +256,9 @@ impl Readiness {
                 file_paths: paths.map(|path| normalize_option_name(path).into_owned()).collect(),
                 changed_options: model.log_of(node).map(|log| changed_options(own, log)).unwrap_or_default(),
                 has_options: own.configuration.not_provided.is_empty() && own.is_galera_enabled(),
-                is_current: (own.is_collected() || own.is_local) && node.live.container.is_none(),
+                is_current: (own.is_collected() || own.is_local)
+                    && node.live.container.is_none()
+                    && !own.has_unreadable_file(),
                 is_stopped: node.live.is_not_running(),
                 is_joining: node.current().is_some_and(|current| current.state == OperationalState::Joining),
                 option_names: names.map(|name| normalize_option_name(name).into_owned()).collect(),

@@ -12,6 +12,8 @@ use galera_rca_node::layout::NODE_DIR_SUFFIX;
 
 use crate::tls::settings::Encryption;
 
+const READABLE_BY_OTHERS: u32 = 0o004;
+
 /// The data directory of all packages.
 pub(crate) const DEFAULT_DATADIR: &str = "/var/lib/mysql";
 
@@ -116,6 +118,15 @@ impl NodeConfig {
     pub(crate) fn has_all_options(&self) -> bool {
         let mut arguments = self.host.unit_arguments.iter().flat_map(|list| &list.items);
         self.configuration.not_provided.is_empty() && !arguments.any(|item| item.value.argument.contains('='))
+    }
+
+    /// Returns whether only root can read an included file. `collect` reads it, whereas the server skips it.
+    pub(crate) fn has_unreadable_file(&self) -> bool {
+        self.host.option_entries.iter().flat_map(|list| &list.items).any(|entry| {
+            let metadata = entry.value.metadata.as_ref().filter(|_| entry.value.path.ends_with(".cnf"));
+            metadata
+                .is_some_and(|file| file.owner == "root" && file.group == "root" && file.mode & READABLE_BY_OTHERS == 0)
+        })
     }
 
     /// Returns whether `wsrep_on` is enabled. An unset or invalid value counts as off.

@@ -41,6 +41,8 @@ pub(super) fn fold_consequences(faults: &mut Vec<Fault<'_>>) {
         } else {
             let effect = faults.remove(index);
             let cause = &mut faults[cause - usize::from(cause > index)];
+            // A check of the host reports only a risk, until it has explained a failure.
+            cause.root.role.get_or_insert(Role::Cause);
             cause.root.scope.prevents_bootstrap |= effect.root.scope.prevents_bootstrap;
             cause.add_symptom(effect);
         }
@@ -52,6 +54,7 @@ fn explains(cause: &Fault<'_>, effect: &Fault<'_>) -> bool {
         return false;
     }
     is_other_end(cause, effect)
+        || reads_same_line_better(&cause.root, effect)
         || (cause.root.is_open_error() && (lacks_resource_for(cause, effect) || fails_operation_of(cause, effect)))
 }
 
@@ -149,6 +152,25 @@ fn is_other_end(decided: &Fault<'_>, complaint: &Fault<'_>) -> bool {
         decided.is_corrected || !decided.confirmations.is_empty() || is_blamed_by_several || is_about_itself;
     let is_same = failed.prerequisite().is_mutual && failed.overlaps(known) && complaint.confirmations.is_empty();
     is_decided && is_same && complaint.root.nodes().all(|node| at_fault.contains(node))
+}
+
+/// Returns whether two rules report the same line as a failure, and the rule of `first` fits it better.
+fn reads_same_line_better(first: &Finding<'_>, other: &Fault<'_>) -> bool {
+    let (own, its) = (first.observed.evidence.first(), other.root.observed.evidence.first());
+    let is_same_line = own.zip(its).is_some_and(|(own, its)| (&own.input, own.line) == (&its.input, its.line));
+    // The end of a log, and a view, are evidence for several faults.
+    let is_message = |finding: &Finding<'_>| {
+        finding.is_open_error()
+            && finding.role == Some(Role::Cause)
+            && !finding.has_tag(Tag::Membership)
+            && !finding.has_tag(Tag::Bootstrap)
+    };
+    is_same_line
+        && is_message(first)
+        && is_message(&other.root)
+        && other.confirmations.is_empty()
+        && first.precedence > other.root.precedence
+        && first.nodes().eq(other.root.nodes())
 }
 
 /// Returns whether the last lines of `first` are about as recent as those of `later`.

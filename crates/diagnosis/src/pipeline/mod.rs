@@ -174,7 +174,7 @@ pub fn analyze<'a>(
     since::hide_history(&mut document, read);
     let mut document = with_headline(document, model);
     if inputs.detail != Detail::Brief {
-        leads::add_leads(&mut document, &mut open, model, inputs.nodes);
+        leads::add_leads(&mut document, &mut open, table, model, inputs.nodes);
     }
     (document, open)
 }

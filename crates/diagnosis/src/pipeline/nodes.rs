@@ -47,7 +47,13 @@ impl<'a> NodeEvidence<'a> {
             }
             observations.push(observation);
         }
-        for node in configurations.iter().filter(|node| joining::is_client_port_closed(node, &configurations)) {
+        let refuses_clients = |node: &&NodeConfig| {
+            // A server that is still starting when its ports are listed has not answered the status query before that.
+            let has_answered = samples.iter().any(|sample| sample.name == node.name && sample.has_counters());
+            joining::is_client_port_closed(node, &configurations)
+                || (has_answered && joining::lacks_client_listener(node, &configurations))
+        };
+        for node in configurations.iter().filter(refuses_clients) {
             observations.push(LiveObservation {
                 node: node.name.clone(),
                 fact: LiveFact::ClientPortClosed,

@@ -295,7 +295,9 @@ fn describe_state(group: &[FailingMember<'_>], logs_end: Option<ReportTimestamp>
         Some(OperationalState::Unreachable) => format!("{verb} still unreachable"),
         Some(OperationalState::Joining) => format!("{verb} stuck joining the cluster"),
         Some(OperationalState::Stopped) => format!("{verb} down after a clean shutdown"),
-        _ if group.len() == 1 && status.since.is_some() => format!("has been {}", status.describe(logs_end)),
+        Some(state) if !state.is_available() && group.len() == 1 && status.since.is_some() => {
+            format!("has been {}", status.describe(logs_end))
+        }
         _ => format!("{verb} {}", status.describe_briefly()),
     }
 }

@@ -52,7 +52,7 @@ pub enum LiveFact {
     NotAnswering,
     /// The client has sent a status query to a running server, and got no reply in time.
     NoReply,
-    /// The firewall of the host blocks the client port for all sources that the other nodes admit.
+    /// The client port has no listener, or the firewall blocks it for all sources that the other nodes admit.
     ClientPortClosed,
     /// The description of the server's container or pod, taken just before its log was read.
     Container(Box<Container>),

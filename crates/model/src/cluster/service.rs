@@ -50,7 +50,7 @@ keyword_enum! {
         Donor,
         /// The server is a member, but has not answered a query in time.
         NotResponding,
-        /// The firewall of the host blocks the clients that the other nodes admit.
+        /// The server does not listen for the clients that the other nodes admit, or its firewall blocks them.
         ClosedClientPort,
         /// An open fault blocks the commits of a member, or makes them fail.
         OpenFault,

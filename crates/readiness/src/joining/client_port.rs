@@ -41,6 +41,15 @@ pub fn is_server_listening(node: &NodeConfig) -> bool {
     })
 }
 
+/// Returns whether the server of `node` listens for its peers but not for clients, although all other `nodes` do that.
+pub fn lacks_client_listener(node: &NodeConfig, nodes: &[NodeConfig]) -> bool {
+    let has_no_client_port = node.host.listeners.as_ref().is_some_and(|list| {
+        !list.items.is_empty() && list.items.iter().all(|listener| listener.value.local.port != client_port(node))
+    });
+    let mut peers = nodes.iter().filter(|peer| peer.name != node.name && peer.host.listeners.is_some()).peekable();
+    has_no_client_port && peers.peek().is_some() && peers.all(is_server_listening)
+}
+
 pub(super) fn finding(node: &NodeConfig, nodes: &[NodeConfig]) -> Option<CheckFinding> {
     let ClosedPort { filter, line, sources } = find_closed_port(node, nodes)?;
     let (port, sources) = (client_port(node), Vec::from_iter(sources.iter().map(IpNet::to_string)));

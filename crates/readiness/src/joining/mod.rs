@@ -15,7 +15,7 @@ mod plain_rules;
 mod storage;
 mod transfer;
 
-pub use client_port::{is_client_port_closed, is_server_listening};
+pub use client_port::{is_client_port_closed, is_server_listening, lacks_client_listener};
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_node::catalog::Catalog;
 pub use host::ignored_option_file;

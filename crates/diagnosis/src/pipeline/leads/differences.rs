@@ -6,7 +6,8 @@ use galera_rca_document::lead::{Lead, LeadKind};
 use galera_rca_model::cluster::NodeHistory;
 use galera_rca_model::facts::{LogFact, LogFacts};
 use galera_rca_node::configuration::provider::ProviderOptionSet;
-use galera_rca_node::host_facts::HostFacts;
+use galera_rca_node::host_facts::{FileMetadata, HostFacts};
+use galera_rca_readiness::NodeConfig;
 use galera_rca_readiness::cluster::normalize;
 use galera_rca_rules::tables::provider_option_specs;
 use galera_rca_text::prose::format_name_list;
@@ -25,6 +26,12 @@ const SPECIFIC_OPTIONS: [&str; 9] =
 const TRANSFER_OPTIONS: [&str; 3] = ["gcs.", "ist.", "socket."];
 const CONNECTION_OPTIONS: [&str; 4] = ["evs.", "gmcast.", "pc.", "socket."];
 
+/// The groups of an option file that only the SST scripts and the backup program read.
+const SST_GROUPS: [&str; 4] = ["sst", "mariabackup", "mariadb-backup", "xtrabackup"];
+
+/// The parts of the names of their options that can have a secret.
+const SECRET_WORDS: [&str; 6] = ["auth", "key", "pass", "secret", "token", "user"];
+
 /// The status counters that do not rise on a healthy node.
 const COUNTERS: [&str; 8] = [
     "wsrep_flow_control_sent",
@@ -38,7 +45,7 @@ const COUNTERS: [&str; 8] = [
 ];
 
 /// The value of a fact that a node lacks.
-const ABSENT: &str = "not set";
+const ABSENT: &str = "absent";
 
 /// The facts of one node by their names. `None` if the source of these facts is missing.
 type Facts = Option<BTreeMap<String, String>>;
@@ -57,18 +64,21 @@ pub(super) fn find(failure: &Failure<'_>) -> Vec<Lead> {
         [
             compare("provider options", &|node| provider_options(failure, node)),
             to_lead(failure, "server settings", &server_settings(failure)),
+            compare("options of the SST", &|node| Some(sst_options(failure.configuration(node)?))),
+            compare("file permissions", &of_host(permissions)),
             compare("status counters", &|node| rising_counters(failure, node)),
             compare("logged versions", &|node| versions(&failure.model.log_of(node)?.facts)),
             compare("systemd units", &of_host(unit)),
             compare("process limits", &of_host(limits)),
             compare("data volumes", &of_host(data_volume)),
+            compare("network interfaces", &of_host(interfaces)),
             compare("firewalls", &of_host(firewall)),
             compare("installed programs", &of_host(programs)),
         ]
         .into_iter()
         .flatten(),
     );
-    if leads.is_empty() {
+    if leads.is_empty() && !failure.has_likely_cause {
         leads.extend(changed_defaults(failure));
     }
     leads
@@ -154,6 +164,34 @@ fn server_settings(failure: &Failure<'_>) -> Vec<String> {
     differences.sort_by_key(|difference| !difference.is_in_option_file());
     let describe = |difference: &settings::Difference| difference.describe_values().replace("; ", ", but ");
     differences.iter().map(|difference| format!("{} is {}", difference.name, describe(difference))).collect()
+}
+
+/// Returns the options that the SST scripts and the backup program read. A value that may be a secret is only called set.
+fn sst_options(files: &NodeConfig) -> BTreeMap<String, String> {
+    let mut options = BTreeMap::new();
+    for option in files.configuration.options.iter().filter(|option| SST_GROUPS.contains(&option.group.as_str())) {
+        let is_secret = SECRET_WORDS.iter().any(|word| option.name.contains(word));
+        let is_word =
+            |value: &&str| value.chars().all(|letter| letter.is_ascii_alphanumeric() || "-_ ".contains(letter));
+        let value = option.value.as_deref().filter(|value| !is_secret && is_word(value)).unwrap_or("set");
+        options.insert(format!("{} in [{}]", option.name, option.group), value.to_owned());
+    }
+    options
+}
+
+/// Returns the owner and the mode of the option files, and of the directories that the server needs.
+fn permissions(host: &HostFacts) -> Facts {
+    let mut facts = BTreeMap::new();
+    for entry in host.option_entries.as_ref()?.items.iter().chain(&host.paths.as_ref()?.items) {
+        let Some(FileMetadata { owner, group, mode, .. }) = &entry.value.metadata else { continue };
+        facts.insert(entry.value.path.clone(), format!("{owner}:{group} with the mode {mode:o}"));
+    }
+    Some(facts)
+}
+
+fn interfaces(host: &HostFacts) -> Facts {
+    let addresses = host.addresses.as_ref()?.items.iter().filter(|address| address.value.is_global);
+    Some(addresses.map(|address| (address.value.interface.clone(), "configured".to_owned())).collect())
 }
 
 fn rising_counters(failure: &Failure<'_>, node: &NodeHistory<'_>) -> Facts {

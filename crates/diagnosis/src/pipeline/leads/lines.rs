@@ -2,7 +2,7 @@
 
 use chrono::NaiveDateTime;
 use galera_rca_document::lead::{Lead, LeadKind};
-use galera_rca_document::{ConfidenceLevel, Document, Source, UnexplainedSummary};
+use galera_rca_document::{ConfidenceLevel, Diagnosis, Document, Effect, Source, UnexplainedSummary};
 use galera_rca_log::parse::line_prefix::Level;
 use galera_rca_log::parse::sensitive::first_password;
 use galera_rca_log::parse::vocabulary::ProcessEnding;
@@ -10,7 +10,7 @@ use galera_rca_model::cluster::{ClusterModel, NodeHistory};
 use galera_rca_model::log::Log;
 use galera_rca_model::process::ServerProcess;
 use galera_rca_model::thresholds::SAME_EVENT_WINDOW;
-use galera_rca_model::unusual::{LineClass, UnusualLine, unusual_lines, usual_templates};
+use galera_rca_model::unusual::{LineClass, UnusualLine, UnusualLines};
 use galera_rca_rules::tag::Tag;
 use galera_rca_text::printable::sanitize;
 
@@ -28,9 +28,8 @@ const DOUBTED_CONFIDENCE: f64 = 0.6;
 
 /// Returns the unusual lines of all logs during the failure. Those that only follow an error come last.
 /// The nodes take turns, so that the first line of each side is among the first.
-pub(super) fn find(failure: &Failure<'_>, document: &Document) -> Vec<Lead> {
+pub(super) fn find(failure: &Failure<'_>, document: &Document, unusual: &UnusualLines<'_>) -> Vec<Lead> {
     let model = failure.model;
-    let usual = usual_templates(model.logs());
     let since = failure.nodes.iter().map(|node| start_of_failure(model, node, document)).min().flatten();
     let is_quoted = |lead: &Lead| {
         let quoted = document.headline_diagnosis().and_then(|first| first.evidence.first());
@@ -39,7 +38,7 @@ pub(super) fn find(failure: &Failure<'_>, document: &Document) -> Vec<Lead> {
     let mut found = Vec::new();
     for log in model.logs() {
         let is_bystander = !failure.participants().any(|node| node.name == log.name());
-        let mut lines = unusual_lines(log, since, &usual);
+        let mut lines = unusual.of(log, since);
         let follows_error = |line: &UnusualLine| line.class == LineClass::FollowsError;
         lines.sort_by_key(follows_error);
         for (turn, line) in lines.into_iter().enumerate() {
@@ -74,12 +73,15 @@ pub(super) fn of_unknown_errors(document: &Document) -> Vec<Lead> {
 
 /// Lowers the confidence in each failure that only the logs show, if the failed operation of one of its nodes has an error
 /// that no rule knows. That error may be the cause. A rule that is sure of its own line is not affected.
-pub(super) fn doubt_failures_beside_unknown_errors(document: &mut Document, model: &ClusterModel<'_>) {
-    let usual = usual_templates(model.logs());
+pub(super) fn doubt_failures_beside_unknown_errors(
+    document: &mut Document,
+    model: &ClusterModel<'_>,
+    unusual: &UnusualLines<'_>,
+) {
     let mut nodes_with_unknown_error = Vec::new();
     for node in model.nodes().filter(|node| !node.is_serving()) {
         let Some(log) = model.log_of(node) else { continue };
-        let lines = unusual_lines(log, start_of_failure(model, node, document), &usual);
+        let lines = unusual.of(log, start_of_failure(model, node, document));
         let first_error =
             lines.iter().find(|line| line.level == Some(Level::Error) && line.class != LineClass::FollowsError);
         // That a server has died does not explain the errors in its own log.
@@ -94,8 +96,8 @@ pub(super) fn doubt_failures_beside_unknown_errors(document: &mut Document, mode
             nodes_with_unknown_error.push(name);
         }
     }
-    for diagnosis in document.diagnoses.iter_mut().filter(|found| found.effect.is_some() && found.source == Source::Log)
-    {
+    let is_outage = |found: &Diagnosis| found.effect.is_some_and(|effect| effect != Effect::DataAtRisk);
+    for diagnosis in document.diagnoses.iter_mut().filter(|found| is_outage(found) && found.source == Source::Log) {
         let is_affected = |node: &String| diagnosis.node.contains(node) || diagnosis.peers.contains(node);
         let is_sure =
             diagnosis.confidence_level == ConfidenceLevel::High && !diagnosis.tags.contains(&Tag::ServerDeath);

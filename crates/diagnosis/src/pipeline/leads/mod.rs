@@ -14,11 +14,13 @@ mod lines;
 
 use galera_rca_document::lead::{Lead, LeadKind};
 use galera_rca_document::node_status::Answer;
-use galera_rca_document::{Diagnosis, Document, Evidence, EvidenceRole, RemedyStep, Source, Verdict};
+use galera_rca_document::{ConfidenceLevel, Diagnosis, Document, Evidence, EvidenceRole, RemedyStep, Source, Verdict};
 use galera_rca_model::cluster::{ClusterModel, NodeHistory};
 use galera_rca_model::state::OperationalState;
+use galera_rca_model::unusual::UnusualLines;
 use galera_rca_readiness::NodeConfig;
 use galera_rca_rules::schema::{RemedyKind, Risk, Role};
+use galera_rca_rules::table::RuleTable;
 use galera_rca_rules::tag::Tag;
 use galera_rca_text::printable::sanitize;
 use galera_rca_text::prose::format_name_list;
@@ -41,6 +43,8 @@ struct Failure<'a> {
     partners: Vec<&'a NodeHistory<'a>>,
     /// Whether the operation is a state transfer, and not a start or a connection.
     is_transfer: bool,
+    /// Whether a log rule names a cause, although it is not sure of it and no file confirms it.
+    has_likely_cause: bool,
 }
 
 impl<'a> Failure<'a> {
@@ -58,18 +62,28 @@ impl<'a> Failure<'a> {
 pub(super) fn add_leads<'a>(
     document: &mut Document,
     open: &mut OpenFaults,
+    table: &RuleTable,
     model: &'a ClusterModel<'a>,
     evidence: &'a NodeEvidence<'a>,
 ) {
     open.inspections.extend(contradictions::mount_checks(model, &evidence.configurations));
+    if document.headline_diagnosis().is_none() {
+        document.leads = lines::of_unknown_errors(document);
+    }
+    if document.verdict != Verdict::Failure || document.describes_past() || !document.startup.is_empty() {
+        return;
+    }
+    let unusual = UnusualLines::new(table, model.logs());
+    lines::doubt_failures_beside_unknown_errors(document, model, &unusual);
     let Some(failure) = find_failure(document, model, evidence) else {
-        if document.headline_diagnosis().is_none() {
-            document.leads = lines::of_unknown_errors(document);
+        if let Some(failure) = find_failure_with_likely_cause(document, model, evidence) {
+            document.leads = differences::find(&failure);
+            document.leads.truncate(MAX_LEADS);
         }
         return;
     };
     let (mut leads, checks) = contradictions::find(&failure);
-    let mut lines = lines::find(&failure, document);
+    let mut lines = lines::find(&failure, document, &unusual);
     let further_lines = lines.split_off(lines.len().min(PLACES_FOR_LINES));
     leads.extend(lines.into_iter().chain(changes::find(&failure)).chain(differences::find(&failure)));
     let free_places = MAX_LEADS.saturating_sub(leads.len());
@@ -97,7 +111,7 @@ pub(super) fn add_leads<'a>(
     document.leads = leads;
 }
 
-/// Returns whether a diagnosis reports a failure without its reason. A death or a clean shutdown is a reason.
+/// Returns whether a diagnosis reports a failure without its reason. A death, a bootstrap or a clean shutdown is a reason.
 fn is_unproven(document: &Document, diagnosis: &Diagnosis) -> bool {
     let has_reason = |name: &str| {
         let state = document.now.iter().find(|status| status.node == name).map(|status| status.state);
@@ -109,20 +123,16 @@ fn is_unproven(document: &Document, diagnosis: &Diagnosis) -> bool {
         && diagnosis.tags.iter().all(|tag| *tag == Tag::Membership);
     let is_symptom = diagnosis.is_symptom() || diagnosis.follows_error;
     diagnosis.is_beside_unknown_error
-        || (is_symptom && !diagnosis.tags.contains(&Tag::ServerDeath))
+        || (is_symptom && !diagnosis.tags.iter().any(|tag| matches!(tag, Tag::ServerDeath | Tag::Bootstrap)))
         || (reports_only_state && !diagnosis.nodes().all(has_reason))
 }
 
 /// Returns the open failure that has no proven cause, if there is one.
 fn find_failure<'a>(
-    document: &mut Document,
+    document: &Document,
     model: &'a ClusterModel<'a>,
     evidence: &'a NodeEvidence<'a>,
 ) -> Option<Failure<'a>> {
-    if document.verdict != Verdict::Failure || document.describes_past() || !document.startup.is_empty() {
-        return None;
-    }
-    lines::doubt_failures_beside_unknown_errors(document, model);
     let failures = document.diagnoses.iter().filter(|diagnosis| diagnosis.effect.is_some());
     let (unproven, proven): (Vec<&Diagnosis>, Vec<&Diagnosis>) =
         failures.partition(|found| is_unproven(document, found));
@@ -153,7 +163,31 @@ fn find_failure<'a>(
         nodes.iter().all(|failed| failed.name != node.name) && (is_mentioned || may_be_donor)
     };
     let partners = model.nodes().filter(is_partner).collect();
-    (!nodes.is_empty()).then_some(Failure { model, evidence, nodes, partners, is_transfer })
+    (!nodes.is_empty()).then_some(Failure { model, evidence, nodes, partners, is_transfer, has_likely_cause: false })
+}
+
+/// Returns the failure of the headline, if its rule only names the usual cause of a message, and the collected files do not
+/// confirm that. How its nodes differ from their peers may show another cause.
+fn find_failure_with_likely_cause<'a>(
+    document: &Document,
+    model: &'a ClusterModel<'a>,
+    evidence: &'a NodeEvidence<'a>,
+) -> Option<Failure<'a>> {
+    let first = document.headline_diagnosis().filter(|first| first.source == Source::Log && first.node_known)?;
+    let is_about_event =
+        |tag: &Tag| matches!(tag, Tag::ServerDeath | Tag::Bootstrap | Tag::Inconsistency | Tag::MembersAbsent);
+    if first.confidence_level == ConfidenceLevel::High
+        || first.is_obstacle()
+        || first.is_corrected
+        || first.tags.iter().any(is_about_event)
+    {
+        return None;
+    }
+    let is_collected =
+        |node: &&NodeHistory<'_>| first.node.contains(&sanitize(node.name)) && node.live.collection.is_some();
+    let nodes = Vec::from_iter(model.nodes().filter(is_collected));
+    let failure = Failure { model, evidence, nodes, partners: Vec::new(), is_transfer: false, has_likely_cause: true };
+    Some(failure).filter(|failure| !failure.nodes.is_empty())
 }
 
 /// Creates a lead from unescaped text. `source` is the input, the number and the text of the line that shows it.

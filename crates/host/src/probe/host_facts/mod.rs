@@ -42,6 +42,9 @@ const MAX_ROWS: usize = 5_000;
 const SST_PROGRAMS: [&str; 8] =
     ["mariadb-backup", "mariabackup", "mbstream", "socat", "nc", "rsync", "stunnel", "mariadb-dump"];
 
+/// The directory in which the start scripts and the SST scripts create their temporary files.
+const TEMPORARY_DIRECTORY: &str = "/tmp";
+
 /// The lines of a fact, each as its cells.
 type Rows = Vec<Vec<String>>;
 
@@ -114,7 +117,12 @@ impl FactCommands {
             all.add_program(name);
         }
         let required = required_files(node).map(Path::new).filter(|path| path.is_absolute());
-        for path in required.chain(datadir.ancestors()).take(MAX_SUBJECTS).map(Path::to_string_lossy) {
+        for path in required
+            .chain(datadir.ancestors())
+            .chain([Path::new(TEMPORARY_DIRECTORY)])
+            .take(MAX_SUBJECTS)
+            .map(Path::to_string_lossy)
+        {
             all.add(Question::Path(path.to_string()), &["stat", "-L", "-c", files::STAT_FORMAT, &path]);
         }
         let directories = Vec::from_iter(node.configuration.directories.iter().map(String::as_str));
