@@ -2,6 +2,7 @@
 
 use anyhow::Result;
 use clap::Args;
+use galera_rca_report::nagios::PluginState;
 
 use super::incidents::IncidentArgs;
 use super::logs::{Analysis, AnalysisArgs};
@@ -64,6 +65,10 @@ pub(crate) fn run(options: &AnalyzeArgs) -> Result<u8> {
             analyses = vec![options.analysis.analyze_long_history()?];
         }
     }
+    if options.output.format.selected() == OutputFormat::Nagios {
+        // A plugin has one result, which is that of the worst cluster.
+        analyses = Vec::from_iter(analyses.into_iter().max_by_key(|analysis| PluginState::of(&analysis.document)));
+    }
     let mut secrets =
         options.redaction.is_requested().then(|| secrets::build_redactor(&analyses, &options.redaction)).transpose()?;
     let mut output = Vec::new();
@@ -92,8 +97,10 @@ pub(crate) fn run(options: &AnalyzeArgs) -> Result<u8> {
         }
     }
     options.output.print_rendered(&output)?;
-    let status =
-        analyses.iter().map(|analysis| options.exit_policy.exit_status(&analysis.document)).max().unwrap_or_default();
+    let status_of = |Analysis { document, .. }: &Analysis| {
+        options.output.exit_status(document, options.exit_policy.exit_status(document))
+    };
+    let status = analyses.iter().map(status_of).max().unwrap_or_default();
     // The process exits next, and freeing thousands of small strings takes longer than analyzing a small log.
     std::mem::forget(analyses);
     Ok(status)

@@ -8,9 +8,18 @@ use anyhow::{Result, bail};
 use clap::Command;
 use clap::error::{ContextKind, ErrorKind};
 use galera_rca_rules::nearest::misspelt;
+use galera_rca_text::quote::node_argument;
 
-/// Words that people know from other programs, each with the command that does the same.
-const COMMAND_SYNONYMS: [(&str, &str); 3] = [("tail", "follow"), ("watch", "follow"), ("diagnose", "analyze")];
+/// Words that people know from other programs, each with the arguments that do the same.
+const COMMAND_SYNONYMS: [(&str, &str); 7] = [
+    ("tail", "follow"),
+    ("watch", "follow"),
+    ("diagnose", "analyze"),
+    ("status", "collect HOST..."),
+    ("version", "--version"),
+    ("postmortem", "report --incident NUMBER"),
+    ("post-mortem", "report --incident NUMBER"),
+];
 
 /// Moves subcommand names, including nested ones, in front of all options. `args` excludes the program name.
 ///
@@ -24,13 +33,29 @@ pub(crate) fn move_subcommands_to_front(parent: &Command, args: &mut [OsString])
     }
     let argument = args[index].to_string_lossy();
     let names = || parent.get_subcommands().map(Command::get_name);
-    let synonym = COMMAND_SYNONYMS.iter().find(|(word, name)| *word == argument && names().any(|own| own == *name));
+    let is_top_level = parent.find_subcommand("analyze").is_some();
+    let synonym = COMMAND_SYNONYMS.iter().find(|(word, _)| is_top_level && *word == argument);
+    let is_unknown_word = |word: &OsString| !word.to_string_lossy().contains(['.', '/']) && !Path::new(word).exists();
+    let words = Vec::from_iter(args[index..].iter().take_while(|word| !word.to_string_lossy().starts_with('-')));
     match synonym.map(|(_, name)| *name).or_else(|| misspelt(&argument, names())) {
-        Some(suggestion) if !argument.contains(['.', '/']) && !Path::new(&*argument).exists() => {
+        Some(suggestion) if is_unknown_word(&args[index]) => {
             bail!("unknown command or file '{argument}'; did you mean '{suggestion}'?")
+        }
+        None if is_top_level
+            && argument != "help"
+            && words.len() > 1
+            && words.iter().all(|word| is_unknown_word(word)) =>
+        {
+            let hosts = Vec::from_iter(words.iter().map(|word| node_argument(&word.to_string_lossy()))).join(" ");
+            bail!("no such files; if these are hosts, run: galera-rca collect {hosts}")
         }
         _ => Ok(()),
     }
+}
+
+/// Returns whether the arguments have `--format nagios`, even if they cannot be parsed.
+pub(crate) fn selects_plugin_format(args: &[OsString]) -> bool {
+    args.iter().any(|arg| arg == "--format=nagios") || args.windows(2).any(|pair| pair == ["--format", "nagios"])
 }
 
 /// Returns a message for a common mistake, or `None` if clap's own message is sufficient.
@@ -45,6 +70,9 @@ pub(crate) fn explain_usage_error(error: &clap::Error) -> Option<&'static str> {
         (ErrorKind::UnknownArgument, "-o" | "--output", _) => Some(
             "this command writes to standard output; redirect it with '> FILE', or use 'galera-rca report -o FILE'",
         ),
+        (ErrorKind::UnknownArgument, "-f" | "-F" | "--follow", _) => {
+            Some("to analyze a log while it is written, use 'galera-rca follow LOG'")
+        }
         (ErrorKind::UnknownArgument, "-p" | "--password", _) => {
             Some("passwords are not accepted on the command line; put the password in ~/.my.cnf or use --defaults-file")
         }

@@ -148,7 +148,7 @@ pub(crate) fn run(options: &CheckArgs) -> Result<u8> {
         return Ok(analysis.exit_status(false));
     }
     options.output.print(&analysis.document, if options.brief { DetailArgs::BRIEF } else { DetailArgs::FULL })?;
-    Ok(options.exit_policy.exit_status(&analysis.document))
+    Ok(options.output.exit_status(&analysis.document, options.exit_policy.exit_status(&analysis.document)))
 }
 
 /// Reads all inputs and runs the checks on them.

@@ -135,10 +135,11 @@ pub(crate) fn run(options: &CompareArgs) -> Result<u8> {
     };
     let document = comparison.document_with(&options.ignore.to_options(), &containers);
     print(options, &comparison, &document, &containers)?;
-    Ok(match options.exit_policy.exit_status(&document) {
+    let status = match options.exit_policy.exit_status(&document) {
         EXIT_OK if document.coverage.is_inconclusive => EXIT_ERROR,
         status => status,
-    })
+    };
+    Ok(options.output.exit_status(&document, status))
 }
 
 /// Reads and compares running servers. After Ctrl-C, the rest is reported as not compared. Also returns the node
@@ -248,6 +249,11 @@ fn read_saved_catalogs(inputs: &[PathBuf]) -> Result<Vec<SavedNode>> {
         ensure!(bytes.starts_with(HEADER.as_bytes()), "it is not a catalog from 'galera-rca collect' or --save");
         Ok(String::from_utf8_lossy(&bytes).into_owned())
     };
+    if paths.iter().all(|path| path.is_file() && read(path).is_err()) {
+        bail!(
+            "these files are no saved catalogs; pass hosts or an archive of 'galera-rca collect', or use 'galera-rca analyze' for logs"
+        );
+    }
     let mut catalogs = Vec::new();
     for path in paths {
         let text = read(&path);
@@ -313,6 +319,7 @@ fn write_plan(options: &CompareArgs, plans: &[Plan], output: &mut Vec<u8>) -> Re
         OutputFormat::Text => {
             runbook::write_text(output, plans.first(), terminal::text_options(&options.output.terminal))?;
         }
+        OutputFormat::Nagios => bail!("--runbook is not available with --format nagios"),
         OutputFormat::Markdown => runbook::write_markdown(output, plans.first())?,
         OutputFormat::Json | OutputFormat::Ndjson | OutputFormat::Assistant => json::write(output, &plans)?,
     }

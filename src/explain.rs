@@ -1,6 +1,7 @@
 //! `galera-rca explain`: explains log lines, client errors, wsrep variables, provider options, terms and rules.
 
 use std::io::{self, BufWriter, IsTerminal, Read, Write};
+use std::path::Path;
 
 use anyhow::{Context, Result, bail};
 use clap::Args;
@@ -55,6 +56,9 @@ const NOTHING_TO_EXPLAIN: &str = "nothing to explain; pass a log line, a client 
 
 /// Prints the explanation. Returns exit status 0 if everything is known, and 1 otherwise.
 pub(crate) fn run(options: &ExplainArgs) -> Result<u8> {
+    if let Some(path) = options.what.as_ref().filter(|word| word.contains(['.', '/']) && Path::new(word).is_file()) {
+        bail!("{path} is a file; use 'galera-rca analyze' for a whole log, or pipe single lines to this command");
+    }
     let explanation = build_explanation(options)?;
     let mut out = BufWriter::new(io::stdout().lock());
     let text_options = terminal::text_options(&options.terminal);

@@ -1,4 +1,4 @@
-//! The layout of the help: the grouped list of commands, the option headings, and the one-screen form of `-h`.
+//! The layout of the help: the overview of the commands, the option headings, and the one-screen form of `-h`.
 //!
 //! The descriptions themselves are the doc comments of the commands and options. The first paragraph of each is its
 //! short form and should fit on one line.
@@ -20,29 +20,13 @@ pub(crate) const CONTAINERS: &str = "Container options";
 /// Heading of the options that every command accepts.
 pub(crate) const GLOBAL: &str = "Global options";
 
-/// Each group of the command list, with its commands.
-const GROUPS: [(&str, &[&str]); 5] = [
-    (
-        "Diagnose",
-        &[
-            "analyze",
-            "collect",
-            "open",
-            "incidents",
-            "timeline",
-            "whois",
-            "explain",
-            "stall",
-            "compare",
-            "check",
-            "verify",
-        ],
-    ),
-    ("Recover", &["bootstrap", "runbook"]),
-    ("Monitor", &["follow"]),
-    ("Share", &["report", "redact", "mcp"]),
-    ("Set up", &["rules", "config", "completions"]),
-];
+/// The commands that the overview describes. It only names the others.
+const MAIN_COMMANDS: [&str; 11] =
+    ["analyze", "collect", "follow", "incidents", "open", "runbook", "report", "check", "explain", "stall", "compare"];
+
+const EXAMPLES: &str = "  journalctl -u mariadb | galera-rca     Find out what happened on this node
+  galera-rca collect db1 db2 db3         Analyze the whole cluster over SSH
+  sudo galera-rca follow                 Watch a failing node";
 
 /// The options that `-h` lists, for each command that has too many for one screen.
 const COMMON_OPTIONS: [(&str, &str); 14] = [
@@ -65,23 +49,27 @@ const COMMON_OPTIONS: [(&str, &str); 14] = [
 /// The width of a standard terminal, which `-h` must fit.
 const SHORT_HELP_COLUMNS: usize = 80;
 
-/// Replaces clap's flat list of commands in the top-level help with the grouped list.
-pub(crate) fn with_grouped_commands(parser: Command) -> Command {
-    let header = *parser.get_styles().get_header();
-    let template = format!(
-        "{}\n{header}Arguments of analyze:{header:#}\n{{positionals}}\n\n\
-         {header}Options of analyze:{header:#}\n{{options}}{{after-help}}",
-        overview_template(&parser)
+/// Replaces the top-level help with one screen that has the commands and three examples.
+pub(crate) fn with_overview(parser: Command) -> Command {
+    let (header, literal) = (*parser.get_styles().get_header(), *parser.get_styles().get_literal());
+    let mut template = "{about}\n{usage-heading} {usage}\n\n".to_owned();
+    for name in MAIN_COMMANDS {
+        let about = parser.find_subcommand(name).and_then(Command::get_about).cloned().unwrap_or_default();
+        template += &format!("  {literal}{name:11}{literal:#}{about}\n");
+    }
+    let visible = parser.get_subcommands().filter(|command| !command.is_hide_set()).map(Command::get_name);
+    let others = Vec::from_iter(visible.filter(|name| !MAIN_COMMANDS.contains(name))).join(" ");
+    template += &format!(
+        "  Also: {others}\n\n{header}Examples:{header:#}\n{EXAMPLES}\n\n\
+         'galera-rca COMMAND -h' lists common options, and 'COMMAND --help' all of them."
     );
     parser.help_template(template)
 }
 
 /// Makes the help of every command fit on one screen, for `-h`. Parsing is not affected.
 pub(crate) fn shorten(parser: Command) -> Command {
-    let template = overview_template(&parser).replacen("\n\n", "\n", 1)
-        + "Run 'galera-rca COMMAND -h' for common options, or use --help for all of them.";
     let parser = parser.mut_args(|arg| arg.hide_short_help(true));
-    parser.help_template(template).max_term_width(SHORT_HELP_COLUMNS).mut_subcommands(shorten_subcommand)
+    parser.max_term_width(SHORT_HELP_COLUMNS).mut_subcommands(shorten_subcommand)
 }
 
 fn shorten_subcommand(command: Command) -> Command {
@@ -95,19 +83,4 @@ fn shorten_subcommand(command: Command) -> Command {
         arg.hide_short_help(is_hidden).help_heading(None).hide_default_value(has_default)
     });
     command.mut_subcommands(shorten_subcommand)
-}
-
-/// Returns the part of clap's help template with the description, the usage line and the grouped commands.
-fn overview_template(parser: &Command) -> String {
-    let (header, literal) = (parser.get_styles().get_header(), parser.get_styles().get_literal());
-    let mut template = "{about}\n{usage-heading} {usage}\n\n".to_owned();
-    for (group, names) in GROUPS {
-        let mut label = format!("{header}{group}{header:#}{}", " ".repeat(10 - group.len()));
-        for name in names {
-            let about = parser.find_subcommand(name).and_then(Command::get_about).cloned().unwrap_or_default();
-            template += &format!("{label}{literal}{name:13}{literal:#}{about}\n");
-            label = " ".repeat(10);
-        }
-    }
-    template
 }

@@ -14,6 +14,7 @@ mod explain;
 mod follow;
 mod help;
 mod incidents;
+mod invocation;
 mod local_log;
 mod logging;
 mod logs;
@@ -44,6 +45,7 @@ use std::io;
 use std::process::ExitCode;
 
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
+use galera_rca_report::nagios::PluginState;
 // The tests analyze the labeled incidents exactly as the program does, but in their own process.
 pub use compare::compare_saved_catalogs;
 pub use logs::AnalysisArgs;
@@ -69,7 +71,7 @@ struct Cli {
     logging: logging::LoggingArgs,
 }
 
-// A new command must also be added to a group in `help`.
+// A new command gets a row of its own in the help only if `help` lists it.
 #[derive(Debug, Subcommand)]
 enum CliCommand {
     /// Find the root cause in error logs (default command).
@@ -150,7 +152,7 @@ enum CliCommand {
     /// changes state. It can also export Prometheus metrics and send alerts to Alertmanager, a webhook or an
     /// OpenTelemetry receiver.
     Follow(Box<follow::FollowArgs>),
-    /// Write a redacted diagnosis for a support ticket.
+    /// Write a support ticket or the draft of a post-mortem.
     ///
     /// Writes the diagnoses, a timeline and log excerpts to a single file or a bundle. Names, addresses and SQL
     /// statements are redacted by default. To share the logs without a diagnosis, use 'galera-rca redact'.
@@ -185,7 +187,7 @@ enum CliCommand {
 
 /// Returns the definition of the whole command line. The man pages and the command reference are generated from it.
 pub fn command() -> clap::Command {
-    help::with_grouped_commands(Cli::command())
+    help::with_overview(Cli::command())
 }
 
 /// Runs the command given by the process's arguments and returns the exit code.
@@ -201,18 +203,24 @@ fn run(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
         parser = help::shorten(parser);
     }
     let reordered = arguments::move_subcommands_to_front(&parser, args.get_mut(1..).unwrap_or_default());
+    let is_plugin = arguments::selects_plugin_format(&args);
     if let Err(error) = reordered.and_then(|()| config::apply_settings(&parser, &mut args)) {
-        terminal::print_message(&format!("{error:#}"));
-        return ExitCode::from(EXIT_ERROR);
+        return to_exit_code(Err(error), is_plugin);
     }
+    // The settings can select the format too.
+    let is_plugin = arguments::selects_plugin_format(&args);
     let cli = match parser.try_get_matches_from(args).and_then(|matches| Cli::from_arg_matches(&matches)) {
         Ok(cli) => cli,
         Err(error) if error.use_stderr() => {
-            match arguments::explain_usage_error(&error) {
-                Some(message) => terminal::print_message(message),
-                None => terminal::print_unprefixed(&error.render().to_string()),
-            }
-            return ExitCode::from(EXIT_ERROR);
+            let message = match arguments::explain_usage_error(&error) {
+                Some(message) => message.to_owned(),
+                None if is_plugin => arguments::summarize_usage_error(&error),
+                None => {
+                    terminal::print_unprefixed(&error.render().to_string());
+                    return ExitCode::from(EXIT_ERROR);
+                }
+            };
+            return to_exit_code(Err(anyhow::Error::msg(message)), is_plugin);
         }
         Err(help) => {
             let _ = help.print();
@@ -223,7 +231,7 @@ fn run(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
     if cli.no_pager {
         pager::disable();
     }
-    to_exit_code(match cli.command {
+    let result = match cli.command {
         Some(CliCommand::Analyze(options)) => analyze::run(&options),
         Some(CliCommand::Collect(options)) => collect::run(options),
         Some(CliCommand::Open(options)) => open::run(&options),
@@ -246,13 +254,19 @@ fn run(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
         Some(CliCommand::Completions(options)) => completions::run(&options),
         Some(CliCommand::Complete { line }) => completions::complete(&line, Cli::command()),
         None => analyze::run(&cli.analyze),
-    })
+    };
+    to_exit_code(result, is_plugin)
 }
 
-/// Converts the result of a command to an exit code, and prints its error.
-fn to_exit_code(result: anyhow::Result<u8>) -> ExitCode {
+/// Converts the result of a command to an exit code, and prints its error. A monitoring plugin reports an
+/// error as its result.
+fn to_exit_code(result: anyhow::Result<u8>, is_plugin: bool) -> ExitCode {
     match result {
         Ok(code) => ExitCode::from(code),
+        Err(error) if is_plugin => {
+            let _ = PluginState::Unknown.write_line(&mut io::stdout(), &format!("{error:#}").replace('\n', "; "));
+            ExitCode::from(PluginState::Unknown.exit_status())
+        }
         Err(error) if is_broken_pipe(&error) => ExitCode::from(EXIT_OK),
         Err(error) if error.is::<logs::NoInputError>() => {
             let _ = help::shorten(command()).print_help();

@@ -286,7 +286,7 @@ impl AnalysisArgs {
         self.add_options_and_probes(&mut scanned, started);
         let (document, result) =
             scanned.analyze(&table, &LocalHost, Detail::Full, |document, model| query(&scanned, document, model));
-        let analysis = Analysis { document, scanned };
+        let analysis = self.to_analysis(document, scanned);
         analysis.ensure_incident_exists()?;
         analysis.print_notes();
         Ok((analysis, result))
@@ -305,7 +305,7 @@ impl AnalysisArgs {
         whole_logs.add_options_and_probes(&mut scanned, started);
         let check = |_: &Document, model: &ClusterModel<'_>| check_choices(choices, model, &scanned);
         let (document, validity) = scanned.analyze(&table, &LocalHost, Detail::Full, check);
-        let analysis = Analysis { document, scanned };
+        let analysis = self.to_analysis(document, scanned);
         analysis.print_notes();
         validity.map(|()| analysis)
     }
@@ -394,7 +394,11 @@ impl AnalysisArgs {
     pub fn evaluate_quietly(&self, mut scanned: ScannedInputs, table: &RuleTable, started: SystemTime) -> Analysis {
         self.add_options_and_probes(&mut scanned, started);
         let document = scanned.document(table, &LocalHost);
-        Analysis { document, scanned }
+        self.to_analysis(document, scanned)
+    }
+
+    fn to_analysis(&self, document: Document, scanned: ScannedInputs) -> Analysis {
+        Analysis { document: Document { invocation: self.invocation(), ..document }, scanned }
     }
 
     fn add_options_and_probes(&self, scanned: &mut ScannedInputs, started: SystemTime) {

@@ -15,7 +15,7 @@ use galera_rca_log::decode::DecodeOptions;
 use galera_rca_log::format::Calendar;
 use galera_rca_log::format::aggregator::GroupingFields;
 use galera_rca_log::spill::Spill;
-use galera_rca_report::{brief, json, markdown, screen, text};
+use galera_rca_report::{brief, json, markdown, nagios, screen, text};
 use galera_rca_rules::nearest::nearest_few;
 use galera_rca_rules::read::LoadedRule;
 use galera_rca_rules::schema::Severity;
@@ -76,6 +76,15 @@ impl OutputArgs {
         }
     }
 
+    /// Returns the exit status of a monitoring plugin if that format is selected, and otherwise `usual`.
+    pub(crate) fn exit_status(&self, document: &Document, usual: u8) -> u8 {
+        if self.format.selected() == OutputFormat::Nagios {
+            nagios::PluginState::of(document).exit_status()
+        } else {
+            usual
+        }
+    }
+
     /// Renders the document and prints it on standard output.
     pub(crate) fn print(&self, document: &Document, detail: DetailArgs) -> Result<()> {
         let mut rendered = Vec::new();
@@ -103,6 +112,7 @@ impl OutputArgs {
             OutputFormat::Json => json::write(&mut out, document)?,
             OutputFormat::Ndjson => json::write_ndjson(&mut out, document)?,
             OutputFormat::Markdown => markdown::write(&mut out, document)?,
+            OutputFormat::Nagios => nagios::write(&mut out, document)?,
             OutputFormat::Assistant => brief::write(&mut out, document)?,
         }
         Ok(out.flush()?)
@@ -231,6 +241,8 @@ pub(crate) enum OutputFormat {
     Markdown,
     /// A JSON summary of at most 6,000 bytes, for AI assistants.
     Assistant,
+    /// One line and an exit status from 0 to 3, as a monitoring plugin.
+    Nagios,
 }
 
 impl Format for OutputFormat {

@@ -140,7 +140,7 @@ pub(crate) fn run(options: &VerifyArgs) -> Result<u8> {
     }
     let document = analysis.scanned.document(&crate::options::load_rule_table(&options.analysis.rules)?, &LocalHost);
     options.output.print(&document, options.detail)?;
-    Ok(options.exit_policy.exit_status(&document))
+    Ok(options.output.exit_status(&document, options.exit_policy.exit_status(&document)))
 }
 
 /// Divides the nodes in the logs into local and remote ones. Adds a placeholder remote node if the cluster address

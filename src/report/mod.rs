@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, bail};
 use archive::ArchiveFormat;
 use chrono::Local;
-use clap::Args;
+use clap::{Args, ValueEnum};
 use galera_rca_input::STDIN;
 use galera_rca_plan::{OperatorChoices, Plan};
 use galera_rca_report::file_format::ReportFormat;
@@ -47,6 +47,14 @@ pub(crate) struct ReportArgs {
     /// galera-report-CLUSTER-TIME.html in the current directory.
     #[arg(short, long, value_name = "FILE")]
     pub output: Option<PathBuf>,
+    /// Format of the report, whatever the extension of --output is.
+    ///
+    /// Without --output, the report is then written to standard output.
+    #[arg(long, value_enum)]
+    pub format: Option<FormatArg>,
+    /// Write the report as JSON.
+    #[arg(long, conflicts_with = "format")]
+    pub json: bool,
     /// Write a support bundle to FILE (.zip, .tar.gz, .tar.zst, .tar).
     ///
     /// The bundle contains an index, the report as HTML, Markdown and JSON, and a directory for each node with its logs,
@@ -69,12 +77,25 @@ pub(crate) struct ReportArgs {
     pub redaction: RedactionArgs,
 }
 
+/// The values of `--format`.
+#[derive(Clone, Copy, Debug, ValueEnum)]
+pub(crate) enum FormatArg {
+    Html,
+    Markdown,
+    Json,
+    Text,
+}
+
 /// Writes the requested files and returns the exit status. Findings affect the status only with `--fail-on`.
 pub(crate) fn run(options: &ReportArgs) -> Result<u8> {
-    let report_format = match &options.output {
-        None => ReportFormat::Html,
-        Some(path) if is_stdout(path) => ReportFormat::Markdown,
-        Some(path) => ReportFormat::from_path(path)?,
+    let format = options.json.then_some(FormatArg::Json).or(options.format);
+    let output = options.output.clone().or(format.map(|_| STDIN.into()));
+    let report_format = match (format, &output) {
+        (Some(FormatArg::Html), _) | (None, None) => ReportFormat::Html,
+        (Some(FormatArg::Json), _) => ReportFormat::Json,
+        (Some(FormatArg::Text), _) => ReportFormat::Text,
+        (None, Some(path)) if !is_stdout(path) => ReportFormat::from_path(path)?,
+        (Some(FormatArg::Markdown) | None, _) => ReportFormat::Markdown,
     };
     let bundle_format = options.bundle.as_deref().map(ArchiveFormat::from_path).transpose()?;
     options.check_output_paths()?;
@@ -83,7 +104,7 @@ pub(crate) fn run(options: &ReportArgs) -> Result<u8> {
     let status = options
         .fail_on
         .map_or(analysis.exit_status(false), |fail_on| FailOnArgs { fail_on }.exit_status(&analysis.document));
-    let uses_default_name = options.output.is_none() && options.bundle.is_none();
+    let uses_default_name = output.is_none() && options.bundle.is_none();
     if uses_default_name && !analysis.document.coverage.has_server_data {
         bail!("no report was written because the input contains no server data");
     }
@@ -95,7 +116,7 @@ pub(crate) fn run(options: &ReportArgs) -> Result<u8> {
     };
     let (ticket, redactor) = build_ticket(analysis, whole_logs, &mut node_files, options)?;
     let default_path = uses_default_name.then(|| default_file_name(&ticket));
-    if let Some(path) = options.output.as_ref().or(default_path.as_ref()) {
+    if let Some(path) = output.as_ref().or(default_path.as_ref()) {
         let rendered = report_format.render(&ticket)?;
         ensure_no_leaks(redactor.as_ref(), &rendered, path)?;
         if is_stdout(path) {
@@ -112,7 +133,7 @@ pub(crate) fn run(options: &ReportArgs) -> Result<u8> {
     }
     if let Some((path, format)) = options.bundle.as_ref().zip(bundle_format) {
         let is_complete = bundle::write(path, format, &ticket, node_files, redactor.as_ref())?;
-        if !options.output.as_deref().is_some_and(is_stdout) {
+        if !output.as_deref().is_some_and(is_stdout) {
             writeln!(io::stdout(), "wrote {}; {redaction_note}", path.display())?;
             writeln!(
                 io::stdout(),

@@ -60,7 +60,7 @@ pub(crate) fn run(options: &StallArgs) -> Result<u8> {
         Ok(logs)
     })?;
     options.output.print(&analysis.document, options.detail)?;
-    Ok(stall_exit_status(options, &analysis.document))
+    Ok(options.output.exit_status(&analysis.document, stall_exit_status(options, &analysis.document)))
 }
 
 /// Polls the servers twice, one interval apart, and returns the snapshots. The second poll is skipped if no server

@@ -50,16 +50,31 @@ fn short_help_of_every_command_fits_one_screen() {
 }
 
 #[test]
-fn help_lists_every_command_in_a_group() {
+fn help_has_every_command_and_three_examples_on_one_screen() {
     for option in ["-h", "--help"] {
         let help = Sandbox::new().run(&[option]).text();
-        for group in ["Diagnose", "Recover", "Monitor", "Share", "Set up"] {
-            assert!(help.lines().any(|line| line.starts_with(group)), "{group}: {help}");
+        assert!(help.lines().count() < 24 && help.lines().all(|line| line.len() <= 80), "{help}");
+        for (name, _) in all_commands().iter().filter(|(name, _)| !name.contains(' ')) {
+            assert!(words(&help).contains(&name.as_str()), "{name}: {help}");
         }
-        for (name, command) in all_commands().iter().filter(|(name, _)| !name.contains(' ')) {
-            let row = format!("{name:13}{}", command.get_about().expect("a description"));
-            assert!(help.contains(&row), "{row}: {help}");
-        }
+        assert_eq!(help.lines().filter(|line| line.starts_with("  ") && line.contains("galera-rca")).count(), 3);
+    }
+}
+
+#[test]
+fn guessed_commands_get_a_hint() {
+    for (line, hint) in [
+        ("-f LOG", "galera-rca follow"),
+        ("--follow LOG", "galera-rca follow"),
+        ("status", "collect"),
+        ("version", "--version"),
+        ("postmortem LOG", "report --incident"),
+        ("db1 db2 db3", "galera-rca collect db1 db2 db3"),
+        ("explain LOG", "galera-rca analyze"),
+        ("compare LOG LOG", "galera-rca analyze"),
+    ] {
+        let output = Sandbox::new().run_at_root(&words(&line.replace("LOG", &format!("{SAMPLE}/node1.log"))));
+        assert!(output.code == 2 && output.stderr.contains(hint), "{line}: {}", output.stderr);
     }
 }
 

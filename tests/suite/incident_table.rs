@@ -34,6 +34,9 @@ const MIN_PERCENT_OF_DEFINITE_STATES: usize = 60;
 /// is 90%; `tests/snapshots/causes.snap` lists the misses.
 const MIN_PERCENT_OF_EXACT_CAUSES: usize = 82;
 
+/// The numbers of injected faults, the rows that their screens may have, and the percentage of screens that must fit.
+const SCREEN_LIMITS: [(&[usize], usize, usize); 2] = [(&[1], 24, 97), (&[2, 3], 32, 80)];
+
 /// All that the tests need from the documents of one incident.
 #[derive(Default)]
 struct Findings {
@@ -47,6 +50,8 @@ struct Findings {
     /// The confidence of each first diagnosis whose cause is known, and whether it is right.
     confidences: Vec<(ConfidenceLevel, bool)>,
     definite_states: usize,
+    /// The height of the first screen at 80 columns.
+    screen_rows: usize,
     /// How the entries of CAUSE differ from the faults. `None` if no fault is known, or the screen is a list of incidents.
     missed_causes: Option<Vec<String>>,
 }
@@ -120,6 +125,25 @@ fn cause_lists_exactly_the_faults() {
 }
 
 #[test]
+fn screens_fit_the_terminal() {
+    if are_incidents_named() {
+        return;
+    }
+    let (Results { incidents, findings }, mut report) = (results(), String::new());
+    for (faults, max_rows, min_percent) in SCREEN_LIMITS {
+        let has_count =
+            |incident: &&Incident| incident.truth.faults.as_ref().is_some_and(|own| faults.contains(&own.len()));
+        let names = Vec::from_iter(incidents.iter().filter(has_count).map(Incident::name));
+        let misses = Vec::from_iter(names.iter().filter(|name| findings[**name].screen_rows > max_rows));
+        let (fitting, total) = (names.len() - misses.len(), names.len());
+        report += &format!("With {faults:?} faults, {fitting} of {total} screens fit {max_rows} rows.\n");
+        report.extend(misses.iter().map(|name| format!("  {name}: {}\n", findings[**name].screen_rows)));
+        assert!(100 * fitting >= min_percent * total, "{report}");
+    }
+    assert_snapshot("screen_rows", &report);
+}
+
+#[test]
 fn plans_and_diagnoses_keep_their_invariants() {
     let violations = Vec::from_iter(results().findings.values().flat_map(|found| found.violations.clone()));
     assert!(violations.is_empty(), "{}", describe_failures(&violations));
@@ -179,6 +203,7 @@ fn examine(incident: &Incident) -> Findings {
     let faults =
         incident.truth.faults.as_deref().filter(|faults| !faults.is_empty() && !document.leads_with_incidents());
     findings.missed_causes = faults.map(|faults| truth::missed_causes(faults, &document));
+    findings.screen_rows = screen_properties::count_rows(&first_screen);
     findings.reports = first_screen;
     findings.add_reports(&document, &incident.snapshots);
     for variant in &incident.variants {

@@ -111,8 +111,7 @@ impl Trial<'_> {
             operator.note_recommendation(recommended_node(document));
         }
         let (mut reader_of_fix, mut without_links) = (operator.clone(), operator.clone());
-        let has_continuation = document.plan.as_ref().is_some_and(|plan| !plan.continuation.is_empty());
-        document.fix.iter().for_each(|fix| reader_of_fix.follow_outline(fix, has_continuation));
+        document.fix.iter().for_each(|fix| reader_of_fix.follow_outline(fix));
         without_links.can_repair_links = false;
         let ending = document.plan.as_ref().map(|plan| {
             let steps =

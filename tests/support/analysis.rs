@@ -10,6 +10,7 @@ use galera_rca::{AnalysisArgs, compare_saved_catalogs};
 use galera_rca_diagnosis::compare::CompareOptions;
 use galera_rca_diagnosis::pipeline::AnalysisOptions;
 use galera_rca_document::Document;
+use galera_rca_document::invocation::Invocation;
 use galera_rca_model::event_log::DIAGNOSIS_LIMITS;
 use galera_rca_scan::scanner::Scanner;
 
@@ -52,6 +53,9 @@ impl Request<'_> {
         // The year of a syslog line would otherwise depend on the date of the test run.
         let arguments = self.arguments.iter().map(String::as_str).chain(["--year=2026"]);
         let mut options = CommandLine::try_parse_from(arguments).expect("valid arguments").analysis;
+        // The suggested commands must not depend on where the repository is, or on who runs the tests.
+        let typed = CommandLine::try_parse_from(self.arguments).expect("valid arguments").analysis;
+        let invocation = Invocation { has_sudo: false, ..typed.invocation() };
         for path in options.logs.inputs.iter_mut().chain(options.logs.nodes.iter_mut().map(|(_, path)| path)) {
             *path = self.directory.join(&path).components().collect();
         }
@@ -69,7 +73,7 @@ impl Request<'_> {
         let mut scanned = scan.expect("readable inputs");
         assert!(scanned.split_off_other_clusters().is_empty(), "an input was taken for several clusters");
         scanned.choices.keep = keep;
-        options.evaluate_quietly(scanned, &scanner.table, started).document
+        Document { invocation, ..options.evaluate_quietly(scanned, &scanner.table, started).document }
     }
 }
 

@@ -3,11 +3,16 @@
 use std::process::Command;
 use std::sync::LazyLock;
 
-use galera_rca_plan::{Action, Outline, Plan, Step};
+use galera_rca_plan::{Action, FixOutline, Outline, Plan, Step};
+use galera_rca_report::command::wrap_command;
+use galera_rca_report::runbook;
+use galera_rca_report::text::TextOptions;
 use galera_rca_rules::lint::find_server_operation;
 use regex::Regex;
 
 use super::wait::TimedCommand as _;
+
+const MAX_COLUMNS: usize = 100;
 
 fn compile(expression: &str) -> Regex {
     Regex::new(expression).expect("a regex")
@@ -18,6 +23,8 @@ static OPERATES_SERVER: LazyLock<Regex> =
 static REMOVES_DATA: LazyLock<Regex> = LazyLock::new(|| compile(r"-exec (rm|mv) |-type f [^&]* -delete"));
 static REQUIRES_STOP: LazyLock<Regex> =
     LazyLock::new(|| compile(r"pgrep|\.State\.Status|\.state\.running|sleep-forever &&"));
+static STEP_NUMBER: LazyLock<Regex> = LazyLock::new(|| compile(r"\n\n {10}\d+\. |\nSTEPS"));
+static LONG_PATH: LazyLock<Regex> = LazyLock::new(|| compile(r"/[-\w./]{60}"));
 static VARIABLE: LazyLock<Regex> = LazyLock::new(|| compile(r"\$\{?([a-z_]+)"));
 
 /// Returns a sentence for each property that `plan` lacks.
@@ -31,7 +38,7 @@ pub(crate) fn violations(plan: &Plan) -> Vec<String> {
             problems.push(format!("the safety check cannot see '{clause}'"));
         }
         let commands = step.run.iter().chain(step.postcondition.iter().map(|check| &check.run));
-        script.extend(commands.clone().map(|command| format!("{command}\n")));
+        script.extend(commands.clone().map(|command| wrap_command(command, 40).join("\n") + "\n"));
         for command in commands.map(String::as_str).chain(step.paste.lines()).chain(step.example.lines()) {
             problems.extend(check_command(step, command).err().map(|problem| format!("{problem}: {command}")));
         }
@@ -42,6 +49,30 @@ pub(crate) fn violations(plan: &Plan) -> Vec<String> {
     problems.extend(hidden.map(|step| format!("FIX leaves out the check '{}'", step.text)));
     let syntax = Command::new("sh").args(["-nc", &script]).timed_output().expect("sh");
     problems.extend(String::from_utf8_lossy(&syntax.stderr).lines().map(str::to_owned));
+    problems.extend(violations_of_text(plan));
+    problems
+}
+
+/// Checks that the runbook has the numbers of FIX, and that only a path or an option line makes a line too long.
+fn violations_of_text(plan: &Plan) -> Vec<String> {
+    let mut text = Vec::new();
+    runbook::write_text(&mut text, Some(plan), TextOptions { width: 80, color: false }).expect("in memory");
+    let (text, mut problems) = (String::from_utf8_lossy(&text), Vec::new());
+    let steps = || plan.steps.iter().chain(&plan.continuation).chain(&plan.postponed);
+    for line in text.lines().filter(|line| line.chars().count() > MAX_COLUMNS).map(str::trim) {
+        let is_option = steps().any(|step| step.paste.contains(line) || step.diff().concat().contains(line));
+        problems.extend((!is_option && !LONG_PATH.is_match(line)).then(|| format!("this line is too long: {line}")));
+    }
+    let printed = text.find("\nSTEPS").map_or(0, |start| STEP_NUMBER.find_iter(&text[start..]).count());
+    if steps().map(|step| step.number).max().unwrap_or_default() != printed {
+        problems.push(format!("the runbook has {printed} steps, and the plan has other numbers"));
+    }
+    let Some(fix) = FixOutline::of_plan(plan) else { return problems };
+    let mut numbers = Vec::from_iter(fix.items.iter().map(|item| item.number).filter(|number| *number > 0));
+    numbers.dedup();
+    if numbers != Vec::from_iter(1..=numbers.len()) || plan.steps.iter().any(|step| !numbers.contains(&step.number)) {
+        problems.push(format!("FIX has only the steps {numbers:?}"));
+    }
     problems
 }
 

@@ -5,7 +5,7 @@ use std::io::Read;
 use std::path::Path;
 use std::sync::LazyLock;
 
-use galera_rca_document::{Diagnosis, Document, EvidenceRole};
+use galera_rca_document::{ConfidenceLevel, Diagnosis, Document, EvidenceRole};
 use galera_rca_report::screen;
 use galera_rca_report::text::TextOptions;
 use galera_rca_rules::schema::Severity;
@@ -69,12 +69,16 @@ pub(crate) fn violations(directory: &str, document: &Document, screen: &str) -> 
             }
         }
     }
-    let rows: usize = screen.lines().map(|line| display_width(line).div_ceil(COLUMNS)).sum();
     let is_single_fault = !cause.starts_with("CAUSE     1. ") && document.now.len() <= 3;
-    if rows > ROWS && is_single_fault {
+    if count_rows(screen) > ROWS && is_single_fault {
         problems.push(format!("the screen has more than {ROWS} rows"));
     }
     problems
+}
+
+/// Returns the rows that `screen` takes in a terminal of 80 columns.
+pub(crate) fn count_rows(screen: &str) -> usize {
+    screen.lines().map(|line| display_width(line).div_ceil(COLUMNS)).sum()
 }
 
 /// Returns the diagnosis with the highest rank among the entries of CAUSE. It is that of the headline, unless the headline
@@ -107,32 +111,36 @@ pub(crate) fn incomplete_screen(document: &Document) -> Option<String> {
         document.diagnoses.first().filter(|first| first.severity > Severity::Info && !document.leads_with_incidents());
     let is_complete = first.is_none_or(|first| {
         let shows = |part: &str| without_whitespace(&text).contains(&without_whitespace(part));
-        let last_word = first_cause(document)
-            .unwrap_or(first)
+        let cause = first_cause(document).unwrap_or(first);
+        let last_word = cause
             .evidence
             .first()
+            .filter(|line| document.is_quotation(cause, line))
             .and_then(|line| line.deciding.split_whitespace().last());
         let last_word = last_word.filter(|word| word.chars().all(char::is_alphabetic)).unwrap_or_default();
         // If the present state is known, the check of a fault that is over cannot change FIX.
         let check = document.next_check().filter(|_| !first.is_resolved() || document.has_only_logs());
-        let check = check.map(|check| &check.run);
+        // The check of a settled cause is shown only if it fits.
+        let is_settled = first.confidence_level == ConfidenceLevel::High || first.is_resolved();
+        let check = check.map(|check| &check.run).filter(|_| !is_settled || has_section("CHECK"));
         let success_check = document.success_check.as_ref().map(|check| &check.run);
         // A message that names no cause has a check and a repair for each likely one.
-        let has_check_and_fix = if first.alternatives.iter().any(|likely| !likely.repair.is_empty())
-            && !first.is_resolved()
-        {
-            first.alternatives.iter().all(|likely| shows(&likely.check) && shows(&likely.repair))
-        } else {
-            check.or(success_check.filter(|_| has_section("CHECK"))).map_or(!has_section("CHECK"), |run| shows(run))
-                && document.fix.as_ref().is_none_or(|fix| {
-                    fix.numbered().all(|(number, item)| {
-                        without_whitespace(&section(&text, "FIX")).contains(&without_whitespace(&(number + &item.text)))
+        let has_check_and_fix =
+            if first.alternatives.iter().any(|likely| !likely.repair.is_empty()) && !first.is_resolved() {
+                first.alternatives.iter().all(|likely| shows(&likely.check) && shows(&likely.repair))
+            } else {
+                check.or(success_check.filter(|_| has_section("CHECK"))).map_or(!has_section("CHECK"), |run| shows(run))
+                    && document.fix.as_ref().is_none_or(|fix| {
+                        fix.numbered().all(|(number, items)| {
+                            let step = number + &String::from_iter(items.iter().map(|item| item.text.as_str()));
+                            without_whitespace(&section(&text, "FIX")).contains(&without_whitespace(&step))
+                        })
                     })
-                })
-        };
-        ["STATUS", "CAUSE"].into_iter().all(has_section)
+            };
+        has_section("CAUSE")
+            && has_section("STATUS") != document.is_message_without_context()
             && shows(&format!("{}, {} confidence", first.rule, first.confidence_level))
-            && without_whitespace(&section(&text, "CAUSE")).contains(last_word)
+            && without_whitespace(&(section(&text, "CAUSE") + &section(&text, "FIX"))).contains(last_word)
             && has_check_and_fix
             && !text.contains(['»', '«'])
     });

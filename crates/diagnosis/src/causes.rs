@@ -50,6 +50,7 @@ pub(crate) fn add_causes(document: &mut Document) {
             || losses.is_some()
             || outcome.tags.contains(&Tag::ServerDeath)
             || (outcome.tags.contains(&Tag::Bootstrap)
+                && outcome.source != Source::Model
                 && !faults
                     .iter()
                     .any(|fault| fault.tags.contains(&Tag::Bootstrap) || fault.tags.contains(&Tag::Departure)))
@@ -77,7 +78,22 @@ pub(crate) fn add_causes(document: &mut Document) {
         (began.is_none(), began.map(ReportTimestamp::instant))
     });
     let other_events = select_events(&events, MAX_EVENTS).into_iter().map(|index| events[index].clone()).collect();
+    document.headline.text += &summarize_causes(document, &causes).unwrap_or_default();
     (document.causes, document.other_events) = (causes, other_events);
+}
+
+/// Returns the end of the headline of an open failure: the number of its faults, or the only one if the headline is
+/// about its effect.
+fn summarize_causes(document: &Document, causes: &[Cause]) -> Option<String> {
+    let headline = document.headline_diagnosis().filter(|_| document.is_open_failure())?;
+    match causes {
+        [] => None,
+        [only] => {
+            let fault = document.diagnosis_with_rank(only.diagnosis?)?;
+            (fault.rank != headline.rank).then(|| format!(". {}", fault.title))
+        }
+        several => Some(format!(" ({} faults)", several.len())),
+    }
 }
 
 /// Returns the events of the headline's incident.
@@ -430,7 +446,7 @@ fn combine_crashes(events: Vec<KeyEvent>, chain: &[KeyEvent]) -> Vec<KeyEvent> {
     combined
 }
 
-/// Tells shutdowns that follow each other closely in one event, which keeps their order and their positions. One that
+/// Tells shutdowns that follow each other closely in one event, which keeps their order. One that
 /// `is_separate` selects keeps its own description.
 fn combine_shutdowns(events: Vec<KeyEvent>, is_separate: impl Fn(&KeyEvent) -> bool) -> Vec<KeyEvent> {
     let are_in_turn = |earlier: &KeyEvent, later: &KeyEvent| {
@@ -445,12 +461,8 @@ fn combine_shutdowns(events: Vec<KeyEvent>, is_separate: impl Fn(&KeyEvent) -> b
     for run in events.chunk_by(are_in_turn) {
         let mut event = run[0].clone();
         if run.len() > 1 {
-            let with_position = |stop: &KeyEvent| {
-                let position = stop.seqno.map(|seqno| format!(" (at {seqno})")).unwrap_or_default();
-                format!("{}{position}", stop.nodes.join(", "))
-            };
-            let names = Vec::from_iter(run.iter().map(with_position));
-            event.description = format!("{} were shut down", names.join(", then "));
+            let names = Vec::from_iter(run.iter().flat_map(|stop| &stop.nodes).map(String::as_str));
+            event.description = format!("{} were shut down", format_name_list(&names));
             let last_of = |stop: &KeyEvent| stop.until.filter(|_| stop.count == 1).or(stop.at);
             (event.until, event.count) = (run.iter().filter_map(last_of).max(), 1);
             event.nodes = run.iter().flat_map(|stop| stop.nodes.clone()).collect();

@@ -258,16 +258,10 @@ impl ReportWriter<'_> {
         }
         let log = self.model.node(self.cluster, &loss.node).and_then(|node| self.model.log_of(node));
         if log.is_some_and(|log| !detect_platform(log).is_host()) {
-            return "No other node is known to have a copy. A copy may still exist in a backup, or in a file \
-                    NODE-saved-TIME.tar if a recovery plan saved the data."
-                .to_owned();
+            return "Look for a copy in a backup, or in NODE-saved-TIME.tar from a recovery plan.".to_owned();
         }
         let datadir = log.and_then(|log| log.facts.get(LogFact::Datadir)).unwrap_or("DATADIR").trim_end_matches('/');
-        format!(
-            "No other node is known to have a copy. A copy may still exist in a backup, or in {datadir}.saved-* on {} \
-             if the data was moved aside.",
-            format_name_list(names)
-        )
+        format!("Look for a copy in a backup, or in {datadir}.saved-* on {}.", format_name_list(names))
     }
 
     fn none_lost(&self) -> DataStatement {
@@ -278,10 +272,7 @@ impl ReportWriter<'_> {
         let text = match point {
             _ if !history.is_running => {
                 let holder = most_advanced.map(name_with_seqno).unwrap_or_default();
-                // The last seqnos may be those of view changes, which no node needs to have.
-                let is_last = most_advanced.and_then(NodeData::exact_seqno).is_none_or(|seqno| seqno >= last_seqno);
-                let position = if is_last { format!(" at seqno {last_seqno}") } else { String::new() };
-                format!("the cluster stopped{position}, and {holder} has all of its transactions.")
+                format!("{holder} has all transactions.")
             }
             // That bootstrap has created the cluster.
             Some(point) if point.seqno == Some(0) => format!("all nodes share one history up to seqno {last_seqno}."),
@@ -453,14 +444,14 @@ fn name_with_seqno(node: &NodeData) -> String {
     }
 }
 
-/// Describes write-sets as a noun phrase, such as `28 transactions (seqnos 24 to 53) that the cluster does not have`.
+/// Describes write-sets as a noun phrase, such as `28 transactions (seqnos 24 to 53) that the cluster lacks`.
 fn describe_writes(writes: Writes) -> String {
     match writes {
         Writes::Proven { count: 1, first, .. } => {
-            format!("1 transaction (seqno {first}) that the cluster does not have")
+            format!("1 transaction (seqno {first}) that the cluster lacks")
         }
         Writes::Proven { count, first, last } => {
-            format!("{count} transactions (seqnos {first} to {last}) that the cluster does not have")
+            format!("{count} transactions (seqnos {first} to {last}) that the cluster lacks")
         }
         Writes::None | Writes::Possible => "data that the cluster may lack".to_owned(),
     }

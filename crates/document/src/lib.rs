@@ -26,6 +26,7 @@ pub mod headline;
 pub mod history;
 pub mod id;
 pub mod incident;
+pub mod invocation;
 pub mod lead;
 pub mod node_status;
 pub mod outcome;
@@ -155,6 +156,9 @@ pub struct Document {
     /// count, and resolved ones count as a warning at most. Not serialized.
     #[serde(skip)]
     pub worst_severity: Option<Severity>,
+    /// The inputs and options that suggested commands repeat. Not serialized, so a redacted copy names no input.
+    #[serde(skip)]
+    pub invocation: invocation::Invocation,
     /// How complete the input was. Not serialized.
     #[serde(skip)]
     pub coverage: InputCoverage,
@@ -751,6 +755,7 @@ impl Document {
             ignored: 0,
             worst_severity: None,
             coverage: InputCoverage::default(),
+            invocation: invocation::Invocation::default(),
             plan: None,
             fix: None,
             repairs: Repairs::default(),

@@ -1,6 +1,8 @@
 //! Queries about the result of an analysis: the outcome for the exit status, and the status of each diagnosis.
 
 use galera_rca_log::parse::line_prefix::Level;
+use galera_rca_model::log::UNNAMED_NODE;
+use galera_rca_model::state::OperationalState;
 use galera_rca_rules::schema::{Role, Severity};
 
 use super::node_status::Liveness;
@@ -78,7 +80,16 @@ impl Document {
     /// a state that the model has derived, it is a summary.
     pub fn is_quotation(&self, diagnosis: &Diagnosis, line: &Evidence) -> bool {
         let has_lines = |input: &InputSummary| input.name == line.input && input.has_lines();
-        diagnosis.source != Source::Model && self.inputs.iter().any(has_lines)
+        // A view means nothing without its members, and the last line before a death is an ordinary one.
+        let is_view = line.text.contains("view(view_id(") || line.text.contains("New COMPONENT:");
+        let is_ordinary = is_view || (diagnosis.source == Source::Log && !line.note.is_empty());
+        diagnosis.source != Source::Model && !is_ordinary && self.inputs.iter().any(has_lines)
+    }
+
+    /// Returns whether the input is only messages without a time, of a node whose name and state they do not show.
+    pub fn is_message_without_context(&self) -> bool {
+        matches!(&self.now[..], [only] if only.node == UNNAMED_NODE && only.displayed_state() == OperationalState::Unknown)
+            && self.end_time().is_none()
     }
 
     /// Returns true if the logs contain errors that no rule recognizes.

@@ -7,10 +7,12 @@ use galera_rca_readiness::Obstacle;
 use galera_rca_readiness::repair::Change;
 use galera_rca_rules::schema::{RemedyKind, Risk};
 use galera_rca_rules::tables::RunbookStage;
+use galera_rca_text::quote::node_argument;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::fault::{Fault, RemedyStep};
+use super::numbering::{is_same_operation, number_steps};
 use super::placeholders::may_have_placeholder;
 use super::state::{ClusterState, Condition, Node};
 use super::steps::{Steps, list};
@@ -36,6 +38,10 @@ pub struct FixOutline {
 /// One or several consecutive steps of a plan that do the same.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct OutlineItem {
+    /// The number of the step in the runbook, which consecutive items can share. It is 0 for advice, and for a repair that
+    /// must wait for the next plan.
+    #[serde(default)]
+    pub number: usize,
     pub action: Action,
     /// The instruction with its nodes, without a number.
     pub text: String,
@@ -49,6 +55,12 @@ pub struct OutlineItem {
     /// How many of the first `lines` are known to be shell commands.
     #[serde(default)]
     pub command_count: usize,
+    /// The removed and the added line of an option file, each after `- ` or `+ `.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub diff: Vec<String>,
+    /// For a decision, the node whose data is the usual choice for `--keep`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub recommended: Option<String>,
     /// What its steps change, if they are repairs.
     #[serde(skip)]
     pub changes: Vec<Change>,
@@ -64,12 +76,15 @@ impl FixOutline {
     /// Creates an outline that has one piece of advice.
     pub fn advice(text: String, risk: Risk, lines: Vec<String>) -> Self {
         Self::new(vec![OutlineItem {
+            number: 0,
             action: Action::Fix,
             text,
             nodes: Vec::new(),
             risk,
             lines,
             command_count: 0,
+            diff: Vec::new(),
+            recommended: None,
             changes: Vec::new(),
             precondition: Precondition::None,
             questions: Vec::new(),
@@ -80,20 +95,30 @@ impl FixOutline {
         let risk = items.iter().map(|item| item.risk).max().unwrap_or(Risk::None);
         let lines = items.iter().flat_map(|item| item.lines.clone()).collect();
         let outline = Self { text: String::new(), risk, lines, items };
-        let sentences = outline.numbered().map(|(number, item)| format!("{number}{}", item.text));
-        Self { text: Vec::from_iter(sentences).join(" "), ..outline }
+        let mut steps = Vec::new();
+        for (prefix, items) in outline.numbered() {
+            steps.push(prefix + &Vec::from_iter(items.iter().map(OutlineItem::summary)).join(" "));
+        }
+        Self { text: steps.join(" "), ..outline }
     }
 
-    /// Iterates over the items, each with a prefix such as `2. `. A single item has an empty prefix.
-    pub fn numbered(&self) -> impl Iterator<Item = (String, &OutlineItem)> {
-        let prefix = |number| if self.items.len() > 1 { format!("{number}. ") } else { String::new() };
-        (1..).map(prefix).zip(&self.items)
+    /// Iterates over the numbered steps, each with a prefix such as `2. ` and its items. The prefix is empty for a single
+    /// step, and `Later: ` for a repair of the next plan.
+    pub fn numbered(&self) -> impl Iterator<Item = (String, &[OutlineItem])> {
+        let steps = self.items.chunk_by(|left, right| left.number == right.number && left.number > 0);
+        steps.map(|items| match items[0].number {
+            _ if items.len() == self.items.len() => (String::new(), items),
+            0 => ("Later: ".to_owned(), items),
+            number => (format!("{number}. "), items),
+        })
     }
 
     /// Returns the first item that is more than a precaution.
     pub fn first_repair(&self) -> Option<&OutlineItem> {
-        use Action::{Inspect, Protect, Stop, StopWrites};
-        self.items.iter().find(|item| !matches!(item.action, Protect | Inspect | Stop | StopWrites))
+        // A collection that further steps follow is optional.
+        let last_number = self.items.iter().map(|item| item.number).max()?;
+        let is_optional = |item: &OutlineItem| item.action == Action::Collect && item.number < last_number;
+        self.items.iter().find(|item| is_repair(item.action) && !is_optional(item))
     }
 
     /// Returns whether an item makes the change that removes `obstacle`.
@@ -105,17 +130,24 @@ impl FixOutline {
     /// Outlines a plan. Returns `None` if it only examines and protects the cluster.
     pub fn of_plan(plan: &Plan) -> Option<Self> {
         let mut steps = plan.steps.clone();
-        // The continuation has the same outline as the next plan.
-        if steps.last().is_some_and(|last| last.offers_continuation) {
-            steps.pop_if(|last| last.action == Action::Collect);
-            let is_repeated = |step: &Step| step.action == Action::RecoverPosition;
-            steps.iter_mut().filter(|step| is_repeated(step)).for_each(|step| step.outline = Outline::Omitted);
+        if plan.has_manual_bootstrap() && steps.last().is_some_and(|last| last.offers_continuation) {
             steps.extend(plan.continuation.iter().cloned());
         }
         let mut items = outline(&steps);
-        for item in outline(&plan.postponed) {
-            items.push(OutlineItem { text: format!("(Next plan) {}", item.text), ..item });
+        let forms_component = |step: &Step| {
+            matches!(step.action, Action::Bootstrap | Action::ForcePrimary)
+                || step.precondition == Precondition::NoPrimaryComponent
+        };
+        let is_join = |item: &&mut OutlineItem| {
+            item.action == Action::Start && item.precondition == Precondition::PrimaryComponent
+        };
+        let branch_steps = plan.steps.iter().flat_map(|step| &step.branches).flat_map(|branch| &branch.steps);
+        if !plan.steps.iter().chain(&plan.continuation).chain(branch_steps).any(forms_component)
+            && let Some(first_join) = items.iter_mut().find(is_join)
+        {
+            first_join.text += " Do not bootstrap.";
         }
+        items.extend(outline(&plan.postponed));
         let has_work = items.iter().any(|item| !matches!(item.action, Action::Protect | Action::Inspect));
         has_work.then(|| Self::new(items))
     }
@@ -134,8 +166,22 @@ impl FixOutline {
         if steps.is_empty() {
             steps.push(Steps::defer_to_complete_plan(fault.remedies.first()?));
         }
+        number_steps(&mut steps, 0);
         Some(Self::new(outline(&steps)))
     }
+}
+
+impl OutlineItem {
+    /// Returns the instruction with its diff or its recommended option, for a format that has only one line.
+    pub fn summary(&self) -> String {
+        let keep = self.recommended.iter().map(|node| format!(" (`--keep {}`)", node_argument(node)));
+        self.text.clone() + &String::from_iter(self.diff.iter().map(|line| format!(" `{line}`")).chain(keep))
+    }
+}
+
+/// Returns whether an action is more than a precaution.
+fn is_repair(action: Action) -> bool {
+    !matches!(action, Action::Protect | Action::Inspect | Action::Stop | Action::StopWrites | Action::Dump)
 }
 
 fn outline(steps: &[Step]) -> Vec<OutlineItem> {
@@ -145,29 +191,23 @@ fn outline(steps: &[Step]) -> Vec<OutlineItem> {
             || step.postcondition.is_some()
             || (step.action == Action::Protect && !step.run.is_empty())
     });
-    let mut listed = Vec::from_iter(steps.iter().enumerate().filter(|(_, step)| step.outline != Outline::Omitted));
-    // A check after the last listed change can only protect a step that FIX leaves to the runbook.
-    let last_change = listed
-        .iter()
-        .rfind(|(_, step)| step.action.is_change() || step.action == Action::Wait)
-        .map(|(index, _)| *index);
-    listed.retain(|(index, step)| Some(*index) <= last_change || step.question != Some(Question::IsStopped));
-    let is_same = |left: &Step, right: &Step| {
-        left.outline == right.outline
-            && (left.outline != Outline::Text || (&left.text, &left.paste) == (&right.text, &right.paste))
-    };
+    let listed = Vec::from_iter(steps.iter().enumerate().filter(|(_, step)| step.outline != Outline::Omitted));
     let mut items = Vec::new();
-    for group in listed.chunk_by(|(_, left), (_, right)| is_same(left, right)) {
+    for group in listed.chunk_by(|(_, left), (_, right)| left.number == right.number && is_same_operation(left, right))
+    {
         let (index, step) = group[0];
         let mut nodes = Vec::from_iter(group.iter().flat_map(|(_, step)| &step.nodes));
         nodes.dedup();
-        let is_repair =
+        let is_manual =
             matches!(step.change(), Some(Change::Manual { .. })) && step.precondition != Precondition::NodeStopped;
         // The text of a typed repair is exact, and its command is mostly guards.
-        let is_first = Some(index) == first_change && step.repair.is_none() && step.action != Action::Bootstrap;
+        let is_first = Some(index) == first_change
+            && step.repair.is_none()
+            && is_repair(step.action)
+            && step.action != Action::Bootstrap;
         let has_one_command = group.iter().all(|(_, other)| other.run == step.run);
         let mut lines = Vec::new();
-        if (is_repair || is_first)
+        if (is_manual || is_first)
             && has_one_command
             && step.risk != Risk::DataLoss
             && step.action != Action::RecoverPosition
@@ -179,8 +219,14 @@ fn outline(steps: &[Step]) -> Vec<OutlineItem> {
         if is_first && !is_ready {
             lines.clear();
         }
-        let command_count = lines.len();
-        if step.outline == Outline::Text && (step.action == Action::Fix || step.risk != Risk::DataLoss) {
+        if matches!(step.change(), Some(Change::Install { .. })) {
+            lines.extend(step.example.lines().map(str::to_owned));
+        }
+        let (command_count, diff) = (lines.len(), step.diff());
+        if diff.is_empty()
+            && step.outline == Outline::Text
+            && (step.action == Action::Fix || step.risk != Risk::DataLoss)
+        {
             lines.extend(step.paste.lines().map(str::to_owned));
         }
         // The words of these items say what they risk.
@@ -191,8 +237,21 @@ fn outline(steps: &[Step]) -> Vec<OutlineItem> {
             questions.extend(step.nodes.iter().cloned().zip(step.question.iter().cloned().cycle()));
         }
         let (text, nodes) = (describe(step, &nodes, &questions), nodes.into_iter().cloned().collect());
-        let Step { action, precondition, .. } = *step;
-        items.push(OutlineItem { action, text, nodes, risk, lines, command_count, changes, precondition, questions });
+        let Step { number, action, precondition, .. } = *step;
+        items.push(OutlineItem {
+            number,
+            action,
+            text,
+            nodes,
+            risk,
+            lines,
+            command_count,
+            diff,
+            recommended: step.recommended.clone(),
+            changes,
+            precondition,
+            questions,
+        });
     }
     items
 }

@@ -25,6 +25,7 @@ pub mod fault;
 mod fix;
 pub mod from_model;
 pub mod host;
+mod numbering;
 mod placeholders;
 mod planner;
 mod question;
@@ -80,7 +81,8 @@ pub struct Plan {
     pub steps: Vec<Step>,
     /// The steps with which a person can go on where a step with `offers_continuation` asks for a new plan. They either keep
     /// the data of the recommended node, or are a bootstrap for which the person compares the positions. In that, the steps
-    /// on the chosen node have the role `most-advanced`, and no nodes.
+    /// on the chosen node have the role `most-advanced`, and no nodes. Text formats print only that bootstrap, and
+    /// otherwise end with the decision.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub continuation: Vec<Step>,
     /// The known repairs that must wait for the next plan, because this one ends with a decision or asks for evidence.
@@ -91,6 +93,13 @@ pub struct Plan {
     pub prevention: Vec<String>,
 }
 
+impl Plan {
+    /// Returns whether `continuation` is a manual bootstrap. Reports print only that kind, and end at a decision on data.
+    fn has_manual_bootstrap(&self) -> bool {
+        self.steps.iter().any(|step| step.offers_continuation && step.recommended.is_none())
+    }
+}
+
 /// Returns what to do if one of `steps` fails and has no advice of its own. Reports print it once, after the steps.
 pub fn default_branch(steps: &[Step]) -> Option<&Branch> {
     steps.iter().flat_map(|step| &step.branches).find(|branch| branch.is_default)
@@ -99,6 +108,13 @@ pub fn default_branch(steps: &[Step]) -> Option<&Branch> {
 /// One step of a plan.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Step {
+    /// The number under which FIX and the runbook list this action, starting at 1. Consecutive actions can share one.
+    /// Absent in a branch, and for an action that belongs to the next plan.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub number: usize,
+    /// Whether the other actions with the same number only prepare, check or complete this one.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_purpose: bool,
     pub stage: RunbookStage,
     pub action: Action,
     /// The role of the nodes on which the step is done.
@@ -277,17 +293,18 @@ impl Action {
             Self::StopWrites => "Keep clients away from {nodes}.",
             Self::ReloadTls => "Reload the TLS files on {nodes}.",
             Self::Stop => "Stop {nodes}.",
-            Self::MoveDataAside => "Save and clear the data of {nodes} for an SST, as described by galera-rca runbook.",
+            Self::MoveDataAside => "Save and clear the data of {nodes} for an SST.",
             Self::RecoverPosition => "Recover the last committed position of {nodes}.",
-            Self::Bootstrap => "Bootstrap {nodes}, as described by galera-rca runbook.",
-            Self::ForcePrimary => "Make {nodes} primary with pc.bootstrap, as described by galera-rca runbook.",
+            Self::Bootstrap => "Bootstrap {nodes}.",
+            Self::ForcePrimary => "Make {nodes} primary with pc.bootstrap.",
             Self::Start => "Start {nodes}.",
             Self::Restart => "Restart {nodes}.",
             Self::Wait => "Wait for {nodes} to join.",
             Self::Merge => "Recover any rows that only {nodes} had.",
             Self::Fix | Self::Decide | Self::Collect => return Outline::Text,
             Self::Protect | Self::Inspect | Self::Compare | Self::Verify | Self::MarkSafe => return Outline::Omitted,
-            Self::Dump | Self::CopyData | Self::VerifyCopy | Self::OpenVolume | Self::CloseVolume => {
+            Self::Dump => "Dump the data of {nodes}.",
+            Self::CopyData | Self::VerifyCopy | Self::OpenVolume | Self::CloseVolume => {
                 return Outline::Omitted;
             }
         })

@@ -22,7 +22,9 @@ use super::state::{
     ClusterState, Condition, KeepBasis, LastService, LastTransfer, Node, Origin, Position, Side, Suspicion, UniqueData,
 };
 use super::steps::{Steps, list};
-use super::{Action, FixOutline, NodeRole, Outline, Plan, Precondition, Repairs, Step, placeholders, safety};
+use super::{
+    Action, FixOutline, NodeRole, Outline, Plan, Precondition, Repairs, Step, numbering, placeholders, safety,
+};
 
 /// Returns the shortest safe plan for the cluster, or `None` if there is nothing to repair.
 ///
@@ -44,12 +46,13 @@ pub fn plan(observed: &ClusterState, repairs: &Repairs) -> Option<Plan> {
         plan.steps.iter_mut().for_each(|step| step.offers_continuation = false);
         continue_with_recommendation(&mut plan, observed, repairs);
     }
-    if plan.continuation.is_empty() {
+    if !plan.has_manual_bootstrap() {
         plan.postponed = obstacles::postponed_repairs(repairs, &plan.steps);
     }
     let collect = steps.collect();
     plan.steps.iter_mut().chain(&mut plan.continuation).for_each(|step| step.add_default_branch(&collect));
     plan.placeholders = placeholders::find(&[&plan.steps[..], &plan.continuation].concat(), &steps.cluster_shell());
+    numbering::number_plan(&mut plan);
     plan.fix = FixOutline::of_plan(&plan).map(|outline| outline.text);
     Some(plan)
 }
@@ -127,6 +130,7 @@ fn draft_plan(repairs: &Repairs) -> Option<Plan> {
         fixes_after_saving: Vec::new(),
         arbitrator_fixes: Vec::new(),
         offline_fixes: Vec::new(),
+        investigations: Vec::new(),
         obstacles: Vec::new(),
     };
     let presumed_primary = planner.presumed_primary().filter(|_| planner.situation == Situation::PresumedRunning);
@@ -459,6 +463,8 @@ struct Planner<'a> {
     arbitrator_fixes: Vec<Step>,
     /// The fixes for which a member must be stopped, each on one node. They wait until the other nodes have rejoined.
     offline_fixes: Vec<Step>,
+    /// The searches for a cause that no start depends on. They wait until the service is back.
+    investigations: Vec<Step>,
     obstacles: Vec<String>,
 }
 
@@ -764,6 +770,15 @@ impl Planner<'_> {
                     continue;
                 }
                 investigated.extend(&remedy.nodes);
+                let can_simply_start = |name: &String| {
+                    let node = self.state.nodes.iter().find(|node| node.name == *name);
+                    node.is_some_and(|node| !node.needs.is_failing_to_start && node.needs.data == Suspicion::None)
+                };
+                if has_kind(RemedyKind::Start) && !has_kind(RemedyKind::Fix) && fault.nodes.iter().all(can_simply_start)
+                {
+                    self.investigations.extend(steps.remedy(remedy, RunbookStage::Verify, Action::Inspect));
+                    continue;
+                }
                 for step in steps.remedy(remedy, RunbookStage::Confirm, Action::Inspect) {
                     self.push(step);
                 }
@@ -1237,7 +1252,7 @@ impl Planner<'_> {
             self.nodes.retain(|other| other.name != node.name);
             let text = format!(
                 "Check {}, whose state no evidence shows. Unless it is Primary, keep it stopped: \
-                 `galera-rca runbook` with its files checks for newer data, and plans its rejoin.",
+                 a runbook with its files checks for newer data, and plans its rejoin.",
                 node.name
             );
             let step = Step::new(RunbookStage::Rejoin, Action::Protect, text).on(NodeRole::Joiner, &[node.name]);
@@ -1465,6 +1480,9 @@ impl Planner<'_> {
                 self.planned.push(Steps::repeat_skipped_changes(&difference.complete));
             }
             self.planned.push(Steps::compare_nodes(difference));
+        }
+        for investigation in std::mem::take(&mut self.investigations) {
+            self.push(Step { branches: Vec::new(), ..investigation });
         }
         self.planned.extend(decision);
     }

@@ -10,7 +10,7 @@ use galera_rca_model::cluster::history::Reason;
 use galera_rca_model::cluster::runs::LastRun;
 use galera_rca_model::log::UNNAMED_NODE;
 use galera_rca_readiness::repair::Change;
-use galera_rca_rules::command::platform::chain;
+use galera_rca_rules::command::platform::{chain, with_refusal};
 use galera_rca_rules::schema::{RemedyKind, Risk};
 use galera_rca_rules::tables::RunbookStage::{self, Confirm, Isolate, Rejoin, Verify};
 use galera_rca_rules::tables::platform::{Manager, Operation};
@@ -36,6 +36,8 @@ pub(crate) fn list<S: AsRef<str>>(names: &[S]) -> String {
 impl Step {
     pub(crate) fn new(stage: RunbookStage, action: Action, text: impl Into<String>) -> Self {
         Self {
+            number: 0,
+            is_purpose: false,
             stage,
             action,
             role: NodeRole::Operator,
@@ -111,17 +113,26 @@ impl Step {
         if self.run.len() > 1 { Self { run: vec![chain(&self.run)], ..self } } else { self }
     }
 
-    /// Joins guards and the change after them into one command, which names its `requirements` if it fails. These are
-    /// a phrase without quotes or untrusted text.
-    fn guarded(self, requirements: &str) -> Self {
-        let run = format!("{} || {{ echo 'Not done. This needs {requirements}.'; false; }}", chain(&self.run));
-        Self { run: vec![run], ..self }
+    /// Appends the commands of a guard, which ends a [`Self::chained`] command with a message that names `condition`.
+    /// That is a clause without quotes or untrusted text.
+    fn guarded_by(self, shell: &Shell, guard: Operation, values: CommandValues, condition: &str) -> Self {
+        let earlier = self.run.len();
+        let mut step = self.then(shell, guard, values);
+        if let Some(last) = step.run[earlier..].last_mut() {
+            *last = with_refusal(last, condition);
+        }
+        step
+    }
+
+    /// Appends the guard that fails unless the server is stopped.
+    fn guarded_by_stop(self, shell: &Shell) -> Self {
+        self.guarded_by(shell, Operation::RequireStopped, CommandValues::new(), "the server must be stopped")
     }
 
     /// Adds the command of an operation on the server's files, which refuses to run unless the server is stopped.
     fn performing_while_stopped(self, shell: &Shell, operation: Operation) -> Self {
-        let guard = self.performing(shell, Operation::RequireStopped, Risk::Low);
-        guard.then(shell, operation, CommandValues::new()).guarded("a stopped server")
+        let guard = self.running(None, Risk::Low).guarded_by_stop(shell);
+        guard.then(shell, operation, CommandValues::new()).chained()
     }
 
     /// Requires that an operation prints `word`. Its last command is the postcondition, and the others prepare that.
@@ -231,6 +242,11 @@ impl Step {
     /// Returns what the step changes on each of its nodes, if it is a repair.
     pub fn change(&self) -> Option<&Change> {
         self.repair.as_ref().map(|repair| &repair.change)
+    }
+
+    /// Returns the removed and the added line of an option file, each after `- ` or `+ `. Empty for any other step.
+    pub fn diff(&self) -> Vec<String> {
+        self.change().map(Change::diff).unwrap_or_default()
     }
 
     /// Returns whether `other` adds nothing to this step: it is the same, or makes the same inspection or repair.
@@ -364,7 +380,7 @@ impl<'a> Steps<'a> {
         let step = step.performing(&shell, Operation::Stop, Risk::Restart).asking(&shell, Question::IsStopped);
         let step = match node.condition {
             Condition::Down | Condition::Joining if shell.supports(Operation::Ban) => step.outlined("Ban {nodes} (pcs resource ban)."),
-            Condition::Down => step.outlined("Keep {nodes} from being restarted."),
+            Condition::Down => step.outlined("Keep {nodes} stopped."),
             _ if node.may_be_frozen() => step.outlined("Stop {nodes}. If that hangs, resume the frozen server (kill -CONT).").unless(
                 "If the command hangs, resume the frozen server with kill -CONT in another shell, so that it shuts down cleanly.",
                 Vec::new(),
@@ -556,8 +572,8 @@ impl<'a> Steps<'a> {
         let name = &node.name;
         let resume = if node.may_be_frozen() { " If it is frozen, first resume it (kill -CONT)." } else { "" };
         let summary = format!(
-            "Check that {name} is Primary.{resume} If no node is, start none, because {name} may have the newest data. Stop and \
-             repair all servers, recover their positions, and bootstrap the one with the highest seqno{}.",
+            "Check that {name} is Primary.{resume} If no node is, start none: {name} may have the newest data, so bootstrap \
+             the highest seqno{}.",
             refer_to_bootstrap(has_bootstrap)
         );
         let check = self.check_running_cluster(Some(node), &summary);
@@ -566,7 +582,7 @@ impl<'a> Steps<'a> {
 
     /// Says in brief how to check that the cluster is running on `node`, and what it means if it is not.
     fn summarize_primary_check(self, node: &Node) -> String {
-        const NEXT_PLAN: &str = "`galera-rca runbook` with its files then bootstraps the most advanced node.";
+        const NEXT_PLAN: &str = "Then get a new plan with its files.";
         let name = &node.name;
         let others = Vec::from_iter(self.state.nodes.iter().filter(|other| other.name != *name));
         let are_others_out = others.iter().all(|other| other.host.is_some() && !other.condition.is_member());
@@ -650,7 +666,7 @@ impl<'a> Steps<'a> {
             _ => "These logs do not show which server can safely be started or stopped.",
         };
         let text = format!(
-            "{need} With the logs of all nodes, `galera-rca runbook` checks that another node is Primary and saves the \
+            "{need} A runbook from the logs of all nodes checks that another node is Primary and saves the \
              data first."
         );
         Step::new(RunbookStage::Fix, Action::Decide, text).on(remedy.role, &remedy.nodes)
@@ -660,7 +676,7 @@ impl<'a> Steps<'a> {
     pub(crate) fn collect_before_joining(self) -> Step {
         let collect = self.collect();
         let text = format!("Do not start or restart any server yet. {}", collect.text);
-        let mut summary = "Do not start any server yet. Run `galera-rca runbook` on the logs of all nodes.".to_owned();
+        let mut summary = "Do not start any server yet. Get a new plan from the logs of all nodes.".to_owned();
         if let Some(node) = self.state.nodes.iter().find(|node| node.last_service == LastService::Standalone) {
             summary = format!("{summary} Save the data on {} before it joins a cluster.", node.name);
         }
@@ -836,9 +852,7 @@ impl<'a> Steps<'a> {
         }
         let options = Vec::from_iter(sides.iter().map(|node| format!("`--keep {}`", node_argument(&node.name))));
         let (warning, options) = (warn_against_starts(&list(&at_risk)), options.join(" or "));
-        step.summarized(format!(
-            "{warning} Back up both sides, and run `galera-rca runbook` with {options}.{otherwise}"
-        ))
+        step.summarized(format!("{warning} Back up both sides, and get the runbook with {options}.{otherwise}"))
     }
 
     /// Adds to a `choice` that the data of `best` is the one to keep, unless a person knows better.
@@ -846,7 +860,7 @@ impl<'a> Steps<'a> {
         /// The winners of a vote go on committing, so the node that they have expelled does not have everything either.
         const LATER_WRITES_ARE_SET_ASIDE: &str =
             "Writes that the others have committed since it left then remain only in their saved data.";
-        let (name, command) = (&best.name, format!("`{} --keep {}`", self.command(), node_argument(&best.name)));
+        let (name, option) = (&best.name, format!("`--keep {}`", node_argument(&best.name)));
         let nodes = &self.state.nodes;
         let at_risk = list(&Vec::from_iter(nodes.iter().filter(|node| node.unique.is_some()).map(|node| &node.name)));
         let warning = warn_against_starts(&at_risk);
@@ -856,12 +870,12 @@ impl<'a> Steps<'a> {
                     "We recommend {name}, because it has the changes that the other side lacks. {LATER_WRITES_ARE_SET_ASIDE}"
                 ),
                 format!(
-                    "{name} has the good copy, so do not restart it yet. Run {command}. {LATER_WRITES_ARE_SET_ASIDE}"
+                    "{name} has the good copy, so do not restart it yet. Get the plan for {option}. {LATER_WRITES_ARE_SET_ASIDE}"
                 ),
             ),
             Advantage::HasSkippedChanges => (
                 format!("We recommend {name}, because it has the changes that the other side lacks."),
-                format!("Run {command}, which saves the other data and rebuilds its nodes by SST."),
+                format!("Get the plan for {option}, which saves the other data and rebuilds its nodes by SST."),
             ),
             Advantage::None => {
                 let advice = "If the rows are equal, keep any node.".to_owned();
@@ -871,17 +885,14 @@ impl<'a> Steps<'a> {
                 let reason =
                     if advantage == Advantage::StayedPrimary { "stayed Primary" } else { "has more writes of its own" };
                 let advice = format!("Keep the data of {name}, whose side {reason}, unless you know it to be wrong.");
-                (advice.clone(), format!("{warning} {advice} {command} prints that plan."))
+                (advice.clone(), format!("{warning} {advice}"))
             }
             Advantage::HasNewerData => {
                 let members = list(&Vec::from_iter(
                     nodes.iter().filter(|node| node.condition.is_member()).map(|node| &node.name),
                 ));
                 let advice = format!("Unless clients have written on {members}, keep the newer data of {name}");
-                (
-                    format!("{advice}."),
-                    format!("{warning} {advice}: run {command}. Otherwise back up both sides first."),
-                )
+                (format!("{advice}."), format!("{warning} {advice}. Otherwise back up both sides first."))
             }
             Advantage::IsInService => {
                 let advice =
@@ -903,7 +914,7 @@ impl<'a> Steps<'a> {
         let lost = format!("If the files of {names} are lost, {}", rerun_without(unknown));
         let doubt = format!("Choose no data yet, and start no server: newer data may be on {names}.");
         let step = Step { text: format!("{doubt} {}", collect.text), ..collect }.unless(lost.clone(), Vec::new());
-        let step = step.summarized(format!("{doubt} Run `galera-rca runbook` with current files of all nodes. {lost}"));
+        let step = step.summarized(format!("{doubt} Get a new plan from current files of all nodes. {lost}"));
         Step { branches: [step.branches.clone(), choice.branches].concat(), ..step }
     }
 
@@ -922,8 +933,7 @@ impl<'a> Steps<'a> {
              for the node that is right, and follow the steps that it prints.",
             option.unwrap_or_default()
         );
-        Step::new(Verify, Action::Compare, text)
-            .outlined("Run `galera-rca compare`, which prints the repair of any remaining difference.")
+        Step::new(Verify, Action::Compare, text).outlined("Run `galera-rca compare`.")
     }
 
     /// Says how to obtain the steps that rebuild Synced members from `donor`. Only `--keep` allows that.
@@ -938,8 +948,8 @@ impl<'a> Steps<'a> {
 
     /// Ends a plan that cannot continue, because no node has data that is known to be usable.
     pub(crate) fn choose_source(self, best: Option<&Node>) -> Step {
-        let text = "Decide which node has the right data. Do not bootstrap or restart any node until then. `galera-rca \
-                    bootstrap` shows the positions of the stopped nodes, and what is missing.";
+        let text = "Decide which node has the right data. Do not bootstrap or restart any node until then. The `bootstrap` \
+                    command shows the positions of the stopped nodes, and what is missing.";
         let mut step = Step::new(Rejoin, Action::Decide, text);
         let mut keep = "If one node has the right data, run `galera-rca runbook` again with `--keep NODE`.".to_owned();
         if let Some(Node { name, .. }) = best {
@@ -949,9 +959,9 @@ impl<'a> Steps<'a> {
                 "With `--keep {argument}`, the plan bootstraps {name}, which has the highest known position. {keep}"
             );
             step = step.summarized(format!(
-                "Decide which node has the right data, and start none until then. `galera-rca runbook --keep {argument}` \
-                 saves the data of the others, and bootstraps {name}, which has the highest usable position."
-            ));
+                "Decide which node has the right data, and start none until then. This plan saves the data of the others, \
+                 and bootstraps {name}, which has the highest usable position:"
+));
         }
         step = step.unless(keep, Vec::new());
         step.unless("If a node is lost or damaged, exclude it with `--without NODE`.", Vec::new()).unless(
@@ -979,7 +989,7 @@ impl<'a> Steps<'a> {
         let (name, argument) = (&node.name, node_argument(&node.name));
         let text = format!(
             "Do not bootstrap {name}. Its data is older than its log indicates, for example after a restore from a \
-             snapshot. Decide how to continue, and run `galera-rca runbook` again with the matching option."
+             snapshot. Decide whether to continue without its later transactions."
         );
         let mut step = Step::new(Rejoin, Action::Decide, text);
         if let Some(Node { name: best, .. }) = best {
@@ -1004,11 +1014,13 @@ impl<'a> Steps<'a> {
              they may have later commits."
         );
         let keep = format!(
-            "run `galera-rca runbook --keep {}`, which bootstraps {name}, saves the other data, and rebuilds {names} by SST.",
+            "get the plan for `--keep {}`, which bootstraps {name}, saves the other data, and rebuilds {names} by SST.",
             node_argument(name)
         );
         Step { recommended: Some(name.clone()), ..Step::new(Rejoin, Action::Decide, text) }
-            .summarized(format!("Unless you can put back the files of {names}, which may have later commits, {keep}"))
+            .summarized(format!(
+                "Unless you can put back the files of {names}, which may have later commits, keep the data of {name}."
+            ))
             .unless(format!("If you cannot, {keep}"), Vec::new())
             .unless("If you have put them back:", vec![self.collect()])
     }
@@ -1107,8 +1119,8 @@ impl<'a> Steps<'a> {
             Some(EvidenceGap::SeveralClusters { recommended: Some(name), .. }) => {
                 let text = format!(
                     "If these nodes are meant to be one cluster, find out which side has your data (SHOW DATABASES). If it is \
-                     on no other side, keep the data of {name}, whose side was in service first. Otherwise, run \
-                     `galera-rca runbook --keep NODE`."
+                     on no other side, keep the data of {name}, whose side was in service first. Otherwise, name another \
+                     node with `--keep`."
                 );
                 Step {
                     recommended: Some(name.clone()),
@@ -1134,14 +1146,14 @@ impl<'a> Steps<'a> {
                 let firsts = clusters.iter().filter_map(|nodes| nodes.iter().min_by_key(rank));
                 let options = Vec::from_iter(firsts.map(|name| format!("`--keep {}`", node_argument(name))));
                 step.unless(merge, Vec::new()).summarized(format!(
-                    "If these nodes are meant to be one cluster, send all clients to the side with the right data, and run \
-                     `galera-rca runbook` with {}. That plan saves the other data, and joins its nodes by SST. Otherwise, \
+                    "If these nodes are meant to be one cluster, send all clients to the side with the right data, and get \
+                     the runbook with {}, which saves the other data. Otherwise, \
                      analyze one cluster at a time.",
                     options.join(" or ")
                 ))
             }
             Some(EvidenceGap::TimeWindow) => {
-                Step::new(Rejoin, Action::Collect, "Run `galera-rca runbook` on the same logs for the remaining steps.")
+                Step::new(Rejoin, Action::Collect, "Get the runbook for the remaining steps.")
             }
             _ => self.collect(),
         }
@@ -1224,7 +1236,7 @@ impl<'a> Steps<'a> {
             }
         };
         let step = Step::new(Rejoin, Action::Collect, text).running(commands, Risk::None);
-        step.outlined("Run `galera-rca runbook` on current logs of all nodes.")
+        step.outlined("Get a new plan from current logs of all nodes.")
     }
 
     /// Collects the positions from which the next plan chooses the node to bootstrap; see [`Self::collect_with`].
@@ -1234,12 +1246,11 @@ impl<'a> Steps<'a> {
         let is_unseen = |node: &&Node| node.host.is_none() && !self.state.platforms.contains_key(&node.name);
         let unseen = Vec::from_iter(self.state.nodes.iter().filter(is_unseen).map(|node| node.name.clone()));
         if unseen.is_empty() {
-            return step.summarized(format!("Let galera-rca runbook find the node to bootstrap. {next}"));
+            return step.summarized(format!("Get a new plan from the positions. {next}"));
         }
         let names = list(&unseen);
         let lost = format!("If the files of {names} are lost, {}", rerun_without(&unseen));
-        let summary =
-            format!("Add the files of {names}, and let galera-rca runbook find the node to bootstrap. {next} {lost}");
+        let summary = format!("Add the files of {names}, and get a new plan. {next} {lost}");
         step.summarized(summary).unless(lost, Vec::new())
     }
 
@@ -1265,7 +1276,7 @@ impl<'a> Steps<'a> {
         let mut step = self.wait(survivor, "Wait for the primary component to recover.");
         let mut summary = format!("Wait until {} is Primary.", survivor.name);
         if can_force {
-            summary.push_str(" If it stays non-Primary, use pc.bootstrap as described by galera-rca runbook.");
+            summary.push_str(" If it stays non-Primary, use pc.bootstrap (see the runbook).");
         } else if let Some(Node { name, .. }) = absent {
             let is_only_one =
                 self.state.nodes.iter().all(|node| node.name == *name || node.condition == Condition::NonPrimary);
@@ -1276,7 +1287,7 @@ impl<'a> Steps<'a> {
             step = step.unless(exclusion, Vec::new());
             let outcome = if is_only_one { " for pc.bootstrap" } else { "" };
             summary = format!(
-                "{summary} If {name} is lost, run `galera-rca runbook --without {}`{outcome}.",
+                "{summary} If {name} is lost, get the runbook with `--without {}`{outcome}.",
                 node_argument(name)
             );
         }
@@ -1332,7 +1343,7 @@ impl<'a> Steps<'a> {
         let mut step = step.performing(&shell, Operation::Bootstrap, Risk::Restart);
         if let Some(seqno) = node.position.at_stop().and(node.seqno()).filter(|seqno| !is_kept && *seqno > 0) {
             let name = &node.name;
-            step = step.summarized(format!("Bootstrap {name} (seqno {seqno}), as described by galera-rca runbook."));
+            step = step.summarized(format!("Bootstrap {name} (seqno {seqno})."));
         }
         if let Some(end) = self.end_bootstrap(node) {
             step = step.or_else("If the bootstrap fails, undo it:", vec![end, self.collect()]);
@@ -1446,16 +1457,14 @@ impl<'a> Steps<'a> {
         };
         let mut step = Step::new(Rejoin, Action::Start, format!("{action}{}", describe_sst(donors)));
         if self.state.choices.keep.is_none()
+            && !self.state.nodes.iter().any(|other| other.is_observed)
             && self.state.nodes.iter().any(|other| {
                 other.condition == Condition::Member
                     && !other.is_refused_by_supervisor
                     && !other.depends_on_crashed_peers
             })
         {
-            step = step.outlined(match self.state.nodes.iter().any(|other| other.is_observed) {
-                true => "Start {nodes}. Do not bootstrap: the cluster is running.",
-                false => "Start {nodes} if a peer is still Primary. Do not bootstrap.",
-            });
+            step = step.outlined("Start {nodes} if a peer is still Primary.");
         }
         if node.host.is_none() && donors.is_none() {
             step.text = format!("{action} {SAVE_UNSEEN_DATA}");
@@ -1516,10 +1525,10 @@ pub(crate) enum Advantage {
 }
 
 const COMPARE_UNVERIFIED_DATA: &str = "Do not restart any node yet. Run `galera-rca compare --rows` to find the node with the \
-                                       most complete data, and then `galera-rca runbook --keep NODE`.";
+                                       most complete data, and name it with `--keep`.";
 
 fn warn_against_starts(nodes: &str) -> String {
-    format!("Do not start or restart {nodes} yet, because an SST would replace any data that exists nowhere else.")
+    format!("Do not start or restart {nodes} yet: an SST would erase unique data.")
 }
 
 /// Adds to a start what to do if the server is frozen. With the state of its unit or container, that is a fault of its own.
@@ -1549,7 +1558,7 @@ fn offer_to_give_up(step: Step, node: &Node) -> Step {
 /// Returns the end of a sentence that says how to get a plan without the named nodes.
 fn rerun_without(names: &[String]) -> String {
     let options = Vec::from_iter(names.iter().map(|name| format!("--without {}", node_argument(name))));
-    format!("run `galera-rca runbook` again with `{}`.", options.join(" "))
+    format!("get the runbook with `{}`.", options.join(" "))
 }
 
 /// The warning for the start of a node without a log. No file shows that a server has run without Galera.
@@ -1565,7 +1574,7 @@ fn describe_sst(donors: Option<&[String]>) -> String {
 
 /// Returns the end of a sentence that says where the steps of a bootstrap are.
 fn refer_to_bootstrap(is_in_plan: bool) -> &'static str {
-    if is_in_plan { ", as described by galera-rca runbook" } else { ", with a new plan from the files of all nodes" }
+    if is_in_plan { " (see the runbook)" } else { ", with a new plan from the files of all nodes" }
 }
 
 /// The nodes that are banned before Pacemaker manages the resource again.

@@ -281,6 +281,29 @@ impl Change {
         }
     }
 
+    /// Returns the instruction that precedes [`Self::diff`], or `None` if the change has no diff.
+    pub fn introduce_diff(&self) -> Option<String> {
+        match self {
+            Self::SetOption(OptionEdit { file, line: Some(line), .. }) => Some(format!("Edit {file}:{line}.")),
+            Self::SetOption(OptionEdit { file, line: None, .. }) => Some(format!("Add to [mysqld] in {file}:")),
+            _ => None,
+        }
+    }
+
+    /// Returns the removed and the added line of an exact edit, each after `- ` or `+ `. The added line is always
+    /// complete. A long removed line has `…` for the provider options that stay.
+    pub fn diff(&self) -> Vec<String> {
+        let Self::SetOption(OptionEdit { old, new, .. }) = self else { return Vec::new() };
+        let old = collapse_spaces(old);
+        let bare = |option: &str| option.rsplit('"').map(str::trim).find(|part| !part.is_empty()).map(str::to_owned);
+        let stays = |option| old.len() > MAX_INLINE_BYTES && new.split(';').any(|kept| bare(kept) == bare(option));
+        let mut options = Vec::from_iter(old.split(';').map(|option| if stays(option) { "…" } else { option }));
+        options.dedup();
+        let old = if options == ["…"] { old.clone() } else { options.join(";") };
+        let lines = [('-', &old), ('+', new)].into_iter().filter(|(_, line)| !line.is_empty());
+        lines.map(|(sign, line)| format!("{sign} {line}")).collect()
+    }
+
     /// Returns the lines that follow the instruction, and that a person copies. May be empty.
     pub fn paste(&self) -> &str {
         match self {

@@ -18,12 +18,12 @@ use textwrap::core::display_width;
 use super::html::labels::count_with_noun;
 use super::incidents::wording;
 use super::labels::{describe_location, describe_unnamed_peer, severity_name};
-use super::text::{LABEL_WIDTH, TextOptions, TextWriter, severity_style, wrap};
+use super::text::{LABEL_WIDTH, TextOptions, TextWriter, risk_suffix, severity_style, wrap};
 
 /// The note for a failure whose end the server does not log.
 const UNLOGGED_END: &str = "The end of this cannot be seen in the log. The incident is closed when its lines stop.";
 
-/// Writes one event as terminal text. An incident gets a block when it opens, gets worse or has another next step.
+/// Writes one event as terminal text. An incident gets a block when it opens or gets worse.
 /// Everything else is one line. It is wrapped only if `is_terminal` is set, so that it can be searched for in a file.
 ///
 /// # Errors
@@ -37,8 +37,7 @@ pub fn write(out: &mut dyn Write, event: &FollowEvent, options: TextOptions, is_
             Some(Change::Worse) => page.write_incident(event, label_of(&event.status), &event.news),
             Some(Change::NextStep) => {
                 let label = format!("UPDATED  #{}", event.status.number);
-                page.write_event_line(event.at, severity_style(event.status.severity), &label, &event.news)?;
-                page.write_next_step(event)
+                page.write_event_line(event.at, severity_style(event.status.severity), &label, &event.news)
             }
             _ => page.write_event_line(event.at, plain, &format!("#{}", event.status.number), &event.news),
         },
@@ -121,21 +120,24 @@ impl EventWriter<'_> {
         self.text.write_field("NOTE", if details.is_end_unlogged { UNLOGGED_END } else { "" })
     }
 
-    /// Writes CHECK, unless it is already on the screen, and FIX.
+    /// Writes CHECK and FIX.
     fn write_next_step(&mut self, event: &IncidentEvent) -> io::Result<()> {
-        let (details, is_new) = (&event.details, !event.is_check_known);
-        if let Some(check) = details.check.as_ref().filter(|_| is_new) {
+        let details = &event.details;
+        if let Some(check) = details.check.as_ref() {
             self.write_command("CHECK", &format!("On {}:", describe_location(&check.on)), &check.run)?;
             self.text.write_field("", &check.missing_values_note())?;
             self.text.write_verbatim("", &check.lookup_command)?;
-        } else if let Some(check) = details.success_check.as_ref().filter(|_| is_new) {
+        } else if let Some(check) = details.success_check.as_ref() {
             self.write_command("CHECK", &super::summary::introduce_success_check(check), &check.run)?;
         }
         if let Some(fix) = &details.fix {
-            for (index, (number, item)) in fix.numbered().enumerate() {
-                let text = format!("{number}{}", super::screen::describe_fix_item(item));
-                self.text.write_field(if index == 0 { "FIX" } else { "" }, &text)?;
-                self.text.write_verbatim("", &item.lines.join("\n"))?;
+            let mut label = "FIX";
+            for (number, items) in fix.numbered() {
+                let (text, risk) = super::screen::describe_fix_step(items);
+                self.text.write_list_entry(std::mem::take(&mut label), &number, &(text + &risk_suffix(risk)))?;
+                for item in items {
+                    self.text.write_verbatim("", &[&item.diff[..], &item.lines].concat().join("\n"))?;
+                }
             }
         }
         Ok(())

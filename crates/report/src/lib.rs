@@ -32,6 +32,7 @@
 
 pub mod bootstrap;
 pub mod brief;
+pub mod command;
 pub mod explain;
 pub mod file_format;
 pub mod follow;
@@ -42,6 +43,7 @@ pub mod json;
 mod labels;
 pub mod line_reader;
 pub mod markdown;
+pub mod nagios;
 pub mod redact;
 pub mod runbook;
 pub mod screen;

@@ -7,6 +7,7 @@ use galera_rca_document::Document;
 use galera_rca_rules::schema::Risk;
 use regex::Regex;
 
+use super::command::{DOCUMENT_WIDTH, wrap_command};
 use super::labels::{diagnosis_label, risk_class_and_label, role_name, sentence_case};
 use super::sections::runbook::{ListedStep, StepList};
 use super::sections::{self, Block, Detail, Item, Section, SectionKind, Table};
@@ -82,7 +83,10 @@ fn format_field(label: &str, items: &[Item<'_>]) -> String {
             (1.., Item::Entry(_)) if matches!(items[index - 1], Item::Entry(_)) => "\n",
             _ => "\n\n",
         };
-        text += &indent(&format_item(item), if is_entry || matches!(item, Item::Text(_)) { "" } else { margin });
+        text += &indent(
+            &format_item(item),
+            if is_entry || matches!(item, Item::Text(_) | Item::Step(None, ..)) { "" } else { margin },
+        );
         if is_entry {
             margin = "   ";
         }
@@ -94,7 +98,7 @@ fn format_item(item: &Item<'_>) -> String {
     match item {
         Item::Text(text) | Item::Lead(text) => escape_untrusted(text.trim()),
         Item::Entry(text) => format!("- {}", escape_untrusted(text)),
-        Item::Command(lines) => code_block(lines),
+        Item::Command(lines) | Item::Quotation(lines) => code_block(lines),
         Item::Step(Some(number), step, risk) => format!("{number}. {}{}", escape_untrusted(step), risk_suffix(*risk)),
         Item::Step(None, step, risk) => format!("{}{}", escape_untrusted(step), risk_suffix(*risk)),
         Item::Evidence(_, lines) => {
@@ -120,31 +124,36 @@ fn write_steps(out: &mut dyn Write, list: &StepList<'_>) -> io::Result<()> {
         writeln!(out, "**{}**\n", steps[0].stage)?;
         for step in steps {
             number += 1;
-            write_step(out, &format!("{number}. "), step)?;
+            write_step(out, &format!("{number}. "), "", step)?;
         }
         writeln!(out)?;
     }
     let Some(branch) = &list.on_failure else { return Ok(()) };
     writeln!(out, "{}\n", escape_untrusted(&branch.text))?;
-    branch.steps.iter().try_for_each(|step| write_step(out, "- ", step))?;
+    branch.steps.iter().try_for_each(|step| write_step(out, "- ", "", step))?;
     writeln!(out)
 }
 
 /// Writes a list item. Its content is indented by the width of `marker`, which makes it part of the item.
-fn write_step(out: &mut dyn Write, marker: &str, step: &ListedStep<'_>) -> io::Result<()> {
+fn write_step(out: &mut dyn Write, marker: &str, letter: &str, step: &ListedStep<'_>) -> io::Result<()> {
     let margin = " ".repeat(marker.len());
     let on = if step.on.is_empty() { String::new() } else { format!("On {}: ", escape_untrusted(&step.on)) };
-    writeln!(out, "{marker}{on}{}{}", escape_untrusted(step.text), risk_suffix(step.risk))?;
-    write_code(out, &margin, &step.run.join("\n"))?;
+    writeln!(out, "{marker}{letter}{on}{}{}", escape_untrusted(&step.text), risk_suffix(step.risk))?;
+    for (letter, action) in &step.actions {
+        write_step(out, &format!("{margin}- "), letter, action)?;
+    }
+    let wrapped = |command: &String| wrap_command(command, DOCUMENT_WIDTH).join("\n");
+    write_code(out, &margin, &step.diff.join("\n"))?;
+    write_code(out, &margin, &Vec::from_iter(step.run.iter().map(wrapped)).join("\n"))?;
     write_code(out, &margin, &step.paste)?;
     for check in &step.checks {
         writeln!(out, "{margin}- {}.", escape_untrusted(&check.text))?;
-        write_code(out, &format!("{margin}  "), check.run.as_deref().unwrap_or_default())?;
+        write_code(out, &format!("{margin}  "), &check.run.as_ref().map(wrapped).unwrap_or_default())?;
     }
     for branch in &step.branches {
         writeln!(out, "{margin}- {}", escape_untrusted(&branch.text))?;
         for step in &branch.steps {
-            write_step(out, &format!("{margin}  - "), step)?;
+            write_step(out, &format!("{margin}  - "), "", step)?;
         }
     }
     Ok(())

@@ -7,8 +7,9 @@ use galera_rca_document::incident::EventKind;
 use galera_rca_document::node_status::{Answer, NodeStatus, join_as_label, join_as_prose};
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{
-    ClusterOutage, ConfidenceLevel, Diagnosis, Document, Evidence, EvidenceRole, RangeEnd, Source, Verdict,
+    ClusterOutage, ConfidenceLevel, Diagnosis, Document, Evidence, EvidenceRole, RangeEnd, Verdict,
 };
+use galera_rca_model::log::UNNAMED_NODE;
 use galera_rca_model::state::OperationalState;
 use galera_rca_plan::SuccessCheck;
 use galera_rca_rules::schema::Maturity;
@@ -255,17 +256,16 @@ pub(crate) fn describe_vote(document: &Document, diagnosis: &Diagnosis) -> Optio
         return None;
     }
     let (winners, losers) = (names(winners), names(&vote.expelled));
-    Some(format!("{winners} {action} write-set {} and outvoted {losers}, which left the cluster.", vote.seqno))
+    Some(format!("{winners} {action} write-set {} and outvoted {losers}.", vote.seqno))
 }
 
-/// Cites a line as `FILE:LINE`. Nobody can look up a line of a pipe, so its node and time are added.
+/// Cites a line as `FILE:LINE`. Nobody can look up a line of a pipe, so its node is added.
 pub(crate) fn cite(document: &Document, line: &Evidence) -> String {
-    let place = format!("{}:{}", short_file_name(document, &line.input), line.line);
-    if line.input != galera_rca_input::STDIN || line.node == line.input {
-        return place;
+    match line.input.as_str() {
+        galera_rca_input::STDIN if line.node == UNNAMED_NODE => format!("stdin:{}", line.line),
+        galera_rca_input::STDIN => format!("stdin:{} ({})", line.line, line.node),
+        input => format!("{}:{}", short_file_name(document, input), line.line),
     }
-    let time = line.time.map(|time| format!(" at {}", time.format_time())).unwrap_or_default();
-    format!("{place} ({}{time})", line.node)
 }
 
 /// Returns the shortest trailing part of an input's path that distinguishes it from the other inputs.
@@ -282,41 +282,16 @@ pub(crate) fn quoted_line(diagnosis: &Diagnosis) -> Option<&Evidence> {
     decisive.min_by_key(|line| Some(line.node.as_str()) != subject)
 }
 
-/// Says when a fault was logged, or when a server died. Returns `None` if that is unknown, or if the cause already
-/// tells it.
-///
-/// A log does not show when a fault began: an option file can have been wrong long before the start that failed.
-pub(crate) fn describe_start(document: &Document, diagnosis: &Diagnosis) -> Option<String> {
-    let death = document.events_of(diagnosis).find(|event| event.kind == EventKind::Kill);
-    // Such a line is an ordinary one, and proves the fault only because nothing follows it.
-    if death.is_none() && diagnosis.evidence.first().is_some_and(|line| !line.note.is_empty()) {
-        return None;
-    }
-    let quoted = quoted_line(diagnosis);
-    let quoted_at = quoted.and_then(|line| line.time).map(ReportTimestamp::truncated_to_second);
-    let format = |at: ReportTimestamp| at.format_relative_to(document.end_time().unwrap_or(at));
-    let (at, statement) = match death.filter(|_| diagnosis.tags.contains(&Tag::ServerDeath)) {
-        Some(death) if death.is_noticed_death => {
-            let deaths = document.events_of(diagnosis).filter(|event| event.is_noticed_death);
-            (deaths.filter_map(|event| event.until.or(event.at)).max()?, "It had happened by")
-        }
-        Some(death) => (death.at?, "It happened after"),
-        None if diagnosis.source != Source::Log => return None,
-        // The first of the earlier lines may be a symptom with another cause, so its time is not given.
-        None if diagnosis.first_seen.map(ReportTimestamp::truncated_to_second) < quoted_at => {
-            return Some(format!("Logged at {}.", format(quoted?.time?)));
-        }
-        // It need not be the first such line, because an earlier one may belong to another start or diagnosis.
-        None => (diagnosis.first_seen?, "Logged at"),
+/// Says when a server died, which no line of its own shows. Returns `None` for any other fault.
+pub(crate) fn describe_time_of_death(document: &Document, diagnosis: &Diagnosis) -> Option<String> {
+    let death = document.events_of(diagnosis).find(|event| event.kind == EventKind::Kill)?;
+    let noticed = document.events_of(diagnosis).filter(|event| event.is_noticed_death);
+    let (at, statement) = match death.is_noticed_death {
+        true => (noticed.filter_map(|event| event.until.or(event.at)).max()?, "It had happened by"),
+        false => (death.at?, "It happened after"),
     };
-    let (time, latest_start) = (format(at), diagnosis.latest.map(|(start, _)| start).filter(|_| death.is_none()));
-    let again = match diagnosis.began.zip(latest_start) {
-        Some((first, latest)) if latest - first > SAME_TIME_WINDOW => {
-            format!(", and again from {}", format(latest.into()))
-        }
-        _ => String::new(),
-    };
-    (!diagnosis.cause.contains(&format!("At {time}, "))).then(|| format!("{statement} {time}{again}."))
+    let time = at.format_relative_to(document.end_time().unwrap_or(at));
+    diagnosis.tags.contains(&Tag::ServerDeath).then(|| format!("{statement} {time}."))
 }
 
 /// Returns the words that precede the command which shows that the fix has worked.

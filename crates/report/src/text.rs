@@ -18,6 +18,8 @@ use super::labels::{diagnosis_label, risk_class_and_label};
 use super::sections::runbook::{ListedStep, StepList};
 use super::sections::{self, Block, Cell, CellKind, Detail, DiagnosisLabel, Item, Section, SectionKind, Table};
 use super::terms::TermExplainer;
+use crate::command::wrap_command;
+use crate::screen;
 use crate::ticket::Ticket;
 
 /// Settings for terminal output.
@@ -74,7 +76,7 @@ pub fn write(out: &mut dyn Write, document: &Document, options: TextOptions) -> 
 pub(crate) fn write_ticket(out: &mut dyn Write, ticket: &Ticket, options: TextOptions) -> io::Result<()> {
     let mut sections = sections::build(&ticket.document, Detail::Condensed);
     let is_summary =
-        |section: &&Section<'_>| matches!(section.kind, SectionKind::Summary | SectionKind::HeadlineDetails);
+        |section: &&Section<'_>| matches!(section.kind, SectionKind::Summary(_) | SectionKind::HeadlineDetails);
     let position = sections.iter().take_while(is_summary).count();
     let added = [sections::support::settings(ticket), sections::support::crashes(ticket)];
     sections.splice(position..position, added.into_iter().filter(|section| !section.blocks.is_empty()));
@@ -102,7 +104,11 @@ pub(crate) fn write_sections(out: &mut dyn Write, sections: &[Section<'_>], opti
     let mut previous = None;
     for section in sections {
         writer.write_title(section, previous.replace(section.kind))?;
-        section.blocks.iter().try_for_each(|block| writer.write_block(block, section.kind))?;
+        match section.kind {
+            // Its blocks have the same content, but not the alignment and the styles of the screen.
+            SectionKind::Summary(document) => screen::write(writer.page.out, document, options)?,
+            kind => section.blocks.iter().try_for_each(|block| writer.write_block(block, kind))?,
+        }
     }
     Ok(())
 }
@@ -119,7 +125,7 @@ impl SectionWriter<'_> {
     fn write_title(&mut self, section: &Section<'_>, previous: Option<SectionKind<'_>>) -> io::Result<()> {
         let follows_other_diagnosis = matches!(previous, Some(SectionKind::OtherDiagnosis(..)));
         match section.kind {
-            SectionKind::Summary | SectionKind::HeadlineDetails | SectionKind::Advice => return Ok(()),
+            SectionKind::Summary(_) | SectionKind::Advice => return Ok(()),
             SectionKind::Runbook | SectionKind::Procedure => return self.page.write_runbook_title(&section.title),
             SectionKind::OtherDiagnosis(..) if follows_other_diagnosis => {}
             _ => previous.iter().try_for_each(|_| self.page.write_blank_line())?,
@@ -150,8 +156,7 @@ impl SectionWriter<'_> {
                 self.page.write_verdict(verdict_style(*label), label.as_str(), text)
             }
             Block::Field(label, items) => {
-                let starts_paragraph: &[&str] = if kind.is_runbook() { &["VALUES", "PREVENT"] } else { &["STATUS"] };
-                if starts_paragraph.contains(&label.as_str()) {
+                if kind.is_runbook() && ["VALUES", "PREVENT"].contains(&label.as_str()) {
                     self.page.write_blank_line()?;
                 }
                 // A label that is wider than the label column has a line of its own.
@@ -164,14 +169,9 @@ impl SectionWriter<'_> {
             }
             Block::Table(table) if matches!(kind, SectionKind::Incidents) => self.write_incident_table(table),
             Block::Table(table) => self.write_table(table, kind),
-            Block::Diff(lines) => lines.iter().try_for_each(|line| {
-                let style = match line.chars().next() {
-                    Some('+') => AnsiColor::Green.on_default(),
-                    Some('-') => AnsiColor::Red.on_default(),
-                    _ => Style::new().dimmed(),
-                };
-                writeln!(self.page.out, "{}", self.page.paint(style, line))
-            }),
+            Block::Diff(lines) => {
+                lines.iter().try_for_each(|line| writeln!(self.page.out, "{}", self.page.paint(diff_style(line), line)))
+            }
             Block::Outline(lines) => self.page.write_outline(lines),
             Block::Steps(list) if matches!(kind, SectionKind::Procedure) => {
                 self.page.write_steps("STEPS", list, RiskWarnings::All)
@@ -185,6 +185,7 @@ impl SectionWriter<'_> {
             Item::Text(text) | Item::Entry(text) | Item::Lead(text) => text.clone(),
             Item::Step(Some(number), step, risk) => format!("{number}. {step}{}", risk_suffix(*risk)),
             Item::Step(None, step, risk) => format!("{step}{}", risk_suffix(*risk)),
+            Item::Quotation(line) => format!("| {line}"),
             Item::Sources(sources) => sources.join("; "),
             Item::Command(lines) => return self.page.write_verbatim(label, lines),
             Item::Evidence(_, lines) => return self.page.write_evidence(label, lines),
@@ -357,11 +358,17 @@ impl TextWriter<'_> {
         self.write_blank_line()?;
         let mut label = "OUTLINE";
         for (number, title) in (1..).zip(titles) {
-            let mut marker = format!("{number}. ");
-            for row in wrap(title, self.options.width.saturating_sub(LABEL_WIDTH + marker.len())) {
-                self.write_labeled_line(std::mem::take(&mut label), &format!("{marker}{row}"))?;
-                marker = " ".repeat(marker.len());
-            }
+            self.write_list_entry(std::mem::take(&mut label), &format!("{number}. "), title)?;
+        }
+        Ok(())
+    }
+
+    /// Escapes and wraps `text` after `marker`, with a hanging indent.
+    pub(super) fn write_list_entry(&mut self, mut label: &str, mut marker: &str, text: &str) -> io::Result<()> {
+        let indent = marker.len();
+        for row in wrap(text, self.options.width.saturating_sub(LABEL_WIDTH + indent)) {
+            let row = format!("{:indent$}{row}", std::mem::take(&mut marker));
+            self.write_labeled_line(std::mem::take(&mut label), &row)?;
         }
         Ok(())
     }
@@ -384,13 +391,18 @@ impl TextWriter<'_> {
         let on = if step.on.is_empty() { String::new() } else { format!("On {}: ", step.on) };
         let shows_risk = risks == RiskWarnings::All || step.risk == Risk::DataLoss;
         let risk = if shows_risk { risk_suffix(step.risk) } else { String::new() };
-        let width = self.options.width.saturating_sub(LABEL_WIDTH + marker.len());
-        for (index, line) in wrap(&format!("{on}{}{risk}", step.text), width).iter().enumerate() {
-            let (label, prefix) = if index == 0 { (label, marker) } else { ("", margin.as_str()) };
-            self.write_labeled_line(label, &format!("{prefix}{line}"))?;
+        self.write_list_entry(label, marker, &format!("{on}{}{risk}", step.text))?;
+        for (letter, action) in &step.actions {
+            self.write_step("", &format!("{margin}{letter}"), action, risks)?;
         }
-        for command in step.run.iter().chain([&step.paste]) {
+        for line in &step.diff {
+            self.write_labeled_line("", &format!("{margin}{}", self.paint(diff_style(line), line)))?;
+        }
+        for command in &step.run {
             self.write_step_command(&margin, command)?;
+        }
+        for line in step.paste.lines() {
+            self.write_verbatim("", &format!("{margin}{line}"))?;
         }
         for check in &step.checks {
             let end = if check.run.is_some() { ':' } else { '.' };
@@ -406,10 +418,11 @@ impl TextWriter<'_> {
         Ok(())
     }
 
-    /// Writes the lines of a command without wrapping them, so that it can be copied and run unchanged.
+    /// Writes a command so that it can be copied and run unchanged.
     fn write_step_command(&mut self, margin: &str, command: &str) -> io::Result<()> {
-        for line in command.lines() {
-            let line = self.paint(AnsiColor::Cyan.on_default(), line);
+        let width = self.options.width.max(screen::REFERENCE_WIDTH).saturating_sub(LABEL_WIDTH + margin.len() + 2);
+        for line in wrap_command(command, width) {
+            let line = self.paint(AnsiColor::Cyan.on_default(), &line);
             self.write_labeled_line("", &format!("{margin}  {line}"))?;
         }
         Ok(())
@@ -460,6 +473,15 @@ pub fn wrap(text: &str, width: usize) -> Vec<String> {
     // Dates, option names and file names must not be split at their hyphens.
     let options = textwrap::Options::new(width.max(20)).word_splitter(textwrap::WordSplitter::NoHyphenation);
     textwrap::wrap(text, options).iter().map(|line| printable(line.as_bytes())).collect()
+}
+
+/// Returns the color of a line in a diff.
+pub(crate) fn diff_style(line: &str) -> Style {
+    match line.chars().next() {
+        Some('+') => AnsiColor::Green.on_default(),
+        Some('-') => AnsiColor::Red.on_default(),
+        _ => Style::new().dimmed(),
+    }
 }
 
 /// Returns the color of a headline's label.

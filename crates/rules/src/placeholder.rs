@@ -15,6 +15,7 @@ pub const FACTS: &[(&str, CaptureType)] = &[
     ("peer", CaptureType::Node),
     ("peer_address", CaptureType::Address),
     ("peer_addresses", CaptureType::Text),
+    ("required_addresses", CaptureType::Text),
     ("no_handshake", CaptureType::Text),
     ("cluster_name_option", CaptureType::Text),
     ("log", CaptureType::Path),

@@ -421,6 +421,9 @@ pub struct Condition {
     /// The minimum number of nodes with such hits.
     #[serde(default = "default_count")]
     pub nodes: u32,
+    /// For a required `rule`: its lines show the fault better than the matches do, so reports quote them as the proof.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub decisive: bool,
     /// Inverts the condition, so that it holds if the hits are not present.
     #[serde(default)]
     pub absent: bool,

@@ -141,7 +141,7 @@ impl Lab {
     }
 
     pub(super) fn holds(&self, postcondition: &Postcondition, host: &str) -> bool {
-        let output = self.run_as_admin(host, &postcondition.run).unwrap_or_else(|output| output);
+        let output = self.run_as_admin(host, &as_printed(&postcondition.run)).unwrap_or_else(|output| output);
         let has = |wanted: &String| output.split_whitespace().any(|word| word == wanted);
         postcondition.expected_words.iter().all(has) && !postcondition.forbidden_words.iter().any(has)
     }
@@ -155,4 +155,9 @@ impl Drop for Lab {
         let remove = r#"find "$(findmnt -nt cgroup2 -o TARGET | head -n 1)$0" -depth -type d -delete"#;
         let _ = Command::new("sh").args(["-c", remove, &self.cgroup]).stderr(Stdio::null()).timed_status();
     }
+}
+
+/// Returns a command with the line breaks that it has in a runbook of 80 columns.
+pub(super) fn as_printed(command: &str) -> String {
+    galera_rca_report::command::wrap_command(command, 62).join("\n")
 }

@@ -240,6 +240,7 @@ impl<'a> Operator<'a> {
             // Each command gets a new shell, as if it were pasted into another terminal.
             for command in &step.run {
                 self.commands += 1;
+                let command = super::lab::as_printed(command);
                 let result = self.lab.run_as_admin(host, &format!("(\n{command}\n)"));
                 self.note(&format!("{host}$ {command}\n{}", result.as_ref().unwrap_or_else(|output| output)));
                 match result {

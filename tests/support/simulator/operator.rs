@@ -112,13 +112,9 @@ impl Operator {
         ending
     }
 
-    /// Follows FIX alone. It has no branches, so the first failure ends it. Without a continuation, so does a decision.
-    pub(crate) fn follow_outline(&mut self, fix: &FixOutline, has_continuation: bool) {
-        'items: for item in &fix.items {
-            if item.action == Action::Collect || (item.action == Action::Decide && !has_continuation) {
-                break;
-            }
-            self.has_accepted_recommendation |= item.action == Action::Decide;
+    /// Follows the numbered steps of FIX alone. It has no branches, so the first failure ends it.
+    pub(crate) fn follow_outline(&mut self, fix: &FixOutline) {
+        'items: for item in fix.items.iter().filter(|item| item.number > 0) {
             if !item.changes.is_empty() {
                 self.repair_network();
             }

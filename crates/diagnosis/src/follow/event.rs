@@ -192,9 +192,6 @@ pub struct IncidentEvent {
     pub revises: Option<String>,
     /// What changed, or a remark on how the incident ended. Empty for a newly opened incident.
     pub news: String,
-    /// True if an earlier block of text output has shown the same CHECK. Not serialized.
-    #[serde(skip)]
-    pub is_check_known: bool,
     #[serde(flatten)]
     pub details: IncidentDetails,
 }

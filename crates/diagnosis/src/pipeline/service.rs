@@ -175,7 +175,7 @@ fn describe_serving_nodes(model: &ClusterModel<'_>, document: &Document, nodes: 
             format!(". Each exit of {} can stop writes", sanitize(&format_name_list(&crash_loop.looping)))
         }
         None if has_one_member_left(model, document) => " only. If it fails, all writes stop".to_owned(),
-        None if has_no_reserve(model, document) => ". Another loss can stop writes".to_owned(),
+        None if has_no_reserve(model, document) => ". One more failure can stop writes".to_owned(),
         None => describe_relay(model, document).unwrap_or_default(),
     };
     format!("{answer}{remark}.")

@@ -127,7 +127,7 @@ fn name_of_unnamed_node(log: &Log, logs: &[&mut Log]) -> Option<String> {
     if log.assigned_name.is_some() || log.identity.own_name().is_some() {
         return None;
     }
-    let is_piped = ["stdin", "pipe"].contains(&log.stem.as_str());
+    let is_piped = ["-", "stdin", "pipe"].contains(&log.stem.as_str());
     name_from_host(log, logs)
         .or_else(|| name_from_container(log, logs))
         .or_else(|| is_piped.then(|| UNNAMED_NODE.to_owned()))

@@ -38,8 +38,8 @@ impl BootstrapAdvice {
     pub fn summary(&self) -> String {
         let reason = self.reasons.first().map_or("", String::as_str);
         match &self.node {
-            Some(node) => format!("Bootstrap {node}: {reason}. Run `galera-rca bootstrap` for the steps."),
-            None => format!("Do not bootstrap yet: {reason}. Run `galera-rca bootstrap` to see what is missing."),
+            Some(node) => format!("Bootstrap {node}: {reason}. The runbook has the steps."),
+            None => format!("Do not bootstrap yet: {reason}. The `bootstrap` command lists what is missing."),
         }
     }
 }

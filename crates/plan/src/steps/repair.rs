@@ -30,7 +30,8 @@ impl Steps<'_> {
 
     pub(crate) fn repair(self, repair: &Repair, stage: RunbookStage) -> Step {
         let (change, shell) = (&repair.change, self.shell(repair.nodes.first().map_or("", String::as_str)));
-        let text = change.describe() + &self.describe_files_on_host(repair).unwrap_or_default();
+        let text = change.introduce_diff().unwrap_or_else(|| change.describe())
+            + &self.describe_files_on_host(repair).unwrap_or_default();
         let step = Step::new(stage, Action::Fix, text).on(NodeRole::Faulty, &repair.nodes);
         let step = Step { repair: Some(repair.clone()), paste: change.paste().to_owned(), risk: Risk::Low, ..step };
         let changing = |step: Step, operation, check, values: CommandValues| {
@@ -38,18 +39,17 @@ impl Steps<'_> {
         };
         // Options that were not in effect may name a data directory that was not listed, and an SST would delete its data.
         let activating = |step: Step, operation, check, values: CommandValues| {
-            let step = step.then(&shell, Operation::RequireNoDatadirOption, values.clone()).then(
-                &shell,
-                operation,
-                values.clone(),
-            );
-            if step.run.is_empty() {
+            if !shell.supports(operation) {
                 return step;
             }
-            step.guarded(
-                "a file without datadir. Otherwise make the change by hand, and collect again before any start",
-            )
-            .printing(&shell, check, "", values, "changed")
+            let step = step.guarded_by(
+                &shell,
+                Operation::RequireNoDatadirOption,
+                values.clone(),
+                "the file must not set datadir",
+            );
+            let by_hand = "If the file sets datadir, make the change by hand, and collect again before any start.";
+            changing(step, operation, check, values).unless(by_hand, Vec::new())
         };
         match change {
             Change::RenameGroup { file, group } => {
@@ -155,7 +155,7 @@ fn editing(step: Step, shell: &Shell, edit: &OptionEdit) -> Step {
     {
         values.insert(name.to_owned(), (value, CaptureType::Text));
     }
-    let step = step.then(shell, operation, values.clone()).guarded("the file as it was collected");
+    let step = step.then(shell, operation, values.clone()).chained();
     step.printing(shell, Operation::VerifyOptionLine, "", values, "changed")
 }
 

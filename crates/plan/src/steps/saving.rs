@@ -133,8 +133,8 @@ impl Saver<'_> {
 
     /// Appends the guards that fail if a server uses the data.
     fn requiring_unused_data(&self, step: Step) -> Step {
-        let step = step.then(&self.shell, Operation::RequireStopped, CommandValues::new());
-        step.then(&self.shell, Operation::RequireUnused, self.data_values("saved"))
+        let (shell, values) = (&self.shell, self.data_values("saved"));
+        step.guarded_by_stop(shell).guarded_by(shell, Operation::RequireUnused, values, "no server may use the data")
     }
 
     /// Deletes the data of the server if the copy still matches it.
@@ -142,14 +142,16 @@ impl Saver<'_> {
         let text =
             "Delete the data, to force an SST. The command refuses if a server uses the data or the copy differs.";
         let mut step = self.step(Rejoin, Action::MoveDataAside, text.to_owned());
-        for (_, operation, values) in self.comparisons() {
-            step = step.then(&self.shell, operation, values);
+        for (noun, operation, values) in self.comparisons() {
+            step =
+                step.guarded_by(&self.shell, operation, values, &format!("the copy of the {noun} must be identical"));
         }
-        self.deleting(step).guarded("a stopped server and an identical copy")
+        self.deleting(step).chained()
     }
 
-    /// Deletes data that is not worth a copy. `reason` is a sentence that says why, and `proof` tests that it still holds.
-    fn delete_unsaved_data(&self, reason: &str, proof: Option<Operation>) -> Step {
+    /// Deletes data that is not worth a copy. `reason` is a sentence that says why, and `proof` is the guard that
+    /// tests that it still holds, with its condition.
+    fn delete_unsaved_data(&self, reason: &str, proof: Option<(Operation, &str)>) -> Step {
         let (shell, platform) = (&self.shell, &self.shell.host.platform);
         let text =
             format!("Delete the data, to force an SST. {reason} The command works only once, and only for this node.");
@@ -157,14 +159,16 @@ impl Saver<'_> {
         let mut values = paths([("marker", &self.target.path("deleted"))]);
         values.insert("host_name".to_owned(), (host_name.unwrap_or(&self.node.name).to_owned(), CaptureType::Node));
         // Elsewhere, the name of the container or pod identifies the node.
-        let host_guard = (shell.is_host() || platform.is_remote).then_some(Operation::RequireHost);
+        let host_guard = (shell.is_host() || platform.is_remote)
+            .then_some((Operation::RequireHost, "this must be the host that the step names"));
+        let first_time = (Operation::RequireFirstDeletion, "this step must not have been done before");
         let mut step = self.step(Rejoin, Action::MoveDataAside, text);
-        for guard in [host_guard, Some(Operation::RequireFirstDeletion), proof].into_iter().flatten() {
-            step = step.then(shell, guard, values.clone());
+        for (guard, condition) in [host_guard, Some(first_time), proof].into_iter().flatten() {
+            step = step.guarded_by(shell, guard, values.clone(), condition);
         }
         let step = self.deleting(step).then(shell, Operation::RecordDeletion, values);
-        let step = step.outlined("Clear the data of {nodes} for an SST, as described by galera-rca runbook.");
-        step.guarded("the right host, a stopped server, and the state in which the plan found the data")
+        let step = step.outlined("Clear the data of {nodes} for an SST.");
+        step.chained()
     }
 
     /// Appends the deletion of the data. A comparison can take hours, so the test for a server comes directly before it.
@@ -211,7 +215,7 @@ impl Saver<'_> {
         for operation in [Operation::CreateSave, Operation::MoveDirectory, Operation::CopyRemoteTablespaces] {
             step = step.then(shell, operation, values.clone());
         }
-        let step = step.guarded("a stopped server and no earlier save of that name");
+        let step = step.chained();
         let step = Step { risk: Risk::DataLoss, ..step.printing(shell, Operation::VerifyMove, "", values, VERIFIED) };
         step.requiring(Precondition::NodeStopped)
     }
@@ -291,7 +295,10 @@ impl<'a> Steps<'a> {
         let saver = self.saver(node);
         if node.has_only_partial_sst() {
             let reason = "The failed SST has left only incomplete files, with which no start can succeed.";
-            return vec![saver.delete_unsaved_data(reason, Some(Operation::RequireNoState))];
+            return vec![saver.delete_unsaved_data(
+                reason,
+                Some((Operation::RequireNoState, "grastate.dat must have no state UUID")),
+            )];
         }
         let target = &saver.target;
         let mut text = match target.can_rename {
@@ -316,7 +323,8 @@ impl<'a> Steps<'a> {
         let check = if may_skip_save && node.is_expendable() {
             let outcome = "If it prints nothing, do without a copy, because the cluster has all of this data.";
             // A flag that the evidence already shows is known to be outdated.
-            let proof = (!node.is_marked_safe).then_some(Operation::RequireNotLastMember);
+            let proof = (!node.is_marked_safe)
+                .then_some((Operation::RequireNotLastMember, "grastate.dat must have safe_to_bootstrap: 0"));
             let instead = vec![saver.delete_unsaved_data("The cluster has all of it.", proof)];
             check.or_skip(outcome, instead, steps.len())
         } else {
@@ -344,7 +352,7 @@ impl<'a> Steps<'a> {
         );
         let step = saver.step(Rejoin, Action::Decide, text).running(["df -h".to_owned()], Risk::None);
         let step = step
-            .outlined("Find room for a copy of the data of {nodes}, and run `galera-rca runbook --save-to DIRECTORY`.");
+            .outlined("Find room for a copy of the data of {nodes}, and get the runbook with `--save-to DIRECTORY`.");
         let keep = self.state.choices.keep.as_ref().map_or("", |_| ", and keep your other options");
         step.unless(format!("Then run `galera-rca runbook` again with `--save-to DIRECTORY`{keep}."), Vec::new())
             .unless(format!("If you make room in {place} instead:"), vec![self.collect()])

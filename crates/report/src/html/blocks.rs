@@ -9,6 +9,7 @@ use super::evidence::render_evidence;
 use super::incidents::with_write_up;
 use super::limits::{MAX_TABLE_ROWS, effective_limit, limit_list, limit_text};
 use super::picture::time::to_millis;
+use crate::command::{DOCUMENT_WIDTH, wrap_command};
 use crate::labels::{diagnosis_label, risk_class_and_label, sentence_case, severity_name};
 use crate::sections::runbook::{ListedBranch, ListedStep, StepList};
 use crate::sections::{Block, Cell, CellKind, DiagnosisLabel, Item, Section, SectionKind, Table};
@@ -112,6 +113,7 @@ impl HtmlWriter<'_> {
                 @match item {
                     Item::Text(text) | Item::Entry(text) => p { (limit_text(text, self.shrink)) },
                     Item::Lead(text) => p.hint { (limit_text(text, self.shrink)) },
+                    Item::Quotation(line) => p { code { (line) } },
                     Item::Command(lines) => (command_block(lines)),
                     Item::Step(number, step, risk) => p { @if let Some(number) = number { (number) ". " } (step) (risk_badge(*risk)) },
                     Item::Evidence(diagnosis, _) => (render_evidence(diagnosis, &self.anchors, self.shrink)),
@@ -172,14 +174,17 @@ fn render_steps(list: &StepList<'_>) -> Markup {
 }
 
 fn render_step(step: &ListedStep<'_>) -> Markup {
+    let wrapped = |command: &str| command_block(&wrap_command(command, DOCUMENT_WIDTH).join("\n"));
     html! {
         @if !step.on.is_empty() { "On " b { (step.on) } ": " }
         (step.text) (risk_badge(step.risk))
-        @for run in &step.run { (command_block(run)) }
+        @if !step.actions.is_empty() { ol type="a" { @for (_, action) in &step.actions { li { (render_step(action)) } } } }
+        @if !step.diff.is_empty() { pre { (step.diff.join("\n")) } }
+        @for run in &step.run { (wrapped(run)) }
         @if !step.paste.is_empty() { (command_block(&step.paste)) }
         @for check in &step.checks {
             p.check { (check.text) "." }
-            @if let Some(run) = &check.run { (command_block(run)) }
+            @if let Some(run) = &check.run { (wrapped(run)) }
         }
         @for branch in &step.branches { (render_branch(branch)) }
     }

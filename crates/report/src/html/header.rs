@@ -12,10 +12,8 @@ use crate::ticket::{RedactionSummary, Ticket};
 /// Renders the summary, which is the first of `sections`, with links to the most important other ones.
 pub(super) fn render_header(writer: &HtmlWriter<'_>, sections: &[Section<'_>]) -> Markup {
     let document = &writer.ticket.document;
-    // The headline is the heading of the page, and the evidence has a link because its excerpts are long.
-    let is_evidence = |block: &&Block<'_>| matches!(block, Block::Field(label, _) if label == "EVIDENCE");
-    let blocks =
-        sections.iter().take(1).flat_map(|summary| &summary.blocks).skip(1).filter(|block| !is_evidence(block));
+    // The first block is the headline, which is the heading of the page.
+    let blocks = sections.iter().take(1).flat_map(|summary| &summary.blocks).skip(1);
     html! {
         header.first.(verdict_name(document.verdict)) {
             p.status {

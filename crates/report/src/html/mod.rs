@@ -119,7 +119,7 @@ fn render_sections(writer: &HtmlWriter<'_>, sections: &[Section<'_>]) -> Markup 
         @if !diagnoses.is_empty() { h2 #diagnoses { "Diagnoses" } }
         @for section in sections {
             @match section.kind {
-                SectionKind::Summary | SectionKind::Settings | SectionKind::Incidents | SectionKind::WriteUp | SectionKind::Timeline => {}
+                SectionKind::Summary(_) | SectionKind::Settings | SectionKind::Incidents | SectionKind::WriteUp | SectionKind::Timeline => {}
                 SectionKind::Diagnosis(diagnosis, _) if diagnosis.rank > diagnoses.len() => {
                     @if diagnosis.rank == diagnoses.len() + 1 { div #more-diagnoses { (omitted_note) } }
                 }

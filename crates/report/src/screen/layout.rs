@@ -5,18 +5,20 @@
 
 use anstyle::{AnsiColor, Style};
 use galera_rca_document::printable::printable;
+use galera_rca_rules::schema::Risk;
 use textwrap::core::display_width;
 
-use super::command::wrap_command;
+use crate::command::wrap_command;
 use crate::highlight::bold_marked_text;
-use crate::text::{LABEL_WIDTH, TextOptions, wrap};
+use crate::sections::{self, Item};
+use crate::text::{LABEL_WIDTH, TextOptions, diff_style, risk_suffix, wrap};
 
 /// The number of rows up to which remarks are added. A terminal of 24 rows also shows the command above them and the prompt
 /// below them.
 const MAX_ROWS: usize = 22;
 
 /// The width in columns for which the content is chosen.
-pub(super) const REFERENCE_WIDTH: usize = 80;
+pub(crate) const REFERENCE_WIDTH: usize = 80;
 
 /// Maximum line width in columns. Longer lines are hard to read on any terminal.
 const MAX_WIDTH: usize = 120;
@@ -26,6 +28,8 @@ const MAX_WIDTH: usize = 120;
 pub(super) enum Priority {
     /// Always shown.
     Fact,
+    /// A command that the runbook or the full report also has. It may take the last row of the terminal.
+    Shortcut,
     /// It helps to interpret a fact.
     Explanation,
     /// It is nearly the same for every incident, or repeats a fact.
@@ -36,6 +40,10 @@ pub(super) enum Priority {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum TextKind {
     Prose,
+    /// A step of FIX, which a warning of its risk follows.
+    Step(Risk),
+    /// A removed or added line, which is never wrapped.
+    Diff,
     /// A line of the input, whose decisive words are marked as in [`crate::highlight`].
     Quotation,
     /// A shell command, which is wrapped only where the shell allows it.
@@ -69,6 +77,24 @@ impl Paragraph {
         vec![Self::prose(lead_in), Self::new(TextKind::Command, "", run)]
     }
 
+    /// Returns the same content for Markdown and HTML, which do their own wrapping and escaping.
+    fn into_items(self) -> Vec<Item<'static>> {
+        let Self { marker, text, kind } = self;
+        let marker = marker.trim_start();
+        let number = marker.strip_suffix(". ").and_then(|digits| digits.parse().ok());
+        vec![match kind {
+            TextKind::Step(risk) if number.is_some() => Item::Step(number, text, risk),
+            TextKind::Step(risk) => Item::Step(None, format!("{marker}{text}"), risk),
+            TextKind::Prose if number.is_some() => Item::Step(number, text, Risk::None),
+            TextKind::Prose if marker == "- " => Item::Entry(text),
+            TextKind::Prose => Item::Text(format!("{marker}{text}")),
+            TextKind::Quotation => Item::Quotation(bold_marked_text(vec![text], false).concat()),
+            TextKind::Diff => Item::Quotation(text),
+            TextKind::Command | TextKind::Verbatim if marker.is_empty() => Item::Command(text),
+            TextKind::Command | TextKind::Verbatim => return vec![Item::Lead(marker.to_owned()), Item::Command(text)],
+        }]
+    }
+
     /// Returns the escaped and styled rows to the right of the label.
     fn rows(&self, options: TextOptions) -> Vec<String> {
         let marker = printable(self.marker.as_bytes());
@@ -77,6 +103,8 @@ impl Paragraph {
         let as_command = |row: &String| options.paint(AnsiColor::Cyan.on_default(), row);
         let rows = match self.kind {
             TextKind::Prose => wrap(&text, width),
+            TextKind::Step(risk) => wrap(&(text + &risk_suffix(risk)), width),
+            TextKind::Diff => vec![options.paint(diff_style(&text), &text)],
             TextKind::Quotation => bold_marked_text(wrap(&text, width), options.color),
             TextKind::Command => wrap_command(&text, width).iter().map(as_command).collect(),
             TextKind::Verbatim => vec![as_command(&text)],
@@ -119,8 +147,8 @@ impl ScreenLayout {
         self.add(label, priority, vec![Paragraph::prose(text)]);
     }
 
-    /// Returns the lines to print.
-    pub(super) fn into_lines(self, options: TextOptions) -> Vec<String> {
+    /// Removes the remarks that do not fit.
+    pub(super) fn fit(&mut self) {
         let reference = TextOptions { width: REFERENCE_WIDTH, color: false };
         let height = |block: &Block| -> usize {
             let rows = block.paragraphs.iter().flat_map(|paragraph| paragraph.rows(reference));
@@ -129,16 +157,41 @@ impl ScreenLayout {
         let mut by_priority = Vec::from_iter(self.blocks.iter().enumerate());
         by_priority.sort_by_key(|(_, block)| block.priority);
         let (mut rows, mut shown) = (self.headline_rows(reference).len(), Vec::new());
+        let mut labels_without_command = Vec::new();
         for (index, block) in by_priority {
-            if block.priority == Priority::Fact || rows + height(block) <= MAX_ROWS {
+            // The remarks under a label may refer to its command.
+            if labels_without_command.contains(&block.label) {
+                continue;
+            }
+            let max_rows = MAX_ROWS + usize::from(block.priority == Priority::Shortcut);
+            if block.priority == Priority::Fact || rows + height(block) <= max_rows {
                 rows += height(block);
                 shown.push(index);
+            } else if block.priority == Priority::Shortcut {
+                labels_without_command.push(block.label);
             }
         }
-        shown.sort_unstable();
+        let mut indexes = 0..;
+        self.blocks.retain(|_| indexes.next().is_some_and(|index| shown.contains(&index)));
+    }
 
+    /// Returns one field for each label. The headline is not among them.
+    pub(super) fn into_fields(self) -> Vec<sections::Block<'static>> {
+        let mut fields = Vec::new();
+        for block in self.blocks {
+            let items = block.paragraphs.into_iter().flat_map(Paragraph::into_items);
+            match fields.last_mut() {
+                Some(sections::Block::Field(label, earlier)) if label == block.label => earlier.extend(items),
+                _ => fields.push(sections::Block::Field(block.label.to_owned(), items.collect())),
+            }
+        }
+        fields
+    }
+
+    /// Returns the lines to print.
+    pub(super) fn into_lines(self, options: TextOptions) -> Vec<String> {
         let (mut lines, mut previous_label) = (self.headline_rows(options), None);
-        for block in shown.into_iter().map(|index| &self.blocks[index]) {
+        for block in &self.blocks {
             for row in block.paragraphs.iter().flat_map(|paragraph| paragraph.rows(options)) {
                 let label = if previous_label.replace(block.label) == Some(block.label) { "" } else { block.label };
                 lines.push(format!("{}{row}", options.paint(Style::new().bold(), &format!("{label:LABEL_WIDTH$}"))));

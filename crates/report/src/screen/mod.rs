@@ -3,32 +3,37 @@
 //! A single fault on three nodes fits a terminal of 80 by 24. No fact is left out to make room; see [`layout`]. The CHECK
 //! section only ever shows a read-only command. Anything that changes the system is under FIX.
 
-mod command;
 mod layout;
 
+use std::collections::BTreeSet;
 use std::io::{self, Write};
 
 use galera_rca_document::cause::Cause;
 use galera_rca_document::data::{DataAnswer, DataPosition, DataReport, DataScope, DataStatement};
 use galera_rca_document::incident::{EventKind, IncidentKind, KeyEvent};
+use galera_rca_document::invocation::Inputs;
 use galera_rca_document::node_status::{Answer, Liveness, NodeStatus};
 use galera_rca_document::printable::truncate_chars;
 use galera_rca_document::timestamp::ReportTimestamp;
-use galera_rca_document::{Diagnosis, DiagnosisCheck, Document, Effect, Verdict};
+use galera_rca_document::{ConfidenceLevel, Diagnosis, DiagnosisCheck, Document, Effect, Verdict};
 use galera_rca_log::parse::line_prefix::Level;
+use galera_rca_model::log::UNNAMED_NODE;
 use galera_rca_model::state::OperationalState;
 use galera_rca_plan::{Action, OutlineItem};
 use galera_rca_rules::schema::{RemedyKind, Risk, Severity};
 use galera_rca_rules::tag::Tag;
 use galera_rca_text::prose::format_name_list;
-use layout::Priority::{Explanation, Fact, Stock};
-use layout::{Paragraph, REFERENCE_WIDTH, ScreenLayout, TextKind};
+use galera_rca_text::quote::node_argument;
+use layout::Priority::{Explanation, Fact, Shortcut, Stock};
+pub(crate) use layout::REFERENCE_WIDTH;
+use layout::{Paragraph, ScreenLayout, TextKind};
 
 use super::highlight::HighlightedMessage;
 use super::incidents::wording;
 use super::labels::describe_location;
+use super::sections::Block;
 use super::summary;
-use super::text::{LABEL_WIDTH, TextOptions, risk_suffix, verdict_style, wrap};
+use super::text::{LABEL_WIDTH, TextOptions, verdict_style, wrap};
 
 /// Maximum number of further diagnoses or harmless messages that are listed.
 const MAX_LISTED: usize = 4;
@@ -48,13 +53,24 @@ const MAX_SENTENCE_CHARS: usize = 210;
 /// Limits the file name and the line number of a quotation.
 const MAX_PLACE_CHARS: usize = 48;
 
-const POSSIBLE_LOSS_IN_CRASH: &str = "No loss is proven, but a crash can lose the last commits.";
+const POSSIBLE_LOSS_IN_CRASH: &str = "Unknown: a crash can lose the last commits.";
 
 /// Writes the first screen.
 ///
 /// # Errors
 /// Returns an error if writing to `out` fails.
 pub fn write(out: &mut dyn Write, document: &Document, options: TextOptions) -> io::Result<()> {
+    lay_out(document).into_lines(options).iter().try_for_each(|line| writeln!(out, "{line}"))
+}
+
+/// Returns the content of the first screen, with which every other format begins.
+pub(crate) fn blocks(document: &Document) -> Vec<Block<'_>> {
+    let mut blocks = vec![Block::Headline(document.headline.label, &document.headline.text)];
+    blocks.extend(lay_out(document).into_fields());
+    blocks
+}
+
+fn lay_out(document: &Document) -> ScreenLayout {
     let (label, text) = (document.headline.label, truncate_chars(&document.headline.text, MAX_SENTENCE_CHARS));
     let layout = ScreenLayout::new(label.as_str(), verdict_style(label), text);
     let mut screen = FirstScreen { document, layout, has_several_causes: false };
@@ -63,12 +79,14 @@ pub fn write(out: &mut dyn Write, document: &Document, options: TextOptions) -> 
     } else {
         screen.add_incident();
     }
-    screen.layout.into_lines(options).iter().try_for_each(|line| writeln!(out, "{line}"))
+    screen.layout.fit();
+    screen.layout
 }
 
-/// Returns the text of an item of FIX with its risk. A low risk is omitted, so that those that call for caution stand out.
-pub(crate) fn describe_fix_item(item: &OutlineItem) -> String {
-    format!("{}{}", item.text, risk_suffix(if item.risk == Risk::Low { Risk::None } else { item.risk }))
+/// Returns the text and the risk of one numbered step of FIX. A low risk is omitted, so that the others stand out.
+pub(crate) fn describe_fix_step(items: &[OutlineItem]) -> (String, Risk) {
+    let risk = items.iter().map(|item| item.risk).max().filter(|risk| *risk != Risk::Low);
+    (Vec::from_iter(items.iter().map(|item| item.text.as_str())).join(" "), risk.unwrap_or(Risk::None))
 }
 
 /// Collects the sections of the first screen for one document.
@@ -86,6 +104,7 @@ impl<'a> FirstScreen<'a> {
         if let Some(diagnosis) = headline {
             self.add_rule_and_recovery(diagnosis);
         }
+        self.add_forecasts();
         self.add_status();
         self.add_causes();
         match headline {
@@ -95,13 +114,52 @@ impl<'a> FirstScreen<'a> {
         self.add_bootstrap_advice();
         self.add_other_diagnoses();
         self.add_notes(headline.is_some());
-        let more = match headline {
-            Some(first) if first.stall.is_some() => "Add --full for details, or --watch to keep monitoring.",
-            _ if document.cluster.nodes.is_empty() => "Add --full for details.",
-            Some(_) => "Add --full for details, or run galera-rca runbook for recovery steps.",
-            None => "Add --full for details, or run galera-rca timeline to list the events.",
+        self.add_next_command();
+        let is_stall = headline.is_some_and(|first| first.stall.is_some());
+        self.layout.add_text("MORE", Fact, if is_stall { "Add --watch to keep monitoring." } else { "" });
+        let priority = if self.has_logs() || is_stall { Explanation } else { Fact };
+        self.layout.add_text("MORE", priority, "The full report (--full) has all details.");
+    }
+
+    /// Returns whether the evidence includes a log with its context, from which other commands can say more.
+    fn has_logs(&self) -> bool {
+        let document = self.document;
+        !document.cluster.nodes.is_empty() && document.comparison.is_none() && !document.is_message_without_context()
+    }
+
+    /// Adds the command for the reader's next task: the repair, the post-mortem, or the order of the events.
+    fn add_next_command(&mut self) {
+        let (document, invocation) = (self.document, &self.document.invocation);
+        let has_steps = document.plan.is_some() || document.is_open_failure();
+        match document.selected_incident {
+            _ if !self.has_logs() => {}
+            Some(number) if document.describes_past() => {
+                self.suggest("Post-mortem", invocation.command(&format!("report --incident {number} -o -")));
+            }
+            _ if has_steps => self.suggest("Runbook", invocation.runbook("")),
+            _ if document.recovered => self.suggest("Incidents", invocation.command("incidents")),
+            _ => self.suggest("Events", invocation.command("timeline")),
+        }
+    }
+
+    /// Adds a command of this program under MORE. `purpose` names its output.
+    fn suggest(&mut self, purpose: &str, command: String) {
+        let lead_in = match self.document.invocation.inputs {
+            Inputs::Piped(_) => "Save the input to a FILE first:".to_owned(),
+            Inputs::Files(_) | Inputs::Unnamed => format!("{purpose}:"),
         };
-        self.layout.add_text("MORE", Fact, more);
+        self.layout.add("MORE", Fact, Paragraph::command(&lead_in, &command));
+    }
+
+    /// Adds whether the other nodes of a `check` will start, and what that forecast covers.
+    fn add_forecasts(&mut self) {
+        let forecasts = self.document.startup_headlines();
+        for other in forecasts.iter().skip(1) {
+            self.layout.add_text(other.label(self.document.verdict).as_str(), Fact, &other.summary);
+        }
+        for scope in BTreeSet::from_iter(forecasts.iter().map(|forecast| &forecast.scope)) {
+            self.layout.add_text("", Fact, scope);
+        }
     }
 
     /// Adds the state of the nodes, the totals and the latest incidents.
@@ -133,8 +191,8 @@ impl<'a> FirstScreen<'a> {
             self.layout.add_text("FIX", Fact, text);
         }
         self.add_input_problem();
-        let more = "Run galera-rca incidents for the complete list, or add --incident NUMBER for the details of one.";
-        self.layout.add_text("MORE", Fact, more);
+        self.suggest("Complete list", document.invocation.command("incidents"));
+        self.layout.add_text("MORE", Fact, "Add --incident NUMBER to this run for the details of one.");
     }
 
     /// Adds the rule of the headline, and its recovery. There, it cannot be mistaken for the end of a cluster outage.
@@ -160,6 +218,9 @@ impl<'a> FirstScreen<'a> {
     /// Adds whether clients can write, a row for each group of equal nodes, and the time that both refer to.
     fn add_status(&mut self) {
         let (document, logs_end) = (self.document, self.document.end_time());
+        if document.is_message_without_context() {
+            return;
+        }
         // After a clean shutdown of all nodes, the sentence would only repeat the rows below.
         let outage = summary::describe_outage(document).filter(|_| !summary::is_cluster_shut_down(document));
         let is_down = document.is_cluster_down();
@@ -183,14 +244,16 @@ impl<'a> FirstScreen<'a> {
             let note = format!("These are the states at the end of incident {}.", incident.number);
             self.layout.add_text("STATUS", Fact, note);
         }
-        self.layout.add_text("STATUS", Fact, outage.filter(|_| !is_down).unwrap_or_default());
+        // During a failure, an outage that is over changes nothing about the repair.
+        let priority = if document.is_open_failure() { Explanation } else { Fact };
+        self.layout.add_text("STATUS", priority, outage.filter(|_| !is_down).unwrap_or_default());
         if let Some(zone) = &document.cluster.time_zone {
             self.layout.add_text("STATUS", Fact, format!("All times are in {zone}."));
         }
         let stalls = document.diagnoses.iter().filter(|diagnosis| diagnosis.stall.is_some());
         let as_of = match (stalls.filter_map(|diagnosis| diagnosis.last_seen).next(), logs_end) {
             (Some(sampled_at), _) => format!("The nodes were sampled at {}.", sampled_at.format_date_time()),
-            (None, Some(end)) => format!("The last relevant log entry is from {}.", end.format_date_time()),
+            (None, Some(end)) => format!("As of {}.", end.format_date_time()),
             (None, None) => String::new(),
         };
         self.layout.add_text("STATUS", Stock, as_of);
@@ -282,7 +345,6 @@ impl<'a> FirstScreen<'a> {
             EventKind::Kill if event.is_noticed_death => ("by ", last),
             EventKind::Kill => ("after ", event.at),
             _ if event.count > 1 => ("from ", event.at),
-            EventKind::Stop if is_spread => ("from ", event.at),
             // The view that shows the loss follows some seconds later.
             EventKind::Unreachable => ("by ", last),
             _ if is_spread => ("by ", last),
@@ -292,38 +354,38 @@ impl<'a> FirstScreen<'a> {
         let time = at.map(|at| format!("{bound}{} ", self.format_time(at))).unwrap_or_default();
         // The logs of one side of a partition do not show whether the other side was cut off or died.
         let is_one_side = event.kind == EventKind::Partition && event.nodes.len() > 1;
-        let mut text = if is_one_side { event.description.clone() } else { event.with_reason() };
-        if let Some(last) = last.filter(|_| is_spread && event.kind == EventKind::Stop && event.count == 1) {
-            text += &format!(", the last at {}", self.format_time(last));
-        }
-        Paragraph::new(TextKind::Prose, time, text)
+        let text = if is_one_side { event.description.clone() } else { event.with_reason() };
+        Paragraph::prose(time + &text)
     }
 
-    /// Returns the cause of a fault with its node and its time, and the line that proves it.
+    /// Returns the cause of a fault with its node, and the line that proves it with its time.
     fn describe_fault(&self, fault: &Diagnosis, text: &str) -> Vec<Paragraph> {
         let document = self.document;
-        let is_named = !fault.node_known || fault.nodes().any(|node| text.contains(node));
+        let is_named = !fault.node_known || fault.nodes().any(|node| node == UNNAMED_NODE || text.contains(node));
         let node = if is_named { String::new() } else { format!("On {}: ", fault.node) };
-        let time = summary::describe_start(document, fault).map(|time| format!(" {time}")).unwrap_or_default();
+        let time = summary::describe_time_of_death(document, fault).map(|time| format!(" {time}")).unwrap_or_default();
         let setting = fault.cause_in_files.as_ref().map(|setting| format!(" {setting}")).unwrap_or_default();
         let mut paragraphs = vec![Paragraph::prose(format!("{node}{text}{time}{setting}"))];
         let Some(line) = summary::quoted_line(fault) else {
             return paragraphs;
         };
+        // FIX shows the line of an option file that it changes, with its place.
+        let mut removed = document.fix.iter().flat_map(|fix| &fix.items).flat_map(|item| &item.diff);
+        let is_in_fix = removed.any(|removed| removed.split_whitespace().skip(1).eq(line.text.split_whitespace()));
+        let time = line.time.map(|at| format!(" {}", self.format_time(at))).unwrap_or_default();
         let place = summary::cite(document, line);
-        if !document.is_quotation(fault, line) {
-            paragraphs[0].text += &format!(" See {place}.");
+        if is_in_fix || !document.is_quotation(fault, line) {
+            paragraphs[0].text += &format!(" ({place}{time})");
             return paragraphs;
         }
         // The note of a status row introduces it. Before a log message, a note would look like part of the message.
         let (label, remark) = match line.note.as_str() {
-            // The count includes other logs, and other messages of the same rule.
-            "" if fault.count > 2 => (String::new(), format!(" ({}+ matches)", fault.count)),
             "" => Default::default(),
             note if fault.stall.is_some() => (format!("{note}: "), String::new()),
             note => (String::new(), format!(" ({note})")),
         };
-        paragraphs.push(quote("| ", &place, &label, &HighlightedMessage::new(&line.text, &line.deciding), &remark));
+        let message = HighlightedMessage::new(&line.text, &line.deciding);
+        paragraphs.push(quote("| ", &(place + &time), &label, &message, &remark));
         paragraphs
     }
 
@@ -355,7 +417,8 @@ impl<'a> FirstScreen<'a> {
         if let Some(check) =
             self.document.next_check().filter(|_| !diagnosis.is_resolved() || self.document.has_only_logs())
         {
-            self.add_check(check);
+            let is_settled = diagnosis.confidence_level == ConfidenceLevel::High || diagnosis.is_resolved();
+            self.add_check(check, is_settled && self.document.fix.is_some());
         } else if let Some(check) = &self.document.success_check {
             let command = Paragraph::command(&summary::introduce_success_check(check), &check.run);
             self.layout.add("CHECK", Explanation, command);
@@ -456,7 +519,7 @@ impl<'a> FirstScreen<'a> {
                 let have_all_died = last_end.is_some_and(|event| event.kind == EventKind::Kill) && !has_survivor;
                 let text = match have_all_died || statement.scope == DataScope::LastCommits {
                     true => POSSIBLE_LOSS_IN_CRASH,
-                    false => "No loss is proven, but the evidence is incomplete.",
+                    false => "Unknown: the evidence is incomplete.",
                 };
                 self.layout.add_text("DATA", Fact, text);
                 self.layout.add_text("DATA", Fact, self.describe_last_positions().unwrap_or_default());
@@ -477,8 +540,7 @@ impl<'a> FirstScreen<'a> {
         let items = || document.fix.iter().flat_map(|fix| &fix.items);
         if let Some(merge) = items().find(|item| item.action == Action::Merge) {
             let names = format_name_list(&Vec::from_iter(merge.nodes.iter().map(String::as_str)));
-            let lead_in = if statements.is_empty() { "No sign of a loss so far, but an" } else { "An" };
-            let text = format!("{lead_in} SST would delete any rows that are only on {names}.");
+            let text = format!("An SST would delete any rows that are only on {names}.");
             let priority = if statements.is_empty() || self.has_several_causes { Fact } else { Explanation };
             return self.layout.add_text("DATA", priority, text);
         }
@@ -500,8 +562,7 @@ impl<'a> FirstScreen<'a> {
         let is_at_risk = document.diagnoses.iter().any(|diagnosis| diagnosis.effect == Some(Effect::DataAtRisk));
         let answer = of_incident.map(|data| data.answer).or(document.data.as_ref().map(|data| data.answer));
         if !is_at_risk && matches!(answer, Some(DataAnswer::NoneLost | DataAnswer::Unknown)) {
-            let text =
-                if document.has_unlogged_deaths() { POSSIBLE_LOSS_IN_CRASH } else { "No sign of a loss so far." };
+            let text = if document.has_unlogged_deaths() { POSSIBLE_LOSS_IN_CRASH } else { "No sign of a loss." };
             self.layout.add_text("DATA", if is_urgent { Fact } else { Explanation }, text);
         }
     }
@@ -520,8 +581,9 @@ impl<'a> FirstScreen<'a> {
         (is_down && !seqnos.is_empty()).then(|| format!("Last known seqnos: {}.", seqnos.join(", ")))
     }
 
-    /// Adds a read-only command, how to fill in its missing values, and how to interpret its output.
-    fn add_check(&mut self, check: &DiagnosisCheck) {
+    /// Adds a read-only command, how to fill in its missing values, and how to interpret its output. The check of a
+    /// cause that `is_settled` gives way to the facts.
+    fn add_check(&mut self, check: &DiagnosisCheck, is_settled: bool) {
         let markers = Vec::from_iter(check.missing.iter().map(|name| format!("<{name}>")));
         let hint = match markers[..] {
             [] if check.node_variants.is_empty() => String::new(),
@@ -529,7 +591,7 @@ impl<'a> FirstScreen<'a> {
             _ => format!(" (replace {})", markers.join(", ")),
         };
         let lead_in = format!("On {}{hint}:", describe_location(&check.on));
-        self.layout.add("CHECK", Fact, Paragraph::command(&lead_in, &check.run));
+        self.layout.add("CHECK", if is_settled { Shortcut } else { Fact }, Paragraph::command(&lead_in, &check.run));
         self.layout.add_text("CHECK", Explanation, check.confirmation());
         self.layout.add_text("CHECK", Stock, check.refutation());
         if !check.lookup_command.is_empty() {
@@ -541,16 +603,29 @@ impl<'a> FirstScreen<'a> {
     /// Adds the outline of the recovery plan. `lead_in` precedes it.
     fn add_fix(&mut self, lead_in: &str) {
         let Some(fix) = &self.document.fix else { return };
-        let mut paragraphs = vec![Paragraph::prose(lead_in)];
-        for (number, item) in fix.numbered() {
-            let margin = " ".repeat(number.len());
-            paragraphs.push(Paragraph::new(TextKind::Prose, number, describe_fix_item(item)));
-            for (index, line) in item.lines.iter().enumerate() {
-                let kind = if index < item.command_count { TextKind::Command } else { TextKind::Verbatim };
-                paragraphs.push(Paragraph::new(kind, &*margin, line));
+        let has_runbook = self.has_logs();
+        self.layout.add_text("FIX", Fact, lead_in);
+        for (number, items) in fix.numbered() {
+            let (margin, (text, risk)) = (" ".repeat(number.len()), describe_fix_step(items));
+            self.layout.add("FIX", Fact, vec![Paragraph::new(TextKind::Step(risk), number, text)]);
+            let mut add_lines = |priority, kind, lines: &[String]| {
+                self.layout.add(
+                    "FIX",
+                    priority,
+                    lines.iter().map(|line| Paragraph::new(kind, &*margin, line)).collect(),
+                );
+            };
+            for item in items {
+                let (commands, options) = item.lines.split_at(item.command_count.min(item.lines.len()));
+                add_lines(Fact, TextKind::Diff, &item.diff);
+                add_lines(if has_runbook { Shortcut } else { Fact }, TextKind::Command, commands);
+                add_lines(Fact, TextKind::Verbatim, options);
+                if let Some(node) = item.recommended.as_ref().filter(|_| has_runbook) {
+                    let command = self.document.invocation.runbook(&format!("--keep {}", node_argument(node)));
+                    add_lines(Fact, TextKind::Command, &[command]);
+                }
             }
         }
-        self.layout.add("FIX", Fact, paragraphs);
     }
 
     /// Adds the place of the log line that shows a node's state, with a summary of that line.
@@ -690,7 +765,7 @@ impl<'a> FirstScreen<'a> {
             self.layout.add_text("SCOPE", Fact, comparison.summary());
         }
         if !document.corrections.is_empty() {
-            self.layout.add_text("NOTE", Stock, "Run galera-rca check --diff to get all changes as a patch.");
+            self.layout.add_text("NOTE", Stock, "With --diff, the check command prints all changes as a patch.");
         }
         self.add_input_problem();
     }

@@ -1,10 +1,9 @@
-//! Builds the fields of one diagnosis: in full, in brief, and as the digest in the summary of a ticket.
+//! Builds the fields of one diagnosis, in full or in brief.
 
 use std::collections::BTreeSet;
 
 use galera_rca_document::{CheckResult, Diagnosis, DiagnosisCheck, Document, Evidence, EvidenceRole, RemedyStep};
 use galera_rca_model::template::template;
-use galera_rca_plan::FixOutline;
 use galera_rca_rules::schema::RemedyKind;
 
 use super::{Block, Detail, Item, field, text_field};
@@ -17,14 +16,19 @@ const MAX_EVIDENCE_LINES: usize = 4;
 
 /// Returns the rule id and confidence of a diagnosis, when and how often it occurred, and whether it is resolved.
 pub(super) fn facts(diagnosis: &Diagnosis) -> Block<'_> {
-    let time = diagnosis.first_seen.map(|first| first.format_range(diagnosis.last_seen));
-    let times = (diagnosis.count > 1).then(|| format!("{} times", diagnosis.count));
-    let occurrences = time.into_iter().chain(times).collect::<Vec<_>>().join(", ");
+    let occurrences = describe_occurrences(diagnosis);
     let lines = [summary::describe_rule(diagnosis), occurrences, diagnosis.recovery_note().unwrap_or_default()];
     field("", lines.map(Item::Lead))
 }
 
-/// Returns all fields of a diagnosis other than its [`facts`].
+/// Says when and how often the lines of a diagnosis were logged. May be empty.
+pub(super) fn describe_occurrences(diagnosis: &Diagnosis) -> String {
+    let time = diagnosis.first_seen.map(|first| first.format_range(diagnosis.last_seen));
+    let times = (diagnosis.count > 1).then(|| format!("{} times", diagnosis.count));
+    time.into_iter().chain(times).collect::<Vec<_>>().join(", ")
+}
+
+/// Returns all fields of a diagnosis other than its [`facts`] and [`cause_and_result`].
 pub(super) fn details<'a>(document: &Document, diagnosis: &'a Diagnosis, detail: Detail<'_>) -> Vec<Block<'a>> {
     let is_condensed = matches!(detail, Detail::Condensed);
     let lines = if is_condensed {
@@ -32,8 +36,7 @@ pub(super) fn details<'a>(document: &Document, diagnosis: &'a Diagnosis, detail:
     } else {
         diagnosis.evidence.iter().collect()
     };
-    let mut blocks = Vec::from(cause_and_result(diagnosis));
-    blocks.extend(crash_and_release(diagnosis));
+    let mut blocks = crash_and_release(diagnosis);
     blocks.push(text_field("NODE", Some(describe_faulty_node(diagnosis))));
     blocks.push(field("EVIDENCE", [Item::Evidence(diagnosis, lines)]));
     blocks.extend(diagnosis.verify.iter().map(check_field));
@@ -41,13 +44,9 @@ pub(super) fn details<'a>(document: &Document, diagnosis: &'a Diagnosis, detail:
     let needs_plan = diagnosis.remedy.iter().any(|remedy| remedy.kind.is_left_to_planner(remedy.risk));
     let steps = steps.chain(needs_plan.then(|| Item::Text(USE_PLAN.to_owned())));
     let sources = Item::Sources(if is_condensed { &[] } else { &diagnosis.references });
-    // The remedies of a rule are written for any cluster, and the next step is the one for this cluster.
-    match document.fix.as_ref().filter(|_| document.headline.diagnosis == Some(diagnosis.rank)) {
-        Some(fix) if diagnosis.remedy.first().is_none_or(|first| first.step != fix.text) => {
-            blocks.extend([fix_field(fix), field("REMEDIES", steps)]);
-        }
-        _ => blocks.push(field("FIX", steps)),
-    }
+    // The remedies of a rule are written for any cluster, and FIX on the first screen is the plan for this one.
+    let has_outline = document.fix.is_some() && document.headline.diagnosis == Some(diagnosis.rank);
+    blocks.push(field(if has_outline { "REMEDIES" } else { "FIX" }, steps));
     blocks.extend([
         text_field("WHY", Some(&diagnosis.why)),
         text_field("IMPACT", Some(&diagnosis.impact)),
@@ -78,42 +77,19 @@ pub(super) fn brief<'a>(document: &Document, diagnosis: &'a Diagnosis) -> Vec<Bl
     blocks
 }
 
-/// Returns what a reader needs first: the cause, the node, the next check, the first fix and one evidence line.
-pub(super) fn digest<'a>(document: &'a Document, diagnosis: &'a Diagnosis) -> Vec<Block<'a>> {
-    let mut blocks = Vec::from(cause_and_result(diagnosis));
-    blocks.extend(crash_and_release(diagnosis));
-    blocks.push(text_field("NODE", Some(describe_faulty_node(diagnosis))));
-    blocks.extend(document.next_check().map(check_field));
-    if let Some(check) = &document.success_check {
-        let lead = Item::Lead(summary::introduce_success_check(check));
-        blocks.push(field("CHECK", [lead, Item::Command(check.run.clone())]));
-    }
-    blocks.extend(document.fix.as_ref().map(fix_field));
-    blocks.push(field("EVIDENCE", [Item::Evidence(diagnosis, distinct_evidence(diagnosis, 1))]));
-    blocks
-}
-
 /// Returns a command with the words that say where to run it.
 pub(super) fn command_on<'a>(location: &str, command: &str) -> [Item<'a>; 2] {
     [Item::Lead(format!("On {}:", describe_location(location))), Item::Command(command.to_owned())]
 }
 
-fn fix_field<'a>(fix: &FixOutline) -> Block<'a> {
-    let mut items = Vec::new();
-    for (item, number) in fix.items.iter().zip(1..) {
-        items.push(Item::Step((fix.items.len() > 1).then_some(number), item.text.clone(), item.risk));
-        items.push(Item::Command(item.lines.join("\n")));
-    }
-    field("FIX", items)
-}
-
-fn cause_and_result(diagnosis: &Diagnosis) -> [Block<'_>; 2] {
+/// Returns the cause of a diagnosis, and what `verify` has found.
+pub(super) fn cause_and_result(diagnosis: &Diagnosis) -> [Block<'_>; 2] {
     let result = diagnosis.verified.as_ref().map(|answer| answer.summary());
     [text_field("CAUSE", Some(&diagnosis.cause)), text_field("RESULT", result)]
 }
 
 /// Follows general remedies that mention an operation on a server.
-const USE_PLAN: &str = "Start, stop or rebuild a server only as galera-rca runbook says, because it protects the data.";
+const USE_PLAN: &str = "Start, stop or rebuild a server only as the runbook says, because it protects the data.";
 
 fn step_items(remedy: &RemedyStep, number: Option<usize>) -> [Item<'_>; 2] {
     let label = if remedy.kind == RemedyKind::Alternative { "Alternative: " } else { "" };

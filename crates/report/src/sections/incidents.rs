@@ -49,19 +49,15 @@ pub(crate) fn list(document: &Document) -> Section<'_> {
     Section::new(SectionKind::Incidents, title, blocks)
 }
 
-/// Returns the availability and the worst incidents, which a report on a period begins with.
-pub(super) fn overview(document: &Document) -> Vec<Block<'_>> {
-    let totals = wording::totals(document).into_iter().filter(|(label, _)| ["PERIOD", "CLUSTER"].contains(label));
-    let mut blocks =
-        Vec::from_iter(totals.map(|(label, sentences)| field(label, sentences.into_iter().map(Item::Text))));
+/// Lists the worst incidents of a period.
+pub(super) fn worst(document: &Document) -> Block<'_> {
     let mut worst = Vec::from_iter(&document.incidents);
     worst.sort_by_key(|incident| Reverse(incident.gravity()));
     let rows = worst
         .iter()
         .take(MAX_WORST_INCIDENTS)
         .map(|incident| format!("Incident {}: {}", incident.number, wording::row(incident)));
-    blocks.push(field("WORST", rows.map(Item::Entry)));
-    blocks
+    field("WORST", rows.map(Item::Entry))
 }
 
 /// Returns the chains of all incidents as one table. Only the latest incident has its routine events.

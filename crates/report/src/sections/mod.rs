@@ -15,12 +15,14 @@ use std::collections::BTreeSet;
 use galera_rca_document::headline::VerdictLabel;
 use galera_rca_document::incident::IncidentKind;
 use galera_rca_document::timestamp::ReportTimestamp;
-use galera_rca_document::{CheckOutcome, Diagnosis, Document, Evidence};
+use galera_rca_document::{CheckOutcome, Diagnosis, Document, Evidence, Source};
 use galera_rca_rules::schema::{Risk, Severity};
 
+use galera_rca_text::prose::format_name_list;
+
 use self::runbook::StepList;
-use crate::summary;
 use crate::ticket::Ticket;
+use crate::{screen, summary};
 
 /// How much the report says.
 #[derive(Clone, Copy)]
@@ -43,8 +45,9 @@ pub(crate) struct Section<'a> {
 /// The subject of a section. A writer uses it only to choose a layout.
 #[derive(Clone, Copy)]
 pub(crate) enum SectionKind<'a> {
-    Summary,
-    /// The details of the diagnosis whose title is the headline. The section continues the summary.
+    /// The first screen of this document.
+    Summary(&'a Document),
+    /// The evidence for the states and the data answer, and the details of the diagnosis whose title is the headline.
     HeadlineDetails,
     /// A diagnosis in full, with the label to show before its title.
     Diagnosis(&'a Diagnosis, DiagnosisLabel),
@@ -116,6 +119,8 @@ pub(crate) enum Item<'a> {
     Lead(String),
     /// Commands or option lines that the user copies unchanged.
     Command(String),
+    /// A line of an input after its place, or a line of a diff.
+    Quotation(String),
     /// A step of a fix, with its number if there are several.
     Step(Option<usize>, String, Risk),
     /// The lines to show from the evidence of a diagnosis.
@@ -186,7 +191,7 @@ fn field<'a>(label: &str, items: impl IntoIterator<Item = Item<'a>>) -> Block<'a
         Item::Text(text) | Item::Entry(text) | Item::Lead(text) | Item::Command(text) => !text.trim().is_empty(),
         Item::Evidence(_, lines) => !lines.is_empty(),
         Item::Sources(sources) => !sources.is_empty(),
-        Item::Step(..) | Item::Outcome(_) => true,
+        Item::Step(..) | Item::Outcome(_) | Item::Quotation(_) => true,
     };
     Block::Field(label.to_owned(), items.into_iter().filter(has_content).collect())
 }
@@ -199,8 +204,9 @@ fn text_field<'a>(label: &str, text: Option<impl Into<String>>) -> Block<'a> {
 /// Returns the sections of the full report in reading order. The first is always the summary, and none is empty.
 pub(crate) fn build<'a>(document: &'a Document, detail: Detail<'a>) -> Vec<Section<'a>> {
     let ticket = if let Detail::Standalone(ticket) = detail { Some(ticket) } else { None };
-    let mut sections = vec![summary_section(document, ticket.is_some())];
+    let mut sections = vec![Section::new(SectionKind::Summary(document), "", screen::blocks(document))];
     sections.extend(ticket.map(support::settings));
+    sections.push(details_section(document, detail));
     let unplanned = document.incidents.len() - document.count_incidents(IncidentKind::Planned);
     let mut list = (unplanned > usize::from(ticket.is_none())).then(|| incidents::list(document));
     sections.extend(list.take_if(|_| document.leads_with_incidents()));
@@ -234,46 +240,45 @@ pub(crate) fn build<'a>(document: &'a Document, detail: Detail<'a>) -> Vec<Secti
 
 /// Returns the sections that show one diagnosis of any rank in full, with the node states and the inputs.
 pub(crate) fn build_for_diagnosis<'a>(document: &'a Document, diagnosis: &'a Diagnosis) -> Vec<Section<'a>> {
-    let mut blocks = vec![diagnosis::facts(diagnosis), status_field(document, false)];
+    let mut blocks = vec![diagnosis::facts(diagnosis), status_field(document)];
+    blocks.extend(diagnosis::cause_and_result(diagnosis));
+    blocks.extend(screen::blocks(document).into_iter().filter(|block| {
+        document.headline.diagnosis == Some(diagnosis.rank) && matches!(block, Block::Field(label, _) if label == "FIX")
+    }));
     blocks.extend(diagnosis::details(document, diagnosis, Detail::Condensed));
     let details = Section::new(SectionKind::Diagnosis(diagnosis, DiagnosisLabel::Severity), &diagnosis.title, blocks);
     let sections = [details, missing_section(document), tables::inputs(document, None)];
     sections.into_iter().filter(|section| !section.blocks.is_empty()).collect()
 }
 
-/// Returns the headline, the state of the cluster and the caveats. A summary that `stands_alone` also has the cause, the
-/// next check and the first fix.
-fn summary_section(document: &Document, stands_alone: bool) -> Section<'_> {
-    let mut blocks = vec![Block::Headline(document.headline.label, &document.headline.text)];
-    let forecasts = document.startup_headlines();
-    blocks.extend(forecasts.iter().skip(1).map(|other| Block::Headline(other.label(document.verdict), &other.summary)));
-    let scopes: BTreeSet<&str> = forecasts.iter().map(|forecast| forecast.scope.as_str()).collect();
-    blocks.push(field("", scopes.into_iter().map(|scope| Item::Text(scope.to_owned()))));
-    blocks.extend(document.headline_diagnosis().map(diagnosis::facts));
-    blocks.push(status_field(document, stands_alone));
-    let heading = document.leads.first().map(|_| Item::Text(summary::LEADS_HEADING.to_owned()));
-    blocks
-        .push(field("LEADS", heading.into_iter().chain(document.leads.iter().map(|lead| Item::Entry(lead.summary())))));
-    // This precedes every fix, because a start can destroy data.
-    let statements = document.data.iter().flat_map(|data| &data.statements);
-    let shown = statements.filter(|statement| statement.is_current || !stands_alone);
-    // A report that stands alone lists the positions with its nodes.
-    let proven = document.data.iter().filter(|data| !stands_alone && data.current().next().is_some());
-    let positions = proven.flat_map(|data| &data.positions).map(|position| Item::Entry(position.summary()));
-    blocks.push(field("DATA", shown.map(|statement| Item::Text(statement.with_evidence())).chain(positions)));
+/// Returns what the first screen leaves out about its own subjects. A ticket has each diagnosis in a section of its own.
+fn details_section<'a>(document: &'a Document, detail: Detail<'a>) -> Section<'a> {
+    let stands_alone = matches!(detail, Detail::Standalone(_));
+    // A report that stands alone lists the statements and the positions with its nodes.
+    let data = document.data.as_ref().filter(|_| !stands_alone);
+    let statements =
+        data.into_iter().flat_map(|data| &data.statements).map(|statement| Item::Text(statement.with_evidence()));
+    let positions = data.filter(|data| data.current().next().is_some()).into_iter().flat_map(|data| &data.positions);
+    let mut blocks = vec![
+        status_field(document),
+        field("LEADS", document.leads.iter().map(|lead| Item::Entry(lead.summary()))),
+        field("POSITIONS", statements.chain(positions.map(|position| Item::Entry(position.summary())))),
+    ];
     match document.headline_diagnosis() {
-        Some(_) if stands_alone && document.leads_with_incidents() => blocks.extend(incidents::overview(document)),
-        Some(first) if stands_alone => blocks.extend(diagnosis::digest(document, first)),
-        Some(_) => {}
+        Some(_) if stands_alone && document.leads_with_incidents() => blocks.push(incidents::worst(document)),
+        Some(_) if stands_alone || document.leads_with_incidents() => {}
+        Some(first) => {
+            blocks.push(text_field("TIME", Some(diagnosis::describe_occurrences(first))));
+            let is_told = document.causes.iter().any(|cause| cause.statement.contains(&first.cause));
+            blocks.push(text_field("CAUSE", Some(&first.cause).filter(|_| !is_told)));
+            blocks.extend(diagnosis::details(document, first, detail));
+        }
         None => {
-            blocks.push(text_field("CAUSE", document.selected_incident().and_then(|incident| incident.cause.as_ref())));
-            blocks.push(text_field("NOTE", summary::liveness_note(document)));
-            blocks.push(text_field("NOTE", summary::short_log_note(document)));
             let check = document.node_to_check().map(|node| diagnosis::command_on(&node.node, &node.run));
             blocks.push(field("CHECK", check.into_iter().flatten()));
         }
     }
-    Section::new(SectionKind::Summary, "", blocks)
+    Section::new(SectionKind::HeadlineDetails, "Details", blocks)
 }
 
 /// Lists every object and row that a comparison has found. A single difference is already described by its diagnosis.
@@ -292,24 +297,35 @@ fn differences_section(document: &Document) -> Section<'_> {
     Section::new(SectionKind::Advice, "All differences", blocks)
 }
 
-/// Returns the state of the nodes and the outage of the whole cluster. With `is_grouped`, all nodes share one entry.
-fn status_field(document: &Document, is_grouped: bool) -> Block<'_> {
-    let nodes = if is_grouped {
-        vec![Item::Text(summary::summarize_nodes(&document.now, document.end_time()))]
-    } else {
-        summary::describe_each_node(document).map(Item::Entry).collect()
-    };
-    let zone = document.cluster.time_zone.as_ref().map(|zone| format!("All times are in {zone}."));
-    let notes =
-        [summary::describe_range_end(document), summary::describe_outage(document), document.service.clone(), zone];
-    field("STATUS", nodes.into_iter().chain(notes.into_iter().flatten().map(Item::Text)))
+/// Returns the state of each node with its evidence, and the outage of the whole cluster.
+fn status_field(document: &Document) -> Block<'_> {
+    let nodes = summary::describe_each_node(document).map(Item::Entry);
+    field("NODES", nodes.chain(summary::describe_outage(document).map(Item::Text)))
+}
+
+/// Returns whether two diagnoses are the same advice on the configuration, each for its own node.
+fn is_same_advice(first: &Diagnosis, other: &Diagnosis) -> bool {
+    let is_advice = |found: &Diagnosis| found.source == Source::Check && found.severity < Severity::Error;
+    let for_first_node = |text: &str| text.replace(&other.node.to_string(), &first.node.to_string());
+    first.rule == other.rule && is_advice(first) && is_advice(other) && for_first_node(&other.cause) == first.cause
 }
 
 fn diagnosis_sections<'a>(document: &'a Document, detail: Detail<'a>) -> Vec<Section<'a>> {
     let Some(first) = document.diagnoses.first() else { return Vec::new() };
     let stands_alone = matches!(detail, Detail::Standalone(_));
     let (mut sections, mut resolved) = (Vec::new(), Vec::new());
-    for diagnosis in &document.diagnoses {
+    let mut merged_ranks = BTreeSet::new();
+    for (index, diagnosis) in document.diagnoses.iter().enumerate() {
+        if merged_ranks.contains(&diagnosis.rank) {
+            continue;
+        }
+        let later = if diagnosis.source == Source::Check { &document.diagnoses[index + 1..] } else { &[] };
+        let mut further_nodes = Vec::new();
+        for other in later.iter().filter(|other| is_same_advice(diagnosis, other)) {
+            merged_ranks.insert(other.rank);
+            further_nodes.extend(other.nodes());
+        }
+        let also = text_field("ALSO ON", Some(format_name_list(&further_nodes)));
         let is_first = diagnosis.rank == first.rank;
         let label = label_of(document, diagnosis, is_first);
         let title = format!("{}. {}", diagnosis.rank, diagnosis.title);
@@ -317,18 +333,19 @@ fn diagnosis_sections<'a>(document: &'a Document, detail: Detail<'a>) -> Vec<Sec
         // Next to the state of a node, an informational diagnosis is not worth a page.
         let is_main = is_first && (document.headline.node.is_none() || diagnosis.severity > Severity::Info);
         if !stands_alone && document.headline.diagnosis == Some(diagnosis.rank) && !document.leads_with_incidents() {
-            sections.push(Section::new(SectionKind::HeadlineDetails, "", details));
+            // The details of this diagnosis directly precede it.
+            sections.push(Section::new(SectionKind::Advice, "", [also]));
         } else if !stands_alone && !is_first && diagnosis.is_historical(first) {
             resolved.push(text_field(&format!("{}.", diagnosis.rank), Some(summary::summarize_resolved(diagnosis))));
         } else if matches!(detail, Detail::Condensed) && !is_main {
-            let blocks = diagnosis::brief(document, diagnosis);
+            let blocks = diagnosis::brief(document, diagnosis).into_iter().chain([also]);
             sections.push(Section::new(SectionKind::OtherDiagnosis(diagnosis, label), title, blocks));
         } else {
             let title = if matches!(detail, Detail::Condensed) { &diagnosis.title } else { &title };
             sections.push(Section::new(
                 SectionKind::Diagnosis(diagnosis, label),
                 title,
-                [facts].into_iter().chain(details),
+                [facts].into_iter().chain(diagnosis::cause_and_result(diagnosis)).chain([also]).chain(details),
             ));
         }
     }

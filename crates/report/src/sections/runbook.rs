@@ -1,13 +1,14 @@
 //! Lists the content of a recovery plan and of a procedure.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use galera_rca_plan::{Action, Branch, Plan, Step, default_branch};
-use galera_rca_rules::placeholder::ends_inside_quotes;
 use galera_rca_rules::schema::Risk;
 use galera_rca_rules::tables::{Placeholder, Procedure, RunbookStage};
 
 use super::{Block, Item, Section, SectionKind, field, text_field};
+use crate::command::{DOCUMENT_WIDTH, wrap_command};
 use crate::labels::describe_location;
 
 /// A check with a longer command than this is printed once, and later steps refer to it.
@@ -28,9 +29,13 @@ pub(crate) struct ListedStep<'a> {
     pub stage: &'static str,
     /// Where to do the step. Empty if it is not done on a node.
     pub on: String,
-    pub text: &'a str,
+    pub text: Cow<'a, str>,
     pub risk: Risk,
-    /// The commands, each of which may have several lines.
+    /// The actions of a step that has several, each with a marker such as `a) `. `text` is then only their heading.
+    pub actions: Vec<(String, ListedStep<'a>)>,
+    /// The lines of an edit, each after `- ` or `+ `.
+    pub diff: Vec<String>,
+    /// The commands, which the writer wraps.
     pub run: Vec<String>,
     /// Option lines that the user copies unchanged. Empty if there are none.
     pub paste: String,
@@ -53,25 +58,77 @@ pub(crate) struct ListedBranch<'a> {
     pub steps: Vec<ListedStep<'a>>,
 }
 
+impl<'a> ListedStep<'a> {
+    /// Creates a step that has only a text.
+    fn new(stage: &'static str, on: String, text: impl Into<Cow<'a, str>>, risk: Risk) -> Self {
+        let (actions, diff, run, paste, checks, branches) = Default::default();
+        Self { stage, on, text: text.into(), risk, actions, diff, run, paste, checks, branches }
+    }
+
+    /// Creates the heading for the `actions` of one numbered step, which is not empty.
+    fn heading(actions: &[Step]) -> Self {
+        let purpose = actions.iter().find(|step| step.is_purpose).unwrap_or(&actions[0]);
+        let alike = Vec::from_iter(actions.iter().filter(|step| step.is_purpose && step.action == purpose.action));
+        let mut places: Vec<&str> = Vec::new();
+        for place in alike.iter().flat_map(|step| step.on.split(", ")) {
+            places.extend(Some(place).filter(|place| !place.is_empty() && !places.contains(place)));
+        }
+        let on = if places.contains(&"every node") { "every node".to_owned() } else { places.join(", ") };
+        let text = match purpose.action {
+            Action::MoveDataAside if actions.iter().any(|step| step.action == Action::CopyData) => {
+                "Save the data and clear it for an SST"
+            }
+            Action::Inspect if alike.len() > 1 => "Check that it is safe to continue",
+            Action::Start if alike.len() > 1 && purpose.postcondition.is_some() => "Start the servers, one at a time",
+            Action::Restart if alike.len() > 1 && purpose.postcondition.is_some() => {
+                "Restart the servers, one at a time"
+            }
+            _ => first_clause(&purpose.text),
+        };
+        Self::new(stage_heading(purpose.stage), on, format!("{text}, as follows."), Risk::None)
+    }
+}
+
+/// Returns an instruction without its reason, its further sentences and its period.
+fn first_clause(text: &str) -> &str {
+    let ends = [". ", ", because ", ", so that ", ", as follows", "; "].into_iter().filter_map(|end| text.find(end));
+    text[..ends.min().unwrap_or(text.len())].trim_end_matches(['.', ':'])
+}
+
+/// Returns `a` for the index 0, `z` for 25, `aa` for 26, and so on.
+fn letters(index: usize) -> String {
+    String::from_iter(('a'..='z').cycle().nth(index)).repeat(index / 26 + 1)
+}
+
 impl<'a> StepList<'a> {
-    /// Lists `steps`, and then those of a `continuation`.
+    /// Lists `steps`, and then those of a `continuation` if they have numbers.
     pub(crate) fn new(steps: &'a [Step], continuation: &'a [Step]) -> Self {
+        let continuation = if continuation.iter().all(|step| step.number > 0) { continuation } else { &[] };
         let default = default_branch(steps).or(default_branch(continuation));
-        let mut groups = Vec::from_iter(steps.chunk_by(is_same_check));
-        let offer = format!("To continue without a new plan, go to step {}.", groups.len() + 1);
-        groups.extend(continuation.chunk_by(is_same_check));
-        let numbers = (1..).zip(&groups).flat_map(|(number, group)| std::iter::repeat_n(number, group.len())).collect();
-        let mut lister = Lister { numbers, index: 0, printed: BTreeMap::new(), collect: None };
+        let has_same_number =
+            |left: &Step, right: &Step| left.number == right.number && (left.number > 0 || is_same_check(left, right));
+        let mut numbered = Vec::from_iter(steps.chunk_by(has_same_number));
+        let offer = format!("To continue without a new plan, go to step {}.", numbered.len() + 1);
+        numbered.extend(continuation.chunk_by(has_same_number));
+        let mut lister = Lister { labels: labels_of(&numbered), index: 0, printed: BTreeMap::new(), collect: None };
         let on_failure = default.map(|branch| lister.branch(branch));
         lister.collect = default.and_then(|branch| branch.steps.last());
         let mut listed = Vec::new();
-        for group in groups {
-            let mut step = lister.group(group);
-            if !continuation.is_empty() && group.iter().any(|step| step.offers_continuation) {
-                step.branches.push(ListedBranch { text: offer.clone(), steps: Vec::new() });
+        for step in numbered {
+            let mut actions = Vec::new();
+            for (index, group) in step.chunk_by(is_same_check).enumerate() {
+                let mut action = lister.group(group);
+                if !continuation.is_empty() && group.iter().any(|step| step.offers_continuation) {
+                    action.branches.push(ListedBranch { text: offer.clone(), steps: Vec::new() });
+                }
+                actions.push((format!("{}) ", letters(index)), action));
+                lister.index += group.len();
             }
-            listed.push(step);
-            lister.index += group.len();
+            listed.push(if actions.len() == 1 {
+                actions.remove(0).1
+            } else {
+                ListedStep { actions, ..ListedStep::heading(step) }
+            });
         }
         Self { steps: listed, on_failure }
     }
@@ -80,32 +137,41 @@ impl<'a> StepList<'a> {
     fn outline(&self) -> Block<'static> {
         let mut lines = Vec::new();
         for step in self.steps.iter().filter(|_| self.steps.len() >= MIN_OUTLINED_STEPS) {
-            let ends = [". ", ", because ", ", so that ", "; "].into_iter().filter_map(|end| step.text.find(end));
-            let clause = step.text[..ends.min().unwrap_or(step.text.len())].trim_end_matches(['.', ':']);
             let on = if step.on.is_empty() { String::new() } else { format!("{}: ", step.on) };
-            lines.push(format!("{on}{clause}"));
+            lines.push(format!("{on}{}", first_clause(&step.text)));
         }
         Block::Outline(lines)
     }
 }
 
+/// Returns the label by which the text refers to each action of the `numbered` steps, such as `2` or `3b`.
+fn labels_of(numbered: &[&[Step]]) -> Vec<String> {
+    let mut labels = Vec::new();
+    for (number, step) in (1..).zip(numbered) {
+        for (index, group) in step.chunk_by(is_same_check).enumerate() {
+            let letter = if group.len() < step.len() { letters(index) } else { String::new() };
+            labels.extend(std::iter::repeat_n(format!("{number}{letter}"), group.len()));
+        }
+    }
+    labels
+}
+
 /// Lists the steps of a plan in order, and replaces what has been printed before with a reference.
 struct Lister<'a> {
-    /// The number under which each step of the plan is listed.
-    numbers: Vec<usize>,
+    /// The label under which each step of the plan is listed.
+    labels: Vec<String>,
     /// The index of the current step in the plan.
     index: usize,
-    /// The number of the step that shows each long command of a check.
+    /// The index of the step that shows each long command of a check.
     printed: BTreeMap<&'a str, usize>,
     /// The step of the default branch, which is printed after the last step.
     collect: Option<&'a Step>,
 }
 
 impl<'a> Lister<'a> {
-    /// Returns the number of the step that follows the current one after `distance` steps of the plan.
-    fn number_after(&self, distance: usize) -> usize {
-        let after_last = self.numbers.last().map_or(1, |last| last + 1);
-        self.numbers.get(self.index + distance).copied().unwrap_or(after_last)
+    /// Refers to the step of the plan with this index, as in `step 3b`.
+    fn refer_to(&self, index: usize) -> String {
+        self.labels.get(index).map_or_else(|| "the end".to_owned(), |label| format!("step {label}"))
     }
 
     /// Lists one step, or the same check of several nodes as one step. `steps` is not empty.
@@ -127,29 +193,35 @@ impl<'a> Lister<'a> {
         let Some(run) = step.postcondition.as_ref().map(|postcondition| postcondition.run.as_str()) else {
             return (!step.check.is_empty()).then_some(StepCheck { text, run: None });
         };
-        let own_number = self.number_after(0);
-        let number = *self.printed.entry(run).or_insert(own_number);
-        Some(if number < own_number && run.len() > MAX_REPEATED_COMMAND_CHARS {
-            StepCheck { text: format!("{text}. Use the check from step {number}"), run: None }
+        let first = *self.printed.entry(run).or_insert(self.index);
+        Some(if first < self.index && run.len() > MAX_REPEATED_COMMAND_CHARS {
+            StepCheck { text: format!("{text}. Use the check from {}", self.refer_to(first)), run: None }
         } else {
-            StepCheck { text, run: Some(break_chain(run)) }
+            StepCheck { text, run: Some(run.to_owned()) }
         })
     }
 
     fn step(&mut self, step: &'a Step) -> ListedStep<'a> {
         let checks = Vec::from_iter(self.check(step, format!("{} {}", step.check_lead_in(), step.check)));
+        let (diff, mut run, mut paste) = (step.diff(), step.run.clone(), String::new());
         // A command makes the change itself, and a line after it could be taken for another command.
-        let paste = if step.paste.is_empty() || !step.run.is_empty() { &step.example } else { &step.paste };
+        if step.paste.is_empty() || !run.is_empty() || !diff.is_empty() {
+            run.extend(step.example.lines().map(str::to_owned));
+        } else if step.action == Action::Fix {
+            paste.clone_from(&step.paste);
+        } else {
+            run.push(step.paste.clone());
+        }
+        // The text of a rule may begin with its node.
+        let on = if step.text.starts_with(&format!("On {}, ", step.on)) { String::new() } else { step.on.clone() };
+        let branches = step.own_branches().map(|branch| self.branch(branch)).collect();
         ListedStep {
-            stage: stage_heading(step.stage),
-            // The text of a rule may begin with its node.
-            on: if step.text.starts_with(&format!("On {}, ", step.on)) { String::new() } else { step.on.clone() },
-            text: &step.text,
-            risk: step.risk,
-            run: step.run.iter().map(|command| break_chain(command)).collect(),
-            paste: Vec::from_iter(paste.lines().map(break_chain)).join("\n"),
+            diff,
+            run,
+            paste,
             checks,
-            branches: step.own_branches().map(|branch| self.branch(branch)).collect(),
+            branches,
+            ..ListedStep::new(stage_heading(step.stage), on, &step.text, step.risk)
         }
     }
 
@@ -166,22 +238,12 @@ impl<'a> Lister<'a> {
         listed.steps.extend(steps.iter().map(|step| self.step(step)));
         if branch.skips > 0 {
             let then = if steps.is_empty() { "Go" } else { "Do the following, and then go" };
-            listed.text = format!("{} {then} to step {}.", listed.text, self.number_after(branch.skips + 1));
+            listed.text = format!("{} {then} to {}.", listed.text, self.refer_to(self.index + branch.skips + 1));
         }
         if collects && steps.is_empty() {
             listed.text = format!("{}. {COLLECT_AGAIN}", listed.text.trim_end_matches([':', '.']));
         } else if collects {
-            let ((on, checks, branches), risk) = (Default::default(), Risk::None);
-            listed.steps.push(ListedStep {
-                stage: "",
-                on,
-                text: COLLECT_AGAIN,
-                risk,
-                run: Vec::new(),
-                paste: String::new(),
-                checks,
-                branches,
-            });
+            listed.steps.push(ListedStep::new("", String::new(), COLLECT_AGAIN, Risk::None));
         }
         listed
     }
@@ -195,22 +257,6 @@ fn is_same_check(first: &Step, second: &Step) -> bool {
     };
     let is_shared = |branch: &Branch| second.branches.contains(branch);
     is_check(first) && is_check(second) && first.text == second.text && first.own_branches().all(is_shared)
-}
-
-/// Puts each part of a command in parentheses on a line of its own. A shell continues a line that ends with `&&` or `||`.
-fn break_chain(command: &str) -> String {
-    if !command.starts_with("( ") {
-        return command.to_owned();
-    }
-    let mut text = String::new();
-    for word in command.split_inclusive(' ') {
-        text.push_str(word);
-        if (word == "&& " || text.ends_with(" ) || ")) && !ends_inside_quotes(&text) {
-            text.pop();
-            text.push_str("\n  ");
-        }
-    }
-    text
 }
 
 const COLLECT_AGAIN: &str = "Get a new plan, as described after the last step.";
@@ -227,7 +273,7 @@ fn placeholder_field(placeholders: &[Placeholder]) -> Block<'static> {
         }
         let pronoun = if group.len() == 1 { "it" } else { "them" };
         items.push(Item::Lead(format!("{} To find {pronoun}, run:", Vec::from_iter(sentences).join(" "))));
-        items.push(Item::Command(group[0].run.clone()));
+        items.push(Item::Command(wrap_command(&group[0].run, DOCUMENT_WIDTH).join("\n")));
     }
     field("VALUES", items)
 }
@@ -252,7 +298,8 @@ pub(crate) fn plan_blocks(plan: &Plan) -> Vec<Block<'_>> {
 /// Describes a repair that the next plan will make.
 fn postponed_items(step: &Step) -> [Item<'static>; 2] {
     let on = if step.on.is_empty() { String::new() } else { format!("On {}: ", step.on) };
-    [Item::Entry(format!("{on}{}", step.text)), Item::Command(step.paste.clone())]
+    let diff = step.diff().join("\n");
+    [Item::Entry(format!("{on}{}", step.text)), Item::Command(if diff.is_empty() { step.paste.clone() } else { diff })]
 }
 
 /// Returns a plan as the only section of a page.
@@ -266,14 +313,9 @@ pub(crate) fn procedure_page(procedure: &Procedure) -> Section<'_> {
     for step in &procedure.steps {
         let check = StepCheck { text: format!("Continue when {}", step.check.trim_end_matches('.')), run: None };
         steps.push(ListedStep {
-            stage: stage_heading(step.stage),
-            on: describe_location(&step.on),
-            text: &step.text,
-            risk: step.risk,
-            run: step.run.iter().map(|command| break_chain(command)).collect(),
-            paste: String::new(),
+            run: step.run.clone(),
             checks: Vec::from_iter((!step.check.is_empty()).then_some(check)),
-            branches: Vec::new(),
+            ..ListedStep::new(stage_heading(step.stage), describe_location(&step.on), &step.text, step.risk)
         });
     }
     let steps = StepList { steps, on_failure: None };
@@ -295,5 +337,5 @@ fn stage_heading(stage: RunbookStage) -> &'static str {
 /// Describes the state of the nodes, and the time up to which it is known.
 fn describe_situation(plan: &Plan) -> String {
     let Some(end) = plan.evidence_end else { return plan.situation.clone() };
-    format!("{} The last relevant evidence is from {}.", plan.situation, end.format_date_time()).trim_start().to_owned()
+    format!("{} That is the state at {}.", plan.situation, end.format_date_time()).trim_start().to_owned()
 }

@@ -65,7 +65,7 @@ pub fn write(out: &mut dyn Write, ticket: &Ticket) -> io::Result<()> {
 fn write_page(out: &mut Vec<u8>, ticket: &Ticket, sections: &[Section<'_>], level: DetailLevel) -> io::Result<()> {
     for section in sections {
         match section.kind {
-            SectionKind::Summary => {
+            SectionKind::Summary(_) => {
                 write_section(out, section)?;
                 write_redaction(out, ticket)?;
             }

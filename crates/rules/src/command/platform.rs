@@ -198,11 +198,23 @@ const WORKSTATION_PROGRAMS: &[&str] = &["docker", "galera-rca", "kubectl", "podm
 /// Programs that show the processes or the network of a running container.
 const PROCESS_PROGRAMS: &[&str] = &["fuser", "getent", "ip", "pgrep", "ps", "ss"];
 
-/// Joins commands into one that stops at the first failure. A part that contains `;` or `||` must be in braces.
+/// Separates a guard from the quoted condition that it tests.
+const REFUSAL: &str = " || refuse ";
+
+/// Joins commands into one that stops at the first failure. A part that contains `;` or `||` must be in braces, unless it
+/// is a guard that ends with `|| refuse 'CONDITION'`. Guards must precede the other parts, whose failure they would
+/// otherwise report as their own.
 ///
 /// The subshell keeps the variables to itself, and makes the last line a syntax error if it is pasted alone.
 pub fn chain(parts: &[String]) -> String {
-    format!("( {} )", parts.join(" && "))
+    let has_guard = parts.iter().any(|part| part.contains(REFUSAL));
+    let definition = if has_guard { r#"refuse() { echo "Not done: $1."; exit 1; } && "# } else { "" };
+    format!("( {definition}{} )", parts.join(" && "))
+}
+
+/// Turns a test into a guard for [`chain`]. `condition` is a clause without quotes or untrusted text.
+pub fn with_refusal(test: &str, condition: &str) -> String {
+    format!("{test}{REFUSAL}'{condition}'")
 }
 
 impl AdaptedCommand {

@@ -436,7 +436,14 @@ impl<'a> FindingBuilder<'a> {
     fn cite_matches(&self, lines: &mut Vec<Evidence>, group: &[&RuleMatch]) {
         let existing_count = lines.len();
         for rule_match in group {
-            let decisive = rule_match.burst(self.model).into_iter().flat_map(galera_rca_model::burst::Burst::hits);
+            let conditions = self.table.rule(rule_match.rule).into_iter().flat_map(|compiled| &compiled.rule.require);
+            let proof = conditions
+                .filter(|condition| condition.decisive)
+                .find_map(|condition| self.table.match_id(condition.rule.as_ref()?));
+            let required =
+                rule_match.supports.iter().find(|burst| Some(burst.match_id) == proof && burst.log == rule_match.log);
+            let burst = required.map_or(rule_match.burst(self.model), |burst| self.model.burst(*burst));
+            let decisive = burst.into_iter().flat_map(galera_rca_model::burst::Burst::hits);
             self.add_lines(lines, rule_match.log, decisive, EvidenceRole::Decisive);
         }
         for rule_match in group {

@@ -1,5 +1,6 @@
 //! Renders the title and cause of a diagnosis so that both name the affected nodes, even if the rule text does not.
 
+use galera_rca_model::log::UNNAMED_NODE;
 use galera_rca_rules::placeholder::{TemplateSegment, parse_template};
 use galera_rca_text::prose::format_name_list;
 
@@ -77,14 +78,14 @@ impl DiagnosisNodes<'_> {
         if self.nodes.is_empty() { &self.observers } else { &self.nodes }
     }
 
-    /// Returns whether the filled text names one of the nodes, or `true` if there are none. A node name can equal a
+    /// Returns whether the filled text names one of the nodes, or `true` if none has a name. A node name can equal a
     /// word of the rule text, so occurrences in the template do not count.
     fn mentions_node(&self, template: &str, filled: &str) -> bool {
         let count_in_template = |name: &str| -> usize {
             let count = |piece| if let TemplateSegment::Text(text) = piece { text.matches(name).count() } else { 0 };
             parse_template(template).into_iter().map(count).sum()
         };
-        self.subject_nodes().is_empty()
+        matches!(self.subject_nodes(), [] | [UNNAMED_NODE])
             || self.subject_nodes().iter().any(|name| filled.matches(name).count() > count_in_template(name))
     }
 }

@@ -133,8 +133,12 @@ impl Placeholders for MatchPlaceholders<'_> {
                 [only] => Some((only.to_owned(), CaptureType::Node)),
                 _ => None,
             },
-            "peer_addresses" => {
-                let captures = self.rule_match.burst(self.model)?.hits().flat_map(|hit| hit.captures());
+            name @ ("peer_addresses" | "required_addresses") => {
+                let burst = match name {
+                    "peer_addresses" => self.rule_match.burst(self.model)?,
+                    _ => self.model.burst(*self.rule_match.supports.first()?)?,
+                };
+                let captures = burst.hits().flat_map(|hit| hit.captures());
                 let addresses =
                     captures.filter(|(name, _)| name.ends_with("address")).map(|(_, address)| address.as_str());
                 let list = format_name_list(&Vec::from_iter(BTreeSet::from_iter(addresses)));

@@ -4,13 +4,12 @@ use chrono::{NaiveDateTime, TimeDelta};
 use galera_rca_document::id::short_hash;
 use galera_rca_document::incident::{EventKind, KeyEvent};
 use galera_rca_model::thresholds::{MAX_RETRY_TIME, NEXT_STEP_DELAY};
-use galera_rca_plan::Action;
+use galera_rca_plan::{Action, OutlineItem};
 use galera_rca_rules::schema::Severity;
 use serde::{Deserialize, Serialize};
 
 use super::super::event::{
-    Change, FollowEvent, Impact, IncidentDetails, IncidentEvent, IncidentNotice, IncidentStatus, Resolution, SCHEMA,
-    event_time,
+    Change, FollowEvent, Impact, IncidentEvent, IncidentNotice, IncidentStatus, Resolution, SCHEMA, event_time,
 };
 use super::super::observed::{Level, ObservedIncident, describe_nodes_out, instant, name_list};
 use super::TrackerInput;
@@ -36,8 +35,6 @@ pub(super) struct OpenIncident {
     had_observer: bool,
     /// The first sentence of the latest FIX that was reported, and the number of causes that were known at that time.
     next_step: (String, usize),
-    /// The command of the latest CHECK that was reported.
-    check: String,
     /// The first sentence of a different FIX, and since when it has applied.
     pending_step: Option<(String, NaiveDateTime)>,
 }
@@ -46,10 +43,9 @@ impl OpenIncident {
     /// Opens an incident at `level`. Its events so far count as reported, because its cause sums them up.
     pub(super) fn new(observed: &ObservedIncident, level: Level, number: u64, id: String) -> Self {
         let status = IncidentStatus { number, id, severity: Severity::Warning, ..observed.status.clone() };
-        let (updates, events, causes, next_step, check, pending_step) = Default::default();
+        let (updates, events, causes, next_step, pending_step) = Default::default();
         let (worst_effect, had_observer) = (status.effect, observed.has_observer);
-        let mut open =
-            Self { status, updates, worst_effect, events, causes, had_observer, next_step, check, pending_step };
+        let mut open = Self { status, updates, worst_effect, events, causes, had_observer, next_step, pending_step };
         open.refresh(observed, level);
         open.record_block(observed);
         for event in &observed.events {
@@ -125,19 +121,17 @@ impl OpenIncident {
                 ));
             }
         }
-        let check_before = self.check.clone();
         // The advice on a warning or on an unrelated shutdown can wait until a failure is over.
         let is_advice =
             self.status.pages && level < Level::Failure && !(level == Level::Planned && observed.awaits_return);
         if is_active && !is_advice && self.has_new_step(observed, input) {
             self.record_step(observed);
-            changes.push((Change::NextStep, "The next step has changed.".to_owned()));
+            changes.extend(describe_next_step(observed).map(|news| (Change::NextStep, news)));
         }
         for (change, news) in changes {
             self.updates += 1;
             let mut event = self.event("updated", Some(observed), news, input.now);
-            (event.change, event.is_check_known) =
-                (Some(change), change == Change::NextStep && self.check == check_before);
+            event.change = Some(change);
             event.revises = (before.rule != self.status.rule && !before.rule.is_empty()).then(|| before.rule.clone());
             events.push(FollowEvent::Updated(event));
         }
@@ -156,7 +150,7 @@ impl OpenIncident {
         };
     }
 
-    /// Records that the root cause, CHECK and FIX are being reported.
+    /// Records that the root cause, FIX is being reported.
     fn record_block(&mut self, observed: &ObservedIncident) {
         if let Some(root) = observed.causes.iter().find(|cause| cause.is_root) {
             remember(&mut self.causes, root.key.clone());
@@ -166,9 +160,6 @@ impl OpenIncident {
 
     /// Records that CHECK and FIX are being reported.
     fn record_step(&mut self, observed: &ObservedIncident) {
-        let IncidentDetails { check, success_check, .. } = &observed.details;
-        let command = check.as_ref().map(|check| &check.run).or(success_check.as_ref().map(|check| &check.run));
-        self.check = command.cloned().unwrap_or_default();
         let step = first_step(observed).unwrap_or_default().to_owned();
         (self.next_step, self.pending_step) = ((step, self.causes.len()), None);
     }
@@ -245,7 +236,6 @@ impl OpenIncident {
             resolution: None,
             revises: None,
             news,
-            is_check_known: false,
             details: observed.map(|observed| observed.details.clone()).unwrap_or_default(),
         })
     }
@@ -259,6 +249,15 @@ fn first_step(observed: &ObservedIncident) -> Option<&str> {
         Action::Start | Action::Wait => "join",
         _ => &item.text,
     })
+}
+
+/// Tells FIX up to its first repair, which must not be done without the checks that precede it.
+fn describe_next_step(observed: &ObservedIncident) -> Option<String> {
+    let fix = observed.details.fix.as_ref()?;
+    let repair = fix.first_repair()?;
+    let earlier = fix.items.iter().take_while(|item| *item != repair).filter(|item| item.action != Action::Collect);
+    let sentences = Vec::from_iter(earlier.chain([repair]).map(OutlineItem::summary));
+    Some(format!("Next: {}", sentences.join(" ")))
 }
 
 /// Describes an effect that is no worse than an earlier one.

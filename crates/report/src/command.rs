@@ -1,0 +1,129 @@
+//! Wraps a shell command over several lines so that it can be read, and still be pasted unchanged.
+
+use textwrap::core::display_width;
+
+/// The width in columns of a command in Markdown and HTML. With its indentation, it fits 100 columns.
+pub(crate) const DOCUMENT_WIDTH: usize = 88;
+
+/// Wraps `command` to `width` columns, and puts each part of a chain in parentheses on a line of its own.
+///
+/// A line is broken only where that changes nothing for the shell, or for the reader of a quoted SQL statement, script or
+/// JSON value, so it can still be too long. A command that already has several lines is returned as it is.
+///
+/// ```
+/// let lines = galera_rca_report::command::wrap_command("( test -d /data && ls -l /data )", 80);
+/// assert_eq!(lines, ["( test -d /data &&", "  ls -l /data )"]);
+/// ```
+pub fn wrap_command(command: &str, width: usize) -> Vec<String> {
+    if command.contains('\n') {
+        return command.lines().map(str::to_owned).collect();
+    }
+    let hanging_indent = if command.starts_with("( ") { "    " } else { "  " };
+    let (breaks, mut lines) = (find_breaks(command), Vec::new());
+    let (mut remaining, mut start, mut indent) = (&breaks[..], 0, "");
+    while !remaining.is_empty() {
+        let line_until = |end: &Break| format!("{indent}{}{}", &command[start..end.at], end.continuation);
+        let mut chosen = 0;
+        let mut has_good_break = false;
+        for (index, candidate) in remaining.iter().enumerate() {
+            let columns = display_width(&line_until(candidate));
+            if columns > width {
+                break;
+            }
+            let is_good = candidate.kind == BreakKind::AfterOperator && 3 * columns > width;
+            if is_good || !has_good_break || candidate.kind == BreakKind::Required {
+                (chosen, has_good_break) = (index, is_good);
+            }
+            if candidate.kind == BreakKind::Required {
+                break;
+            }
+        }
+        let end = &remaining[chosen];
+        lines.push(line_until(end));
+        indent = if end.kind == BreakKind::Required { "  " } else { hanging_indent };
+        start = end.at + usize::from(command[end.at..].starts_with(' '));
+        remaining = &remaining[chosen + 1..];
+    }
+    lines
+}
+
+/// A place at which a line may end.
+struct Break {
+    /// The byte offset of the end of the line. A space at this offset is dropped.
+    at: usize,
+    kind: BreakKind,
+    /// What tells the shell that the command continues.
+    continuation: &'static str,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum BreakKind {
+    /// The end of the command, or of one part of a chain.
+    Required,
+    AfterOperator,
+    BetweenWords,
+}
+
+/// The language of the text between two delimiters.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Language {
+    Shell,
+    /// SQL or JSON, in which white space between tokens has no meaning.
+    FreeForm,
+    /// Every character counts.
+    Literal,
+}
+
+/// Returns the breaks in order. The last one is the end of the command.
+fn find_breaks(command: &str) -> Vec<Break> {
+    // Each open quotation or parenthesis, with the character that closes it.
+    let mut open: Vec<(char, Language)> = Vec::new();
+    let (mut breaks, mut is_escaped) = (Vec::new(), false);
+    for (at, character) in command.char_indices() {
+        let (before, after) = (&command[..at], &command[at + character.len_utf8()..]);
+        let (closer, language) = open.last().copied().unwrap_or((' ', Language::Shell));
+        let single_quote = open.iter().position(|(closer, _)| *closer == '\'');
+        match (character, language) {
+            _ if std::mem::take(&mut is_escaped) => {}
+            // Nothing hides the end of single quotes, whatever has been opened in them.
+            ('\'', _) if let Some(depth) = single_quote => open.truncate(depth),
+            ('\\', _) => is_escaped = single_quote.is_none() || !after.starts_with('\''),
+            ('"' | '`' | ')', _) if character == closer => _ = open.pop(),
+            ('\'' | '"', Language::Shell) => open.push((character, quoted_language(before, character, after))),
+            ('\'' | '"' | '`', Language::FreeForm) => open.push((character, Language::Literal)),
+            ('(', Language::Shell) => open.push((')', Language::Shell)),
+            ('(', Language::Literal) if single_quote.is_none() && before.ends_with('$') && !before.ends_with("\\$") => {
+                open.push((')', Language::Shell));
+            }
+            ('#', Language::Shell) if before.is_empty() || before.ends_with(' ') => break,
+            (' ', Language::Shell) if !after.starts_with([' ', '#', ')']) && before != "(" => {
+                let follows_operator = [" &&", " ||", " |"].iter().any(|operator| before.ends_with(operator));
+                let kind = match before.ends_with(" &&") && open.len() == 1 && command.starts_with("( ") {
+                    true => BreakKind::Required,
+                    false if follows_operator || before.ends_with(';') => BreakKind::AfterOperator,
+                    false => BreakKind::BetweenWords,
+                };
+                breaks.push(Break { at, kind, continuation: if follows_operator { "" } else { " \\" } });
+            }
+            (_, Language::FreeForm) if character == ' ' || (character == ',' && !after.starts_with(' ')) => {
+                let at = at + usize::from(character == ',');
+                breaks.push(Break { at, kind: BreakKind::BetweenWords, continuation: "" });
+            }
+            _ => {}
+        }
+    }
+    breaks.push(Break { at: command.len(), kind: BreakKind::Required, continuation: "" });
+    breaks
+}
+
+/// Returns the language of the quotation that `quote` opens between the texts `before` and `after`.
+fn quoted_language(before: &str, quote: char, after: &str) -> Language {
+    const STATEMENTS: [&str; 5] = ["SHOW ", "SELECT ", "SET ", "GRANT ", "CREATE "];
+    let is_sql = before.ends_with("e ") && STATEMENTS.iter().any(|verb| after.starts_with(verb));
+    let is_json = (before.ends_with(" -p ") || before.ends_with('=')) && after.starts_with("{\"");
+    match quote {
+        _ if is_sql || is_json => Language::FreeForm,
+        '\'' if before.ends_with("sh -c ") => Language::Shell,
+        _ => Language::Literal,
+    }
+}
