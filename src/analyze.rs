@@ -11,7 +11,7 @@ use super::report::bundle;
 use super::secrets::{self, RedactionArgs};
 use super::terminal;
 
-/// The end of `--help`, for both `analyze` and the program itself.
+/// The end of `analyze --help` and of the program's man page.
 pub(crate) const AFTER_HELP: &str = "\
 Exit status:
   0  No problems at or above the --fail-on severity

@@ -29,6 +29,8 @@ impl AnalysisArgs {
         for (node, path) in &logs.nodes {
             inputs.push(format!("--node {}={}", shell_word(node, CaptureType::Node)?, path_word(path)?));
         }
+        // The report does not depend on the order of the inputs.
+        inputs.sort_by_key(|input| (input.starts_with("--"), input.clone()));
         let inputs = match logs.has_stream() {
             true if inputs.is_empty() => Inputs::Piped(vec![SAVED_PIPE.to_owned()]),
             true => Inputs::Piped(inputs),

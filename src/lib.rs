@@ -56,7 +56,7 @@ use terminal::{EXIT_ERROR, EXIT_OK};
 /// Find the root cause of MariaDB Galera Cluster failures.
 #[derive(Debug, Parser)]
 #[command(name = "galera-rca", version, args_conflicts_with_subcommands = true, subcommand_precedence_over_arg = true)]
-#[command(override_usage = "galera-rca [COMMAND] [OPTIONS] [LOG]...", after_long_help = analyze::AFTER_HELP)]
+#[command(override_usage = "galera-rca [--version] [COMMAND] [OPTIONS] [LOG]...", after_long_help = analyze::AFTER_HELP)]
 struct Cli {
     #[command(subcommand)]
     command: Option<CliCommand>,

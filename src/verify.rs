@@ -139,6 +139,7 @@ pub(crate) fn run(options: &VerifyArgs) -> Result<u8> {
         files.configurations.extend(context.local_nodes.iter().filter_map(|node| node.with_host_facts()));
     }
     let document = analysis.scanned.document(&crate::options::load_rule_table(&options.analysis.rules)?, &LocalHost);
+    let document = galera_rca_document::Document { invocation: options.analysis.invocation(), ..document };
     options.output.print(&document, options.detail)?;
     Ok(options.output.exit_status(&document, options.exit_policy.exit_status(&document)))
 }

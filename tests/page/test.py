@@ -71,7 +71,7 @@ class Page(unittest.TestCase):
         tab = self.tab()
         tab.analyze(*THREE_LOGS)
         expect(tab("#diagnosis-1 .field-rule")).to_contain_text("tls-peer-certificate-untrusted")
-        expect(tab(".first .field-node")).to_contain_text("node3")
+        expect(tab(".first .field-cause")).to_contain_text("node3")
         expect(tab(".first .field-check button").first).to_have_text("Copy")
         for extension in ["html", "md", "json"]:
             self.assertNotIn(b"prod_galera", self.assert_matches_cli(tab, THREE_LOGS, extension, redact=True))
@@ -129,7 +129,7 @@ class Page(unittest.TestCase):
         for count, log in enumerate(THREE_LOGS, 1):
             tab("#files").set_input_files(self.write(f"{count}/error.log", log.read_bytes()))
             expect(tab("#logs + table tbody tr")).to_have_count(count)
-        expect(tab(".first .field-node")).to_contain_text("node3")
+        expect(tab(".first .field-cause")).to_contain_text("node3")
 
     def test_served_page_makes_no_requests_and_csp_blocks_fetch(self):
         requested = []

@@ -9,7 +9,7 @@ use std::time::{Duration, SystemTime};
 use serde_json::Value;
 
 use crate::support::follower::{events_of_type, parse_events};
-use crate::support::{Sandbox, read_sample, repo_root, run_command};
+use crate::support::{Sandbox, read_sample_with_shutdown, repo_root, run_command};
 
 const TLS_FAILURE_LINE: &str =
     "0 [Note] WSREP: Failed to establish connection: certificate verify failed: unable to get local issuer certificate";
@@ -21,7 +21,7 @@ fn tls_failure_log(times: &[&str]) -> String {
 /// Returns the log of a killed node up to just before it is SYNCED again, and separately the lines in which it reaches
 /// SYNCED.
 fn killed_node_log() -> (String, String) {
-    let text = String::from_utf8(read_sample("kill9-one-restart/node3.log")).expect("UTF-8");
+    let text = String::from_utf8(read_sample_with_shutdown("kill9-one-restart/node3.log")).expect("UTF-8");
     let last_line_start = |needle| text[..text.rfind(needle).expect("the words")].rfind('\n').expect("a line") + 1;
     let (synced, end) = (last_line_start("JOINED -> SYNCED"), last_line_start("Normal shutdown"));
     (text[..synced].to_owned(), text[synced..end].to_owned())
@@ -71,7 +71,7 @@ fn exit_with_state_file_opens_no_alert_that_later_lines_could_refute() {
     let sandbox = Sandbox::new();
     let write = |lines: [usize; 3]| {
         for (node, lines) in ["node1.log", "node2.log", "node3.log"].into_iter().zip(lines) {
-            let text = String::from_utf8(read_sample(&format!("kill9-one-restart/{node}"))).expect("UTF-8");
+            let text = String::from_utf8(read_sample_with_shutdown(&format!("kill9-one-restart/{node}"))).expect("UTF-8");
             sandbox.write(node, text.split_inclusive('\n').take(lines).collect::<String>());
         }
     };
@@ -156,7 +156,7 @@ fn truncated_log_neither_resolves_alert_nor_hides_new_fault() {
 #[test]
 fn a_restart_repeats_no_alert_no_state_and_no_gap() {
     let sandbox = Sandbox::new();
-    sandbox.write("node3.log", read_sample("opt-unknown-key/node3.log"));
+    sandbox.write("node3.log", read_sample_with_shutdown("opt-unknown-key/node3.log"));
     assert_eq!(sandbox.run(&["follow", "--state", "state", "--timeout", "0", "node3.log"]).code, 1);
     assert_eq!(follow_once(&sandbox, &["node3.log"]), Vec::<Value>::new());
     sandbox.write("node3.log", "");
@@ -166,7 +166,7 @@ fn a_restart_repeats_no_alert_no_state_and_no_gap() {
 #[test]
 fn state_file_with_earlier_state_names_keeps_its_alerts() {
     let sandbox = Sandbox::new();
-    sandbox.write("node3.log", read_sample("opt-unknown-key/node3.log"));
+    sandbox.write("node3.log", read_sample_with_shutdown("opt-unknown-key/node3.log"));
     follow_once(&sandbox, &["node3.log"]);
     let saved = fs::read_to_string(sandbox.path("state")).expect("a state");
     let state: Value = serde_json::from_str(&saved).expect("JSON");
@@ -180,7 +180,7 @@ fn state_file_with_earlier_state_names_keeps_its_alerts() {
 #[test]
 fn state_file_of_the_previous_version_keeps_its_positions_and_ends_its_alerts() {
     let sandbox = Sandbox::new();
-    sandbox.write("node3.log", read_sample("opt-unknown-key/node3.log"));
+    sandbox.write("node3.log", read_sample_with_shutdown("opt-unknown-key/node3.log"));
     let follow = || sandbox.run(&["follow", "--state=state", "--timeout=0", "--otlp=http://127.0.0.1:1", "node3.log"]);
     let read_state =
         || serde_json::from_slice::<Value>(&fs::read(sandbox.path("state")).expect("a state")).expect("JSON");
@@ -210,7 +210,7 @@ fn a_restart_after_a_compressing_rotation_has_no_gap_and_misses_nothing() {
     follow_once(&sandbox, &["node3.log"]);
     let mut encoder = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
     encoder.write_all(already_read.as_bytes()).expect("in memory");
-    encoder.write_all(&read_sample("opt-unknown-key/node3.log")).expect("in memory");
+    encoder.write_all(&read_sample_with_shutdown("opt-unknown-key/node3.log")).expect("in memory");
     sandbox.write("node3.log.1.gz", encoder.finish().expect("in memory"));
     fs::rename(sandbox.write("new", ""), log).expect("the test owns the file");
     let reported = follow_once(&sandbox, &["node3.log"]);
@@ -226,14 +226,14 @@ fn a_restart_from_the_end_reads_what_was_written_meanwhile() {
     let line = ["follow", "--from", "end", "--state", "state", "--timeout", "0", "node3.log"];
     sandbox.write("node3.log", "");
     assert_eq!(sandbox.run(&line).code, 0);
-    sandbox.write("node3.log", read_sample("opt-unknown-key/node3.log"));
+    sandbox.write("node3.log", read_sample_with_shutdown("opt-unknown-key/node3.log"));
     assert_eq!(sandbox.run(&line).code, 1);
 }
 
 #[test]
 fn longest_timeout_works_and_an_overflowing_one_is_rejected() {
     let sandbox = Sandbox::new();
-    sandbox.write("node3.log", read_sample("opt-unknown-key/node3.log"));
+    sandbox.write("node3.log", read_sample_with_shutdown("opt-unknown-key/node3.log"));
     for (timeout, code) in [("3650d", 1), ("18446744073709551615", 2)] {
         assert_eq!(sandbox.run(&["follow", "--exit-on", "error", "--timeout", timeout, "node3.log"]).code, code);
     }

@@ -652,7 +652,7 @@ fn check_lists_files_and_has_a_first_screen() {
     assert_phrases(&Sandbox::new().run_at_root(&["check", "tests/check/node3.cnf"]).text(), &["node file lines"], &[]);
     assert_phrases(
         &Sandbox::new().run_at_root(&["check", "--brief", "tests/check/node3.cnf"]).text(),
-        &["MORE Add --full"],
+        &["MORE The full report"],
         &[],
     );
 }

@@ -122,7 +122,8 @@ fn report(edits: &[&str], arguments: &[&str]) -> String {
 /// of `forbidden`.
 #[track_caller]
 fn assert_report(report: &str, headline: &str, required: &[&str], forbidden: &[&str]) {
-    assert!(report.lines().next().is_some_and(|first| first.contains(headline)), "{report}");
+    let first_paragraph = Vec::from_iter(report.lines().take(2).map(str::trim)).join(" ");
+    assert!(first_paragraph.contains(headline), "{report}");
     assert_phrases(report, required, forbidden);
 }
 

@@ -9,7 +9,7 @@ use std::time::Duration;
 use crate::support::follower::{FollowProcess, events_of_type, parse_events};
 use crate::support::prerequisites::require_programs;
 use crate::support::wait::{TIME_LIMIT, TimedCommand as _, wait_until, within};
-use crate::support::{RunOutput, Sandbox, assert_terminal_safe, read_sample, run_command};
+use crate::support::{RunOutput, Sandbox, assert_terminal_safe, read_sample_with_shutdown, run_command};
 
 const KILLED_SAMPLE: &str = "kill9-one-restart";
 
@@ -27,7 +27,7 @@ fn split_before_last(text: &[u8], needle: &str) -> (Vec<u8>, Vec<u8>) {
 
 /// Splits node3's log into three parts: up to the kill, the restart until it is SYNCED again, and the final shutdown.
 fn killed_node_log_parts() -> (Vec<u8>, Vec<u8>, Vec<u8>) {
-    let (before, after) = split_before_last(&read_sample(&format!("{KILLED_SAMPLE}/node3.log")), "Starting MariaDB");
+    let (before, after) = split_before_last(&read_sample_with_shutdown(&format!("{KILLED_SAMPLE}/node3.log")), "Starting MariaDB");
     let (restart, rest) = split_before_last(&after, "Normal shutdown");
     (before, restart, rest)
 }
@@ -96,7 +96,7 @@ fn delayed_log_is_not_taken_for_silent_node() {
     const EXPIRING: &str = "tls-cert-expires-while-running";
     let sandbox = Sandbox::new();
     let rest = ["node1", "node3"].map(|node| {
-        let text = read_sample(&format!("{EXPIRING}/{node}.log"));
+        let text = read_sample_with_shutdown(&format!("{EXPIRING}/{node}.log"));
         let (before, rest) = text.split_at(text.len() / 2);
         (sandbox.write(&format!("{node}.log"), before), rest.to_vec())
     });
@@ -144,7 +144,7 @@ fn missing_file_is_waited_for() {
     let sandbox = Sandbox::new();
     let follower = FollowProcess::start(&sandbox, &["node3.log"]);
     follower.wait_for("no such file yet");
-    sandbox.write("node3.log", read_sample("opt-unknown-key/node3.log"));
+    sandbox.write("node3.log", read_sample_with_shutdown("opt-unknown-key/node3.log"));
     follower.wait_for("CAUSE");
     let (output, text) = follower.stop();
     assert_eq!(output.status.code(), Some(1), "an alert is open: {text}");
@@ -154,7 +154,7 @@ fn missing_file_is_waited_for() {
 #[test]
 fn a_pipe_is_followed_to_its_end() {
     let sandbox = Sandbox::new();
-    let text = read_sample("opt-unknown-key/node3.log");
+    let text = read_sample_with_shutdown("opt-unknown-key/node3.log");
     let ran = sandbox.run_with_input(&["follow", "--format", "ndjson"], &text);
     assert_eq!(ran.code, 1, "{}", ran.stderr);
     let events = parse_events(&ran.text());
@@ -172,7 +172,7 @@ fn scripts_can_wait_for_a_state_or_a_cause() {
         run_command(sandbox.command().args(["follow", "--exit-on", exit_on, "--timeout", "5", log])).code
     };
     assert_eq!(run("synced", "node3.log"), 0);
-    sandbox.write("bad.log", read_sample("opt-unknown-key/node3.log"));
+    sandbox.write("bad.log", read_sample_with_shutdown("opt-unknown-key/node3.log"));
     assert_eq!(run("critical", "bad.log"), 1);
     assert_eq!(run("synced", "bad.log"), 3, "it never gets there");
     let wrong = sandbox.run(&["follow", "--exit-on", "node-kiled", "bad.log"]);
@@ -206,7 +206,7 @@ fn restart_neither_repeats_nor_misses_alerts() {
 #[test]
 fn damaged_or_unwritable_state_file_causes_one_note() {
     let sandbox = Sandbox::new();
-    sandbox.write("bad.log", read_sample("opt-unknown-key/node3.log"));
+    sandbox.write("bad.log", read_sample_with_shutdown("opt-unknown-key/node3.log"));
     let follow =
         |state: &str| sandbox.run(&["follow", "--format", "ndjson", "--timeout", "1", "--state", state, "bad.log"]);
     let notes = |run: &RunOutput, needle: &str| {
@@ -241,7 +241,7 @@ fn damaged_or_unwritable_state_file_causes_one_note() {
 #[test]
 fn sighup_exits_with_state_saved() {
     let sandbox = Sandbox::new();
-    sandbox.write("bad.log", read_sample("opt-unknown-key/node3.log"));
+    sandbox.write("bad.log", read_sample_with_shutdown("opt-unknown-key/node3.log"));
     let state = sandbox.path("state.json");
     let follower = FollowProcess::start(&sandbox, &["--state", "state.json", "bad.log"]);
     follower.wait_for("CAUSE");
@@ -259,7 +259,7 @@ fn timeout_applies_to_fifo_without_writer() {
     assert!(Command::new("mkfifo").arg(&pipe).timed_status().expect("mkfifo").success());
     let without_writer = sandbox.run(&["follow", "--timeout", "1", "pipe"]);
     assert_eq!(without_writer.code, 0, "{}", without_writer.stderr);
-    let writer = std::thread::spawn(move || fs::write(pipe, read_sample("opt-unknown-key/node3.log")));
+    let writer = std::thread::spawn(move || fs::write(pipe, read_sample_with_shutdown("opt-unknown-key/node3.log")));
     let read = sandbox.run(&["follow", "--format", "ndjson", "pipe"]);
     within(TIME_LIMIT, || writer.join()).expect("the pipe is read").expect("a writer").expect("written");
     assert_eq!(read.code, 1, "{}", read.stderr);
@@ -298,7 +298,7 @@ fn systemd_unit_is_valid_and_sandboxed() {
 fn a_program_is_started_for_each_diagnosis() {
     use std::os::unix::fs::PermissionsExt;
     let sandbox = Sandbox::new();
-    sandbox.write("bad.log", read_sample("opt-unknown-key/node3.log"));
+    sandbox.write("bad.log", read_sample_with_shutdown("opt-unknown-key/node3.log"));
     let program = sandbox
         .write("hook.sh", "#!/bin/sh\ncat >> hook.json\necho \"$GALERA_RCA_RULE $GALERA_RCA_NODE\" >> hook.txt\n");
     fs::set_permissions(&program, fs::Permissions::from_mode(0o755)).expect("executable");
@@ -316,7 +316,7 @@ fn a_program_is_started_for_each_diagnosis() {
 #[test]
 fn metrics_are_written_and_served() {
     let sandbox = Sandbox::new();
-    sandbox.write("bad.log", read_sample("opt-unknown-key/node3.log"));
+    sandbox.write("bad.log", read_sample_with_shutdown("opt-unknown-key/node3.log"));
     let run = run_command(sandbox.command().args(["follow", "--timeout", "1", "--metrics", "m.prom", "bad.log"]));
     assert_eq!(run.code, 1, "{}", run.stderr);
     let metrics = fs::read_to_string(sandbox.path("m.prom")).expect("a file");
@@ -332,7 +332,7 @@ fn metrics_are_written_and_served() {
 #[test]
 fn metrics_are_written_even_if_stdout_is_on_a_full_disk() {
     let sandbox = Sandbox::new();
-    sandbox.write("bad.log", read_sample("opt-unknown-key/node3.log"));
+    sandbox.write("bad.log", read_sample_with_shutdown("opt-unknown-key/node3.log"));
     let full =
         format!("{} follow --timeout 1 --metrics full.prom bad.log > /dev/full", env!("CARGO_BIN_EXE_galera-rca"));
     let shell = Command::new("sh").args(["-c", &full]).current_dir(sandbox.path("")).timed_status().expect("a shell");
@@ -360,7 +360,7 @@ fn wrong_usage_is_reported() {
 #[test]
 fn node_that_never_joined_has_seqno_metric() {
     let sandbox = Sandbox::new();
-    sandbox.write("node3.log", read_sample("tls-untrusted-ca/node3.log"));
+    sandbox.write("node3.log", read_sample_with_shutdown("tls-untrusted-ca/node3.log"));
     sandbox.write("quiet.log", "2026-11-24  7:49:00 0 [Note] WSREP: nothing happens\n");
     sandbox.run(&["follow", "--timeout", "1", "--metrics", "m.prom", "node3.log", "quiet.log"]);
     let metrics = std::fs::read_to_string(sandbox.path("m.prom")).expect("written");
@@ -370,13 +370,13 @@ fn node_that_never_joined_has_seqno_metric() {
 
 #[test]
 fn single_incident_uses_singular() {
-    let text = Sandbox::new().run_with_input(&["follow", "-"], &read_sample("tls-untrusted-ca/node3.log")).text();
+    let text = Sandbox::new().run_with_input(&["follow", "-"], &read_sample_with_shutdown("tls-untrusted-ca/node3.log")).text();
     assert!(text.contains(" 1 incident open"), "{text}");
 }
 
 /// Returns the log of a healthy server, and the lines of its next start, which fails.
 fn healthy_then_failed() -> (Vec<u8>, Vec<u8>) {
-    let log = read_sample("opt-unknown-key/node3.log");
+    let log = read_sample_with_shutdown("opt-unknown-key/node3.log");
     let healthy_length = log.split_inclusive(|byte| *byte == b'\n').take(266).map(<[u8]>::len).sum();
     (log[..healthy_length].to_vec(), log[healthy_length..].to_vec())
 }
@@ -449,7 +449,7 @@ fn an_outage_that_ended_during_a_restart_is_opened_and_resolved_once() {
 #[test]
 fn a_second_follower_cannot_use_the_same_state_file() {
     let sandbox = Sandbox::new();
-    sandbox.write("error.log", read_sample("opt-unknown-key/node3.log"));
+    sandbox.write("error.log", read_sample_with_shutdown("opt-unknown-key/node3.log"));
     std::os::unix::fs::symlink("state.json", sandbox.path("link.json")).expect("a link");
     let first = FollowProcess::start(&sandbox, &["--state", "state.json", "error.log"]);
     first.wait_for("CAUSE");

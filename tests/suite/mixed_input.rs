@@ -6,13 +6,13 @@ use std::fmt::Write as _;
 use galera_rca_log::decode::decode_to_text;
 use serde_json::Value;
 
-use crate::support::{Sandbox, analyze_logs, read_sample};
+use crate::support::{Sandbox, analyze_logs, read_sample_with_shutdown};
 
 /// Samples in which node3 fails to start.
 const INCIDENTS: [&str; 3] = ["opt-unknown-key", "tls-untrusted-ca", "port-4567-busy"];
 
 fn sample(incident: &str, node: u8) -> String {
-    String::from_utf8_lossy(&read_sample(&format!("{incident}/node{node}.log"))).into_owned()
+    String::from_utf8_lossy(&read_sample_with_shutdown(&format!("{incident}/node{node}.log"))).into_owned()
 }
 
 fn tail(text: &str, count: usize) -> String {

@@ -79,7 +79,7 @@ fn a_message_without_context_has_no_node_and_no_status() {
 
 #[test]
 fn the_full_report_begins_with_the_first_screen_and_has_each_advice_once() {
-    let archive = format!("{}/evidence.tar.xz", incident("three-mistakes"));
+    let archive = incident("three-mistakes");
     let run = |arguments: &[&str]| Sandbox::new().run_at_root(&[arguments, &[&archive]].concat()).text();
     assert!(run(&["--full"]).starts_with(&run(&["--brief"])));
     for report in [run(&["--full"]), run(&["--format=markdown"]), run(&["report", "--format=markdown"])] {

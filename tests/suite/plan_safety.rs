@@ -371,7 +371,7 @@ fn the_fix_for_exhausted_inodes_is_one_that_works() {
 fn a_copied_address_is_corrected_on_the_copy_only() {
     let steps = runbook("address-of-another-node", &[]);
     for line in ["wsrep_node_address = 10.77.0.13", "wsrep_node_name = db3"] {
-        assert!(steps.iter().any(|step| step.text.contains(line)), "{line}");
+        assert!(steps.iter().any(|step| step.diff().contains(&format!("+ {line}"))), "{line}");
     }
     let branch_steps = steps.iter().flat_map(|step| &step.branches).flat_map(|branch| &branch.steps);
     let mut changed = steps.iter().chain(branch_steps).filter(|step| step.action.is_change());
@@ -382,5 +382,5 @@ fn a_copied_address_is_corrected_on_the_copy_only() {
 fn the_fix_for_a_resolved_fault_restarts_nothing() {
     let screen = Sandbox::new().run_at_root(&["--brief", "--width=200", "samples/kill9-one-restart"]).text();
     let fix = screen.lines().find(|line| line.starts_with("FIX")).expect("a FIX");
-    assert!(screen.contains("This problem was resolved") && !fix.to_lowercase().contains("start"), "{screen}");
+    assert!(screen.contains("Resolved at") && !fix.to_lowercase().contains("start"), "{screen}");
 }

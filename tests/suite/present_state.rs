@@ -211,7 +211,7 @@ fn simultaneous_server_deaths_are_one_diagnosis() {
         json!(["db1, db2 and db3 died simultaneously: power loss, host failure or manual kill"])
     );
     let text = run(&[&db1], "--brief").text();
-    assert!(text.contains("db1.log:3  the last word of one (last line that the server logged)"), "{text}");
+    assert!(text.contains("(db1.log:3)"), "{text}");
     let apart = analyze_json(&[&db1, &killed_log("two", "11-24 08:02:00")]);
     assert_eq!(field_values(&apart["diagnoses"], "node"), json!(["db1", "db2"]));
 }

@@ -581,12 +581,10 @@ fn every_command_honors_or_rejects_redact() {
     let sandbox = Sandbox::new();
     let log = String::from_utf8_lossy(&read_sample("tls-untrusted-ca/node1.log")).replace("node1", "zqnode");
     sandbox.write("zqfile.log", log);
-    let help = sandbox.run(&["help"]).text();
-    // The commands are listed in the second paragraph, after a column for the name of their group.
-    let command_list = help.split("\n\n").nth(1).expect("the help lists the commands");
-    let commands = command_list.lines().filter_map(|line| line.get("Diagnose  ".len()..)?.split_whitespace().next());
-    let mut tested = 0;
-    for command in commands.filter(|command| *command != "help") {
+    let parser = galera_rca::command();
+let commands = parser.get_subcommands().filter(|command| !command.is_hide_set()).map(clap::Command::get_name);
+let mut tested = 0;
+    for command in commands {
         // These commands read no logs, or always redact.
         if ["explain", "rules", "redact", "mcp"].contains(&command) {
             continue;

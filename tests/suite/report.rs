@@ -128,7 +128,7 @@ fn bundle_is_complete_and_reproducible() {
 #[test]
 fn json_report_is_a_superset_of_the_document() {
     let sandbox = Sandbox::new();
-    let directory = "samples/kill9-one-restart";
+    let directory = &sandbox.stopped_sample("kill9-one-restart");
     let ticket: Value =
         serde_json::from_slice(&write_report(&sandbox, "t.json", &["--redact=off", directory])).expect("JSON");
     let document = sandbox.run_at_root(&["--format", "json", directory]).json();

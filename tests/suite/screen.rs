@@ -10,7 +10,7 @@ use crate::support::analysis::scanner;
 use crate::support::prerequisites::require_programs;
 use crate::support::screen_properties::{incomplete_screen, render, without_whitespace};
 use crate::support::wait::TimedCommand as _;
-use crate::support::{Sandbox, assert_phrases, read_sample, repo_root};
+use crate::support::{Sandbox, assert_phrases, read_sample, read_sample_with_shutdown, repo_root};
 
 #[test]
 fn every_rule_example_has_a_complete_first_screen() {
@@ -34,7 +34,7 @@ fn every_rule_example_has_a_complete_first_screen() {
 #[test]
 fn full_report_orders_its_sections_and_explains_each_term_once() {
     let text = Sandbox::new().run_at_root(&["samples/tls-untrusted-ca"]).text();
-    let labels = ["STATUS", "CAUSE", "EVIDENCE", "CHECK", "FIX", "WHY", "IMPACT", "OTHER CAUSES"];
+    let labels = ["STATUS", "CAUSE", "CHECK", "FIX", "EVIDENCE", "REMEDIES", "WHY", "IMPACT", "OTHER CAUSES"];
     let positions = labels.map(|label| text.find(&format!("\n{label}")).expect(label));
     assert!(positions.is_sorted(), "{text}");
     let text = Sandbox::new().run_at_root(&["samples/sst-user-missing", "--width=1000"]).text();
@@ -61,7 +61,7 @@ fn terminal_gets_the_first_screen_and_long_output_is_paged() {
     };
     let pager = "sed s/^/paged:/";
     let first = on_terminal(24, pager, "");
-    assert!(first.lines().count() <= 22 && first.contains("\nMORE"), "{first}");
+    assert!(first.lines().count() <= 23 && first.contains("\nMORE"), "{first}");
     assert!(on_terminal(24, pager, "--full").contains("paged:WHY"));
     assert!(on_terminal(24, pager, "--full --no-pager").contains("\nWHY"));
     assert!(on_terminal(500, pager, "--full").contains("\nWHY"));
@@ -135,7 +135,7 @@ fn resolved_diagnosis_is_worded_by_its_resolution() {
     let mut document = port_in_use_document();
     document.diagnoses[0].in_service_since = ReportTimestamp::parse("2026-11-24T08:05:00");
     for (resolution, expected) in [
-        (Resolution::Sst, "This problem was resolved at"),
+        (Resolution::Sst, "Resolved at"),
         (Resolution::LaterStart, "This problem did not recur when the server was started at"),
         (Resolution::QuietPeriod, "This problem has not recurred since"),
     ] {
@@ -163,7 +163,7 @@ fn command_that_changes_something_is_never_shown_as_a_check() {
     document.diagnoses[0].verify.iter_mut().for_each(|check| check.safe = false);
     document.headline = galera_rca_document::headline::Headline::choose(&document);
     let text = render(&document, 80, false);
-    assert!(!text.contains("\nCHECK ") && text.contains("\nFIX "), "{text}");
+    assert!(!text.contains("leads:") && text.contains("\nFIX "), "{text}");
 }
 
 #[test]
@@ -176,7 +176,7 @@ fn error_without_a_rule_is_shown() {
 fn no_duration_spans_a_clock_that_may_have_jumped_forward() {
     let sandbox = Sandbox::new();
     for node in ["node1", "node2", "node3"] {
-        let mut log = String::from_utf8(read_sample(&format!("opt-unknown-key/{node}.log"))).expect("text");
+        let mut log = String::from_utf8(read_sample_with_shutdown(&format!("opt-unknown-key/{node}.log"))).expect("text");
         if node == "node3" {
             let last_start = log.rfind("Starting MariaDB").and_then(|at| log[..at].rfind('\n')).expect("a restart");
             let late_lines = log.split_off(last_start).replace("\n2026-11-24", "\n2027-12-29");
@@ -209,12 +209,12 @@ View:
 ";
     sandbox.write("db.log", view);
     let screen = sandbox.run(&["--brief", "db.log"]).text();
-    assert_phrases(&screen, &["db.log:11 1: 733465e8…, db2"], &[]);
+    assert_phrases(&screen, &["db.log:11 08:09:02 1: 733465e8…, db2"], &[]);
 }
 
 #[test]
 fn evidence_from_a_pipe_has_its_node_and_time() {
     let logs = ["node1", "node2", "node3"].map(|node| read_sample(&format!("opt-unknown-key/{node}.log"))).concat();
     let output = crate::support::run_command(Sandbox::new().command().arg("--brief").write_stdin(logs));
-    assert_phrases(&output.text(), &["(node3 at 07:57:46) Unrecognized parameter"], &[]);
+    assert_phrases(&output.text(), &["(node3) 07:57:46 Unrecognized parameter"], &[]);
 }

@@ -95,7 +95,7 @@ fn a_vote_without_a_known_cause_has_candidates_but_never_blames_tuning() {
 
 #[test]
 fn logs_alone_name_the_settings_to_compare() {
-    let screen = Evidence::of("binlog-filter-loses-a-vote").run_on_logs(&["--brief"]);
+    let screen = Evidence::of("binlog-filter-loses-a-vote").run_on_logs(&["--full"]);
     assert_phrases(&screen, &["Compare binlog_ignore_db, binlog_do_db", "my_print_defaults"], &[]);
     let screen = Evidence::of("donor-passed-on-its-gap").run_on_logs(&["--brief"]);
     assert_phrases(&screen, &["db3 skipped CREATE TABLE", "on to db2", "innodb_force_primary_key", "--keep db1"], &[]);

@@ -104,8 +104,8 @@ fn command_line_overrides_command_section_which_overrides_globals() {
     let is_colored = |arguments| home.run(arguments).stdout.contains(&0x1b);
     assert!(is_colored("node1.log") && !is_colored("--color never node1.log"));
     assert!(!is_colored("timeline node1.log") && is_colored("--color=always timeline node1.log"));
-    assert!(home.run("analyze node1.log").text().contains("MORE"));
-    assert!(!home.run("node1.log --full").text().contains("MORE"));
+    assert!(!home.run("analyze node1.log").text().contains("Details"));
+    assert!(home.run("node1.log --full").text().contains("Details"));
     assert!(!home.run("check --diff node1.log").stderr.contains("cannot be used"));
 }
 

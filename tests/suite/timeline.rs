@@ -13,8 +13,8 @@ fn timeline_rows(sandbox: &Sandbox, arguments: &[&str]) -> Vec<Value> {
 }
 
 fn sample_rows(incident: &str) -> Vec<Value> {
-    let paths = ["node1", "node2", "node3"].map(|node| format!("samples/{incident}/{node}.log"));
-    timeline_rows(&Sandbox::new(), &paths.each_ref().map(String::as_str))
+    let sandbox = Sandbox::new();
+timeline_rows(&sandbox, &[&sandbox.stopped_sample(incident)])
 }
 
 /// Formats a row as time, node, kind and text, as in `08:09:15 node2 transfer: node2 <= node1 requested`.
@@ -121,9 +121,9 @@ fn killed_server_is_distinguished_from_a_clean_shutdown() {
 
 #[test]
 fn lanes_show_a_killed_node_as_down_from_when_its_peers_lost_it() {
-    let paths = ["node1", "node2", "node3"].map(|node| format!("samples/kill9-one-restart/{node}.log"));
-    let document = Sandbox::new().run_at_root(&["--format", "json", &paths[0], &paths[1], &paths[2]]).json();
-    let intervals = document["history"]["nodes"][2]["intervals"].as_array().expect("a list");
+    let sandbox = Sandbox::new();
+let document = sandbox.analyze(&[sandbox.stopped_sample("kill9-one-restart")]);
+let intervals = document["history"]["nodes"][2]["intervals"].as_array().expect("a list");
     let mut states: Vec<&Value> = intervals.iter().map(|interval| &interval["state"]).collect();
     states.dedup();
     assert_eq!(states, ["joining", "synced", "killed", "joining", "synced", "stopped"]);

@@ -46,6 +46,12 @@ pub(crate) fn read_sample(path: &str) -> Vec<u8> {
     fs::read(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
 }
 
+/// Reads a log like [`read_sample`], with the lines of the final shutdown of its lab, which `tests/shutdowns` has for some.
+pub(crate) fn read_sample_with_shutdown(path: &str) -> Vec<u8> {
+    let shutdown = fs::read(repo_root().join("tests/shutdowns").join(path)).unwrap_or_default();
+    [read_sample(path), shutdown].concat()
+}
+
 /// Appends a clean shutdown to a log of the `tls-untrusted-ca` sample, unless its server has already aborted.
 pub(crate) fn after_shutdown(tls_sample_log: &str) -> String {
     const SHUTDOWN: &str = "2026-11-24  7:49:18 0 [Note] mariadbd (initiated by: unknown): Normal shutdown\n\
@@ -108,6 +114,15 @@ impl Sandbox {
     /// Writes a file below the sandbox's `XDG_CONFIG_HOME` and returns its path.
     pub(crate) fn write_config(&self, name: &str, text: &str) -> PathBuf {
         write(&self.home.path().join("config").join(name), text.as_bytes())
+    }
+
+    /// Writes the logs of a sample with the final shutdown of its lab, and returns the absolute path of their directory.
+    pub(crate) fn stopped_sample(&self, name: &str) -> String {
+        let logs = (1..=3).map(|node| format!("{name}/node{node}.log"));
+        for log in logs.filter(|log| repo_root().join("samples").join(log).exists()) {
+            self.write(&log, read_sample_with_shutdown(&log));
+        }
+        self.path(name).display().to_string()
     }
 
     /// Returns a command for the binary that inherits no environment variables, reads no settings file and uses UTC.

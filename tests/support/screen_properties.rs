@@ -121,7 +121,7 @@ pub(crate) fn incomplete_screen(document: &Document) -> Option<String> {
         // If the present state is known, the check of a fault that is over cannot change FIX.
         let check = document.next_check().filter(|_| !first.is_resolved() || document.has_only_logs());
         // The check of a settled cause is shown only if it fits.
-        let is_settled = first.confidence_level == ConfidenceLevel::High || first.is_resolved();
+        let is_settled = first.confidence_level != ConfidenceLevel::Low || first.is_resolved();
         let check = check.map(|check| &check.run).filter(|_| !is_settled || has_section("CHECK"));
         let success_check = document.success_check.as_ref().map(|check| &check.run);
         // A message that names no cause has a check and a repair for each likely one.
@@ -131,7 +131,7 @@ pub(crate) fn incomplete_screen(document: &Document) -> Option<String> {
             } else {
                 check.or(success_check.filter(|_| has_section("CHECK"))).map_or(!has_section("CHECK"), |run| shows(run))
                     && document.fix.as_ref().is_none_or(|fix| {
-                        fix.numbered().all(|(number, items)| {
+                        fix.numbered().filter(|(number, _)| !number.starts_with("Later")).all(|(number, items)| {
                             let step = number + &String::from_iter(items.iter().map(|item| item.text.as_str()));
                             without_whitespace(&section(&text, "FIX")).contains(&without_whitespace(&step))
                         })

@@ -121,7 +121,7 @@ impl ReportWriter<'_> {
             let [its, it] = if nodes.len() == 1 { ["its", "it"] } else { ["their", "them"] };
             let advice = match (answer, divergence.reason) {
                 (DataAnswer::AboutToBeLost, _) => {
-                    format!("Do not start or reconnect {it} until you have saved {its} data.")
+                    format!("Save {its} data before any start or reconnect.")
                 }
                 (_, Reason::OtherComponent) if self.have_closed_providers(&nodes) => {
                     format!("Save {its} data before you restart {it}.")
@@ -477,7 +477,8 @@ fn describe_loss(names: &[&str], loss: &Loss) -> String {
     let it = if names.len() == 1 { "it" } else { "them" };
     let event = match &loss.cause {
         LossCause::Sst { donor: Some(donor) }
-            if names.len() == 1 || point.as_ref().is_some_and(|point| point.node == *donor) =>
+            if *donor != loss.node
+                && (names.len() == 1 || point.as_ref().is_some_and(|point| point.node == *donor)) =>
         {
             format!("an SST from {donor} overwrote {it}")
         }
@@ -503,7 +504,7 @@ fn describe_loss(names: &[&str], loss: &Loss) -> String {
         _ => String::new(),
     };
     let extent = match writes {
-        Writes::Proven { .. } => format!(" The lost data included {}.", describe_writes(*writes)),
+        Writes::Proven { .. } => format!(" That included {}.", describe_writes(*writes)),
         Writes::None | Writes::Possible => String::new(),
     };
     format!("{} {state} when {event}.{extent}{origin}", format_name_list(names))

@@ -98,6 +98,9 @@ pub struct Document {
     /// failure in which `cluster_outage` does not give that answer.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub service: Option<String>,
+    /// True if the cluster serves clients, but is so small now that the failure of one more member can end its quorum.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_no_reserve: bool,
     /// Whether transactions were lost or are at risk. Absent if the evidence shows no position.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub data: Option<data::DataReport>,
@@ -495,7 +498,7 @@ impl Diagnosis {
             }
             Some(Resolution::QuietPeriod) => format!("This problem has not recurred since {time}."),
             Some(Resolution::Rejoin | Resolution::Restart | Resolution::Sst) | None => {
-                format!("This problem was resolved at {time}.")
+                format!("Resolved at {time}.")
             }
         })
     }
@@ -734,6 +737,7 @@ impl Document {
             cluster_outage: None,
             serves: node_status::Answer::Unknown,
             service: None,
+            has_no_reserve: false,
             data: None,
             causes: Vec::new(),
             leads: Vec::new(),

@@ -178,6 +178,7 @@ fn draft_plan(repairs: &Repairs) -> Option<Plan> {
         planner.apply_pending_changes();
         planner.allow_rollouts();
         planner.examine_members_left_behind();
+        std::mem::take(&mut planner.investigations).into_iter().for_each(|step| planner.push(step));
         planner.verify();
     }
     planner.respect_manager(presumed_primary.as_ref());
@@ -774,7 +775,10 @@ impl Planner<'_> {
                     let node = self.state.nodes.iter().find(|node| node.name == *name);
                     node.is_some_and(|node| !node.needs.is_failing_to_start && node.needs.data == Suspicion::None)
                 };
-                if has_kind(RemedyKind::Start) && !has_kind(RemedyKind::Fix) && fault.nodes.iter().all(can_simply_start)
+                let needs_only_start =
+                    !has_kind(RemedyKind::Fix) && !fault.is_inconsistency && fault.nodes.iter().all(can_simply_start);
+                if self.can_wait_for_quorum(fault)
+                    || (needs_only_start && self.select(|node| fault.nodes.contains(&node.name)).iter().any(is_absent))
                 {
                     self.investigations.extend(steps.remedy(remedy, RunbookStage::Verify, Action::Inspect));
                     continue;
@@ -1480,9 +1484,6 @@ impl Planner<'_> {
                 self.planned.push(Steps::repeat_skipped_changes(&difference.complete));
             }
             self.planned.push(Steps::compare_nodes(difference));
-        }
-        for investigation in std::mem::take(&mut self.investigations) {
-            self.push(Step { branches: Vec::new(), ..investigation });
         }
         self.planned.extend(decision);
     }

@@ -124,8 +124,8 @@ impl Question {
             Self::HasPosition => return None,
             Self::IsNotAheadOf(Gtid { uuid, seqno }) => {
                 let uuid = shell_word(uuid, CaptureType::Uuid).unwrap_or_default();
-                let condition = format!(r#"$2 == "{uuid}" && $3 >= 0 && $3 <= {seqno}"#);
-                let compare = format!(r#"awk -F': ?' '{{ print }} {condition} {{ print "included" }}'"#);
+                let condition = format!("$2 == uuid && $3 >= 0 && $3 <= {seqno}");
+                let compare = format!(r#"awk -F': ?' -v uuid={uuid} '{{ print }} {condition} {{ print "included" }}'"#);
                 (format!("{} | {compare}", read("")?), words(&["included"]), Vec::new())
             }
             Self::IsAtRecoveredPosition(position) => (read("")?, vec![position.to_string()], Vec::new()),

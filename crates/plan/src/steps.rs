@@ -380,7 +380,7 @@ impl<'a> Steps<'a> {
         let step = step.performing(&shell, Operation::Stop, Risk::Restart).asking(&shell, Question::IsStopped);
         let step = match node.condition {
             Condition::Down | Condition::Joining if shell.supports(Operation::Ban) => step.outlined("Ban {nodes} (pcs resource ban)."),
-            Condition::Down => step.outlined("Keep {nodes} stopped."),
+            Condition::Down => step,
             _ if node.may_be_frozen() => step.outlined("Stop {nodes}. If that hangs, resume the frozen server (kill -CONT).").unless(
                 "If the command hangs, resume the frozen server with kill -CONT in another shell, so that it shuts down cleanly.",
                 Vec::new(),

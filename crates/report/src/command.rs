@@ -1,4 +1,6 @@
-//! Wraps a shell command over several lines so that it can be read, and still be pasted unchanged.
+//! Wraps a shell command over several lines so that it can be read, and still does the same when it is pasted.
+
+use std::ops::Range;
 
 use textwrap::core::display_width;
 
@@ -18,9 +20,30 @@ pub fn wrap_command(command: &str, width: usize) -> Vec<String> {
     if command.contains('\n') {
         return command.lines().map(str::to_owned).collect();
     }
+    let syntax = scan(command);
+    if let Some(start) = syntax.comment.filter(|_| display_width(command) > width) {
+        let options = textwrap::Options::new(width).subsequent_indent("# ").break_words(false);
+        let comment = textwrap::wrap(&command[start..], options.word_splitter(textwrap::WordSplitter::NoHyphenation));
+        let code = wrap_command(command[..start].trim_end(), width).into_iter().filter(|line| !line.is_empty());
+        return comment.into_iter().map(String::from).chain(code).collect();
+    }
+    let mut command = command.to_owned();
+    for range in syntax.literals.into_iter().rev().filter(|range| range.len() > width) {
+        // The shell cannot continue a quotation on an indented line, so `printf` joins a list of provider options.
+        let options = Vec::from_iter(command[range.start + 1..range.end - 1].split_inclusive(';'));
+        if options.len() > 1 {
+            let joined = format!("\"$(printf %s '{}')\"", options.join("' '"));
+            command.replace_range(range, &joined);
+        }
+    }
+    fill_lines(&command, &scan(&command).breaks, width)
+}
+
+/// Ends each line at the last of the `breaks` that fits, or at an operator if that leaves the line a quarter full.
+fn fill_lines(command: &str, breaks: &[Break], width: usize) -> Vec<String> {
     let hanging_indent = if command.starts_with("( ") { "    " } else { "  " };
-    let (breaks, mut lines) = (find_breaks(command), Vec::new());
-    let (mut remaining, mut start, mut indent) = (&breaks[..], 0, "");
+    let mut lines = Vec::new();
+    let (mut remaining, mut start, mut indent) = (breaks, 0, "");
     while !remaining.is_empty() {
         let line_until = |end: &Break| format!("{indent}{}{}", &command[start..end.at], end.continuation);
         let mut chosen = 0;
@@ -30,7 +53,7 @@ pub fn wrap_command(command: &str, width: usize) -> Vec<String> {
             if columns > width {
                 break;
             }
-            let is_good = candidate.kind == BreakKind::AfterOperator && 3 * columns > width;
+            let is_good = candidate.kind == BreakKind::AfterOperator && 4 * columns > width;
             if is_good || !has_good_break || candidate.kind == BreakKind::Required {
                 (chosen, has_good_break) = (index, is_good);
             }
@@ -74,8 +97,17 @@ enum Language {
     Literal,
 }
 
-/// Returns the breaks in order. The last one is the end of the command.
-fn find_breaks(command: &str) -> Vec<Break> {
+/// The parts of a command that matter for wrapping it. All positions are byte offsets in ascending order.
+struct Syntax {
+    /// The last one is the end of the command.
+    breaks: Vec<Break>,
+    /// The literal texts in single quotes, with those quotes.
+    literals: Vec<Range<usize>>,
+    comment: Option<usize>,
+}
+
+fn scan(command: &str) -> Syntax {
+    let (mut literals, mut comment) = (Vec::new(), None);
     // Each open quotation or parenthesis, with the character that closes it.
     let mut open: Vec<(char, Language)> = Vec::new();
     let (mut breaks, mut is_escaped) = (Vec::new(), false);
@@ -86,7 +118,13 @@ fn find_breaks(command: &str) -> Vec<Break> {
         match (character, language) {
             _ if std::mem::take(&mut is_escaped) => {}
             // Nothing hides the end of single quotes, whatever has been opened in them.
-            ('\'', _) if let Some(depth) = single_quote => open.truncate(depth),
+            ('\'', _) if let Some(depth) = single_quote => {
+                let is_shell_word = open[..depth].last().is_none_or(|(_, outer)| *outer == Language::Shell);
+                if is_shell_word && open[depth].1 == Language::Literal {
+                    literals.extend(before.rfind('\'').map(|start| start..at + 1));
+                }
+                open.truncate(depth);
+            }
             ('\\', _) => is_escaped = single_quote.is_none() || !after.starts_with('\''),
             ('"' | '`' | ')', _) if character == closer => _ = open.pop(),
             ('\'' | '"', Language::Shell) => open.push((character, quoted_language(before, character, after))),
@@ -95,7 +133,10 @@ fn find_breaks(command: &str) -> Vec<Break> {
             ('(', Language::Literal) if single_quote.is_none() && before.ends_with('$') && !before.ends_with("\\$") => {
                 open.push((')', Language::Shell));
             }
-            ('#', Language::Shell) if before.is_empty() || before.ends_with(' ') => break,
+            ('#', Language::Shell) if before.is_empty() || before.ends_with(' ') => {
+                comment = open.is_empty().then_some(at);
+                break;
+            }
             (' ', Language::Shell) if !after.starts_with([' ', '#', ')']) && before != "(" => {
                 let follows_operator = [" &&", " ||", " |"].iter().any(|operator| before.ends_with(operator));
                 let kind = match before.ends_with(" &&") && open.len() == 1 && command.starts_with("( ") {
@@ -113,7 +154,7 @@ fn find_breaks(command: &str) -> Vec<Break> {
         }
     }
     breaks.push(Break { at: command.len(), kind: BreakKind::Required, continuation: "" });
-    breaks
+    Syntax { breaks, literals, comment }
 }
 
 /// Returns the language of the quotation that `quote` opens between the texts `before` and `after`.

@@ -139,9 +139,6 @@ fn write_step(out: &mut dyn Write, marker: &str, letter: &str, step: &ListedStep
     let margin = " ".repeat(marker.len());
     let on = if step.on.is_empty() { String::new() } else { format!("On {}: ", escape_untrusted(&step.on)) };
     writeln!(out, "{marker}{letter}{on}{}{}", escape_untrusted(&step.text), risk_suffix(step.risk))?;
-    for (letter, action) in &step.actions {
-        write_step(out, &format!("{margin}- "), letter, action)?;
-    }
     let wrapped = |command: &String| wrap_command(command, DOCUMENT_WIDTH).join("\n");
     write_code(out, &margin, &step.diff.join("\n"))?;
     write_code(out, &margin, &Vec::from_iter(step.run.iter().map(wrapped)).join("\n"))?;
@@ -155,6 +152,9 @@ fn write_step(out: &mut dyn Write, marker: &str, letter: &str, step: &ListedStep
         for step in &branch.steps {
             write_step(out, &format!("{margin}  - "), "", step)?;
         }
+    }
+    for (letter, action) in &step.actions {
+        write_step(out, &format!("{margin}- "), letter, action)?;
     }
     Ok(())
 }

@@ -392,9 +392,6 @@ impl TextWriter<'_> {
         let shows_risk = risks == RiskWarnings::All || step.risk == Risk::DataLoss;
         let risk = if shows_risk { risk_suffix(step.risk) } else { String::new() };
         self.write_list_entry(label, marker, &format!("{on}{}{risk}", step.text))?;
-        for (letter, action) in &step.actions {
-            self.write_step("", &format!("{margin}{letter}"), action, risks)?;
-        }
         for line in &step.diff {
             self.write_labeled_line("", &format!("{margin}{}", self.paint(diff_style(line), line)))?;
         }
@@ -414,6 +411,9 @@ impl TextWriter<'_> {
             for step in &branch.steps {
                 self.write_step("", &format!("{margin}- "), step, risks)?;
             }
+        }
+        for (letter, action) in &step.actions {
+            self.write_step("", &format!("{margin}{letter}"), action, risks)?;
         }
         Ok(())
     }

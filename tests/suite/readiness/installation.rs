@@ -30,7 +30,7 @@ fn is_saved_first(steps: &[Step], node: &str) -> bool {
 /// Returns the node and the text of each fix.
 fn fixes(steps: &[Step]) -> Vec<String> {
     let fixes = steps.iter().filter(|step| step.action == Action::Fix);
-    fixes.map(|step| format!("{}: {} {}", step.on, step.text, step.paste)).collect()
+    fixes.map(|step| format!("{}: {} {} {}", step.on, step.text, step.paste, step.diff().join(" "))).collect()
 }
 
 /// Asserts that each fix starts with the node and contains the text of one of `expected`, and that none is missing.
@@ -61,7 +61,7 @@ fn the_first_plan_has_the_faults_that_others_hide() {
     let steps = Collection::of("faults-behind-missing-wsrep-on").steps();
     for (node, change) in [("db2", "binlog_format = ROW"), ("db2", "gcache.size"), ("db3", "Install mariadb-backup")] {
         let earlier = &steps[..position(&steps, Action::Start, node).expect("a start")];
-        assert!(earlier.iter().any(|step| step.nodes == [node] && step.text.contains(change)), "{change}");
+        assert!(earlier.iter().any(|step| step.nodes == [node] && (step.text.clone() + &step.diff().concat()).contains(change)), "{change}");
     }
 }
 

@@ -48,6 +48,9 @@ pub(super) fn add_service(model: &ClusterModel<'_>, document: &mut Document) {
         Answer::Unknown if limit == Answer::Unknown => Some("Clients may be blocked or get errors.".to_owned()),
         _ => Some(describe_writes(model, document, &nodes, serves)),
     };
+    let is_one_cluster_serving = is_asked && serves >= Answer::Probably && !has_split(document);
+    document.has_no_reserve =
+        is_one_cluster_serving && has_no_reserve(model, document) && !has_one_member_left(model, document);
     let sentences = Vec::from_iter(writes.into_iter().chain(describe_unseen_hosts(model)));
     (document.serves, document.service) = (serves, (!sentences.is_empty()).then(|| sentences.join(" ")));
 }
@@ -175,7 +178,6 @@ fn describe_serving_nodes(model: &ClusterModel<'_>, document: &Document, nodes: 
             format!(". Each exit of {} can stop writes", sanitize(&format_name_list(&crash_loop.looping)))
         }
         None if has_one_member_left(model, document) => " only. If it fails, all writes stop".to_owned(),
-        None if has_no_reserve(model, document) => ". One more failure can stop writes".to_owned(),
         None => describe_relay(model, document).unwrap_or_default(),
     };
     format!("{answer}{remark}.")

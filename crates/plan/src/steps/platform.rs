@@ -404,7 +404,7 @@ impl Steps<'_> {
                      run `{end_standby}`. If pcs status shows maintenance mode, and nobody is working on the cluster, run \
                      `{end_maintenance}`."
                 );
-                let outline = "Start {nodes}. End any forgotten ban or maintenance mode.";
+                let outline = "Start {nodes}. End any forgotten ban or maintenance.";
                 let is_state_known = self.state.nodes.iter().any(|other| other.are_holds_known);
                 let step = if node.may_be_frozen() || is_state_known { step } else { step.outlined(outline) };
                 step.unless(text, Vec::new())

@@ -113,7 +113,7 @@ impl HtmlWriter<'_> {
                 @match item {
                     Item::Text(text) | Item::Entry(text) => p { (limit_text(text, self.shrink)) },
                     Item::Lead(text) => p.hint { (limit_text(text, self.shrink)) },
-                    Item::Quotation(line) => p { code { (line) } },
+                    Item::Quotation(lines) => @for line in lines.lines() { p { code { (line) } } },
                     Item::Command(lines) => (command_block(lines)),
                     Item::Step(number, step, risk) => p { @if let Some(number) = number { (number) ". " } (step) (risk_badge(*risk)) },
                     Item::Evidence(diagnosis, _) => (render_evidence(diagnosis, &self.anchors, self.shrink)),
@@ -178,7 +178,6 @@ fn render_step(step: &ListedStep<'_>) -> Markup {
     html! {
         @if !step.on.is_empty() { "On " b { (step.on) } ": " }
         (step.text) (risk_badge(step.risk))
-        @if !step.actions.is_empty() { ol type="a" { @for (_, action) in &step.actions { li { (render_step(action)) } } } }
         @if !step.diff.is_empty() { pre { (step.diff.join("\n")) } }
         @for run in &step.run { (wrapped(run)) }
         @if !step.paste.is_empty() { (command_block(&step.paste)) }
@@ -187,6 +186,7 @@ fn render_step(step: &ListedStep<'_>) -> Markup {
             @if let Some(run) = &check.run { (wrapped(run)) }
         }
         @for branch in &step.branches { (render_branch(branch)) }
+        @if !step.actions.is_empty() { ol type="a" { @for (_, action) in &step.actions { li { (render_step(action)) } } } }
     }
 }
 

@@ -6,7 +6,7 @@ use maud::{Markup, html};
 use super::blocks::HtmlWriter;
 use super::limits::limit_text;
 use crate::labels::verdict_name;
-use crate::sections::{Block, Section, SectionKind};
+use crate::sections::{Section, SectionKind};
 use crate::ticket::{RedactionSummary, Ticket};
 
 /// Renders the summary, which is the first of `sections`, with links to the most important other ones.

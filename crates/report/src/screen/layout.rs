@@ -20,6 +20,8 @@ const MAX_ROWS: usize = 22;
 /// The width in columns for which the content is chosen.
 pub(crate) const REFERENCE_WIDTH: usize = 80;
 
+const REFERENCE: TextOptions = TextOptions { width: REFERENCE_WIDTH, color: false };
+
 /// Maximum line width in columns. Longer lines are hard to read on any terminal.
 const MAX_WIDTH: usize = 120;
 
@@ -122,6 +124,13 @@ struct Block {
     paragraphs: Vec<Paragraph>,
 }
 
+impl Block {
+    fn height(&self) -> usize {
+        let rows = self.paragraphs.iter().flat_map(|paragraph| paragraph.rows(REFERENCE));
+        rows.map(|row| (LABEL_WIDTH + display_width(&row)).div_ceil(REFERENCE_WIDTH)).sum()
+    }
+}
+
 /// The first screen under construction.
 pub(super) struct ScreenLayout {
     label: &'static str,
@@ -147,16 +156,18 @@ impl ScreenLayout {
         self.add(label, priority, vec![Paragraph::prose(text)]);
     }
 
+    /// Returns whether the facts and the commands fit the terminal.
+    pub(super) fn has_room(&self) -> bool {
+        let needed = self.blocks.iter().filter(|block| block.priority <= Priority::Shortcut);
+        self.headline_rows(REFERENCE).len() + needed.map(Block::height).sum::<usize>() <= MAX_ROWS + 1
+    }
+
     /// Removes the remarks that do not fit.
     pub(super) fn fit(&mut self) {
-        let reference = TextOptions { width: REFERENCE_WIDTH, color: false };
-        let height = |block: &Block| -> usize {
-            let rows = block.paragraphs.iter().flat_map(|paragraph| paragraph.rows(reference));
-            rows.map(|row| (LABEL_WIDTH + display_width(&row)).div_ceil(REFERENCE_WIDTH)).sum()
-        };
         let mut by_priority = Vec::from_iter(self.blocks.iter().enumerate());
-        by_priority.sort_by_key(|(_, block)| block.priority);
-        let (mut rows, mut shown) = (self.headline_rows(reference).len(), Vec::new());
+        // If only one command fits, it is the repair.
+by_priority.sort_by_key(|(_, block)| (block.priority, block.priority == Priority::Shortcut && block.label != "FIX"));
+        let (mut rows, mut shown) = (self.headline_rows(REFERENCE).len(), Vec::new());
         let mut labels_without_command = Vec::new();
         for (index, block) in by_priority {
             // The remarks under a label may refer to its command.
@@ -164,8 +175,8 @@ impl ScreenLayout {
                 continue;
             }
             let max_rows = MAX_ROWS + usize::from(block.priority == Priority::Shortcut);
-            if block.priority == Priority::Fact || rows + height(block) <= max_rows {
-                rows += height(block);
+            if block.priority == Priority::Fact || rows + block.height() <= max_rows {
+                rows += block.height();
                 shown.push(index);
             } else if block.priority == Priority::Shortcut {
                 labels_without_command.push(block.label);
@@ -179,10 +190,17 @@ impl ScreenLayout {
     pub(super) fn into_fields(self) -> Vec<sections::Block<'static>> {
         let mut fields = Vec::new();
         for block in self.blocks {
-            let items = block.paragraphs.into_iter().flat_map(Paragraph::into_items);
+            let mut items = Vec::from_iter(block.paragraphs.into_iter().flat_map(Paragraph::into_items));
+            items.dedup_by(|later, earlier| match (earlier, later) {
+                (Item::Quotation(lines), Item::Quotation(line)) | (Item::Command(lines), Item::Command(line)) => {
+                    lines.extend(["\n", line]);
+                    true
+                }
+                _ => false,
+            });
             match fields.last_mut() {
                 Some(sections::Block::Field(label, earlier)) if label == block.label => earlier.extend(items),
-                _ => fields.push(sections::Block::Field(block.label.to_owned(), items.collect())),
+                _ => fields.push(sections::Block::Field(block.label.to_owned(), items)),
             }
         }
         fields

@@ -53,6 +53,9 @@ const MAX_SENTENCE_CHARS: usize = 210;
 /// Limits the file name and the line number of a quotation.
 const MAX_PLACE_CHARS: usize = 48;
 
+/// The usual height of a quoted line.
+const QUOTATION_ROWS: usize = 2;
+
 const POSSIBLE_LOSS_IN_CRASH: &str = "Unknown: a crash can lose the last commits.";
 
 /// Writes the first screen.
@@ -71,15 +74,23 @@ pub(crate) fn blocks(document: &Document) -> Vec<Block<'_>> {
 }
 
 fn lay_out(document: &Document) -> ScreenLayout {
+    let mut layout = gather_content(document, QUOTATION_ROWS);
+    if !layout.has_room() {
+        layout = gather_content(document, 1);
+    }
+    layout.fit();
+    layout
+}
+
+fn gather_content(document: &Document, proof_rows: usize) -> ScreenLayout {
     let (label, text) = (document.headline.label, truncate_chars(&document.headline.text, MAX_SENTENCE_CHARS));
     let layout = ScreenLayout::new(label.as_str(), verdict_style(label), text);
-    let mut screen = FirstScreen { document, layout, has_several_causes: false };
+    let mut screen = FirstScreen { document, layout, proof_rows, has_several_causes: false };
     if document.leads_with_incidents() {
         screen.add_incident_list();
     } else {
         screen.add_incident();
     }
-    screen.layout.fit();
     screen.layout
 }
 
@@ -93,6 +104,8 @@ pub(crate) fn describe_fix_step(items: &[OutlineItem]) -> (String, Risk) {
 struct FirstScreen<'a> {
     document: &'a Document,
     layout: ScreenLayout,
+    /// The rows that the proof of a fault may fill with the context of its decisive words.
+    proof_rows: usize,
     /// Whether CAUSE has several entries, so that the screen need not fit a small terminal.
     has_several_causes: bool,
 }
@@ -144,11 +157,14 @@ impl<'a> FirstScreen<'a> {
 
     /// Adds a command of this program under MORE. `purpose` names its output.
     fn suggest(&mut self, purpose: &str, command: String) {
-        let lead_in = match self.document.invocation.inputs {
-            Inputs::Piped(_) => "Save the input to a FILE first:".to_owned(),
-            Inputs::Files(_) | Inputs::Unnamed => format!("{purpose}:"),
+        let paragraphs = match self.document.invocation.inputs {
+            Inputs::Piped(_) => Paragraph::command("Save the input to a FILE first:", &command),
+            // The command names its purpose too, so that is not worth a row of its own.
+            Inputs::Files(_) | Inputs::Unnamed => {
+                Vec::from_iter(Paragraph::command(&format!("{purpose}:"), &command).pop())
+            }
         };
-        self.layout.add("MORE", Fact, Paragraph::command(&lead_in, &command));
+        self.layout.add("MORE", Fact, paragraphs);
     }
 
     /// Adds whether the other nodes of a `check` will start, and what that forecast covers.
@@ -231,6 +247,9 @@ impl<'a> FirstScreen<'a> {
         };
         let priority = if is_down || self.needs_repair() { Fact } else { Explanation };
         self.layout.add_text("STATUS", priority, service.unwrap_or_default());
+        if document.has_no_reserve {
+            self.layout.add_text("STATUS", Explanation, "If one more node fails, writes can stop.");
+        }
         if let Some(earlier) = summary::describe_range_end(document) {
             self.layout.add_text("STATUS", Fact, earlier);
             let later = format!("At the end of the logs: {}", summary::summarize_nodes(&document.now, logs_end));
@@ -306,9 +325,18 @@ impl<'a> FirstScreen<'a> {
             self.layout.add_text("CAUSE", Fact, format!("Add --full for the other faults ({count})."));
         }
         self.add_leads();
+        let losses = document.data.iter().flat_map(DataReport::current).take(MAX_DATA_STATEMENTS);
+        let told = Vec::from_iter(
+            losses
+                .filter(|loss| matches!(loss.answer, DataAnswer::Lost | DataAnswer::MayBeLost))
+                .flat_map(|loss| &loss.nodes),
+        );
+        let is_in_data =
+            |event: &KeyEvent| event.kind == EventKind::DataLoss && event.nodes.iter().all(|node| told.contains(&node));
+        let events = document.other_events.iter().filter(|event| !is_in_data(event));
         // FIX does not depend on the other events, unless they have put data at risk.
-        let has_fact = document.other_events.iter().any(|event| event.endangers_data || event.count > 1);
-        let events = document.other_events.iter().map(|event| self.describe_event(event)).collect();
+        let has_fact = events.clone().any(|event| event.endangers_data || event.count > 1);
+        let events = events.map(|event| self.describe_event(event)).collect();
         self.layout.add("EVENTS", if has_fact { Fact } else { Explanation }, events);
     }
 
@@ -319,7 +347,7 @@ impl<'a> FirstScreen<'a> {
             let place = lead.source.as_ref().map(|line| summary::cite(document, line));
             paragraphs.push(match (&lead.source, place) {
                 (Some(line), Some(place)) if lead.statement.is_empty() => {
-                    quote("| ", &place, "", &HighlightedMessage::new(&line.text, ""), "")
+                    quote("| ", &place, "", &HighlightedMessage::new(&line.text, ""), QUOTATION_ROWS)
                 }
                 (_, Some(place)) => Paragraph::new(TextKind::Prose, "- ", format!("{} See {place}.", lead.statement)),
                 (_, None) => Paragraph::new(TextKind::Prose, "- ", &*lead.statement),
@@ -372,20 +400,17 @@ impl<'a> FirstScreen<'a> {
         // FIX shows the line of an option file that it changes, with its place.
         let mut removed = document.fix.iter().flat_map(|fix| &fix.items).flat_map(|item| &item.diff);
         let is_in_fix = removed.any(|removed| removed.split_whitespace().skip(1).eq(line.text.split_whitespace()));
-        let time = line.time.map(|at| format!(" {}", self.format_time(at))).unwrap_or_default();
+        let time =
+            line.time.filter(|_| time.is_empty()).map(|at| format!(" {}", self.format_time(at))).unwrap_or_default();
         let place = summary::cite(document, line);
         if is_in_fix || !document.is_quotation(fault, line) {
             paragraphs[0].text += &format!(" ({place}{time})");
             return paragraphs;
         }
-        // The note of a status row introduces it. Before a log message, a note would look like part of the message.
-        let (label, remark) = match line.note.as_str() {
-            "" => Default::default(),
-            note if fault.stall.is_some() => (format!("{note}: "), String::new()),
-            note => (String::new(), format!(" ({note})")),
-        };
+        let label = if line.note.is_empty() { String::new() } else { format!("{}: ", line.note) };
+        let rows = if line.deciding.is_empty() { QUOTATION_ROWS } else { self.proof_rows };
         let message = HighlightedMessage::new(&line.text, &line.deciding);
-        paragraphs.push(quote("| ", &(place + &time), &label, &message, &remark));
+        paragraphs.push(quote("| ", &(place + &time), &label, &message, rows));
         paragraphs
     }
 
@@ -398,7 +423,11 @@ impl<'a> FirstScreen<'a> {
             self.layout.add_text("CRASH", if crash.is_unexplained { Fact } else { Stock }, &crash.description);
         }
         self.layout.add_text("RELEASE", Fact, diagnosis.release_advice.as_deref().unwrap_or_default());
-        self.layout.add_text("VOTE", Fact, summary::describe_vote(self.document, diagnosis).unwrap_or_default());
+        self.layout.add_text(
+            "VOTE",
+            if diagnosis.is_resolved() { Explanation } else { Fact },
+            summary::describe_vote(self.document, diagnosis).unwrap_or_default(),
+        );
         self.add_data();
         // A message that names no cause has no single check or fix.
         let lists_causes = diagnosis.alternatives.iter().any(|alternative| !alternative.repair.is_empty())
@@ -417,7 +446,7 @@ impl<'a> FirstScreen<'a> {
         if let Some(check) =
             self.document.next_check().filter(|_| !diagnosis.is_resolved() || self.document.has_only_logs())
         {
-            let is_settled = diagnosis.confidence_level == ConfidenceLevel::High || diagnosis.is_resolved();
+            let is_settled = diagnosis.confidence_level != ConfidenceLevel::Low || diagnosis.is_resolved();
             self.add_check(check, is_settled && self.document.fix.is_some());
         } else if let Some(check) = &self.document.success_check {
             let command = Paragraph::command(&summary::introduce_success_check(check), &check.run);
@@ -440,7 +469,7 @@ impl<'a> FirstScreen<'a> {
         for line in diagnosis.evidence.iter().skip(1).take(MAX_LISTED - 1) {
             let label = if line.note.is_empty() { String::new() } else { format!("{}: ", line.note) };
             let (place, message) = (summary::cite(self.document, line), HighlightedMessage::new(&line.text, ""));
-            self.layout.add("CAUSE", Explanation, vec![quote("| ", &place, &label, &message, "")]);
+            self.layout.add("CAUSE", Explanation, vec![quote("| ", &place, &label, &message, QUOTATION_ROWS)]);
         }
     }
 
@@ -606,6 +635,11 @@ impl<'a> FirstScreen<'a> {
         let has_runbook = self.has_logs();
         self.layout.add_text("FIX", Fact, lead_in);
         for (number, items) in fix.numbered() {
+            // The runbook lists the repairs of the next plan.
+            if items[0].number == 0 && fix.items.len() > 1 {
+                self.layout.add("FIX", Explanation, vec![Paragraph::new(TextKind::Prose, number, items[0].summary())]);
+                continue;
+            }
             let (margin, (text, risk)) = (" ".repeat(number.len()), describe_fix_step(items));
             self.layout.add("FIX", Fact, vec![Paragraph::new(TextKind::Step(risk), number, text)]);
             let mut add_lines = |priority, kind, lines: &[String]| {
@@ -668,7 +702,9 @@ impl<'a> FirstScreen<'a> {
         // A node is only advised if the state files show that the servers stopped, even though a log may end earlier.
         let state = |node: &NodeStatus| if advice.node.is_some() { node.state } else { node.displayed_state() };
         let mut items = self.document.fix.iter().flat_map(|fix| &fix.items);
-        let is_in_fix = items.any(|item| matches!(item.action, Action::Bootstrap | Action::Start | Action::Wait));
+        let is_in_fix = items.any(|item| {
+            matches!(item.action, Action::Bootstrap | Action::Start | Action::Wait) || item.recommended.is_some()
+        });
         if is_in_fix || self.document.now.iter().any(|node| state(node).is_available()) {
             return;
         }
@@ -688,6 +724,7 @@ impl<'a> FirstScreen<'a> {
                 .iter()
                 .any(|cause| cause.diagnosis == Some(other.rank) || cause.further_diagnoses.contains(&other.rank))
                 || events.any(|event| event.diagnosis == Some(other.rank))
+|| document.startup_headlines().iter().any(|forecast| forecast.rule.as_ref() == Some(&other.rule))
         };
         let is_listed = |other: &&Diagnosis| match document.is_open_failure() {
             true => {
@@ -699,6 +736,7 @@ impl<'a> FirstScreen<'a> {
             false => other.severity > Severity::Info || !other.is_resolved(),
         };
         let others = document.diagnoses.iter().filter(is_listed).filter(|other| !is_told(other));
+        let first_priority = if others.clone().all(Diagnosis::is_resolved) { Explanation } else { Fact };
         let mut summaries = Vec::from_iter(others.map(|other| self.summarize_diagnosis(other)));
         // Advice about a setting has the same title for each node.
         summaries.dedup();
@@ -706,14 +744,18 @@ impl<'a> FirstScreen<'a> {
         for (index, summary) in summaries.into_iter().take(MAX_LISTED).enumerate() {
             let total = if index == 0 && count > 1 { format!(" ({} more)", count - 1) } else { String::new() };
             let text = format!("{}{total}", truncate_chars(&summary, MAX_SENTENCE_CHARS));
-            self.layout.add_text("ALSO", if index == 0 { Fact } else { Stock }, text);
+            self.layout.add_text("ALSO", if index == 0 { first_priority } else { Stock }, text);
         }
         let errors =
             document.unexplained.iter().filter(|message| message.level == Level::Error && document.leads.is_empty());
         if let Some(error) = errors.max_by_key(|error| error.time) {
             let place = format!("{}:{}", summary::short_file_name(document, &error.input), error.line);
             let message = HighlightedMessage::new(&error.text, "");
-            self.layout.add("ALSO", Explanation, vec![quote("", &place, "Unrecognized error: ", &message, "")]);
+            self.layout.add(
+                "ALSO",
+                Explanation,
+                vec![quote("", &place, "Unrecognized error: ", &message, QUOTATION_ROWS)],
+            );
         }
     }
 
@@ -777,17 +819,16 @@ impl<'a> FirstScreen<'a> {
     }
 }
 
-/// Quotes a message after its citation, `place`. `label` precedes the message and `remark` follows it. The message is
-/// shortened to two rows, or to the rows that its decisive words need.
-fn quote(marker: &str, place: &str, label: &str, message: &HighlightedMessage, remark: &str) -> Paragraph {
-    const MIN_ROWS: usize = 2;
+/// Quotes a message after its citation, `place`. `label` precedes the message. The message is
+/// shortened to `min_rows`, or to the rows that its decisive words need.
+fn quote(marker: &str, place: &str, label: &str, message: &HighlightedMessage, min_rows: usize) -> Paragraph {
     const MAX_ROWS: usize = 5;
     const MARGIN: usize = LABEL_WIDTH + "1. | ".len();
     let start = place.char_indices().nth_back(MAX_PLACE_CHARS);
     let place = start.map_or(place.to_owned(), |(at, _)| format!("…{}", &place[at..]));
-    let full_text = |text: &str| format!("{place}  {label}{text}{remark}");
+    let full_text = |text: &str| format!("{place}  {label}{text}");
     let height = |text: &str| wrap(&full_text(text), REFERENCE_WIDTH - MARGIN).len();
-    let rows = height(&message.decisive_only()).clamp(MIN_ROWS, MAX_ROWS);
+    let rows = height(&message.decisive_only()).clamp(min_rows, MAX_ROWS);
     let text = full_text(&message.shorten_to_fit(|text| height(text) <= rows));
     Paragraph::new(TextKind::Quotation, marker, truncate_chars(&text, MAX_ROWS * REFERENCE_WIDTH))
 }

@@ -119,7 +119,7 @@ pub(crate) enum Item<'a> {
     Lead(String),
     /// Commands or option lines that the user copies unchanged.
     Command(String),
-    /// A line of an input after its place, or a line of a diff.
+    /// Lines of an input after their places, or the lines of a diff.
     Quotation(String),
     /// A step of a fix, with its number if there are several.
     Step(Option<usize>, String, Risk),
@@ -215,6 +215,11 @@ pub(crate) fn build<'a>(document: &'a Document, detail: Detail<'a>) -> Vec<Secti
     sections.extend(ticket.map(support::crashes));
     for plan in ticket.iter().flat_map(|ticket| &ticket.runbooks) {
         sections.push(Section::new(SectionKind::Recovery, "Recovery steps", runbook::plan_blocks(plan)));
+        // The reader of a ticket may be unable to run the program again with `--keep`.
+        if plan.continuation.iter().any(|step| step.number == 0) {
+            let steps = Block::Steps(StepList::new(&plan.continuation, &[]));
+            sections.push(Section::new(SectionKind::Appendix, "Next plan, if you follow the recommendation", [steps]));
+        }
     }
     let bootstrap = text_field("BOOTSTRAP", document.bootstrap.as_ref().map(|advice| advice.summary()));
     let scope = text_field("SCOPE", document.comparison.as_ref().map(|scope| scope.summary()));

@@ -31,7 +31,7 @@ pub(crate) struct ListedStep<'a> {
     pub on: String,
     pub text: Cow<'a, str>,
     pub risk: Risk,
-    /// The actions of a step that has several, each with a marker such as `a) `. `text` is then only their heading.
+    /// The further actions of a numbered step, each with a marker such as `a) `. They follow all other content.
     pub actions: Vec<(String, ListedStep<'a>)>,
     /// The lines of an edit, each after `- ` or `+ `.
     pub diff: Vec<String>,
@@ -95,18 +95,13 @@ fn first_clause(text: &str) -> &str {
     text[..ends.min().unwrap_or(text.len())].trim_end_matches(['.', ':'])
 }
 
-/// Returns `a` for the index 0, `z` for 25, `aa` for 26, and so on.
-fn letters(index: usize) -> String {
-    String::from_iter(('a'..='z').cycle().nth(index)).repeat(index / 26 + 1)
-}
-
 impl<'a> StepList<'a> {
     /// Lists `steps`, and then those of a `continuation` if they have numbers.
     pub(crate) fn new(steps: &'a [Step], continuation: &'a [Step]) -> Self {
         let continuation = if continuation.iter().all(|step| step.number > 0) { continuation } else { &[] };
         let default = default_branch(steps).or(default_branch(continuation));
         let has_same_number =
-            |left: &Step, right: &Step| left.number == right.number && (left.number > 0 || is_same_check(left, right));
+            |left: &Step, right: &Step| left.number == right.number && (left.number > 0 || is_same_action(left, right));
         let mut numbered = Vec::from_iter(steps.chunk_by(has_same_number));
         let offer = format!("To continue without a new plan, go to step {}.", numbered.len() + 1);
         numbered.extend(continuation.chunk_by(has_same_number));
@@ -116,19 +111,16 @@ impl<'a> StepList<'a> {
         let mut listed = Vec::new();
         for step in numbered {
             let mut actions = Vec::new();
-            for (index, group) in step.chunk_by(is_same_check).enumerate() {
+            for (index, group) in step.chunk_by(is_same_action).enumerate() {
                 let mut action = lister.group(group);
                 if !continuation.is_empty() && group.iter().any(|step| step.offers_continuation) {
                     action.branches.push(ListedBranch { text: offer.clone(), steps: Vec::new() });
                 }
-                actions.push((format!("{}) ", letters(index)), action));
+                actions.push((format!("{}) ", letter_of(step, index)), action));
                 lister.index += group.len();
             }
-            listed.push(if actions.len() == 1 {
-                actions.remove(0).1
-            } else {
-                ListedStep { actions, ..ListedStep::heading(step) }
-            });
+            let first = if begins_with_purpose(step) { actions.remove(0).1 } else { ListedStep::heading(step) };
+            listed.push(ListedStep { actions, ..first });
         }
         Self { steps: listed, on_failure }
     }
@@ -148,8 +140,8 @@ impl<'a> StepList<'a> {
 fn labels_of(numbered: &[&[Step]]) -> Vec<String> {
     let mut labels = Vec::new();
     for (number, step) in (1..).zip(numbered) {
-        for (index, group) in step.chunk_by(is_same_check).enumerate() {
-            let letter = if group.len() < step.len() { letters(index) } else { String::new() };
+        for (index, group) in step.chunk_by(is_same_action).enumerate() {
+            let letter = letter_of(step, index);
             labels.extend(std::iter::repeat_n(format!("{number}{letter}"), group.len()));
         }
     }
@@ -174,18 +166,21 @@ impl<'a> Lister<'a> {
         self.labels.get(index).map_or_else(|| "the end".to_owned(), |label| format!("step {label}"))
     }
 
-    /// Lists one step, or the same check of several nodes as one step. `steps` is not empty.
+    /// Lists one step, or the same action on several nodes as one step. `steps` is not empty.
     fn group(&mut self, steps: &'a [Step]) -> ListedStep<'a> {
         let [first, .., last] = steps else { return self.step(&steps[0]) };
         let mut checks = Vec::new();
         for (index, step) in steps.iter().enumerate() {
-            let is_repeated = index > 0 && step.check == steps[index - 1].check;
+            checks.extend(
+                step.run.iter().map(|run| StepCheck { text: format!("On {}", step.on), run: Some(run.clone()) }),
+            );
+            let is_repeated = index > 0 && step.run.is_empty() && step.check == steps[index - 1].check;
             let condition = if is_repeated { String::new() } else { format!(", continue when {}", step.check) };
             checks.extend(self.check(step, format!("On {}{condition}", step.on)));
         }
         let on = Vec::from_iter(steps.iter().map(|step| step.on.as_str())).join(", ");
         let branches = last.own_branches().map(|branch| self.branch(branch)).collect();
-        ListedStep { on, checks, branches, ..self.step(first) }
+        ListedStep { checks, branches, ..ListedStep::new(stage_heading(first.stage), on, &first.text, first.risk) }
     }
 
     /// Returns `text` with the command of the step's postcondition, or with a reference if an earlier step shows that.
@@ -249,14 +244,30 @@ impl<'a> Lister<'a> {
     }
 }
 
-/// Returns whether two steps of a plan only make the same check, each on its own nodes. `first` has no branch that
-/// `second` lacks.
-fn is_same_check(first: &Step, second: &Step) -> bool {
-    let is_check = |step: &Step| {
-        matches!(step.action, Action::Inspect | Action::Verify) && step.run.is_empty() && step.postcondition.is_some()
+/// Returns whether two steps of a plan differ only in their nodes and commands, and need not wait for each other as starts
+/// must. `first` has no branch that `second` lacks.
+fn is_same_action(first: &Step, second: &Step) -> bool {
+    use Action::{Inspect, RecoverPosition, ReloadTls, Stop, StopWrites, Verify};
+    let is_simple = |step: &Step| match step.action {
+        Inspect | Verify => step.run.is_empty() && step.postcondition.is_some(),
+        StopWrites | Stop | RecoverPosition | ReloadTls => step.run.len() == 1,
+        _ => false,
     };
     let is_shared = |branch: &Branch| second.branches.contains(branch);
-    is_check(first) && is_check(second) && first.text == second.text && first.own_branches().all(is_shared)
+    is_simple(first) && is_simple(second) && first.text == second.text && first.own_branches().all(is_shared)
+}
+
+/// Returns whether the first of the `actions` of a numbered step is its only purpose, so that it needs no heading.
+fn begins_with_purpose(actions: &[Step]) -> bool {
+    let mut later = actions.chunk_by(is_same_action).skip(1).flatten();
+    later.all(|step| !step.is_purpose || step.stage == RunbookStage::Verify)
+}
+
+/// Returns the letter of the action with this index among the `actions` of a numbered step: `a` to `z`, then `aa`. It is
+/// empty for one that stands for the step itself.
+fn letter_of(actions: &[Step], index: usize) -> String {
+    let Some(index) = index.checked_sub(usize::from(begins_with_purpose(actions))) else { return String::new() };
+    String::from_iter(('a'..='z').cycle().nth(index)).repeat(index / 26 + 1)
 }
 
 const COLLECT_AGAIN: &str = "Get a new plan, as described after the last step.";
