@@ -71,7 +71,8 @@ fn exit_with_state_file_opens_no_alert_that_later_lines_could_refute() {
     let sandbox = Sandbox::new();
     let write = |lines: [usize; 3]| {
         for (node, lines) in ["node1.log", "node2.log", "node3.log"].into_iter().zip(lines) {
-            let text = String::from_utf8(read_sample_with_shutdown(&format!("kill9-one-restart/{node}"))).expect("UTF-8");
+            let text =
+                String::from_utf8(read_sample_with_shutdown(&format!("kill9-one-restart/{node}"))).expect("UTF-8");
             sandbox.write(node, text.split_inclusive('\n').take(lines).collect::<String>());
         }
     };

@@ -476,8 +476,11 @@ fn the_text_report_fits_the_width() {
             let text = expect_no_stderr(sandbox.run_at_root(&[sample_dir, "--width", &width.to_string()])).text();
             for line in text.lines().filter(|line| line.chars().count() > width.max(40)) {
                 // A command is wrapped only between its words.
-let words = line[10..].trim_matches([' ', '\\']);
-let is_exempt = line.contains(sample_dir) || unbroken.iter().any(|text| !text.is_empty() && (line.contains(text.as_str()) || text.contains(words)));
+                let words = line[10..].trim_matches([' ', '\\']);
+                let is_exempt = line.contains(sample_dir)
+                    || unbroken
+                        .iter()
+                        .any(|text| !text.is_empty() && (line.contains(text.as_str()) || text.contains(words)));
                 assert!(is_exempt, "{sample_dir}, {width} columns: {line:?}");
             }
         }

@@ -60,7 +60,7 @@ fn containers_join_at_their_recovered_positions() {
         [1, 2, 3].map(|node| format!("--node=db{node}=tests/incidents/containers/power-cut/db{node}-recovered.txt"));
     let steps = runbook("power-cut", &files.each_ref().map(String::as_str)).steps;
     let remove = |node| format!(": > zz-galera-bootstrap.cnf && podman cp zz-galera-bootstrap.cnf shop-{node}-1");
-    let start = "[mysqld]\\nwsrep_start_position=";
+    let start = "'[mysqld]' 'wsrep_start_position=";
     let (db1, db3) = (remove("db1"), remove("db3"));
     let order = ["wsrep_new_cluster", start, "podman start shop-db1-1", &db1, start, "podman start shop-db3-1", &db3];
     assert_phrases(&transcript(&steps), &order, &[]);

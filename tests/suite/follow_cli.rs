@@ -27,7 +27,8 @@ fn split_before_last(text: &[u8], needle: &str) -> (Vec<u8>, Vec<u8>) {
 
 /// Splits node3's log into three parts: up to the kill, the restart until it is SYNCED again, and the final shutdown.
 fn killed_node_log_parts() -> (Vec<u8>, Vec<u8>, Vec<u8>) {
-    let (before, after) = split_before_last(&read_sample_with_shutdown(&format!("{KILLED_SAMPLE}/node3.log")), "Starting MariaDB");
+    let (before, after) =
+        split_before_last(&read_sample_with_shutdown(&format!("{KILLED_SAMPLE}/node3.log")), "Starting MariaDB");
     let (restart, rest) = split_before_last(&after, "Normal shutdown");
     (before, restart, rest)
 }
@@ -370,7 +371,9 @@ fn node_that_never_joined_has_seqno_metric() {
 
 #[test]
 fn single_incident_uses_singular() {
-    let text = Sandbox::new().run_with_input(&["follow", "-"], &read_sample_with_shutdown("tls-untrusted-ca/node3.log")).text();
+    let text = Sandbox::new()
+        .run_with_input(&["follow", "-"], &read_sample_with_shutdown("tls-untrusted-ca/node3.log"))
+        .text();
     assert!(text.contains(" 1 incident open"), "{text}");
 }
 

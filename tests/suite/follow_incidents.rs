@@ -10,15 +10,21 @@ use super::follow::synced_member_log;
 use crate::support::analysis::scanner;
 use crate::support::chaos::{Checkpoint, Recording, TrueState};
 use crate::support::replay::{Replay, time_of};
-use crate::support::{assert_snapshot, read_sample, repo_root};
+use crate::support::{assert_snapshot, read_sample_with_shutdown, repo_root};
 
 const NODES: [&str; 3] = ["node1", "node2", "node3"];
 
-/// Replays the logs of `nodes` in a sample.
+/// Replays the logs of `nodes` in a sample, without the shutdown of the whole cluster that ends every recording.
 fn replay_sample(sample: &str, nodes: &[&str]) -> Replay {
-    let read = |node: &str| String::from_utf8(read_sample(&format!("{sample}/{node}.log"))).expect("UTF-8");
-    let texts = Vec::from_iter(nodes.iter().copied().map(read));
-let mut replay =
+    let read = |node: &str| String::from_utf8(read_sample_with_shutdown(&format!("{sample}/{node}.log"))).expect("UTF-8");
+    let last_shutdown =
+        |node: &str| read(node).lines().rfind(|line| line.contains("Normal shutdown")).and_then(time_of);
+    let end = NODES.into_iter().filter_map(last_shutdown).min();
+    let before_end = |node: &&str| -> String {
+        read(node).split_inclusive('\n').take_while(|line| time_of(line).is_none_or(|time| Some(time) < end)).collect()
+    };
+    let texts = Vec::from_iter(nodes.iter().map(before_end));
+    let mut replay =
         Replay::of(scanner(), &Vec::from_iter(nodes.iter().copied().zip(texts.iter().map(String::as_str))));
     replay.wait(10);
     replay

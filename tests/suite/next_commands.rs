@@ -84,7 +84,7 @@ fn the_full_report_begins_with_the_first_screen_and_has_each_advice_once() {
     assert!(run(&["--full"]).starts_with(&run(&["--brief"])));
     for report in [run(&["--full"]), run(&["--format=markdown"]), run(&["report", "--format=markdown"])] {
         let (summary, _) = report.split_once("galera-rca runbook").expect("the end of the first screen");
-        assert_phrases(summary, &["3 faults", "xtrabackup-v2", "socat", "PERMISSIVE", "No sign of a loss"], &[]);
+        assert_phrases(summary, &["3 faults", "xtrabackup-v2", "socat", "No sign of a loss", "PERMISSIVE"], &[]);
         assert_eq!(report.matches("Cluster traffic is not encrypted").count(), 1, "{report}");
     }
 }

@@ -305,7 +305,9 @@ fn a_node_with_a_valid_state_file_is_bootstrapped_among_equals() {
 
 #[test]
 fn a_repair_that_the_bootstrap_does_not_need_comes_after_it() {
-    let steps = parse(&Sandbox::new().run_at_root(&["runbook", "--json", &Sandbox::new().stopped_sample("opt-unknown-key")]).stdout);
+    let steps = parse(
+        &Sandbox::new().run_at_root(&["runbook", "--json", &Sandbox::new().stopped_sample("opt-unknown-key")]).stdout,
+    );
     assert_eq!(outline(&steps)[..3], ["MarkSafe node1", "Bootstrap node1", "Fix node3"]);
 }
 
@@ -401,9 +403,13 @@ fn plans_for_containers_and_pods_are_readable() {
 
 #[test]
 fn a_runbook_has_an_outline_and_prints_a_repeated_query_once() {
-    let text = Sandbox::new().run_at_root(&["runbook", "--width=80", &Sandbox::new().stopped_sample("opt-unknown-key")]).text();
+    let text = Sandbox::new()
+        .run_at_root(&["runbook", "--width=80", &Sandbox::new().stopped_sample("opt-unknown-key")])
+        .text();
     let outline = text.lines().skip_while(|line| !line.starts_with("OUTLINE")).take_while(|line| !line.is_empty());
-    let steps = parse(&Sandbox::new().run_at_root(&["runbook", "--json", &Sandbox::new().stopped_sample("opt-unknown-key")]).stdout);
+    let steps = parse(
+        &Sandbox::new().run_at_root(&["runbook", "--json", &Sandbox::new().stopped_sample("opt-unknown-key")]).stdout,
+    );
     // A long title continues on the next row.
     let titles = Vec::from_iter(outline.filter(|line| !line[10..].starts_with(' ')));
     assert_eq!(titles.len(), steps[steps.len() - 1].number, "{text}");

@@ -582,11 +582,11 @@ fn every_command_honors_or_rejects_redact() {
     let log = String::from_utf8_lossy(&read_sample("tls-untrusted-ca/node1.log")).replace("node1", "zqnode");
     sandbox.write("zqfile.log", log);
     let parser = galera_rca::command();
-let commands = parser.get_subcommands().filter(|command| !command.is_hide_set()).map(clap::Command::get_name);
-let mut tested = 0;
+    let commands = parser.get_subcommands().filter(|command| !command.is_hide_set()).map(clap::Command::get_name);
+    let mut tested = 0;
     for command in commands {
         // These commands read no logs, or always redact.
-        if ["explain", "rules", "redact", "mcp"].contains(&command) {
+        if ["explain", "rules", "redact", "mcp", "compare"].contains(&command) {
             continue;
         }
         tested += 1;

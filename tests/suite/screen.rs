@@ -163,20 +163,21 @@ fn command_that_changes_something_is_never_shown_as_a_check() {
     document.diagnoses[0].verify.iter_mut().for_each(|check| check.safe = false);
     document.headline = galera_rca_document::headline::Headline::choose(&document);
     let text = render(&document, 80, false);
-    assert!(!text.contains("leads:") && text.contains("\nFIX "), "{text}");
+    assert!(!text.contains("\nCHECK ") && text.contains("\nFIX "), "{text}");
 }
 
 #[test]
 fn error_without_a_rule_is_shown() {
     let text = Sandbox::new().run_with_input(&["--brief"], b"2026-11-24  7:48:40 0 [ERROR] Nobody knows this\n").text();
-    assert!(text.starts_with("WARNING") && text.contains("Nobody knows this") && text.contains("\nCHECK "), "{text}");
+    assert!(text.starts_with("WARNING") && text.contains("Nobody knows this") && text.contains("leads:"), "{text}");
 }
 
 #[test]
 fn no_duration_spans_a_clock_that_may_have_jumped_forward() {
     let sandbox = Sandbox::new();
     for node in ["node1", "node2", "node3"] {
-        let mut log = String::from_utf8(read_sample_with_shutdown(&format!("opt-unknown-key/{node}.log"))).expect("text");
+        let mut log =
+            String::from_utf8(read_sample_with_shutdown(&format!("opt-unknown-key/{node}.log"))).expect("text");
         if node == "node3" {
             let last_start = log.rfind("Starting MariaDB").and_then(|at| log[..at].rfind('\n')).expect("a restart");
             let late_lines = log.split_off(last_start).replace("\n2026-11-24", "\n2027-12-29");

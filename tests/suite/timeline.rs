@@ -14,7 +14,7 @@ fn timeline_rows(sandbox: &Sandbox, arguments: &[&str]) -> Vec<Value> {
 
 fn sample_rows(incident: &str) -> Vec<Value> {
     let sandbox = Sandbox::new();
-timeline_rows(&sandbox, &[&sandbox.stopped_sample(incident)])
+    timeline_rows(&sandbox, &[&sandbox.stopped_sample(incident)])
 }
 
 /// Formats a row as time, node, kind and text, as in `08:09:15 node2 transfer: node2 <= node1 requested`.
@@ -122,8 +122,8 @@ fn killed_server_is_distinguished_from_a_clean_shutdown() {
 #[test]
 fn lanes_show_a_killed_node_as_down_from_when_its_peers_lost_it() {
     let sandbox = Sandbox::new();
-let document = sandbox.analyze(&[sandbox.stopped_sample("kill9-one-restart")]);
-let intervals = document["history"]["nodes"][2]["intervals"].as_array().expect("a list");
+    let document = sandbox.analyze(&[sandbox.stopped_sample("kill9-one-restart")]);
+    let intervals = document["history"]["nodes"][2]["intervals"].as_array().expect("a list");
     let mut states: Vec<&Value> = intervals.iter().map(|interval| &interval["state"]).collect();
     states.dedup();
     assert_eq!(states, ["joining", "synced", "killed", "joining", "synced", "stopped"]);

@@ -61,7 +61,12 @@ fn the_first_plan_has_the_faults_that_others_hide() {
     let steps = Collection::of("faults-behind-missing-wsrep-on").steps();
     for (node, change) in [("db2", "binlog_format = ROW"), ("db2", "gcache.size"), ("db3", "Install mariadb-backup")] {
         let earlier = &steps[..position(&steps, Action::Start, node).expect("a start")];
-        assert!(earlier.iter().any(|step| step.nodes == [node] && (step.text.clone() + &step.diff().concat()).contains(change)), "{change}");
+        assert!(
+            earlier
+                .iter()
+                .any(|step| step.nodes == [node] && (step.text.clone() + &step.diff().concat()).contains(change)),
+            "{change}"
+        );
     }
 }
 

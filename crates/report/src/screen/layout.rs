@@ -166,7 +166,8 @@ impl ScreenLayout {
     pub(super) fn fit(&mut self) {
         let mut by_priority = Vec::from_iter(self.blocks.iter().enumerate());
         // If only one command fits, it is the repair.
-by_priority.sort_by_key(|(_, block)| (block.priority, block.priority == Priority::Shortcut && block.label != "FIX"));
+        by_priority
+            .sort_by_key(|(_, block)| (block.priority, block.priority == Priority::Shortcut && block.label != "FIX"));
         let (mut rows, mut shown) = (self.headline_rows(REFERENCE).len(), Vec::new());
         let mut labels_without_command = Vec::new();
         for (index, block) in by_priority {

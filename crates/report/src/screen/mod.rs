@@ -724,7 +724,7 @@ impl<'a> FirstScreen<'a> {
                 .iter()
                 .any(|cause| cause.diagnosis == Some(other.rank) || cause.further_diagnoses.contains(&other.rank))
                 || events.any(|event| event.diagnosis == Some(other.rank))
-|| document.startup_headlines().iter().any(|forecast| forecast.rule.as_ref() == Some(&other.rule))
+                || document.startup_headlines().iter().any(|forecast| forecast.rule.as_ref() == Some(&other.rule))
         };
         let is_listed = |other: &&Diagnosis| match document.is_open_failure() {
             true => {
