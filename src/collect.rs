@@ -18,12 +18,12 @@ use chrono::{DateTime, Local, Utc};
 use clap::Args;
 use flate2::Compression;
 use flate2::write::GzEncoder;
+use galera_rca_bundle::redact::Redactor;
 use galera_rca_host::collect::containers::SelectedContainer;
 use galera_rca_host::collect::pods::ClusterPods;
 use galera_rca_host::collect::ssh::SshTarget;
 use galera_rca_host::collect::{CollectObserver as _, CollectOptions, CollectedNode, FollowUp, NodeBundle, TimeLimits};
 use galera_rca_node::layout::{COMMANDS_FILE, NODE_DIR_SUFFIX};
-use galera_rca_report::redact::Redactor;
 
 use self::progress::{CollectProgress, NodeProgress};
 use super::analyze::{self, AnalyzeArgs};

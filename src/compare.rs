@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
+use galera_rca_bundle::redact::Redactor;
 use galera_rca_diagnosis::compare::table::TableSelector;
 use galera_rca_diagnosis::compare::{CompareOptions, Comparison, Disclosure};
 use galera_rca_document::Document;
@@ -21,7 +22,6 @@ use galera_rca_node::container::Container;
 use galera_rca_node::layout::FileKind;
 use galera_rca_plan::Plan;
 use galera_rca_readiness::NodeConfig;
-use galera_rca_report::redact::Redactor;
 use galera_rca_report::{json, runbook};
 use galera_rca_session::read_option_files;
 

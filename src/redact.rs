@@ -8,12 +8,12 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail};
 use clap::Args;
+use galera_rca_bundle::redact::Redactor;
+use galera_rca_bundle::redact::map_file::Restorer;
 use galera_rca_document::printable::printable;
 use galera_rca_input::{STDIN, is_archive, is_stream, open};
 use galera_rca_node::activity::Activity;
 use galera_rca_node::kind::{InputKind, detect_kind};
-use galera_rca_report::redact::Redactor;
-use galera_rca_report::redact::map_file::Restorer;
 
 use super::options::ExportSplitArgs;
 use super::output::{FileVisibility, OutputFile, create_directory};

@@ -9,13 +9,13 @@ use std::time::{Duration, Instant, SystemTime};
 use anyhow::{Context, Result, bail};
 use chrono::TimeDelta;
 use clap::ValueEnum;
+use galera_rca_bundle::gather::needs_normalizing;
 use galera_rca_input::tail::{
     Checkpoint, FileId, GapReason, StartPosition, StreamTail, Tail, TailNotice, TailOutput, TailSink, Waker,
 };
 use galera_rca_input::{
     CompressionFormat, InputProblem, LineStart, STDIN, discover, find_last_line_with, is_stream, open,
 };
-use galera_rca_report::ticket::gather::needs_normalizing;
 use galera_rca_session::{JOURNAL, Session, last_date_in_file};
 
 use super::checkpoint::FollowState;

@@ -6,8 +6,8 @@
 use std::io::{self, Write};
 
 use anyhow::{Context, Result};
+use galera_rca_bundle::redact::Redactor;
 use galera_rca_document::printable::{printable, truncate_chars};
-use galera_rca_report::redact::Redactor;
 use regex::bytes::{Regex, RegexBuilder};
 use serde_json::{Value, json};
 

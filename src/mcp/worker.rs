@@ -9,12 +9,12 @@ use std::slice::from_ref;
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use clap::{Args, Command};
+use galera_rca_bundle::redact::{AmbiguousName, Redactor};
 use galera_rca_host::probe::file;
 use galera_rca_input::{STDIN, roots};
 use galera_rca_plan::OperatorChoices;
 use galera_rca_report::brief::budget::paginate;
 use galera_rca_report::brief::{brief, is_hint, missing_inputs, remove_empty_fields};
-use galera_rca_report::redact::{AmbiguousName, Redactor};
 use galera_rca_report::timeline::RowKind;
 use galera_rca_rules::tables::procedures;
 use serde::{Deserialize, Serialize};

@@ -5,10 +5,10 @@ use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime};
 
 use anyhow::Result;
+use galera_rca_bundle::gather::needs_normalizing;
 use galera_rca_input::tail::{Checkpoint, StartPosition, Waker};
 use galera_rca_input::{STDIN, is_stream};
 use galera_rca_model::event_log;
-use galera_rca_report::ticket::gather::needs_normalizing;
 use galera_rca_scan::scanner::Scanner;
 use galera_rca_session::Session;
 

@@ -1,8 +1,9 @@
 //! Reads the analyzed files a second time, in parallel, to get the checksums and excerpts for a report.
 
+use galera_rca_bundle::gather;
 use galera_rca_document::Document;
+use galera_rca_report::ticket::StoredFile;
 use galera_rca_report::ticket::excerpt::Excerpt;
-use galera_rca_report::ticket::{StoredFile, gather};
 use galera_rca_session::ScannedInputs;
 
 /// Limits how many files are read at the same time.

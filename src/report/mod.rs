@@ -4,7 +4,6 @@
 mod archive;
 pub(crate) mod bundle;
 mod files;
-mod index;
 
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
@@ -13,11 +12,12 @@ use anyhow::{Context, Result, bail};
 use archive::ArchiveFormat;
 use chrono::Local;
 use clap::Args;
+use galera_rca_bundle::redact::Redactor;
+use galera_rca_bundle::{gather, index};
 use galera_rca_input::STDIN;
 use galera_rca_plan::{OperatorChoices, Plan};
 use galera_rca_report::file_format::ReportFormat;
-use galera_rca_report::redact::Redactor;
-use galera_rca_report::ticket::{Ticket, gather};
+use galera_rca_report::ticket::Ticket;
 
 use super::incidents::IncidentArgs;
 use super::logs::{Analysis, AnalysisArgs};
@@ -181,8 +181,7 @@ fn build_ticket(
     let redaction = &options.redaction;
     let Analysis { document, scanned: reading } = analysis;
     let (files, excerpts) = files::read_checksums_and_excerpts(&document, &reading);
-    let mut ticket = Ticket::new(document, files, excerpts);
-    gather::add_node_details(&mut ticket, &reading);
+    let mut ticket = gather::ticket(document, &reading, files, excerpts);
     if let Some(whole_logs) = &whole_logs {
         // The ranks of that analysis are not those of the report.
         let plan = whole_logs.document.plan.clone().map(|plan| Plan { diagnosis: None, ..plan });
@@ -197,7 +196,7 @@ fn build_ticket(
     node_files.scan(&options.analysis.logs.export_split, &mut redactor)?;
     let scanned_logs = Vec::from_iter(node_files.files.iter().filter_map(NodeFile::scanned_log));
     secrets::scan_document_logs(&mut redactor, &ticket.document, &scanned_logs)?;
-    index::learn_paths(node_files, &mut redactor);
+    index::learn_paths(&node_files.problems, &node_files.withheld, &mut redactor);
     let mut redaction = redaction.continue_map(redactor)?;
     let ticket = gather::redact_ticket(ticket, &mut redaction.redactor).context("cannot redact the report")?;
     Ok((ticket, Some(redaction.save_map()?)))

@@ -8,6 +8,8 @@ use std::io::{self, Write};
 use std::path::{Component, Path, PathBuf};
 
 use anyhow::{Result, bail};
+use galera_rca_bundle::redact::Redactor;
+use galera_rca_bundle::redact::programs::ProgramFilter;
 use galera_rca_diagnosis::check::gaps::POD_NOT_CREATED;
 use galera_rca_input::{DiscoveredInputs, LogSource, MergeSource, NodeDir, discover_all, open, read_small_file};
 use galera_rca_log::decode::first_timestamp_millis;
@@ -17,8 +19,6 @@ use galera_rca_node::configuration::load::redact_secrets;
 use galera_rca_node::container::{self, CONTAINER_FILE, Container, DescriptionLine, SavedContainer};
 use galera_rca_node::layout::{FileKind, NODE_DIR_SUFFIX, is_safe_host_name, snapshot_node_name};
 use galera_rca_node::supervision::Supervision;
-use galera_rca_report::redact::Redactor;
-use galera_rca_report::redact::programs::ProgramFilter;
 
 use super::{RedactableLog, scan_log_lines, write_redacted_lines, write_redacted_log};
 use crate::options::ExportSplitArgs;

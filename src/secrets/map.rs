@@ -6,8 +6,8 @@ use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Result, anyhow, ensure};
+use galera_rca_bundle::redact::{Redactor, map_file};
 use galera_rca_input::roots;
-use galera_rca_report::redact::{Redactor, map_file};
 
 use crate::output::{FileVisibility, open_lock_file, write_atomically};
 

@@ -9,7 +9,7 @@ use std::io;
 use std::sync::mpsc::{Receiver, Sender, channel};
 use std::thread::Scope;
 
-use galera_rca_report::redact::lines::{BLOCK_BYTES, LineBlock};
+use galera_rca_bundle::redact::lines::{BLOCK_BYTES, LineBlock};
 
 /// Passes each block to `process`, and the results to `consume` in the order of the blocks. `state` is the state before
 /// the first block, and afterward the state after the last one.

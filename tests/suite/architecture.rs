@@ -32,6 +32,7 @@ const CRATE_ORDER: &[&str] = &[
     "session",
     "host",
     "report",
+    "bundle",
     "page",
 ];
 
@@ -48,6 +49,7 @@ const PURE_CRATES: &[&str] = &[
     "crates/document",
     "crates/diagnosis",
     "crates/report",
+    "crates/bundle",
 ];
 
 /// Names that read the environment or the clock, or give access to the network.

@@ -4,7 +4,7 @@ use std::fs;
 use std::io::Read as _;
 use std::path::PathBuf;
 
-use galera_rca_report::redact::{OpenStatement, Redactor};
+use galera_rca_bundle::redact::{OpenStatement, Redactor};
 use proptest::prelude::*;
 use serde_json::Value;
 

@@ -2,10 +2,10 @@
 
 use std::fs;
 
+use galera_rca_bundle::redact::Redactor;
+use galera_rca_bundle::redact::line_plan::with_plan;
 use galera_rca_log::parse::sensitive::statement::SqlContinuation;
 use galera_rca_log::parse::sensitive::{find_sensitive_spans, heuristics};
-use galera_rca_report::redact::Redactor;
-use galera_rca_report::redact::line_plan::with_plan;
 use proptest::prelude::*;
 use regex::{Captures, Regex};
 

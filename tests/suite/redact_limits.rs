@@ -1,6 +1,6 @@
 //! Tests that redaction leaks nothing at its limits or inside long statements, and that it keeps the program's own words.
 
-use galera_rca_report::redact::Redactor;
+use galera_rca_bundle::redact::Redactor;
 use serde_json::json;
 
 use crate::support::{Sandbox, read_sample};

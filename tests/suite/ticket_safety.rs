@@ -3,7 +3,7 @@
 use std::io::{self, Write};
 use std::process::{Command, Stdio};
 
-use galera_rca_report::redact::programs::ProgramFilter;
+use galera_rca_bundle::redact::programs::ProgramFilter;
 use serde_json::json;
 
 use super::ticket::{assert_nothing_private, unpack};

@@ -10,8 +10,7 @@ use thiserror::Error;
 
 use super::decoder::{DecompressionError, DecompressionErrorKind};
 
-/// The argument that selects standard input.
-pub const STDIN: &str = "-";
+pub use galera_rca_log::file_name::STDIN;
 
 /// The error returned when opening an input. The same type serves as an error and as a collected problem.
 pub type SourceError = InputProblem;

@@ -4,6 +4,9 @@
 
 use std::cmp::Reverse;
 
+/// The argument that selects standard input.
+pub const STDIN: &str = "-";
+
 /// Extensions of compressed files. Unsupported formats are included so that they get a clear error message.
 const COMPRESSION_EXTENSIONS: &[&str] = &[".gz", ".zst", ".zstd", ".xz", ".bz2", ".lz4"];
 

@@ -4,6 +4,8 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use galera_rca_bundle::gather;
+use galera_rca_bundle::redact::{self, Redactor, normalize::NormalizingReader};
 use galera_rca_diagnosis::diagnose::text::history::node_name;
 use galera_rca_document::printable::printable;
 use galera_rca_document::{Document, Evidence, EvidenceRole};
@@ -12,9 +14,8 @@ use galera_rca_log::decode::DecodeOptions;
 use galera_rca_report::file_format::ReportFormat;
 use galera_rca_report::html;
 use galera_rca_report::line_reader::IndexedLineReader;
-use galera_rca_report::redact::{self, Redactor, normalize::NormalizingReader};
+use galera_rca_report::ticket::Ticket;
 use galera_rca_report::ticket::excerpt::Excerpt;
-use galera_rca_report::ticket::{Ticket, gather};
 use galera_rca_rules::table::RuleTable;
 use galera_rca_session::ScannedInputs;
 use serde_json::{Value, json};
@@ -81,8 +82,7 @@ impl AnalyzedCluster {
     /// redacted report would still contain a secret.
     pub(crate) fn report(&self, name: &Path, redact: bool) -> Result<String> {
         let files = gather::file_names(&self.document).into_iter().filter_map(gather::describe_file).collect();
-        let mut ticket = Ticket::new(self.document.clone(), files, self.excerpts());
-        gather::add_node_details(&mut ticket, &self.inputs);
+        let mut ticket = gather::ticket(self.document.clone(), &self.inputs, files, self.excerpts());
         let mut redactor = redact.then(|| self.build_redactor());
         if let Some(redactor) = &mut redactor {
             redactor.check_capacity()?;

@@ -6,8 +6,7 @@
 //! - [`screen`], [`text`], [`markdown`], [`html`] and [`json`] render the diagnoses; [`brief`] condenses them for an
 //!   assistant.
 //! - `sections` lists the content of the full report once. Text, Markdown, the ticket and HTML only lay it out.
-//! - [`ticket`] adds file checksums and log excerpts for a report file, and [`file_format`] selects its format.
-//! - [`redact`] replaces host names, addresses and secrets, and checks that none is left.
+//! - [`ticket`] has the file checksums and log excerpts of a report file, and [`file_format`] selects its format.
 //! - [`timeline`], [`whois`], [`explain`], [`bootstrap`], [`runbook`], [`follow`] and [`watch`] render the output of
 //!   individual commands. The `tui` and `verify` modules do too, but are not available in WebAssembly.
 //! - [`sink`] builds alert payloads.
@@ -42,7 +41,6 @@ pub mod json;
 mod labels;
 pub mod line_reader;
 pub mod markdown;
-pub mod redact;
 pub mod runbook;
 pub mod screen;
 mod sections;

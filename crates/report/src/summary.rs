@@ -261,7 +261,7 @@ pub(crate) fn describe_vote(document: &Document, diagnosis: &Diagnosis) -> Optio
 /// Cites a line as `FILE:LINE`. Nobody can look up a line of a pipe, so its node and time are added.
 pub(crate) fn cite(document: &Document, line: &Evidence) -> String {
     let place = format!("{}:{}", short_file_name(document, &line.input), line.line);
-    if line.input != galera_rca_input::STDIN || line.node == line.input {
+    if line.input != galera_rca_log::file_name::STDIN || line.node == line.input {
         return place;
     }
     let time = line.time.map(|time| format!(" at {}", time.format_time())).unwrap_or_default();

@@ -14,11 +14,11 @@ use std::time::{Duration, Instant};
 
 use anyhow::Result;
 use chrono::Utc;
+use galera_rca_bundle::redact::Redactor;
 use galera_rca_diagnosis::follow::event::{FollowEvent, IncidentStatus};
 use galera_rca_input::tail::Waker;
 use galera_rca_report::follow::SinkHealth;
-use galera_rca_report::redact::Redactor;
-use galera_rca_report::sink::message::{AlertLabels, sanitize_event};
+use galera_rca_report::sink::message::{AlertLabels, escape_and_truncate};
 use galera_rca_report::sink::queue::SinkQueue;
 use galera_rca_session::ScannedInputs;
 pub(crate) use options::SinkArgs;
@@ -104,7 +104,11 @@ impl Sinks {
         };
         redactor.iter_mut().for_each(|redactor| redactor.add_discovered_files(inputs));
         for event in events.iter().filter(|event| event.pages()) {
-            let fields = sanitize_event(event, redactor.as_mut());
+            let mut fields = serde_json::to_value(event).unwrap_or_default();
+            if let Some(redactor) = &mut redactor {
+                fields = redactor.redact_value(fields);
+            }
+            escape_and_truncate(&mut fields);
             let is_already_open = |sink: &Sink| matches!(event, FollowEvent::Opened(opened) if sink.queue.open.contains_key(&opened.status.id));
             for sink in self.sinks.iter_mut().filter(|sink| !is_already_open(sink)) {
                 sink.queue.push(fields.clone(), Utc::now().timestamp_millis());

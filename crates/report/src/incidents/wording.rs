@@ -249,7 +249,7 @@ pub(crate) fn describe_cluster(document: &Document) -> String {
 
 /// Cites the line of an event as `FILE:LINE`. A pipe has no name.
 pub(crate) fn cite(document: &Document, event: &KeyEvent) -> String {
-    if event.input == galera_rca_input::STDIN {
+    if event.input == galera_rca_log::file_name::STDIN {
         return format!("line {} of the input", event.line);
     }
     format!("{}:{}", short_file_name(document, &event.input), event.line)

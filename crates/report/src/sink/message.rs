@@ -1,13 +1,10 @@
-//! Prepares alert events for delivery to other systems by redacting, escaping and truncating their text.
+//! Prepares alert events for delivery to other systems by escaping and truncating their text.
 
 use std::collections::BTreeMap;
 
-use galera_rca_diagnosis::follow::event::FollowEvent;
 use galera_rca_document::printable::printable;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-
-use crate::redact::Redactor;
 
 /// Maximum length of one string in an event. A single log line can be a megabyte long.
 const MAX_TEXT_BYTES: usize = 4 << 10;
@@ -40,18 +37,8 @@ impl SinkMessage {
     }
 }
 
-/// Converts an event to JSON with hidden characters escaped and long strings truncated. It is redacted if a `redactor`
-/// is passed.
-pub fn sanitize_event(event: &FollowEvent, redactor: Option<&mut Redactor>) -> Value {
-    let mut fields = serde_json::to_value(event).unwrap_or_default();
-    if let Some(redactor) = redactor {
-        fields = redactor.redact_value(fields);
-    }
-    escape_and_truncate(&mut fields);
-    fields
-}
-
-fn escape_and_truncate(value: &mut Value) {
+/// Escapes the hidden characters and truncates the long strings in the JSON of an event. Redact the event first.
+pub fn escape_and_truncate(value: &mut Value) {
     match value {
         Value::String(text) => {
             *text = Vec::from_iter(text.split('\n').map(|line| printable(line.as_bytes()))).join("\n");

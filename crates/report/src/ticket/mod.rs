@@ -6,7 +6,6 @@
 
 pub mod crash;
 pub mod excerpt;
-pub mod gather;
 pub mod print;
 pub mod settings;
 
@@ -17,8 +16,6 @@ use galera_rca_plan::Plan;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use settings::NodeSettings;
-
-use crate::redact::programs::remove_from_checks;
 
 /// An analysis result with everything that a reader without access to the logs needs. In JSON, the document's fields
 /// are at the top level.
@@ -43,8 +40,7 @@ pub struct Ticket {
 
 impl Ticket {
     /// Creates an unredacted ticket.
-    pub fn new(mut document: Document, files: Vec<StoredFile>, excerpts: Vec<Excerpt>) -> Self {
-        remove_from_checks(&mut document);
+    pub fn new(document: Document, files: Vec<StoredFile>, excerpts: Vec<Excerpt>) -> Self {
         let runbooks = Vec::from_iter(document.plan.clone());
         Self {
             runbooks,

@@ -1,6 +1,10 @@
 //! Reads the input files again to get what a ticket needs beyond the analysis: checksums, excerpts and the values to
 //! redact.
 
+mod crash;
+mod excerpt;
+pub(crate) mod settings;
+
 use std::io::{BufRead, BufReader, Read};
 use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
@@ -11,12 +15,13 @@ use galera_rca_input::{NumberedLine, checksum, is_stream, open, read_line_ranges
 use galera_rca_log::decode::decode_all;
 use galera_rca_log::format::HardWrap;
 use galera_rca_log::format::aggregator::EXPORT_SAMPLE_BYTES;
+use galera_rca_report::ticket::excerpt::Excerpt;
+use galera_rca_report::ticket::{RedactionSummary, StoredFile, Ticket};
 use galera_rca_session::{ScannedInputs, SessionSettings};
 
-use super::excerpt::{Excerpt, build_excerpts, required_line_ranges};
-use super::{RedactionSummary, StoredFile, Ticket, crash, settings};
+use self::excerpt::{build_excerpts, required_line_ranges};
 use crate::redact::Redactor;
-use crate::redact::programs::ProgramFilter;
+use crate::redact::programs::{ProgramFilter, remove_from_checks};
 
 /// Longer lines are truncated in an excerpt. An SQL statement can be megabytes long.
 const MAX_EXCERPT_LINE_BYTES: usize = 2_000;
@@ -49,11 +54,7 @@ pub fn read_excerpts(document: &Document, inputs: &ScannedInputs, name: &str) ->
 }
 
 /// Reads the lines in the sorted `ranges`, without those of unrelated programs. Returns `None` if the file cannot be read.
-pub(super) fn read_shared_lines(
-    path: &Path,
-    ranges: &[RangeInclusive<u64>],
-    max_line_bytes: usize,
-) -> Option<Vec<NumberedLine>> {
+fn read_shared_lines(path: &Path, ranges: &[RangeInclusive<u64>], max_line_bytes: usize) -> Option<Vec<NumberedLine>> {
     let mut lines = read_line_ranges(path, ranges, max_line_bytes).ok()?;
     let filter = ProgramFilter::new(open(path).ok()?.reader);
     if filter.is_system_log() {
@@ -66,10 +67,17 @@ pub(super) fn read_shared_lines(
     Some(lines)
 }
 
-/// Adds the versions, settings and crash reports of the nodes to `ticket`.
-pub fn add_node_details(ticket: &mut Ticket, inputs: &ScannedInputs) {
-    ticket.settings = settings::gather(&ticket.document, inputs);
-    ticket.crashes = crash::gather(&inputs.logs);
+/// Returns the unredacted ticket of an analysis, with the versions, settings and crash reports of the nodes, and without
+/// the records of unrelated programs.
+pub fn ticket(
+    mut document: Document,
+    inputs: &ScannedInputs,
+    files: Vec<StoredFile>,
+    excerpts: Vec<Excerpt>,
+) -> Ticket {
+    remove_from_checks(&mut document);
+    let (settings, crashes) = (settings::gather(&document, inputs), crash::gather(&inputs.logs));
+    Ticket { settings, crashes, ..Ticket::new(document, files, excerpts) }
 }
 
 /// Returns whether the logs are small enough to be read a second time without a noticeable delay.

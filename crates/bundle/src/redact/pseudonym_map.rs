@@ -9,9 +9,9 @@ use galera_rca_log::parse::sensitive::heuristics::{is_ip_address, is_uuid};
 use galera_rca_log::parse::sensitive::statement::operation_len;
 use galera_rca_model::cluster::arbitrator;
 use galera_rca_model::identity::id;
+use galera_rca_report::ticket::ReplacementCount;
 
 use super::numbering::{assign, numbers_in};
-use crate::ticket::ReplacementCount;
 
 /// The number and the total length of SQL statements, row values and passwords above which redaction fails instead of
 /// exhausting the memory.

@@ -41,13 +41,12 @@ use galera_rca_log::parse::sensitive::allowlist::is_allowlisted;
 use galera_rca_log::parse::sensitive::{SensitiveSpan, SpanKind, heuristics};
 use galera_rca_log::parse::timestamp;
 use galera_rca_model::identity::id;
+use galera_rca_report::ticket::ReplacementCount;
 use line_plan::with_plan;
 pub use pseudonym_map::AmbiguousName;
 use pseudonym_map::{PseudonymMap, SecretTextKind};
 use scan::{FoundSecrets, ScanState};
 pub use statement::OpenStatement;
-
-use crate::ticket::ReplacementCount;
 
 /// The list of recently learned names is emptied when it has this many entries.
 const MAX_RECENT_NAMES: usize = 16 << 10;

@@ -1,17 +1,17 @@
 //! Writes the index of a bundle: what it has, what was left out, and why.
 
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 
 use galera_rca_document::printable::printable;
 use galera_rca_node::layout::{FileKind, NODE_DIR_SUFFIX};
 use galera_rca_report::markdown::code_block;
-use galera_rca_report::redact::Redactor;
 use galera_rca_report::ticket::Ticket;
 
-use crate::secrets::collection::NodeFiles;
+use crate::redact::Redactor;
 
 /// The name of the index in the bundle. An analysis ignores files with this extension.
-pub(super) const FILE_NAME: &str = "INDEX.md";
+pub const FILE_NAME: &str = "INDEX.md";
 
 /// The files that support asks for first.
 const EXPECTED_KINDS: [FileKind; 4] =
@@ -42,23 +42,25 @@ Each log is copied in full, except for the records of other programs in a journa
 `--incident` limit only the report, so an analysis of this archive covers all incidents.";
 
 /// What the index is written from.
-pub(super) struct Index<'a> {
+pub struct Index<'a> {
     pub ticket: &'a Ticket,
     /// The path in the bundle and the kind of each file that comes from the inputs.
     pub files: &'a [(String, FileKind)],
     /// The path of each log that lacks the records of unrelated programs, and their number.
     pub removed_records: &'a [(String, u64)],
-    /// Says which inputs were left out, under their original paths.
-    pub inputs: &'a NodeFiles,
+    /// The messages about inputs that could not be read completely.
+    pub problems: &'a [String],
+    /// The original paths of the files that are never shared, each with the reason.
+    pub withheld: &'a [(PathBuf, &'static str)],
     pub redactor: Option<&'a Redactor>,
 }
 
 /// Teaches `redactor` the paths that the index and the names of the files can show.
-pub(super) fn learn_paths(inputs: &NodeFiles, redactor: &mut Redactor) {
-    for (path, _) in &inputs.withheld {
+pub fn learn_paths(problems: &[String], withheld: &[(PathBuf, &str)], redactor: &mut Redactor) {
+    for (path, _) in withheld {
         redactor.add_path(&path.to_string_lossy());
     }
-    for problem in &inputs.problems {
+    for problem in problems {
         // A message starts with its path.
         let path = problem.split(": ").next().filter(|path| path.contains(['/', '.']) || !path.contains(' '));
         path.into_iter().for_each(|path| redactor.add_path(path));
@@ -67,7 +69,7 @@ pub(super) fn learn_paths(inputs: &NodeFiles, redactor: &mut Redactor) {
 
 impl Index<'_> {
     /// Returns the text of the index. Paths and messages are untrusted, so they are in code blocks.
-    pub(super) fn to_markdown(&self) -> String {
+    pub fn to_markdown(&self) -> String {
         let mut directories: BTreeMap<&str, Vec<(&str, FileKind)>> = BTreeMap::new();
         for (name, kind) in self.files {
             directories.entry(name.split('/').next().unwrap_or_default()).or_default().push((name, *kind));
@@ -90,7 +92,7 @@ impl Index<'_> {
                 absent.push(format!("{directory}: {}", missing.join(", ")));
             }
         }
-        let withheld = self.inputs.withheld.iter().map(|(path, reason)| format!("{}: {reason}", path.display()));
+        let withheld = self.withheld.iter().map(|(path, reason)| format!("{}: {reason}", path.display()));
         let redact = |line: String| self.redactor.map_or_else(|| line.clone(), |redactor| redactor.redact(&line));
         let missing_evidence = self.ticket.document.missing_evidence.iter().map(|evidence| evidence.summary());
         [
@@ -105,7 +107,7 @@ impl Index<'_> {
             section(
                 "Unreadable inputs",
                 "All or part of each is missing.",
-                self.inputs.problems.iter().cloned().map(redact).collect(),
+                self.problems.iter().cloned().map(redact).collect(),
             ),
             section(
                 "Left out on purpose",
