@@ -1,7 +1,7 @@
 //! The `search` tool, which returns a bounded number of the input's lines.
 //!
 //! It searches the files as a support bundle would contain them. Matching the redacted text keeps an assistant from
-//! finding out a secret by testing guesses, and files that are never shared, such as keys, are never read.
+//! finding out a secret by testing guesses, and files that are never shared, such as keys, are never searched.
 
 use std::io::{self, Write};
 

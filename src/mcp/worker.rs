@@ -298,7 +298,9 @@ impl ToolRunner<'_> {
             for Analysis { document, scanned: reading } in analyses {
                 redactor.add_explicit_files(reading, document);
                 let certificates = document.inputs.iter().filter(|input| input.format == "PEM");
-                certificates.for_each(|input| redactor.learn_from_file(&file::read_head(Path::new(&input.name))));
+                for input in certificates {
+                    redactor.learn_from_tls_file(&input.name, &file::read_head(Path::new(&input.name)));
+                }
             }
             self.install_redactor(redactor)?;
             self.nodes_by_path = self.call.paths().iter().map(|path| nodes_under_path(analyses, path)).collect();

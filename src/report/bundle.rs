@@ -44,7 +44,7 @@ pub(crate) fn note_on_saved_cause(options: &AnalysisArgs, document: &Document) -
     (!is_same).then_some(
         "NOTE      diagnosis.json in this bundle has another cause. Read report.md,\n          \
          which was written from the original files. The bundle lacks their\n          \
-         statements, catalogs, certificates and real addresses.",
+         statements, table definitions and real names.",
     )
 }
 

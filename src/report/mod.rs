@@ -105,6 +105,11 @@ pub(crate) fn run(options: &ReportArgs) -> Result<u8> {
             write_atomically(path, &rendered, FileVisibility::All)?;
         }
     }
+    if redactor.is_some() && options.bundle.is_none() && ticket.document.selected_incident.is_some() {
+        super::terminal::print_message(
+            "names and addresses in the draft are redacted; add --redact=off to keep the real ones",
+        );
+    }
     let redaction_note =
         if redactor.is_some() { "names and addresses are redacted" } else { "the report is not redacted" };
     if let Some(path) = default_path {

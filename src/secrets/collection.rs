@@ -1,13 +1,13 @@
 //! Redacts directories and archives. The result has one directory per node, with the files that an analysis reads.
 //!
-//! Certificates and keys are omitted. From process lists and the descriptions of containers and pods, only the parts
-//! that the analysis uses are written.
+//! Certificates, keys and the SST account are described. From process lists and the descriptions of containers and pods,
+//! only the parts that the analysis uses are written.
 
 use std::collections::BTreeSet;
 use std::io::{self, Write};
 use std::path::{Component, Path, PathBuf};
 
-use anyhow::{Result, bail};
+use anyhow::{Context, Result, bail};
 use galera_rca_bundle::redact::Redactor;
 use galera_rca_bundle::redact::programs::ProgramFilter;
 use galera_rca_diagnosis::check::gaps::POD_NOT_CREATED;
@@ -15,10 +15,15 @@ use galera_rca_input::{DiscoveredInputs, LogSource, MergeSource, NodeDir, discov
 use galera_rca_log::decode::first_timestamp_millis;
 use galera_rca_log::parse::sensitive::NameKind;
 use galera_rca_node::activity::{contains_sessions, parse_maxscale_report};
+use galera_rca_node::certificate::description::Describer;
 use galera_rca_node::configuration::load::redact_secrets;
 use galera_rca_node::container::{self, CONTAINER_FILE, Container, DescriptionLine, SavedContainer};
+use galera_rca_node::host_facts::HOST_FACTS_FILE;
 use galera_rca_node::layout::{FileKind, NODE_DIR_SUFFIX, is_safe_host_name, snapshot_node_name};
+use galera_rca_node::sst_account::{SST_ACCOUNT_FILE, SstAccount};
 use galera_rca_node::supervision::Supervision;
+use galera_rca_node::tls_facts::{TLS_FACTS_FILE, TlsFacts};
+use galera_rca_session::{read_catalog, read_option_files};
 
 use super::{RedactableLog, scan_log_lines, write_redacted_lines, write_redacted_log};
 use crate::options::ExportSplitArgs;
@@ -46,6 +51,9 @@ enum Content {
     /// A status snapshot that shows connections, transactions or locks.
     Snapshot(String),
     Container(Box<Container>),
+    /// The description of a TLS file, or TLS facts with descriptions in place of their certificates.
+    Tls(String),
+    SstAccount(SstAccount),
 }
 
 impl NodeFile {
@@ -72,6 +80,11 @@ impl NodeFile {
                 return Ok(problems);
             }
             Content::ScannedLog(_) => {}
+            Content::Tls(text) => {
+                redactor.add_tls_path(&self.relative_path);
+                redactor.learn_from_tls_file(&self.relative_path, text.as_bytes());
+            }
+            Content::SstAccount(account) => redactor.add_name(NameKind::User, &account.user),
             Content::Snapshot(text) => {
                 redactor.learn_from_snapshot(text);
                 if is_node_unknown {
@@ -109,6 +122,10 @@ impl NodeFile {
         let text = match self.content {
             Content::LogPath(path) => bail!("{} was not scanned for secrets", path.display()),
             Content::ScannedLog(log) => return write_redacted_log(log, redactor, is_terminal, &mut out),
+            Content::Tls(text) => redactor.redact_tls_description(&text).context("cannot redact a TLS description")?,
+            Content::SstAccount(account) => {
+                SstAccount { user: redactor.redact_name(NameKind::User, &account.user), ..account }.to_json()
+            }
             Content::Snapshot(text) => redactor.redact_snapshot(&text),
             Content::Container(container) => SavedContainer::new(redactor.redact_container(&container)).to_json(),
             Content::Text(text) if self.kind == FileKind::OptionFile => {
@@ -133,7 +150,10 @@ impl NodeFile {
             (content, Some(redactor)) => Self { content, ..self }.write_redacted(redactor, false, out)?,
             (Content::LogPath(path), None) => return copy_shared_records(&path, out),
             (Content::ScannedLog(log), None) => return copy_shared_records(log.path(), out),
-            (Content::Snapshot(text) | Content::Text(text), None) => out.write_all(text.as_bytes())?,
+            (Content::SstAccount(account), None) => out.write_all(account.to_json().as_bytes())?,
+            (Content::Snapshot(text) | Content::Text(text) | Content::Tls(text), None) => {
+                out.write_all(text.as_bytes())?
+            }
             (Content::Container(container), None) => {
                 out.write_all(SavedContainer::new(*container).to_json().as_bytes())?
             }
@@ -165,8 +185,9 @@ impl NodeFiles {
     pub(crate) fn read(discovered: &DiscoveredInputs) -> Self {
         let fatal_problems = discovered.problems.iter().filter(|problem| problem.is_fatal());
         let mut all = Self { problems: fatal_problems.map(ToString::to_string).collect(), ..Self::default() };
+        let describer = compare_certificates(&discovered.node_dirs);
         for (number, node_dir) in (1..).zip(&discovered.node_dirs) {
-            all.add_node_dir(number, node_dir, &discovered.sources);
+            all.add_node_dir(number, node_dir, &discovered.sources, &describer);
         }
         all.describe_missing_pods();
         all
@@ -203,7 +224,7 @@ impl NodeFiles {
         self.files.extend(added);
     }
 
-    fn add_node_dir(&mut self, number: usize, node_dir: &NodeDir, logs: &[LogSource]) {
+    fn add_node_dir(&mut self, number: usize, node_dir: &NodeDir, logs: &[LogSource], describer: &Describer) {
         let new_file = |relative_path, kind, content| NodeFile {
             node_dir: (number, node_dir.name.clone()),
             relative_path,
@@ -220,9 +241,12 @@ impl NodeFiles {
             }
         }
         for (path, kind) in &node_dir.files {
-            if let Some(content) = self.read_text_file(path, *kind) {
+            if let Some(content) = self.read_text_file(path, *kind, describer) {
                 self.files.push(new_file(relative_output_path(node_dir, path), *kind, content));
             }
+        }
+        if let Some(account) = read_sst_account(node_dir) {
+            self.files.push(new_file(SST_ACCOUNT_FILE.to_owned(), FileKind::SstAccount, Content::SstAccount(account)));
         }
         if let Some(text) = format_pod_events(node_dir, logs) {
             self.files.push(new_file("journal-of-pod.log".to_owned(), FileKind::SystemLog, Content::Text(text)));
@@ -240,15 +264,16 @@ impl NodeFiles {
         }
     }
 
-    /// Reads a file that is copied as text. Returns `None` for any other, and records why one is left out.
-    fn read_text_file(&mut self, path: &Path, kind: FileKind) -> Option<Content> {
+    /// Reads a file that is copied as text or described. Returns `None` for any other, and records why one is left out.
+    fn read_text_file(&mut self, path: &Path, kind: FileKind, describer: &Describer) -> Option<Content> {
         let mut withhold = |reason| {
             self.withheld.push((path.to_path_buf(), reason));
             None
         };
         match kind {
-            FileKind::Pem => return withhold("certificates and keys are never shared"),
-            FileKind::Catalog => return withhold("table definitions and accounts are never shared"),
+            FileKind::Catalog => {
+                return withhold("table definitions and accounts are never shared; only the SST account is described");
+            }
             FileKind::Commands => return withhold("the commands of a collection are never shared"),
             FileKind::Pods | FileKind::HostName => return None,
             _ if kind.is_log() => return None,
@@ -262,6 +287,12 @@ impl NodeFiles {
             }
         };
         match kind {
+            FileKind::Pem => describe_tls_file(path, text.as_bytes(), describer)
+                .map(Content::Tls)
+                .or_else(|| withhold("it cannot be described, and certificates and keys are never shared")),
+            FileKind::SstAccount => {
+                SstAccount::parse(text.as_bytes()).map(Content::SstAccount).or_else(|| withhold("it is damaged"))
+            }
             _ if !parse_maxscale_report(&text).is_empty() => {
                 terminal::print_message(&format!("skipping {}: {MAXSCALE_REASON}", path.display()));
                 withhold(MAXSCALE_REASON)
@@ -304,6 +335,37 @@ pub(crate) fn scan_collections(
     let mut all = NodeFiles::read(&discover_all(paths, &[], &first_timestamp_millis, false));
     all.scan(split, redactor)?;
     Ok((all.files, all.problems))
+}
+
+/// Reads and compares the certificates of all nodes. An unreadable file is reported when it is to be described.
+fn compare_certificates(node_dirs: &[NodeDir]) -> Describer {
+    let mut contents = Vec::new();
+    for (path, _) in node_dirs.iter().flat_map(|node_dir| &node_dir.files).filter(|(_, kind)| *kind == FileKind::Pem) {
+        let Ok(content) = read_small_file(path) else { continue };
+        if !path.ends_with(TLS_FACTS_FILE) {
+            contents.push(content);
+        } else if let Some(mut facts) = TlsFacts::parse(&content) {
+            contents.extend(facts.presented_mut().map(|chain| std::mem::take(chain).into_bytes()));
+        }
+    }
+    Describer::new(&Vec::from_iter(contents.iter().map(Vec::as_slice)))
+}
+
+/// Returns the text of [`Content::Tls`] for a file, or `None` if it cannot be described.
+fn describe_tls_file(path: &Path, content: &[u8], describer: &Describer) -> Option<String> {
+    if !path.ends_with(TLS_FACTS_FILE) {
+        return Some(describer.describe(content)?.to_text());
+    }
+    let mut facts = TlsFacts::parse(content)?;
+    for chain in facts.presented_mut() {
+        *chain = describer.describe(chain.as_bytes())?.to_text();
+    }
+    Some(facts.to_json())
+}
+
+/// Looks up the user of a node's `wsrep_sst_auth` in its catalog.
+fn read_sst_account(node_dir: &NodeDir) -> Option<SstAccount> {
+    SstAccount::from_catalog(&read_catalog(node_dir)?, read_option_files(node_dir)?.sst_user()?)
 }
 
 /// Returns the events of a node's pod as a log in the format of the journal, or `None` if it has none.
@@ -359,7 +421,10 @@ pub(crate) fn assign_output_paths(files: Vec<NodeFile>, redactor: Option<&Redact
             None => format!("files-{number}"),
         };
         // With a leading `/`, the path gets the same pseudonym as in the option file that refers to it.
-        let mut path = directory + &redact(&format!("/{}", file.relative_path));
+        let relative = format!("/{}", file.relative_path);
+        // The analysis recognizes these files by their names, which are our own.
+        let is_own_name = [SST_ACCOUNT_FILE, TLS_FACTS_FILE, HOST_FACTS_FILE].contains(&file.relative_path.as_str());
+        let mut path = directory + &if is_own_name { relative } else { redact(&relative) };
         while !used.insert(path.clone()) {
             path.push_str(".log");
         }

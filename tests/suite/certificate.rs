@@ -2,6 +2,7 @@
 //! `openssl verify`.
 
 use chrono::Utc;
+use galera_rca_node::certificate::description::Describer;
 use galera_rca_node::certificate::{
     CertError, Certificate, KeyFormat, PemError, key_matches_certificate, read_certificate, read_certificates,
     read_key, validate_chain,
@@ -17,9 +18,15 @@ fn certificates(pki: &TestPki, file: &str) -> Vec<Certificate> {
 }
 
 /// Validates the file `chain` against the CA file `bundle` and returns the errors. Asserts that `openssl verify`, run
-/// for both the server and the client role, reaches the same verdict.
+/// for both the server and the client role, reaches the same verdict, and that descriptions give the same errors.
 fn validate_like_openssl(pki: &TestPki, chain: &str, bundle: &str) -> Vec<CertError> {
     let errors = validate_chain(&certificates(pki, chain), &certificates(pki, bundle), Utc::now());
+    let files = [pki.read(chain), pki.read(bundle)];
+    let describer = Describer::new(&[&files[0], &files[1]]);
+    let [described_chain, described_bundle] = files.map(|file| {
+        read_certificates(describer.describe(&file).expect("a description").to_text().as_bytes()).expect("certificates")
+    });
+    assert_eq!(validate_chain(&described_chain, &described_bundle, Utc::now()), errors);
     let verify = |purpose| {
         let level = ["verify", "-auth_level", "2", "-no-CApath", "-no-CAstore", "-purpose", purpose];
         pki.try_openssl(&[&level[..], &["-CAfile", bundle, "-untrusted", chain, chain]].concat())

@@ -1,5 +1,6 @@
 //! Tests that collected files decide what is wrong now, and that one plan repairs all of it.
 
+mod bundle;
 mod donor;
 mod installation;
 mod tls;

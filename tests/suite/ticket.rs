@@ -10,59 +10,21 @@ use std::thread;
 
 use serde_json::{Value, json};
 
+use crate::support::incidents::{are_incidents_named, selected_incidents};
 use crate::support::{Sandbox, read_sample, repo_root, run_command};
 
 /// The incidents whose bundle has another diagnosis, by name, each with the reason.
 const EXCEPTIONS: &[(&str, &str)] = &[
-    ("joiner-with-outdated-hosts-file", NO_CATALOGS),
-    ("seed-1202", NO_CERTIFICATES),
-    ("seed-2002", NO_CERTIFICATES),
-    ("members-have-lost-their-uuids", NO_CERTIFICATES),
-    ("new-certificate-for-a-waiting-server", NO_CERTIFICATES),
-    ("sst-port-behind-a-partition", NO_ADDRESSES),
-    ("arbitrator-left-without-tls", NO_CERTIFICATES),
-    ("backup-restored-behind-a-firewall", NO_ADDRESSES),
-    ("faults-behind-missing-wsrep-on", NO_ADDRESSES),
-    ("firewall-and-a-donor-without-a-log", NO_ADDRESSES),
-    ("firewall-beside-a-suspended-server", NO_ADDRESSES),
-    ("firewall-blocks-the-saved-view", NO_ADDRESSES),
-    ("firewalld-default-zone", NO_ADDRESSES),
-    ("ipv6-default-listener", NO_ADDRESSES),
-    ("joiners-meet-behind-a-firewall", NO_ADDRESSES),
-    ("two-members-block-two-joiners", NO_ADDRESSES),
-    ("unseen-member-keeps-quorum-by-weight", NO_ADDRESSES),
-    ("last-rule-rejects-all-tcp", NO_ADDRESSES),
-    ("own-name-is-loopback", NO_ADDRESSES),
-    ("rsync-donor-behind-a-dropped-port", NO_ADDRESSES),
-    ("ufw-allows-only-ssh", NO_ADDRESSES),
-    ("firewall-beside-an-untrusted-certificate", NO_ADDRESSES),
-    ("arbitrator-exited-in-a-rotation", NO_CERTIFICATES),
-    ("archive-paths-in-commands", NO_CERTIFICATES),
-    ("expired-after-the-last-log-line", NO_CERTIFICATES),
-    ("files-replaced-during-a-start", NO_CERTIFICATES),
-    ("files-replaced-without-reload", NO_CERTIFICATES),
-    ("old-certificate-at-the-end-of-a-rotation", NO_CERTIFICATES),
-    ("one-node-of-another-ca", NO_CERTIFICATES),
-    ("only-the-arbitrator-sees-the-last-member", NO_CERTIFICATES),
-    ("refused-joiner-costs-the-quorum", NO_CERTIFICATES),
-    ("refused-link-behind-a-relay", NO_CERTIFICATES),
-    ("refused-pair-splits-two-segments", NO_CERTIFICATES),
-    ("reload-on-the-wrong-node", NO_CERTIFICATES),
-    ("rotation-in-its-first-stage", NO_CERTIFICATES),
-    ("sst-certificates-expired-on-all", NO_CERTIFICATES),
-    ("stale-log-of-a-starting-server", NO_CERTIFICATES),
-    ("power-cut-of-a-failing-node", NO_CERTIFICATES),
-    ("restart-of-all-beside-other-ca", NO_CERTIFICATES),
-    ("rotated-joiner-after-power-cut", NO_ADDRESSES),
     ("certificate-name-in-request", "The rule matches the secret in the SST request, which is redacted."),
     ("donor-passed-on-its-gap", NO_STATEMENTS),
     ("statement-fails-again-on-another-node", NO_STATEMENTS),
     ("definitions-differ-without-an-error", "Only the catalogs show the difference, and they are never shared."),
-    ("two-joiners-refuse-their-donor", NO_CATALOGS),
     ("recreated-container-is-bootstrapped", NO_PROJECT),
     ("recreated-container-with-backup-logs", NO_PROJECT),
     ("pacemaker-waits-for-a-lost-host", HOST_JOURNAL),
 ];
+
+const _: () = assert!(EXCEPTIONS.len() <= 10, "describe the missing facts in the bundle instead");
 
 const NO_STATEMENTS: &str = "The text of the skipped statement is redacted, so its table cannot be linked to the vote.";
 
@@ -70,12 +32,6 @@ const HOST_JOURNAL: &str =
     "In a node directory, the journal is merged with the error log, which then shows the power loss that came first.";
 
 const NO_PROJECT: &str = "Only the name of its project links the container, and it is redacted.";
-
-const NO_CERTIFICATES: &str = "The first diagnosis rests on certificate files, which are never shared.";
-
-const NO_CATALOGS: &str = "The first diagnosis rests on the accounts in a catalog, which is never shared.";
-
-const NO_ADDRESSES: &str = "The first diagnosis rests on IP addresses, and a pseudonym has no family or network.";
 
 const CRASH: &str = "\
 2026-11-24 23:00:00 0x7f1a2b3c4700  InnoDB: Assertion failure in file ./storage/innobase/btr/btr0cur.cc line 836
@@ -341,6 +297,16 @@ fn bundle_of_each_sample_has_the_same_diagnosis() {
 }
 
 #[test]
+fn bundle_of_each_tls_incident_has_the_same_diagnosis() {
+    assert_same_diagnoses("tests/incidents/tls");
+}
+
+#[test]
+fn bundle_of_each_installation_incident_has_the_same_diagnosis() {
+    assert_same_diagnoses("tests/incidents/installation");
+}
+
+#[test]
 #[ignore = "takes minutes in a debug build"]
 fn long_running_bundle_of_each_test_incident_has_the_same_diagnosis() {
     assert_same_diagnoses("tests");
@@ -350,6 +316,10 @@ fn assert_same_diagnoses(directory: &str) {
     let mut recordings = Vec::new();
     find_recordings(&repo_root().join(directory), &mut recordings);
     assert!(recordings.len() >= 25, "{}", recordings.len());
+    if are_incidents_named() {
+        let selected = selected_incidents();
+        recordings.retain(|recording| selected.iter().any(|incident| incident.name() == recording.name));
+    }
     let (pending, wrong) = (Mutex::new(recordings), Mutex::new(Vec::new()));
     let take_next = || pending.lock().expect("no panic").pop();
     thread::scope(|scope| {

@@ -31,6 +31,9 @@ finds another cause, rely on the report, which was written from the original fil
 const REDACTED: &str = "\
 Names and addresses are replaced by pseudonyms, which are the same in all files. Use them in your reply, so that the sender
 can translate it. SQL statements, row values, passwords and the comments of option files are removed.
+
+`ip-1` is an IPv4 address and `ip6-1` an IPv6 address. `loopback-1`, `linklocal-1` and `linklocal6-1` have that scope. The
+last lines of `host-facts.tsv` list the networks that contain each address.
 ";
 
 const NOT_REDACTED: &str = "\
@@ -149,7 +152,8 @@ fn describe(kind: FileKind) -> &'static str {
         FileKind::Status => "status",
         FileKind::Sessions => "connections, transactions and locks",
         FileKind::Catalog => "catalog",
-        FileKind::Pem => "certificate",
+        FileKind::Pem => "description of TLS files; certificates and keys are never shared",
+        FileKind::SstAccount => "whether the SST account exists, and its privileges",
         FileKind::HostName | FileKind::Clock | FileKind::HostInfo | FileKind::HostFacts => {
             "versions or other facts of the host"
         }

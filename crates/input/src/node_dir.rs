@@ -79,6 +79,7 @@ impl NodeDir {
             FileKind::Supervision,
             FileKind::Clock,
             FileKind::HostFacts,
+            FileKind::SstAccount,
             FileKind::OptionFile,
             FileKind::Pem,
         ]

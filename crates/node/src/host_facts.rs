@@ -9,6 +9,7 @@
 use strum::{EnumString, IntoStaticStr};
 
 use crate::configuration::load::FileLine;
+use crate::ip::{Address, Network};
 
 /// The file in a node directory that has the facts.
 pub const HOST_FACTS_FILE: &str = "host-facts.tsv";
@@ -30,6 +31,8 @@ pub const INSTALLED: &str = "installed";
 pub struct HostFacts {
     /// The addresses of all interfaces, in the order of `ip address`.
     pub addresses: Option<FactList<InterfaceAddress>>,
+    /// The networks of this host's interfaces and firewall rules that contain each pseudonym. Redaction adds this fact.
+    pub address_networks: Option<FactList<AddressNetworks>>,
     /// What the names in the node's settings resolve to. A name that is not listed is unknown.
     pub resolutions: Option<FactList<Resolution>>,
     /// The sockets that listen on the ports for SQL, group communication, IST and SST.
@@ -110,6 +113,13 @@ pub struct InterfaceAddress {
     pub is_ipv6: bool,
     /// Whether the address is neither a loopback nor a link-local one.
     pub is_global: bool,
+}
+
+/// The pseudonym of an address with the networks that contain it, other than those of a single address.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct AddressNetworks {
+    pub address: Address,
+    pub networks: Vec<Network>,
 }
 
 /// The result of `getent ahosts` for one name.
@@ -235,6 +245,10 @@ pub struct FileMetadata {
 pub enum RowKind {
     /// Interface, `inet` or `inet6`, address, scope.
     Address,
+    /// Interface, and one of its addresses with the length of its prefix. Only redaction reads these.
+    InterfaceNetwork,
+    /// Pseudonym, the number of networks, and the networks separated by spaces.
+    AddressNetworks,
     /// Name, and addresses separated by spaces.
     Resolution,
     /// Address, port, program.
@@ -284,6 +298,8 @@ impl HostFacts {
             let Ok(kind) = kind.parse() else { continue };
             match kind {
                 RowKind::Address => facts.addresses = section.parse(parse_address),
+                RowKind::InterfaceNetwork => {}
+                RowKind::AddressNetworks => facts.address_networks = section.parse(parse_address_networks),
                 RowKind::Resolution => facts.resolutions = section.parse(parse_resolution),
                 RowKind::Listener => facts.listeners = section.parse(parse_listener),
                 RowKind::Connection => facts.connections = section.parse(parse_connection),
@@ -303,6 +319,37 @@ impl HostFacts {
             }
         }
         facts
+    }
+
+    /// Returns whether firewall rules can be tested for `address`: it is literal, or its pseudonym is described.
+    pub fn knows_networks_of(&self, address: Address) -> bool {
+        !address.is_pseudonym() || self.networks_of(address).is_some()
+    }
+
+    /// Returns whether a network that these facts name contains `address`, or `None` if that is unknown.
+    pub fn is_in_network(&self, address: Address, network: Network) -> Option<bool> {
+        network.contains(address).or_else(|| match address {
+            Address::Pseudonym(..) => Some(self.networks_of(address)?.contains(&network)),
+            // Redaction leaves no literal address of a machine other than those of the loopback interface.
+            Address::Literal(_) => self.address_networks.as_ref().filter(|_| !address.is_loopback()).map(|_| false),
+        })
+    }
+
+    /// Returns whether the host has firewall rules that cannot be tested, because its own pseudonyms are not described.
+    pub fn lacks_address_networks(&self) -> bool {
+        let own = self.addresses.iter().flat_map(|list| &list.items).filter(|item| item.value.is_global);
+        let mut own = own.filter_map(|item| Address::parse(&item.value.address));
+        self.has_firewall_lines() && own.any(|address| !self.knows_networks_of(address))
+    }
+
+    /// Returns whether any firewall tool has printed something.
+    pub fn has_firewall_lines(&self) -> bool {
+        self.firewalls.iter().any(|firewall| !firewall.lines.items.is_empty())
+    }
+
+    fn networks_of(&self, address: Address) -> Option<&[Network]> {
+        let item = self.address_networks.as_ref()?.items.iter().find(|item| item.value.address == address)?;
+        Some(&item.value.networks)
     }
 
     /// Returns what `name` resolves to on the host, or `None` if that is unknown.
@@ -399,6 +446,13 @@ fn parse_address(cells: &[&str]) -> Option<InterfaceAddress> {
     let [interface, family, address, scope] = *cells else { return None };
     let (is_ipv6, is_global) = (family == "inet6", !matches!(scope, "host" | "link"));
     Some(InterfaceAddress { interface: interface.into(), address: address.into(), is_ipv6, is_global })
+}
+
+fn parse_address_networks(cells: &[&str]) -> Option<AddressNetworks> {
+    let [address, count, networks] = *cells else { return None };
+    let networks = networks.split_whitespace().map(Network::parse).collect::<Option<Vec<_>>>()?;
+    let is_intact = count.parse() == Ok(networks.len()) && !networks.iter().any(|network| network.is_single_address());
+    is_intact.then_some(AddressNetworks { address: Address::parse(address)?, networks })
 }
 
 fn parse_resolution(cells: &[&str]) -> Option<Resolution> {

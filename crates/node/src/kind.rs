@@ -5,6 +5,7 @@ use galera_rca_log::parse::line_prefix::parse_line_prefix;
 
 use super::activity::{contains_host_metrics, contains_sessions};
 use super::status::parse_snapshots;
+use crate::certificate::description::is_description;
 use crate::configuration::option_file::{OptionFileLine, parse_lines};
 
 /// Number of bytes at the start of an input that are used to classify it.
@@ -23,7 +24,7 @@ pub enum InputKind {
     Status,
     /// `grastate.dat` or `gvwstate.dat`, in which the provider saves the node's position and last primary view.
     SavedState,
-    /// Certificates or a key in PEM format.
+    /// Certificates or a key in PEM format, or the description of such a file.
     Pem,
     /// Anything else. The log reader reports it if the input is not a log either.
     Log,
@@ -38,7 +39,7 @@ pub fn detect_kind(head: &[u8]) -> InputKind {
         InputKind::Log
     } else if ["# GALERA saved state", "my_uuid:"].iter().any(|start| text.trim_start().starts_with(start)) {
         InputKind::SavedState
-    } else if text.lines().any(|line| line.starts_with("-----BEGIN ")) && !is_log(head) {
+    } else if is_description(head) || (text.lines().any(|line| line.starts_with("-----BEGIN ")) && !is_log(head)) {
         InputKind::Pem
     } else if is_snapshot(head) {
         InputKind::Status

@@ -72,7 +72,9 @@ pub enum FileKind {
     Sessions,
     /// The definitions and accounts of a server, for `compare`.
     Catalog,
-    /// Certificates or a key, or the TLS facts of a collection, which contain certificates.
+    /// The description of the SST account, which a bundle has in place of the catalog.
+    SstAccount,
+    /// Certificates, a key or their description, or the TLS facts of a collection, which contain certificates.
     Pem,
     /// A file that contains the machine's host name.
     HostName,
@@ -144,6 +146,8 @@ pub fn classify_entry(name: &str, head: &[u8]) -> Option<FileKind> {
         _ if file == UNIT_FILE && is_collected => Some(FileKind::Unit),
         _ if file == SUPERVISION_FILE && is_collected => Some(FileKind::Supervision),
         _ if file == super::tls_facts::TLS_FACTS_FILE && is_collected => Some(FileKind::Pem),
+        _ if file == super::sst_account::SST_ACCOUNT_FILE && is_collected => Some(FileKind::SstAccount),
+        _ if super::certificate::description::is_description(head) => Some(FileKind::Pem),
         _ if file == CLOCK_FILE && is_collected => Some(FileKind::Clock),
         _ if file == HOST_FACTS_FILE && is_collected => Some(FileKind::HostFacts),
         _ if file == COMMANDS_FILE && is_collected => Some(FileKind::Commands),

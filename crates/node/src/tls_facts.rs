@@ -2,6 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::certificate::description::{Origin, origin};
+
 /// The file in a node directory that has the [`TlsFacts`] as JSON.
 pub const TLS_FACTS_FILE: &str = "tls.json";
 
@@ -11,7 +13,7 @@ pub const TLS_FACTS_FILE: &str = "tls.json";
 pub struct TlsFacts {
     /// The certificate, key and CA files that could be examined.
     pub files: Vec<FileStatus>,
-    /// The certificates that the server presented on its group port, as PEM. Empty if it was not probed.
+    /// The certificates that the server presented on its group port, as PEM or as a description. Empty if it was not probed.
     pub presented: String,
     pub arbitrator: Option<ArbitratorTls>,
 }
@@ -40,14 +42,22 @@ pub struct ArbitratorTls {
     pub options: String,
     /// The same options of the running process, if they are known.
     pub running_options: Option<String>,
-    /// The certificates that it presented on its group port, as PEM. Empty if it was not probed.
+    /// The certificates that it presented on its group port, as PEM or as a description. Empty if it was not probed.
     pub presented: String,
 }
 
 impl TlsFacts {
     /// Parses the content of [`TLS_FACTS_FILE`]. Returns `None` if it is damaged.
     pub fn parse(text: &[u8]) -> Option<Self> {
-        serde_json::from_slice(text).ok()
+        let mut facts: Self = serde_json::from_slice(text).ok()?;
+        let is_intact = facts.presented_mut().all(|chain| origin(chain.as_bytes()) != Origin::DamagedDescription);
+        is_intact.then_some(facts)
+    }
+
+    /// Iterates over the chains that the server and the arbitrator have presented.
+    pub fn presented_mut(&mut self) -> impl Iterator<Item = &mut String> {
+        let of_arbitrator = self.arbitrator.iter_mut().map(|arbitrator| &mut arbitrator.presented);
+        [&mut self.presented].into_iter().chain(of_arbitrator).filter(|chain| !chain.is_empty())
     }
 
     /// Returns the content of [`TLS_FACTS_FILE`].

@@ -8,7 +8,7 @@ use galera_rca_node::configuration::server::parse_bool;
 use galera_rca_node::configuration::table::{OptionKind, OptionTable, tables_for};
 use galera_rca_node::configuration::{Configuration, ProviderOptionSet, ServerSetting, ServerSettings};
 use galera_rca_node::host_facts::HostFacts;
-use galera_rca_node::layout::NODE_DIR_SUFFIX;
+use galera_rca_node::layout::{NODE_DIR_SUFFIX, is_safe_host_name};
 
 use crate::tls::settings::Encryption;
 
@@ -158,6 +158,11 @@ impl NodeConfig {
     /// Returns whether the server will load the provider, so that the cluster checks apply.
     pub fn is_galera_enabled(&self) -> bool {
         self.is_wsrep_on() && self.has_provider()
+    }
+
+    /// Returns the user in `wsrep_sst_auth`, if the name is safe in a statement.
+    pub fn sst_user(&self) -> Option<&str> {
+        self.server.value("wsrep_sst_auth")?.split(':').next().filter(|user| is_safe_host_name(user))
     }
 
     /// Returns whether group communication is encrypted.

@@ -21,6 +21,7 @@ use galera_rca_node::container;
 use galera_rca_node::host_facts::{HOST_FACTS_FILE, HostFacts};
 use galera_rca_node::layout::{CLOCK_FILE, DISK_FILE, FileKind, NOT_COLLECTED_FILE, UNIT_FILE, parse_node_dir_name};
 use galera_rca_node::pod::is_description;
+use galera_rca_node::sst_account::{SST_ACCOUNT_FILE, SstAccount};
 use galera_rca_node::storage::Storage;
 use galera_rca_node::supervision::SUPERVISION_FILE;
 use galera_rca_node::tls_facts::TLS_FACTS_FILE;
@@ -28,7 +29,7 @@ use galera_rca_readiness::NodeConfig;
 use galera_rca_readiness::joining::ignored_option_file;
 use galera_rca_readiness::tls::{CollectedTls, TlsFile};
 
-use super::text_files::TextFiles;
+use super::text_files::{DAMAGED_DESCRIPTION, TextFiles};
 
 const STATE_FILE: &str = "grastate.dat";
 
@@ -88,7 +89,7 @@ impl DiscoveredFiles {
         let nodes: BTreeMap<String, String> = self.texts.sources().into_iter().filter_map(named).collect();
         node_files.catalogs.extend(name.map(str::to_owned).zip(self.catalog.clone()));
         let existing_count = node_files.configurations.len();
-        let unread = self.texts.parse_into(node_files, &nodes);
+        let mut unread = self.texts.parse_into(node_files, &nodes);
         let mut servers = node_files.configurations.split_off(existing_count);
         if name.is_some() {
             servers = self.combine_option_files(&servers).into_iter().collect();
@@ -120,7 +121,15 @@ impl DiscoveredFiles {
                 node_files.observations.extend(supervision_observation(node, source, &text()));
             } else if source.ends_with(TLS_FACTS_FILE) {
                 let read = |path: &str| self.texts.tls_file_named_in(Path::new(source), Path::new(path));
-                node_files.collected_tls.extend(CollectedTls::parse(node, source, content, read));
+                match CollectedTls::parse(node, source, content, read) {
+                    Some(collected) => node_files.collected_tls.push(collected),
+                    None => unread.push((source.clone(), DAMAGED_DESCRIPTION)),
+                }
+            } else if source.ends_with(SST_ACCOUNT_FILE) {
+                match SstAccount::parse(content) {
+                    Some(account) => node_files.described_accounts.push((node.clone(), account)),
+                    None => unread.push((source.clone(), DAMAGED_DESCRIPTION)),
+                }
             } else if let Some(directory) = source.strip_suffix(CLOCK_FILE) {
                 let disk = String::from_utf8_lossy(self.texts.content(&format!("{directory}{DISK_FILE}")));
                 let failures = String::from_utf8_lossy(self.texts.content(&format!("{directory}{NOT_COLLECTED_FILE}")));
@@ -176,7 +185,7 @@ impl DiscoveredFiles {
 
 /// Reads the catalog in a node directory. Returns `None` unless there is exactly one and it can be read. The analysis is
 /// complete without it.
-pub(super) fn read_catalog(directory: &NodeDir) -> Option<Catalog> {
+pub fn read_catalog(directory: &NodeDir) -> Option<Catalog> {
     let mut paths = directory.files.iter().filter(|(_, kind)| *kind == FileKind::Catalog);
     let (path, _) = paths.next().filter(|_| paths.next().is_none())?;
     let mut bytes = Vec::new();

@@ -7,12 +7,17 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use galera_rca_diagnosis::check::node_files::{HostEnv, NodeFiles, NodeOptionFiles, StatusInput};
+use galera_rca_node::certificate::description::{Origin, origin};
 use galera_rca_node::configuration::load::{Configuration, FileAccessError, OptionFileSource, find_copy, load};
 use galera_rca_node::kind::{InputKind, MAX_SMALL_FILE_BYTES, detect_kind};
 use galera_rca_node::state_file::{self, StateFile};
 use galera_rca_plan::bootstrap::evidence::NodeStateFile;
 use galera_rca_readiness::NodeConfig;
 use galera_rca_readiness::tls::TlsFile;
+
+/// The reason for which the description of a TLS file, of the TLS facts or of an account is not used.
+pub(crate) const DAMAGED_DESCRIPTION: &str =
+    "the description is damaged or incomplete, so its checks have no result; create the archive again";
 
 /// Non-log files in the order of their arrival, which matters because the second status snapshot of a node is taken to
 /// be the later one.
@@ -103,6 +108,9 @@ impl TextFiles {
                     }
                     None => unread.push((source.clone(), "the file is corrupt; copy it again from the node")),
                 },
+                InputKind::Pem if origin(bytes) == Origin::DamagedDescription => {
+                    unread.push((source.clone(), DAMAGED_DESCRIPTION))
+                }
                 // These are read only when an option file refers to them.
                 InputKind::Pem | InputKind::Log => {}
             }

@@ -9,8 +9,8 @@ use std::io::{BufRead, BufReader, Read};
 use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 
-use galera_rca_document::Document;
 use galera_rca_document::printable::printable;
+use galera_rca_document::{Document, PEM_FORMAT};
 use galera_rca_input::{NumberedLine, checksum, is_stream, open, read_line_ranges};
 use galera_rca_log::decode::decode_all;
 use galera_rca_log::format::HardWrap;
@@ -30,9 +30,10 @@ const MAX_EXCERPT_LINE_BYTES: usize = 2_000;
 const MAX_REREAD_BYTES: u64 = 32 << 20;
 
 /// Returns the name of each input file once. A file that several servers share appears in the document as one input per
-/// server.
+/// server. TLS files are left out, because the checksum of one is a fingerprint of its certificate or key.
 pub fn file_names(document: &Document) -> Vec<&str> {
-    let mut names: Vec<&str> = document.inputs.iter().map(|input| input.name.as_str()).collect();
+    let inputs = document.inputs.iter().filter(|input| input.format != PEM_FORMAT);
+    let mut names: Vec<&str> = inputs.map(|input| input.name.as_str()).collect();
     names.dedup();
     names
 }

@@ -22,9 +22,6 @@ use galera_rca_session::ScannedInputs;
 /// The file of a node directory in which `collect` saves the versions.
 pub(crate) const VERSIONS_FILE: &str = "versions.txt";
 
-/// The value of an option that is missing from the option files of a node, although those of another node have it.
-const NOT_SET: &str = "not set";
-
 const MAX_VALUE_CHARS: usize = 300;
 
 /// The values of one node by name. A later source replaces the values of an earlier one.
@@ -78,6 +75,8 @@ pub(crate) fn gather(document: &Document, inputs: &ScannedInputs) -> Vec<NodeSet
     let mut nodes: BTreeMap<String, Values> = BTreeMap::new();
     let configurations = inputs.node_files.configured_nodes(&inputs.logs);
     add_option_files(&mut nodes, &configurations);
+    let with_option_files = Vec::from_iter(nodes.keys().cloned());
+    let set_somewhere = Vec::from_iter(names().filter(|name| nodes.values().any(|values| values.0.contains_key(name))));
     for (node, container) in inputs.node_files.containers() {
         nodes.entry(printable(node.as_bytes())).or_default().add_options(|name| container.option(name));
     }
@@ -108,11 +107,16 @@ pub(crate) fn gather(document: &Document, inputs: &ScannedInputs) -> Vec<NodeSet
         }
     }
     let mut settings = Vec::new();
-    for (node, Values(values)) in nodes.into_iter().filter(|(_, values)| !values.0.is_empty()) {
+    for (node, Values(values)) in nodes {
+        let is_unset = |name: &&str| with_option_files.contains(&node) && !values.contains_key(name);
+        let not_set = Vec::from_iter(set_somewhere.iter().copied().filter(is_unset).map(str::to_owned));
+        if values.is_empty() && not_set.is_empty() {
+            continue;
+        }
         let line = |name| {
             Some(format!("{name} = {}", truncate_chars(&printable(values.get(name)?.as_bytes()), MAX_VALUE_CHARS)))
         };
-        settings.push(NodeSettings { node, text: names().filter_map(line).collect() });
+        settings.push(NodeSettings { node, text: names().filter_map(line).collect(), not_set });
     }
     add_other_differences(&mut settings, &configurations, inputs);
     settings
@@ -124,7 +128,11 @@ fn add_other_differences(nodes: &mut [NodeSettings], configurations: &[NodeConfi
     for found in differing_values(configurations, catalogs) {
         let node = nodes.iter_mut().find(|known| known.node == printable(found.node.as_bytes()));
         let Some(node) = node.filter(|_| names().all(|name| name != found.setting)) else { continue };
-        let line = format!("{} = {}", found.setting, found.value.as_deref().unwrap_or(NOT_SET));
+        let Some(value) = found.value else {
+            node.not_set.push(printable(found.setting.as_bytes()));
+            continue;
+        };
+        let line = format!("{} = {value}", found.setting);
         node.text.push(truncate_chars(&printable(line.as_bytes()), MAX_VALUE_CHARS));
     }
 }
@@ -133,12 +141,6 @@ fn add_option_files(nodes: &mut BTreeMap<String, Values>, configurations: &[Node
     for configuration in configurations {
         let values = nodes.entry(printable(configuration.name.as_bytes())).or_default();
         values.add_options(|name| configuration.server.value(name));
-    }
-    let set_somewhere = Vec::from_iter(nodes.values().flat_map(|values| values.0.keys().copied()));
-    for values in nodes.values_mut() {
-        for name in &set_somewhere {
-            values.0.entry(name).or_insert_with(|| NOT_SET.to_owned());
-        }
     }
 }
 

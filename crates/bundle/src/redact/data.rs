@@ -109,7 +109,7 @@ impl Redactor {
             Value::String(text) => self.learn_from_patterns(text.as_bytes()),
             Value::Array(list) => list.iter().for_each(|item| self.learn_from_json(key, item)),
             Value::Object(fields) if !is_fixed_object(key, value) => {
-                let layout = ObjectLayout::of(fields);
+                let layout = ObjectLayout::of(fields, &self.described_inputs);
                 fields.iter().for_each(|(key, value)| self.learn_from_json(layout.role_of(key), value));
             }
             _ => {}
@@ -130,7 +130,7 @@ impl Redactor {
             Value::String(text) => *text = self.redact_report_text(text, SETTING_FIELDS.contains(&key)),
             Value::Array(list) => list.iter_mut().for_each(|item| self.redact_json(key, item)),
             Value::Object(fields) => {
-                let layout = ObjectLayout::of(fields);
+                let layout = ObjectLayout::of(fields, &self.described_inputs);
                 for (key, value) in fields.iter_mut() {
                     self.redact_json(layout.role_of(key), value);
                 }
@@ -162,7 +162,7 @@ impl Redactor {
             }
             Value::Array(list) => list.iter().for_each(|item| self.collect_remaining(key, item, remaining)),
             Value::Object(fields) if !is_fixed_object(key, value) => {
-                let layout = ObjectLayout::of(fields);
+                let layout = ObjectLayout::of(fields, &self.described_inputs);
                 fields.iter().for_each(|(key, value)| self.collect_remaining(layout.role_of(key), value, remaining));
             }
             _ => {}
@@ -183,7 +183,9 @@ struct ObjectLayout {
 }
 
 impl ObjectLayout {
-    fn of(fields: &Map<String, Value>) -> Self {
+    fn of(fields: &Map<String, Value>, described_inputs: &BTreeSet<String>) -> Self {
+        let is_described =
+            fields.get("input").and_then(Value::as_str).is_some_and(|input| described_inputs.contains(input));
         // A row of the timeline can hold the title of a diagnosis.
         let is_diagnosis_row = fields.get("kind").is_some_and(|kind| kind == "diagnosis");
         Self {
@@ -191,7 +193,9 @@ impl ObjectLayout {
             change_is_object: fields.get("change").is_some_and(Value::is_object),
             check_is_command: fields.contains_key("cause"),
             text_is_sentence: fields.contains_key("text")
-                && (is_diagnosis_row || FIELDS_NEXT_TO_SENTENCES.iter().any(|key| fields.contains_key(*key))),
+                && (is_diagnosis_row
+                    || is_described
+                    || FIELDS_NEXT_TO_SENTENCES.iter().any(|key| fields.contains_key(*key))),
         }
     }
 

@@ -1,5 +1,7 @@
 //! Learns sensitive values from inputs other than logs: option files, server status snapshots and certificates.
 
+use std::path::Path;
+
 use galera_rca_diagnosis::stall::sample::NodeSample;
 use galera_rca_document::Document;
 use galera_rca_document::printable::printable;
@@ -9,9 +11,11 @@ use galera_rca_model::statement::Statement;
 use galera_rca_node::activity::Activity;
 use galera_rca_node::activity::extract::ActivityRedactor;
 use galera_rca_node::activity::host;
-use galera_rca_node::certificate::read_certificates;
 use galera_rca_node::host_facts::HOST_FACTS_FILE;
+use galera_rca_node::kind::{InputKind, detect_kind};
 use galera_rca_node::status::parse_snapshots;
+use galera_rca_node::tls_facts::TLS_FACTS_FILE;
+use galera_rca_readiness::tls::settings::tls_settings;
 use galera_rca_session::ScannedInputs;
 
 use super::common_words::is_generic_name;
@@ -27,9 +31,23 @@ impl Redactor {
             for (path, text) in discovered.files() {
                 if path.ends_with(HOST_FACTS_FILE) {
                     self.learn_from_host_facts(&String::from_utf8_lossy(text));
+                } else if path.ends_with(TLS_FACTS_FILE) || detect_kind(text) == InputKind::Pem {
+                    self.add_path(&path);
+                    self.learn_from_tls_file(&path, text);
                 } else {
                     self.add_path(&path);
                     self.learn_from_file(text);
+                }
+            }
+        }
+        // The key is not among the files, and those of an option file that the user has named were not discovered.
+        for node in inputs.node_files.configured_nodes(&inputs.logs) {
+            for settings in tls_settings(&node) {
+                for file in [Some(settings.certificate), settings.key, settings.ca_file].into_iter().flatten() {
+                    self.add_tls_path(&file.path);
+                    if let Some(copy) = inputs.host_env().tls_file(&node, Path::new(&file.path)) {
+                        self.learn_from_tls_file(&copy.input, &copy.content.unwrap_or_default());
+                    }
                 }
             }
         }
@@ -163,15 +181,8 @@ impl Redactor {
         self.add(NameKind::Host, name.as_bytes());
     }
 
-    /// Learns from a file that holds certificates or name-value pairs, such as an option file or status output.
+    /// Learns from a file that holds name-value pairs, such as an option file or status output.
     pub fn learn_from_file(&mut self, text: &[u8]) {
-        for certificate in read_certificates(text).unwrap_or_default() {
-            let parts = [&certificate.subject, &certificate.issuer].into_iter().flat_map(|name| name.split(", "));
-            parts
-                .filter_map(|part| part.split_once('='))
-                .for_each(|(_, value)| self.add(NameKind::CertSubject, value.as_bytes()));
-            certificate.names.dns.iter().for_each(|name| self.add(NameKind::Host, name.as_bytes()));
-        }
         for line in String::from_utf8_lossy(text).lines() {
             if let Some((name, value)) = line.trim_matches(['|', '#', ' ']).split_once(['=', '\t', '|']) {
                 self.learn_from_variable(

@@ -3,30 +3,44 @@
 //! The position of a cell says what it contains. In free-form text, such as a firewall rule or a path, every word that is
 //! not known to be generic counts as a name.
 
+use core::net::IpAddr;
+
 use galera_rca_log::parse::sensitive::NameKind;
 use galera_rca_log::parse::sensitive::heuristics::is_ip_address;
-use galera_rca_node::host_facts::{HEADER, RowKind, SYSTEM_DIRECTORIES};
+use galera_rca_node::host_facts::{FirewallTool, HEADER, HostFacts, RowKind, SYSTEM_DIRECTORIES};
 use galera_rca_node::layout::is_generic_path;
 
 use super::Redactor;
 use super::common_words::is_generic_name;
 
-/// Space-separated words of firewall tools, interfaces, systemd and standard paths.
+/// Space-separated words of firewall tools, interfaces, systemd, file systems, limits, PEM labels and standard paths.
 const SYSTEM_WORDS: &str = "accept active addr addrtype adm admin administratively advert advertisement after all \
-    allow allowed anywhere arp bak before big bin block blocks bond br bridge broadcast burst bytes chain cockpit \
-    commit conntrack counter ct ctstate daddr default deny destination dhcpv disabled dist dmz dnat docker dpkg dport \
-    dports drop dst dstnat dump echo elements eno enp ens eq established eth ether exceeded external family fib \
-    filter firewalld flags flow forward fwd goto high hl home hook hoplimit host http https icmp icmpv icmpx iif \
-    iifname in inactive incoming inet input interfaces internal interval invalid inversion ip iptables ipv isl jump \
-    legacy libgalera limit lo local log logging low mac mangle map mark masquerade match mbstream mdns medium meta \
-    min minute missing mld mnt multicast multiport nat nc nd neighbor netdev new nfproto nft no nobody nogroup not \
-    notrack off oif oifname old on only orig out outgoing output override owner packet packets parameter persist \
-    policies policy port ports post postrouting pre prerouting priority problem profiles prohibited proto protocol \
-    protocols public rate raw read redirect reject related reply request reset return rich root routed router rpmnew \
-    rpmsave rsync rt rule rules run saddr save sbin sec second security service services set skip smm snat so socat \
-    solicit source sources sport sports src srcnat srv ssh state status strict stunnel syn sysconfig system systemd \
-    table target tcp th time tmp tmpfs to too track trusted type udp ufw unreachable untracked user vmap with work xt \
-    xtrabackup yes zone zones";
+    allow allowed anywhere arp auto bak before big bin block blocks bond br bridge broadcast btrfs burst bytes ceph \
+    certificate chain cifs cockpit commit conntrack core counter cpu crt ct ctstate daddr default defaults deny \
+    destination dhcpv dirsync disabled dist dmz dnat docker dormant dpkg dport dports drop dst dstnat dump echo \
+    elements encrypted eno enp ens eq established eth ether exceeded ext external family fib filter firewalld flags \
+    flow forward fuse fwd garb global glusterfs goto high hl home hook hoplimit host http https icmp icmpv icmpx \
+    idmapped iif iifname in inactive incoming inet input interfaces internal interval invalid inversion ip iptables \
+    ipv isl jump key keys lazytime legacy libgalera limit link lo local locked locks log logging low mac mangle map \
+    mark masquerade match max mbstream mdns medium memory meta min minute missing mld mnt msgqueue multicast \
+    multiport nat nc nd neighbor netdev new nexthdr nfproto nfs nft nice no noatime noauto nobody nodev nodiratime \
+    noexec nofail nogroup none nosuid nosymfollow not notrack off oif oifname old on only orig out outgoing output \
+    overlay override owner packet packets parameter parameters persist pki policies policy port ports post \
+    postrouting pre prerouting priority private problem processes profiles prohibited proto protocol protocols public \
+    rate raw read realtime redirect reject related relatime reply request reset resident return rich root routed \
+    router rpmnew rpmsave rsa rsync rt rule rules run saddr save sbin sec second security service services set site \
+    size skip smm snat so socat solicit source sources space sport sports src srcnat srv ssh stack state status \
+    strict strictatime stunnel syn sync sysconfig system systemd table target tcp th time timeout tmp tmpfs to too \
+    track trusted type udp ufw unlimited unreachable untracked user vfat vmap with work xfs xt xtrabackup yes zfs \
+    zone zones";
+
+/// The words of the kernel functions in which threads usually wait for a disk, a lock or a frozen file system.
+const WAIT_CHANNEL_WORDS: &str = "balance bio bit blk btrfs buffer commit common completion dio dirty down ext folio \
+    for force get iomap jbd killable lock log nfs page pages percpu qos read rpc rwsem schedule slowpath submit sync tag \
+    transaction wait write writeback xfs xlog";
+
+/// A name with more digits can spell an address, as `allow_10_1_2_3` and `0x0a010203` do.
+const MAX_DIGITS_IN_SYSTEM_NAME: usize = 4;
 
 /// What a cell contains.
 #[derive(Clone, Copy)]
@@ -41,14 +55,20 @@ enum Cell {
     Object,
     /// An option of the server.
     Argument,
+    /// A kernel function. An unusual one is masked and not learned, because rules read the same names in kernel logs.
+    WaitChannel,
 }
 
 impl Redactor {
     /// Learns the names in the text of host facts.
     pub fn learn_from_host_facts(&mut self, text: &str) {
+        let facts = HostFacts::parse("", text);
+        let own = facts.addresses.iter().flat_map(|list| &list.items).map(|item| &item.value.address);
+        let resolved = facts.resolutions.iter().flat_map(|list| &list.items).flat_map(|item| &item.value.addresses);
+        self.host_addresses.extend(own.chain(resolved).filter_map(|address| address.parse::<IpAddr>().ok()));
         for (content, cell) in rows(text).flatten() {
             match content {
-                Cell::Fixed => {}
+                Cell::Fixed | Cell::WaitChannel => {}
                 Cell::Names(kind) => cell.split_whitespace().for_each(|name| self.add_name(kind, name)),
                 Cell::Text(kind) => self.learn_from_free_text(kind, cell),
                 Cell::Object => {
@@ -70,23 +90,28 @@ impl Redactor {
         }
     }
 
-    fn learn_from_free_text(&mut self, kind: NameKind, text: &str) {
+    /// Learns the addresses in `text`, and each word that is not known to be generic as a name of this `kind`.
+    pub(super) fn learn_from_free_text(&mut self, kind: NameKind, text: &str) {
         self.learn_from_patterns(text.as_bytes());
         for word in text.split(|character: char| !character.is_alphanumeric() && !"-_.:".contains(character)) {
-            if word.split('-').all(is_ip_address) {
+            if word.split('-').all(|part| is_ip_address(part) || part.parse::<IpAddr>().is_ok()) {
                 word.split('-').for_each(|address| self.add_host(address));
             } else if word.split(':').map(str::len).eq([2; 6]) {
                 // This is a MAC address.
                 self.add_host(word);
             } else {
                 // A pseudonym for an option file would change the order in which the files are read.
-                let names = word.split(':').filter(|name| !is_system_name(name) && !name.ends_with(".cnf"));
+                let names = word.split(':').filter(|name| match kind {
+                    NameKind::Host => !is_system_name(name) || may_spell_address(name),
+                    _ => !is_system_name(name) && !name.ends_with(".cnf"),
+                });
                 names.for_each(|name| self.add_name(kind, name.trim_matches('-')));
             }
         }
     }
 
-    /// Returns the text of host facts with all names replaced. The format and the line numbers are preserved.
+    /// Returns the text of host facts with all names replaced. The format and the line numbers are preserved, and
+    /// the networks that contain each address are appended.
     pub fn redact_host_facts(&self, text: &str) -> String {
         // Unlike `redact`, this also replaces a name that is a common word.
         let replace_all = |names: &str, separator| {
@@ -97,14 +122,17 @@ impl Redactor {
         for row in rows(text) {
             let cells = row.into_iter().map(|(content, cell)| match (content, cell.strip_suffix(".isl")) {
                 (Cell::Fixed, _) => cell.to_owned(),
-                (Cell::Names(_), _) => replace_all(cell, " "),
+                (Cell::WaitChannel, _) => if consists_of(cell, WAIT_CHANNEL_WORDS) { cell } else { "***" }.to_owned(),
+                (Cell::Names(kind), _) => {
+                    Vec::from_iter(cell.split(' ').map(|name| self.redact_name(kind, name))).join(" ")
+                }
                 (Cell::Object, Some(table)) => replace_all(table, "/") + ".isl",
                 (Cell::Object, None) => replace_all(cell, "/"),
                 (Cell::Text(_) | Cell::Argument, _) => self.redact(cell),
             });
             redacted += &(Vec::from_iter(cells).join("\t") + "\n");
         }
-        redacted
+        redacted + &self.describe_networks(text)
     }
 }
 
@@ -118,7 +146,8 @@ fn rows(text: &str) -> impl Iterator<Item = Vec<(Cell, &str)>> {
 
 fn classify(cells: &[&str], column: usize) -> Cell {
     let is_count = cells[column].strip_suffix(" found").is_some_and(|count| count.parse::<u64>().is_ok());
-    if is_count || (column == 0 && cells.len() > 1) {
+    let has_known_kind = cells[0].parse::<RowKind>().is_ok() || cells[0].parse::<FirewallTool>().is_ok();
+    if is_count || (column == 0 && has_known_kind) {
         return Cell::Fixed;
     }
     let Ok(kind) = cells[0].parse() else { return Cell::Text(NameKind::Host) };
@@ -126,7 +155,7 @@ fn classify(cells: &[&str], column: usize) -> Cell {
         (RowKind::Address, 3) | (RowKind::Resolution, _) | (RowKind::Listener, 1) | (RowKind::Connection, 2 | 4) => {
             Cell::Names(NameKind::Host)
         }
-        (RowKind::Address, 1) => Cell::Text(NameKind::Host),
+        (RowKind::Address, 1) | (RowKind::InterfaceNetwork | RowKind::AddressNetworks, _) => Cell::Text(NameKind::Host),
         (RowKind::Listener, 3) | (RowKind::Program, 1) => Cell::Text(NameKind::File),
         (RowKind::UnitProperty, 2) if matches!(cells[1], "User" | "Group") => Cell::Text(NameKind::User),
         (RowKind::Path | RowKind::OptionEntry | RowKind::DataEntry, 3 | 4) => Cell::Text(NameKind::User),
@@ -141,15 +170,30 @@ fn classify(cells: &[&str], column: usize) -> Cell {
             Cell::Fixed
         }
         (RowKind::DataEntry | RowKind::LinkedTable, 1) => Cell::Object,
-        _ => Cell::Fixed,
+        (RowKind::WaitChannel, 1) => Cell::WaitChannel,
+        (RowKind::Connection, 1 | 6) | (RowKind::UnitProperty, 1) => Cell::Fixed,
+        // A cell that is not listed here, such as one of a new fact, is kept only if it is a number or a generic word.
+        _ if is_system_name(cells[column]) && !cells[column].contains(['.', ':']) => Cell::Fixed,
+        _ => Cell::Text(NameKind::File),
     }
 }
 
 /// Returns whether a name, such as `ufw6-before-input`, consists of numbers, single letters and generic words.
 fn is_system_name(name: &str) -> bool {
+    consists_of(name, SYSTEM_WORDS)
+}
+
+fn may_spell_address(name: &str) -> bool {
+    // Without these, it is a counter or a range of ports.
+    let is_name = name.contains(char::is_alphabetic) || name.matches(['-', '_']).count() > 1;
+    is_name && name.matches(char::is_numeric).count() > MAX_DIGITS_IN_SYSTEM_NAME
+}
+
+/// Returns whether each word of `name` is generic or among the space-separated `known_words`.
+fn consists_of(name: &str, known_words: &str) -> bool {
     name.split(|character: char| !character.is_alphabetic()).all(|word| {
         word.len() < 2
-            || SYSTEM_WORDS.split(' ').any(|known| known.eq_ignore_ascii_case(word))
+            || known_words.split(' ').any(|known| known.eq_ignore_ascii_case(word))
             || is_generic_name(word)
             || is_generic_path(word)
     })

@@ -16,6 +16,7 @@ pub mod line_plan;
 pub mod lines;
 mod logs;
 pub mod map_file;
+mod networks;
 pub mod normalize;
 mod numbering;
 mod own_text;
@@ -24,7 +25,9 @@ pub mod programs;
 mod pseudonym_map;
 pub mod scan;
 mod statement;
+mod tls;
 
+use core::net::IpAddr;
 use std::borrow::Cow;
 use std::collections::{BTreeSet, HashMap};
 use std::io;
@@ -62,6 +65,10 @@ pub struct Redactor {
     /// Whether names stay visible, so that only SQL statements, row values and passwords are redacted.
     keeps_names: bool,
     map: PseudonymMap,
+    /// The addresses of the collected hosts and of the peers that they resolve.
+    host_addresses: BTreeSet<IpAddr>,
+    /// The TLS files whose names have been learned. Their evidence is a sentence of this program, and not a quoted line.
+    described_inputs: BTreeSet<String>,
     /// The kinds under which each recent name has been learned. Nearly all names in a log are repetitions.
     recent_names: HashMap<Box<[u8]>, Vec<NameKind>, RandomState>,
     /// What the lines learned so far imply for the next one.
@@ -166,6 +173,11 @@ impl Redactor {
             return;
         }
         let value = printable_cow(value);
+        if kind == NameKind::Host
+            && let Some((_, interface)) = split_zone(id::host_of(&value))
+        {
+            self.learn_from_free_text(kind, interface);
+        }
         let (kind, value) = normalize_host(kind, &value);
         if !self.map.contains(kind, value) {
             self.map.add(kind, value);
@@ -356,6 +368,14 @@ impl Redactor {
         Some(Replacement { start, end, text: self.finder().pseudonym(name_index).into() })
     }
 
+    /// Returns the pseudonym of a name that was learned as `kind`, even if it is a common word. A name that needs none,
+    /// such as `localhost`, is returned unchanged.
+    pub fn redact_name(&self, kind: NameKind, name: &str) -> String {
+        let name = printable_cow(name.as_bytes());
+        let (kind, name) = normalize_host(kind, &name);
+        self.map.name_in(kind, name).map_or(name, |(index, _)| self.finder().pseudonym(index)).to_owned()
+    }
+
     fn finder(&self) -> &SecretFinder {
         self.finder.get_or_init(|| SecretFinder::new(&self.map))
     }
@@ -388,10 +408,21 @@ impl Redactor {
 /// does not count as an additional node.
 fn normalize_host(kind: NameKind, value: &str) -> (NameKind, &str) {
     match kind {
-        NameKind::Host => (kind, id::host_of(value)),
+        NameKind::Host => (kind, bare_address(id::host_of(value))),
+        NameKind::Address => (kind, bare_address(value)),
         NameKind::Node if heuristics::is_ip_address(id::host_of(value)) => (NameKind::Host, id::host_of(value)),
         _ => (kind, value),
     }
+}
+
+/// Removes the zone from `fe80::1%eth0` and the prefix from `::ffff:10.0.0.1`, so that an address has one pseudonym.
+fn bare_address(host: &str) -> &str {
+    let mapped = host.strip_prefix("::ffff:").filter(|rest| heuristics::is_ip_address(rest));
+    mapped.or(split_zone(host).map(|(address, _)| address)).unwrap_or(host)
+}
+
+fn split_zone(host: &str) -> Option<(&str, &str)> {
+    host.split_once('%').filter(|(address, _)| heuristics::is_ip_address(address))
 }
 
 /// Maximum number of levels of quoted strings that are decoded, such as Docker's JSON inside the JSON of a log shipper.

@@ -1,12 +1,13 @@
 //! Stores the sensitive values found in the inputs, and assigns a pseudonym to each sensitive name.
 
+use core::net::{IpAddr, Ipv6Addr};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use foldhash::fast::RandomState;
-use galera_rca_log::parse::sensitive::NameKind;
 use galera_rca_log::parse::sensitive::allowlist::{is_allowlisted, is_vendor_domain, lowercase};
 use galera_rca_log::parse::sensitive::heuristics::{is_ip_address, is_uuid};
 use galera_rca_log::parse::sensitive::statement::operation_len;
+use galera_rca_log::parse::sensitive::{AddressClass, NameKind};
 use galera_rca_model::cluster::arbitrator;
 use galera_rca_model::identity::id;
 use galera_rca_report::ticket::ReplacementCount;
@@ -115,6 +116,15 @@ impl PseudonymMap {
         self.node_addresses.extend(address.zip(self.index_of(node)));
     }
 
+    /// Iterates over the known IP addresses, in the order of their discovery.
+    pub(crate) fn addresses(&self) -> impl Iterator<Item = IpAddr> {
+        (0..self.names.len()).filter_map(|index| self.address(index))
+    }
+
+    fn address(&self, index: usize) -> Option<IpAddr> {
+        self.names.get(index).filter(|name| name.kind == NameKind::Address)?.value.parse().ok()
+    }
+
     /// Returns the kind of the name at `index`.
     pub(crate) fn kind(&self, index: usize) -> NameKind {
         self.names.get(index).map_or(NameKind::Uuid, |name| name.kind)
@@ -141,7 +151,9 @@ impl PseudonymMap {
             return;
         }
         let short = (kind == NameKind::Uuid).then(|| id::short_id(&key));
-        let existing = short.as_ref().and_then(|short| self.by_value.get(short).copied());
+        // An IPv6 address has several spellings.
+        let canonical = value.parse::<Ipv6Addr>().ok().map(|address| address.to_string());
+        let existing = short.as_ref().or(canonical.as_ref()).and_then(|form| self.by_value.get(form).copied());
         let index = existing.unwrap_or_else(|| {
             self.names.push(SecretName { kind, value: value.to_owned() });
             self.names.len() - 1
@@ -151,6 +163,7 @@ impl PseudonymMap {
             self.by_value.entry(id::first_group(&short).to_owned()).or_insert(index);
             self.by_value.entry(short).or_insert(index);
         }
+        self.by_value.extend(canonical.map(|canonical| (canonical, index)));
         self.by_value.insert(key, index);
     }
 
@@ -206,6 +219,7 @@ impl PseudonymMap {
             };
             let subjects: Vec<_> = unnamed.iter().map(|&index| &numbers[index]).collect();
             for (index, number) in unnamed.into_iter().zip(assign(&subjects, &reserved, &in_other_names)) {
+                let prefix = self.address(index).map_or(prefix, |address| AddressClass::of(address).prefix());
                 pseudonyms[index] = Some(format!("{prefix}-{number}"));
             }
         }
@@ -352,7 +366,10 @@ fn strip_punctuation(kind: NameKind, value: &str) -> &str {
 
 /// Returns the true kind of a `value` that was found in the position of `kind`, or `None` if it is harmless there.
 fn sensitive_kind(kind: NameKind, value: &str) -> Option<NameKind> {
+    let ipv6 = value.contains(':').then(|| value.parse::<Ipv6Addr>().ok()).flatten();
     match kind {
+        _ if ipv6.is_some_and(|address| address.is_unspecified() || address.is_loopback()) => None,
+        NameKind::Host if ipv6.is_some() => Some(NameKind::Address),
         // In `Group state: <gtid>`, the value is a state UUID and not a cluster name.
         NameKind::Cluster if value.split(':').next().is_some_and(is_uuid) => None,
         NameKind::Host | NameKind::Node | NameKind::CertSubject | NameKind::ColumnOrKey if is_ip_address(value) => {

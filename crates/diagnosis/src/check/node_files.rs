@@ -22,6 +22,7 @@ use galera_rca_node::catalog::Catalog;
 use galera_rca_node::configuration::Configuration;
 use galera_rca_node::container::{Container, DescriptionLine};
 use galera_rca_node::host_facts::HostFacts;
+use galera_rca_node::sst_account::SstAccount;
 use galera_rca_node::state_file::{NIL_STATE_UUID, SavedView};
 use galera_rca_node::status::{StatusSnapshot, parse_snapshots};
 use galera_rca_rules::command::platform::Platform;
@@ -120,6 +121,8 @@ pub struct NodeFiles {
     pub state_files: Vec<NodeStateFile>,
     /// The catalogs that `collect` has saved, each with the name of its node.
     pub catalogs: Vec<(String, Arc<Catalog>)>,
+    /// The SST accounts that a bundle describes, each with the name of its node.
+    pub described_accounts: Vec<(String, SstAccount)>,
     /// The view in each `gvwstate.dat`, with the name of its node.
     pub saved_views: Vec<(String, SavedView)>,
     /// TLS files that were given directly instead of through an option file.
@@ -152,7 +155,6 @@ impl NodeFiles {
         let CheckOptions { now, min_validity, downtime, interval, .. } = self.options;
         let (logs, snapshots) = (model.logs(), &by_node.snapshots);
         let targets = GcacheTargets { downtime, write_rate: status::write_rate(snapshots, interval) };
-        let catalogs = Vec::from_iter(self.catalogs.iter().map(|(name, catalog)| (name.as_str(), &**catalog)));
         let mut of_members = snapshots.clone();
         for node in model.nodes().filter(|node| model.is_bootstrapped_by_mistake(node)) {
             of_members.retain(|snapshot| snapshot.node != node.name);
@@ -160,7 +162,7 @@ impl NodeFiles {
         let mut findings = with_hidden_obstacles(nodes, |nodes| {
             let mut findings = Vec::from_iter(nodes.iter().flat_map(|node| configuration::findings(node, targets)));
             findings.extend(cluster::findings(nodes, &of_members, model.last_cluster_name()));
-            joining::add_findings(&mut findings, nodes, &catalogs, model);
+            joining::add_findings(&mut findings, nodes, &self.sst_accounts(nodes), model);
             findings
         });
         document.corrections = nodes.iter().filter_map(|node| build_patch(node, targets)).collect();
@@ -196,6 +198,7 @@ impl NodeFiles {
 
         let missing = &mut document.missing_evidence;
         missing.extend(nodes.iter().flat_map(missing_includes));
+        missing.extend(nodes.iter().filter_map(missing_networks));
         missing.extend(live::conflicts(model));
         missing.extend(container::unread_logs(model));
         let failures = container::failures(model);
@@ -265,6 +268,21 @@ impl NodeFiles {
         let configured = findings.into_iter().filter_map(|finding| to_finding(finding, Source::Check));
         let observed = observed.into_iter().filter_map(|finding| to_finding(finding, Source::Status));
         (configured.chain(observed).collect(), readiness)
+    }
+
+    /// Returns the account in the `wsrep_sst_auth` of each node for which a catalog or a description has it.
+    fn sst_accounts<'a>(&self, nodes: &'a [NodeConfig]) -> Vec<(&'a str, SstAccount)> {
+        let mut accounts = Vec::new();
+        for node in nodes {
+            let Some(user) = node.sst_user() else { continue };
+            let described = self.described_accounts.iter().find(|(name, own)| *name == node.name && own.user == user);
+            let account = match self.catalogs.iter().find(|(name, _)| *name == node.name) {
+                Some((_, catalog)) => SstAccount::from_catalog(catalog, user),
+                None => described.map(|(_, account)| account.clone()),
+            };
+            accounts.extend(account.map(|account| (node.name.as_str(), account)));
+        }
+        accounts
     }
 
     /// Returns the time of the collection. It is the median of the hosts, so that one wrong clock does not matter.
@@ -407,6 +425,10 @@ impl NodeFiles {
                 }
             }
         }
+        for (node, reason) in tls::nodes::remove_unusable_descriptions(&mut tls_files) {
+            let what = printable(format!("a new bundle with the TLS files of {node}").as_bytes());
+            missing.push(MissingEvidence { what, why: format!("{reason}, so its certificates were not checked") });
+        }
         tls_files
     }
 
@@ -509,6 +531,15 @@ fn missing_includes(node: &NodeConfig) -> impl Iterator<Item = MissingEvidence> 
     node.configuration.not_provided.iter().map(|path| MissingEvidence {
         what: printable(format!("all files in {path} on {}", node.name).as_bytes()),
         why: "an option file loads them, so they may override the settings found so far".to_owned(),
+    })
+}
+
+/// Returns a note if the firewall of a node cannot be checked, as in a bundle of version 0.6.0.
+fn missing_networks(node: &NodeConfig) -> Option<MissingEvidence> {
+    node.host.lacks_address_networks().then(|| MissingEvidence {
+        what: printable(format!("a new bundle with the host facts of {}", node.name).as_bytes()),
+        why: "the description of its redacted addresses is missing or damaged, so its firewall was not checked"
+            .to_owned(),
     })
 }
 

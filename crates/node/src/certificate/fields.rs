@@ -6,13 +6,15 @@ use x509_parser::prelude::{FromDer, GeneralName, ParsedExtension};
 use x509_parser::signature_algorithm::RsaSsaPssParams;
 use x509_parser::x509::{AlgorithmIdentifier, SubjectPublicKeyInfo, X509Name};
 
+use super::description::{FileDescription, Relations, is_description};
 use super::error::TlsRole;
 use super::names::{attribute_text, format_name, normalize_name};
 use super::pem::{PemError, parse_blocks, wrong_content_error};
-use super::{CertNames, KeyType, SignatureAlgorithm};
+use super::{CertNames, KeyType, SignatureAlgorithm, computed};
+use crate::ip::Address;
 
 /// The name of the expected content in error messages.
-const EXPECTED_CONTENT: &str = "certificate";
+pub(super) const EXPECTED_CONTENT: &str = "certificate";
 
 /// A parsed X.509 certificate. Its strings are untrusted and must be escaped before they are displayed.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -35,8 +37,10 @@ pub struct Certificate {
 }
 
 /// Fields of a certificate that only validation needs.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct CertDetails {
+    /// What a description has in place of all encoded values, which are then empty.
+    pub relations: Option<Relations>,
     /// The DER encoding of the whole certificate.
     pub der: Vec<u8>,
     /// The DER encoding of the signed part.
@@ -65,11 +69,14 @@ impl Certificate {
     }
 }
 
-/// Parses all certificates of a PEM file, in file order.
+/// Parses all certificates of a PEM file or its description, in file order.
 ///
 /// # Errors
 /// Fails if the file contains no certificate. As in OpenSSL, one malformed certificate makes the whole file unusable.
 pub fn read_certificates(pem: &[u8]) -> Result<Vec<Certificate>, PemError> {
+    if is_description(pem) {
+        return FileDescription::parse(pem).ok_or(PemError::DamagedDescription)?.read_certificates();
+    }
     let blocks = parse_blocks(pem, EXPECTED_CONTENT)?;
     let mut certificates = Vec::new();
     for block in blocks.iter().filter(|block| block.is_certificate()) {
@@ -101,6 +108,7 @@ pub fn read_certificate(der: &[u8]) -> Option<Certificate> {
                 .unwrap_or(extensions.has_key_usage || (is_v1 && subject_comparable == issuer_comparable)),
         roles: extensions.roles,
         details: CertDetails {
+            relations: None,
             der: parsed.as_raw().to_vec(),
             tbs_certificate: parsed.tbs_certificate.as_ref().to_vec(),
             signature: parsed.signature_value.data.to_vec(),
@@ -207,7 +215,9 @@ impl CertExtensions {
         for name in names {
             match name {
                 GeneralName::DNSName(name) => self.names.dns.push((*name).to_owned()),
-                GeneralName::IPAddress(bytes) => self.names.addresses.extend(parse_ip_address(bytes)),
+                GeneralName::IPAddress(bytes) => {
+                    self.names.addresses.extend(parse_ip_address(bytes).map(Address::Literal))
+                }
                 _ => {}
             }
         }
@@ -240,6 +250,9 @@ impl Certificate {
     /// Returns whether `issuer` matches this certificate's issuer name and authority key identifier, and may sign
     /// certificates. The signature is not verified.
     pub(super) fn claims_issuer(&self, issuer: &Certificate) -> bool {
+        if let Some(relations) = &self.details.relations {
+            return relations.link_to(issuer).is_some();
+        }
         let differs = |own: &Option<Vec<u8>>, other: Option<&Vec<u8>>| matches!((own, other), (Some(own), Some(other)) if own != other);
         let info = &self.details.issuer_info;
         self.details.issuer == issuer.details.subject
@@ -248,9 +261,20 @@ impl Certificate {
             && issuer.details.may_sign_certificates
     }
 
+    /// Returns whether the key of `issuer` verifies the signature, or `None` if that cannot be checked.
+    pub(super) fn is_signed_by(&self, issuer: &Certificate) -> Option<bool> {
+        match &self.details.relations {
+            Some(relations) => relations.link_to(issuer)?.is_signature_valid,
+            None => computed::verify_signature(self, issuer),
+        }
+    }
+
     /// Returns whether the certificate names itself as its issuer, as a root CA or a self-signed node certificate does.
     /// The signature is not verified.
     pub fn is_self_signed(&self) -> bool {
+        if let Some(relations) = &self.details.relations {
+            return relations.is_self_signed;
+        }
         self.details.issuer == self.details.subject && {
             let info = &self.details.issuer_info;
             info.authority_key_id.is_none()

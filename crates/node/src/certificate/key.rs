@@ -2,21 +2,24 @@
 
 use std::fmt;
 
+use serde::{Deserialize, Serialize};
 use x509_parser::asn1_rs::{Any, FromDer, Tag};
 
 use super::computed;
+use super::description::{FileDescription, KeyDescription, is_description};
 use super::key_type::strip_leading_zeros;
 use super::pem::{PemBlock, PemError, parse_blocks, wrong_content_error};
 use super::{Certificate, KeyKind, KeyType};
 
 /// The name of the expected content in error messages.
-const EXPECTED_CONTENT: &str = "private key";
+pub(super) const EXPECTED_CONTENT: &str = "private key";
 
 const RSA_OIDS: [&str; 2] = ["1.2.840.113549.1.1.1", "1.2.840.113549.1.1.10"];
 const EC_OID: &str = "1.2.840.10045.2.1";
 
 /// The encoding of a private key in a PEM file. The server reads all three.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
 pub enum KeyFormat {
     /// `BEGIN RSA PRIVATE KEY`
     Pkcs1,
@@ -41,6 +44,7 @@ enum KeyMaterial {
     Rsa { modulus: Vec<u8>, exponent: Vec<u8> },
     Ec { secret: Vec<u8>, public: Option<Vec<u8>> },
     Ed25519 { seed: Vec<u8> },
+    Described(KeyDescription),
     Other,
 }
 
@@ -62,6 +66,15 @@ impl fmt::Debug for PrivateKey {
 /// # Errors
 /// Fails if there is no private key, or if it is encrypted, in OpenSSH format or malformed.
 pub fn read_key(pem: &[u8]) -> Result<PrivateKey, PemError> {
+    if is_description(pem) {
+        let key = FileDescription::parse(pem).ok_or(PemError::DamagedDescription)?.read_key()?;
+        return Ok(PrivateKey {
+            format: key.format,
+            key_type: key.key_type,
+            der: Vec::new(),
+            material: KeyMaterial::Described(key),
+        });
+    }
     let blocks = parse_blocks(pem, EXPECTED_CONTENT)?;
     let key = blocks.iter().find(|block| block.label.ends_with("PRIVATE KEY"));
     read_block(key.ok_or_else(|| wrong_content_error(&blocks, EXPECTED_CONTENT))?)
@@ -170,6 +183,7 @@ pub fn key_matches_certificate(certificate: &Certificate, key: &PrivateKey) -> O
         KeyMaterial::Ec { public: Some(embedded), .. } if embedded.len() == public.len() => Some(embedded == public),
         KeyMaterial::Ec { secret, .. } => computed::ec_key_matches(key.key_type, secret, public),
         KeyMaterial::Ed25519 { seed } => computed::ed25519_key_matches(seed, public),
+        KeyMaterial::Described(description) => description.matches(certificate),
         KeyMaterial::Other => None,
     }
 }

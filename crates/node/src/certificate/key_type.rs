@@ -38,6 +38,9 @@ const CURVES: [(&str, &str, usize); 10] = [
 ];
 
 impl KeyType {
+    const ED25519: KeyType = KeyType { kind: KeyKind::Ed25519, bits: 256 };
+    const ED448: KeyType = KeyType { kind: KeyKind::Ed448, bits: 456 };
+    const DSA: KeyType = KeyType { kind: KeyKind::Dsa, bits: 0 };
     pub(super) const OTHER: KeyType = KeyType { kind: KeyKind::Other, bits: 0 };
 
     /// Returns the type of an RSA key with this big-endian modulus.
@@ -58,11 +61,23 @@ impl KeyType {
     /// Returns the key type for the OID of an algorithm whose parameters are not needed.
     pub(super) fn from_algorithm_oid(algorithm: &str) -> Self {
         match algorithm {
-            "1.3.101.112" => KeyType { kind: KeyKind::Ed25519, bits: 256 },
-            "1.3.101.113" => KeyType { kind: KeyKind::Ed448, bits: 456 },
-            "1.2.840.10040.4.1" => KeyType { kind: KeyKind::Dsa, bits: 0 },
+            "1.3.101.112" => Self::ED25519,
+            "1.3.101.113" => Self::ED448,
+            "1.2.840.10040.4.1" => Self::DSA,
             _ => Self::OTHER,
         }
+    }
+
+    /// Parses the text that `Display` writes.
+    pub(super) fn parse(text: &str) -> Option<Self> {
+        if let Some(bits) = text.strip_prefix("RSA ") {
+            return Some(KeyType { kind: KeyKind::Rsa, bits: bits.parse().ok()? });
+        }
+        let curves = CURVES.map(|(oid, ..)| Self::from_curve_oid(oid));
+        curves
+            .into_iter()
+            .chain([Self::ED25519, Self::ED448, Self::DSA, Self::OTHER])
+            .find(|key| key.to_string() == text)
     }
 
     /// Returns whether the key has less than 112 bits of security, so that OpenSSL rejects it at security level 2. That

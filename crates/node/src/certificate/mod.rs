@@ -4,11 +4,14 @@
 //! certificate from both sides. Only the chain, validity dates, key usage and strength are checked: host names are not
 //! compared, and revocation lists are not read.
 //!
+//! Every reader also accepts the [`description`] that a bundle has in place of a file.
+//!
 //! Strings from a certificate are untrusted input. Pass them through `document::printable` before displaying them.
 
 mod chain;
 #[cfg(not(target_family = "wasm"))]
 mod computed;
+pub mod description;
 mod error;
 mod fields;
 mod key;

@@ -1,28 +1,33 @@
 //! Matches host names against a certificate, and formats and normalizes distinguished names.
 
-use core::net::IpAddr;
-
+use serde::{Deserialize, Serialize};
 use x509_parser::x509::{AttributeTypeAndValue, X509Name};
+
+use crate::ip::Address;
 
 /// The common name and subject alternative names of a certificate. Galera ignores them, but SST scripts and SQL clients
 /// may verify them.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CertNames {
     /// The last common name (CN) in the subject.
+    #[serde(deserialize_with = "Option::deserialize")]
     pub common_name: Option<String>,
     pub dns: Vec<String>,
-    pub addresses: Vec<IpAddr>,
+    pub addresses: Vec<Address>,
+    /// In a redacted description, the hosts that a wildcard matches. Its pseudonym does not show that.
+    pub wildcard_matches: Vec<String>,
 }
 
 impl CertNames {
     /// Returns whether a client that verifies host names accepts the certificate for `host`, a name or an IP address.
     /// As in OpenSSL, the common name is used only if there are no DNS names.
     pub fn matches_host(&self, host: &str) -> bool {
-        if let Ok(address) = host.parse::<IpAddr>() {
+        if let Some(address) = Address::parse(host) {
             return self.addresses.contains(&address);
         }
         let host = host.trim_end_matches('.');
         match &self.common_name {
+            _ if self.wildcard_matches.iter().any(|name| name == host) => true,
             Some(name) if self.dns.is_empty() => matches_pattern(name, host),
             _ => self.dns.iter().any(|name| matches_pattern(name, host)),
         }
@@ -70,7 +75,8 @@ mod tests {
         CertNames {
             common_name: Some(common_name.to_owned()),
             dns: dns.iter().map(|name| (*name).to_owned()).collect(),
-            addresses: vec!["10.0.0.1".parse().expect("an address")],
+            addresses: vec![Address::parse("10.0.0.1").expect("an address")],
+            wildcard_matches: Vec::new(),
         }
     }
 

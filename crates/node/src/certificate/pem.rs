@@ -4,6 +4,8 @@ use base64::Engine;
 use base64::alphabet;
 use base64::engine::{DecodePaddingMode, GeneralPurpose, GeneralPurposeConfig};
 
+use super::description;
+
 const BASE64: GeneralPurpose = GeneralPurpose::new(
     &alphabet::STANDARD,
     GeneralPurposeConfig::new().with_decode_padding_mode(DecodePaddingMode::Indifferent),
@@ -39,6 +41,9 @@ pub enum PemError {
     /// The key is in OpenSSH format, which OpenSSL's PEM reader does not support.
     #[error("line {line}: the key is in OpenSSH format, which the server cannot read")]
     OpenSsh { line: usize },
+    /// The file is a description that cannot be read, so nothing is known about the original.
+    #[error("the description of the file is damaged or incomplete")]
+    DamagedDescription,
 }
 
 /// One block from `-----BEGIN` to `-----END`, with its body still encoded.
@@ -98,6 +103,9 @@ pub(super) fn parse_blocks<'a>(file: &'a [u8], wanted: &'static str) -> Result<V
 /// Returns the 1-based line on which each certificate starts, in the order of `read_certificates`. Returns nothing for
 /// a malformed file.
 pub fn certificate_lines(file: &[u8]) -> Vec<usize> {
+    if description::is_description(file) {
+        return description::certificate_lines(file);
+    }
     let blocks = parse_blocks(file, "certificate").unwrap_or_default();
     blocks.iter().filter(|block| block.is_certificate()).map(|block| block.line).collect()
 }

@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use strum::{EnumIter, IntoEnumIterator};
+
 /// The algorithm that a certificate was signed with.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SignatureAlgorithm {
@@ -10,7 +12,7 @@ pub struct SignatureAlgorithm {
 }
 
 /// The public key scheme of a signature.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, EnumIter)]
 pub(crate) enum SignatureScheme {
     Rsa,
     RsaPss,
@@ -21,7 +23,7 @@ pub(crate) enum SignatureScheme {
 }
 
 /// The hash function of a signature.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, EnumIter)]
 pub(crate) enum DigestAlgorithm {
     Md5,
     Sha1,
@@ -70,6 +72,12 @@ impl SignatureAlgorithm {
         entry.map_or(Self { method: SignatureScheme::Other, digest: DigestAlgorithm::None }, |(_, method, digest)| {
             Self { method: *method, digest: *digest }
         })
+    }
+
+    /// Parses the text that `Display` writes.
+    pub(super) fn parse(text: &str) -> Option<Self> {
+        let with_each_digest = |method| DigestAlgorithm::iter().map(move |digest| Self { method, digest });
+        SignatureScheme::iter().flat_map(with_each_digest).find(|algorithm| algorithm.to_string() == text)
     }
 
     /// Returns whether OpenSSL 3 rejects the algorithm at every security level above 0.

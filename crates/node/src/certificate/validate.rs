@@ -2,9 +2,9 @@
 
 use chrono::{DateTime, Utc};
 
+use super::Certificate;
 use super::chain::{CertPath, build_path};
 use super::error::{CertError, TlsRole};
-use super::{Certificate, computed};
 
 /// Validates the chain that a node sends, with its own certificate first, against the CA bundle of a peer. An empty
 /// result means that OpenSSL accepts the chain in both TLS roles.
@@ -65,7 +65,7 @@ fn check_signatures(path: &CertPath) -> Vec<CertError> {
 
 fn check_signature(certificate: &Certificate, issuer: &Certificate) -> Option<CertError> {
     let subject = certificate.subject.clone();
-    match computed::verify_signature(certificate, issuer) {
+    match certificate.is_signed_by(issuer) {
         Some(true) => None,
         Some(false) => Some(CertError::BadSignature { certificate: subject, issuer: issuer.subject.clone() }),
         None => Some(CertError::UncheckedSignature { certificate: subject, algorithm: certificate.signature.clone() }),

@@ -1,5 +1,7 @@
 //! Parses `wsrep_cluster_address` and similar settings into scheme, hosts and ports.
 
+use crate::ip::{Address, Network};
+
 /// A host with an optional port.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HostAndPort {
@@ -32,9 +34,16 @@ impl HostAndPort {
     }
 }
 
-/// Returns whether `host` is `localhost` or a loopback address.
+/// Returns whether `host` is `localhost` or a loopback address, which may be a pseudonym.
 pub fn is_loopback(host: &str) -> bool {
-    host.eq_ignore_ascii_case("localhost") || host == "::1" || host.starts_with("127.")
+    host.eq_ignore_ascii_case("localhost")
+        || host.starts_with("127.")
+        || Address::parse(host).is_some_and(Address::is_loopback)
+}
+
+/// Returns whether `host`, which has no port, is an IPv6 address or network, or the pseudonym of one.
+pub fn is_ipv6(host: &str) -> bool {
+    host.contains(':') || Network::parse(host).is_some_and(|network| network.address.is_ipv6())
 }
 
 /// Returns whether `host` is a wildcard that stands for all addresses of the machine.

@@ -2,6 +2,7 @@
 //!
 //! Only hosts have commands. The files of a container come from a mount or a ConfigMap, whose source a person must edit.
 
+use galera_rca_node::configuration::address::is_ipv6;
 use galera_rca_readiness::repair::{Change, Direction, OptionEdit, PacketFilter, Repair};
 use galera_rca_rules::schema::{CaptureType, Risk};
 use galera_rca_rules::tables::RunbookStage;
@@ -187,7 +188,7 @@ fn opening_all(
 
 /// Adds the commands that open `ports` for the address of one peer.
 fn opening(step: Step, shell: &Shell, filter: &PacketFilter, direction: Direction, peer: &str, ports: &[u16]) -> Step {
-    let (is_incoming, is_ipv6) = (direction == Direction::Incoming, peer.contains(':'));
+    let (is_incoming, is_ipv6) = (direction == Direction::Incoming, is_ipv6(peer));
     let list = Vec::from_iter(ports.iter().map(u16::to_string)).join(",");
     let mut values = paths([("peer", peer), ("ports", &list)]);
     match filter {

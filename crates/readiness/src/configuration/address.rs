@@ -5,6 +5,7 @@ use galera_rca_log::parse::vocabulary::SstMethod;
 use galera_rca_model::identity::id::looks_like_ip_address;
 use galera_rca_node::configuration::ServerSetting;
 use galera_rca_node::configuration::address::{ClusterAddress, HostAndPort, is_wildcard};
+use galera_rca_node::ip::Address;
 use galera_rca_rules::tables::StartupOutcome;
 
 use crate::finding::CheckFinding;
@@ -162,8 +163,8 @@ fn check_listen_address(node: &NodeConfig) -> Option<CheckFinding> {
             finding("listen-address-malformed").with_example_change("gmcast.listen_addr", &format!("tcp://{rest}")),
         );
     }
-    let host = member?.host;
-    let local = host.starts_with("127.") && !node.is_single_host_cluster();
+    let address = Address::parse(&member?.host)?;
+    let local = address.is_loopback() && !address.is_ipv6() && !node.is_single_host_cluster();
     local.then(|| finding("listen-address-local").with_change("gmcast.listen_addr", None))
 }
 

@@ -7,7 +7,7 @@ use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::facts::LogFact;
 use galera_rca_model::identity::address_source;
 use galera_rca_model::identity::id::looks_like_ip_address;
-use galera_rca_node::configuration::address::{HostAndPort, is_loopback, is_wildcard};
+use galera_rca_node::configuration::address::{HostAndPort, is_ipv6, is_loopback, is_wildcard};
 use galera_rca_rules::tables::StartupOutcome;
 
 use super::member::{Member, format_address, has_address, is_same_address, resolve};
@@ -56,7 +56,7 @@ fn advertised(member: &Member<'_>) -> Vec<Advertised> {
         let first_interface = || {
             let logged = member.log.and_then(|log| log.facts.get(LogFact::NodeAddress));
             let logged = logged.filter(|host| !is_loopback(host) && has_address(config, host) != Some(false));
-            let first = || member.global_addresses().min_by_key(|address| address.contains(':'));
+            let first = || member.global_addresses().min_by_key(|address| is_ipv6(address));
             Some(Advertised {
                 option: NODE_ADDRESS,
                 endpoint: HostAndPort::parse(logged.or_else(first)?)?,
@@ -115,7 +115,7 @@ fn check_address(member: &Member<'_>, advertised: &Advertised, members: &[Member
     if let Some(other) = elsewhere.filter(also_has_it).min_by_key(|peer| !peer.is_serving) {
         return Some(finding("node-address-not-unique").with_text("other", other.name()));
     }
-    if advertised.source.is_none() && address.contains(':') {
+    if advertised.source.is_none() && is_ipv6(address) {
         return Some(finding("node-address-needs-brackets"));
     }
     if !is_bound || is_local != Some(false) {

@@ -3,11 +3,11 @@
 //! A joiner dials the group port of a member, and that one direction is enough. The donor then dials the IST and SST
 //! ports of the joiner.
 
-use core::net::IpAddr;
 use std::collections::{BTreeMap, BTreeSet};
 
 use galera_rca_model::state::OperationalState;
 use galera_rca_node::configuration::load::FileLine;
+use galera_rca_node::ip::Address;
 use galera_rca_rules::tables::StartupOutcome;
 use galera_rca_text::prose::format_name_list;
 use galera_rca_text::quote::node_argument;
@@ -22,7 +22,7 @@ use crate::repair::{Change, Direction, PacketFilter};
 struct Blocked<'a> {
     lines: BTreeSet<&'a FileLine>,
     ports: BTreeSet<u16>,
-    peers: BTreeSet<IpAddr>,
+    peers: BTreeSet<Address>,
     /// The nodes that cannot join because of it.
     joiners: BTreeSet<&'a str>,
     /// The nodes out of service that it keeps from a member, although they can reach another one.
@@ -76,7 +76,7 @@ pub(super) fn findings<'a>(member: &Member<'a>, members: &[Member<'a>]) -> Vec<C
 }
 
 /// Returns the entries of the member's `wsrep_cluster_address` whose hosts were not collected, with their addresses.
-fn uncollected_peers<'a>(member: &Member<'a>, members: &[Member<'a>]) -> Vec<(&'a str, IpAddr)> {
+fn uncollected_peers<'a>(member: &Member<'a>, members: &[Member<'a>]) -> Vec<(&'a str, Address)> {
     let mut peers = Vec::new();
     let listed = &member.config.cluster.members;
     for entry in listed.iter().filter(|_| listed.len() > members.len()) {
@@ -85,7 +85,7 @@ fn uncollected_peers<'a>(member: &Member<'a>, members: &[Member<'a>]) -> Vec<(&'
         let is_collected = |other: &Member<'_>| {
             other.address_for_peers() == Some(text) || has_address(other.config, text) == Some(true)
         };
-        let address = text.parse::<IpAddr>().ok().filter(|address| !address.is_loopback());
+        let address = Address::parse(text).filter(|address| !address.is_loopback());
         peers.extend(
             address.filter(|_| !members.iter().any(is_collected)).map(|address| (entry.host.as_str(), address)),
         );
@@ -134,8 +134,8 @@ fn check_partition(member: &Member<'_>, members: &[Member<'_>]) -> Option<CheckF
     (!names.is_empty()).then(|| finding.with_text("port", port).with_text("peers", format_name_list(&names)))
 }
 
-fn ip_address(member: &Member<'_>) -> Option<IpAddr> {
-    member.address_for_peers()?.parse().ok()
+fn ip_address(member: &Member<'_>) -> Option<Address> {
+    Address::parse(member.address_for_peers()?)
 }
 
 /// Returns whether no plain rule keeps `joiner` from dialing the group port of `member`.
@@ -164,7 +164,7 @@ fn describe(member: &Member<'_>, direction: Direction, filter: PacketFilter, blo
         .collect();
     finding.startup = (!blocked.joiners.contains(member.name())).then_some(StartupOutcome::Joins);
     let ports = Vec::from_iter(blocked.ports.iter().copied());
-    let peers = Vec::from_iter(blocked.peers.iter().map(IpAddr::to_string));
+    let peers = Vec::from_iter(blocked.peers.iter().map(Address::to_string));
     let names = Vec::from_iter(peers.iter().map(String::as_str));
     finding
         .with_text("ports", crate::repair::describe_ports(&ports))

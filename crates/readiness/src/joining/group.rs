@@ -2,7 +2,7 @@
 
 use galera_rca_model::facts::LogFact;
 use galera_rca_model::state::OperationalState;
-use galera_rca_node::configuration::address::{HostAndPort, is_loopback};
+use galera_rca_node::configuration::address::{HostAndPort, is_ipv6, is_loopback};
 use galera_rca_rules::tables::config_check;
 
 use super::member::{Member, format_address, has_address, is_same_address, possible_donors, resolve};
@@ -137,7 +137,7 @@ fn check_address_family(member: &Member<'_>, members: &[Member<'_>]) -> Option<C
     let listens_on_ipv4 = config.provider.get(LISTEN_ADDRESS).is_none_or(|value| value.contains("0.0.0.0"));
     let logged = member.log.and_then(|log| log.facts.get(LogFact::ListenAddress));
     let runs_on_ipv4 = member.is_serving && logged.is_some_and(|address| address.contains("0.0.0.0"));
-    if dialed.is_empty() || !dialed.iter().all(|address| address.contains(':')) || !(listens_on_ipv4 || runs_on_ipv4) {
+    if dialed.is_empty() || !dialed.iter().all(|address| is_ipv6(address)) || !(listens_on_ipv4 || runs_on_ipv4) {
         return None;
     }
     let scheme = if config.has_tls() { "ssl" } else { "tcp" };

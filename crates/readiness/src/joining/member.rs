@@ -5,8 +5,8 @@ use galera_rca_log::parse::vocabulary::MemberState;
 use galera_rca_model::cluster::{ClusterModel, NodeHistory};
 use galera_rca_model::identity::id::{is_same_id, looks_like_ip_address};
 use galera_rca_model::log::Log;
-use galera_rca_node::catalog::Catalog;
-use galera_rca_node::configuration::address::is_loopback;
+use galera_rca_node::configuration::address::{is_ipv6, is_loopback};
+use galera_rca_node::sst_account::SstAccount;
 use galera_rca_node::state_file::NIL_STATE_UUID;
 
 use crate::configuration::listening_ports;
@@ -17,7 +17,7 @@ pub(super) struct Member<'a> {
     pub config: &'a NodeConfig,
     pub history: Option<&'a NodeHistory<'a>>,
     pub log: Option<&'a Log>,
-    pub catalog: Option<&'a Catalog>,
+    pub sst_account: Option<&'a SstAccount>,
     /// It is in service, and not in a cluster that was bootstrapped by mistake.
     pub is_serving: bool,
     /// It has no position from which an IST could continue.
@@ -32,7 +32,7 @@ impl<'a> Member<'a> {
     /// Returns the members. Those out of service come first, because their obstacles explain the failures in the logs.
     pub(super) fn all(
         nodes: &'a [NodeConfig],
-        catalogs: &[(&str, &'a Catalog)],
+        accounts: &'a [(&str, SstAccount)],
         model: &'a ClusterModel<'_>,
     ) -> Vec<Self> {
         let mut members = Vec::new();
@@ -51,7 +51,7 @@ impl<'a> Member<'a> {
                 config,
                 history,
                 log,
-                catalog: catalogs.iter().find(|(name, _)| *name == config.name).map(|(_, catalog)| *catalog),
+                sst_account: accounts.iter().find(|(name, _)| *name == config.name).map(|(_, account)| account),
                 is_serving: history.is_some_and(|node| model.has_joined_cluster(node)),
                 needs_sst: has_no_position || history.is_some_and(|node| model.is_bootstrapped_by_mistake(node)),
                 seen_at: log.and_then(|log| address_seen_by_peers(log, model)),
@@ -157,7 +157,7 @@ pub(super) fn is_same_address(left: &str, right: &str) -> bool {
 
 /// Formats an address and an optional port for an option file, where one of IPv6 needs brackets.
 pub(super) fn format_address(address: &str, port: Option<u16>) -> String {
-    let host = if address.contains(':') { format!("[{address}]") } else { address.to_owned() };
+    let host = if is_ipv6(address) { format!("[{address}]") } else { address.to_owned() };
     port.map_or_else(|| host.clone(), |port| format!("{host}:{port}"))
 }
 

@@ -17,7 +17,7 @@ mod transfer;
 
 pub use client_port::{is_client_port_closed, is_server_listening, lacks_client_listener};
 use galera_rca_model::cluster::ClusterModel;
-use galera_rca_node::catalog::Catalog;
+use galera_rca_node::sst_account::SstAccount;
 pub use host::ignored_option_file;
 use member::Member;
 pub use storage::has_lost_its_data;
@@ -25,14 +25,14 @@ pub use storage::has_lost_its_data;
 use crate::{CheckFinding, NodeConfig};
 
 /// Adds the obstacles on the hosts of `nodes` to the `findings` about their option files, and replaces those for which
-/// the hosts show the node at fault or the right value. `catalogs` are keyed by node name.
+/// the hosts show the node at fault or the right value. `accounts` are keyed by node name.
 pub fn add_findings(
     findings: &mut Vec<CheckFinding>,
     nodes: &[NodeConfig],
-    catalogs: &[(&str, &Catalog)],
+    accounts: &[(&str, SstAccount)],
     model: &ClusterModel<'_>,
 ) {
-    let members = Member::all(nodes, catalogs, model);
+    let members = Member::all(nodes, accounts, model);
     for member in &members {
         let (mut own, of_storage) = (host::findings(member), Vec::from_iter(storage::findings(member)));
         own.retain(|earlier| !of_storage.iter().any(|finding| finding.supersedes(earlier)));

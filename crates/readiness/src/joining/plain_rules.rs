@@ -3,12 +3,10 @@
 //! This is no interpreter. A plain rule tests only the protocol, a port, the peer's address, the state of
 //! the connection and the loopback interface. Any other rule, a jump or a named set makes its chain unknown.
 
-use core::net::IpAddr;
-
 use galera_rca_node::configuration::load::FileLine;
 use galera_rca_node::host_facts::{Cited, FirewallTool, HostFacts};
+use galera_rca_node::ip::{Address, Network};
 use galera_rca_node::layout::is_safe_host_name;
-use ipnet::IpNet;
 
 use crate::repair::{Direction, PacketFilter};
 
@@ -16,7 +14,7 @@ use crate::repair::{Direction, PacketFilter};
 #[derive(Clone, Copy)]
 pub(super) struct Attempt {
     pub direction: Direction,
-    pub peer: IpAddr,
+    pub peer: Address,
     /// The port of the listener.
     pub port: u16,
     /// Whether it is the reply, which comes from that port.
@@ -48,10 +46,13 @@ pub(super) fn has_no_rules(host: &HostFacts) -> bool {
 
 /// Returns each chain or tool that certainly blocks `attempt`, with the rule or policy that does.
 pub(super) fn blocking_rules(host: &HostFacts, attempt: Attempt) -> Vec<(PacketFilter, &FileLine)> {
+    if !host.knows_networks_of(attempt.peer) {
+        return Vec::new();
+    }
     let mut found = blocking_nftables_chains(host, attempt);
-    let (current, legacy) = match attempt.peer {
-        IpAddr::V4(_) => (FirewallTool::Iptables, FirewallTool::IptablesLegacy),
-        IpAddr::V6(_) => (FirewallTool::Ip6tables, FirewallTool::Ip6tablesLegacy),
+    let (current, legacy) = match attempt.peer.is_ipv6() {
+        false => (FirewallTool::Iptables, FirewallTool::IptablesLegacy),
+        true => (FirewallTool::Ip6tables, FirewallTool::Ip6tablesLegacy),
     };
     found.extend([current, legacy].into_iter().find_map(|tool| blocking_iptables_rule(host, tool, attempt)));
     // These tools always accept replies.
@@ -84,7 +85,7 @@ fn first_blocking<'a>(
 fn blocking_nftables_chains(host: &HostFacts, attempt: Attempt) -> Vec<(PacketFilter, &FileLine)> {
     let lines = lines_of(host, FirewallTool::Nftables).unwrap_or_default();
     let own_hook = if attempt.direction == Direction::Incoming { "input" } else { "output" };
-    let own_family = if attempt.peer.is_ipv4() { "ip" } else { "ip6" };
+    let own_family = if attempt.peer.is_ipv6() { "ip6" } else { "ip" };
     let (mut family, mut table, mut chain, mut found) = ("", "", "", Vec::new());
     for (index, line) in lines.iter().enumerate() {
         match Vec::from_iter(line.value.split(' '))[..] {
@@ -101,8 +102,9 @@ fn blocking_nftables_chains(host: &HostFacts, attempt: Attempt) -> Vec<(PacketFi
                 let rules = lines[index + 1..].iter().take_while(|rule| rule.value != "}");
                 let policy = Some(line).filter(|line| line.value.contains("policy drop") && !attempt.is_reply);
                 let filter = PacketFilter::Nftables { family: family.into(), table: table.into(), chain: chain.into() };
-                found
-                    .extend(first_blocking(rules, |rule| judge_rule(rule, attempt), policy).map(|line| (filter, line)));
+                found.extend(
+                    first_blocking(rules, |rule| judge_rule(host, rule, attempt), policy).map(|line| (filter, line)),
+                );
             }
             _ => {}
         }
@@ -119,11 +121,11 @@ fn blocking_iptables_rule(host: &HostFacts, tool: FirewallTool, attempt: Attempt
     let policy = table.clone().find(|line| line.value.starts_with(&format!(":{chain} DROP")) && !attempt.is_reply);
     let rules = table.filter(|line| line.value.starts_with(&format!("-A {chain} ")));
     let program = <&str>::from(tool).trim_end_matches("-save").to_owned();
-    Some((PacketFilter::Iptables { program }, first_blocking(rules, |rule| judge_rule(rule, attempt), policy)?))
+    Some((PacketFilter::Iptables { program }, first_blocking(rules, |rule| judge_rule(host, rule, attempt), policy)?))
 }
 
 /// Judges a rule of nftables or iptables. Returns `None` unless it is plain.
-fn judge_rule(rule: &str, attempt: Attempt) -> Option<Verdict> {
+fn judge_rule(host: &HostFacts, rule: &str, attempt: Attempt) -> Option<Verdict> {
     let rule = without_set_syntax(rule);
     let mut words = rule.split(' ').peekable();
     let is_incoming = attempt.direction == Direction::Incoming;
@@ -152,7 +154,7 @@ fn judge_rule(rule: &str, attempt: Attempt) -> Option<Verdict> {
             "saddr" | "-s" | "daddr" | "-d" if matches!(word, "saddr" | "-s") == is_incoming => {
                 has_peer = true;
                 let is_negated = words.next_if_eq(&"!=").is_some();
-                includes_address(words.next()?, attempt.peer)? != is_negated
+                includes_address(host, words.next()?, attempt.peer)? != is_negated
             }
             _ => return None,
         };
@@ -179,11 +181,10 @@ fn includes_port(list: &str, port: u16) -> Option<bool> {
 }
 
 /// Tests a list of addresses and networks. Returns `None` if it has anything else.
-fn includes_address(list: &str, address: IpAddr) -> Option<bool> {
+fn includes_address(host: &HostFacts, list: &str, address: Address) -> Option<bool> {
     let mut is_included = false;
     for item in list.split(',') {
-        let network = item.parse::<IpNet>().ok().or_else(|| item.parse::<IpAddr>().ok().map(IpNet::from))?;
-        is_included |= network.contains(&address);
+        is_included |= host.is_in_network(address, Network::parse(item)?)?;
     }
     Some(is_included)
 }
@@ -214,7 +215,7 @@ fn blocking_ufw_rule(host: &HostFacts, attempt: Attempt) -> Option<&FileLine> {
         let [ports, action, "IN", source] = words[..] else { return None };
         let has_source = match source {
             "Anywhere" => rule.contains("(v6)") == attempt.peer.is_ipv6(),
-            _ => includes_address(source, attempt.peer)?,
+            _ => includes_address(host, source, attempt.peer)?,
         };
         let has_port = ports == "Anywhere"
             || (!ports.ends_with("/udp") && includes_port(ports.trim_end_matches("/tcp"), attempt.port)?);
@@ -278,8 +279,12 @@ mod tests {
             ("accept", "tcp dport 22 accept;meta l4proto 6 reject with tcp reset", true),
             ("accept", "tcp dport 4567 drop;meta mark 1 drop", false),
         ];
-        let attempt =
-            Attempt { direction: Direction::Incoming, peer: [192, 0, 2, 1].into(), port: 4567, is_reply: false };
+        let attempt = Attempt {
+            direction: Direction::Incoming,
+            peer: Address::Literal([192, 0, 2, 1].into()),
+            port: 4567,
+            is_reply: false,
+        };
         for (policy, rules, is_blocked) in cases {
             let hook = format!("type filter hook input priority filter; policy {policy};");
             let lines =

@@ -3,8 +3,7 @@
 use std::path::Path;
 
 use galera_rca_log::parse::vocabulary::SstMethod;
-use galera_rca_node::configuration::address::HostAndPort;
-use galera_rca_node::layout::is_safe_host_name;
+use galera_rca_node::configuration::address::{HostAndPort, is_ipv6};
 use galera_rca_rules::tables::StartupOutcome;
 
 use super::member::{Member, possible_donors, resolve};
@@ -12,8 +11,8 @@ use crate::CheckFinding;
 use crate::configuration::sst::{required_programs, script_option, sst_method};
 use crate::repair::Change;
 
-/// The privileges without which `mariadb-backup` fails, with their bits in `mysql.global_priv` (`sql/privilege.h`).
-const REQUIRED_PRIVILEGES: [(&str, u64); 2] = [("RELOAD", 1 << 6), ("PROCESS", 1 << 8)];
+/// The privileges without which `mariadb-backup` fails.
+const REQUIRED_PRIVILEGES: [&str; 2] = ["RELOAD", "PROCESS"];
 
 /// So many consecutive retransmission timeouts take several seconds, in which nothing has arrived.
 const MIN_STALLED_BACKOFF: u64 = 5;
@@ -61,38 +60,28 @@ fn check_programs(member: &Member<'_>, joiners: &[&Member<'_>]) -> Vec<CheckFind
     findings
 }
 
-fn sst_user<'a>(member: &Member<'a>) -> Option<&'a str> {
-    member.config.server.value("wsrep_sst_auth")?.split(':').next().filter(|user| is_safe_host_name(user))
-}
-
 /// Checks the account with which `mariadb-backup` logs in on a donor. Its password cannot be checked.
 fn check_account(donor: &Member<'_>, joiners: &[&Member<'_>], members: &[Member<'_>]) -> Option<CheckFinding> {
     let uses_backup = |node: &Member<'_>| sst_method(node.config) == SstMethod::Mariabackup;
-    let user = sst_user(donor).filter(|_| members.iter().any(uses_backup))?;
+    let account = donor.sst_account.filter(|_| members.iter().any(uses_backup))?;
+    let user = account.user.as_str();
     // Accounts are replicated, so one donor stands for all.
     let first =
-        members.iter().find(|other| other.is_serving && other.catalog.is_some() && sst_user(other) == Some(user))?;
-    let catalog = donor.catalog.filter(|_| first.name() == donor.name())?;
-    catalog.check_section("accounts").and(catalog.check_section("roles")).ok()?;
-    let accounts = || catalog.of_kind("account").filter(|fact| fact.part == "privileges");
+        members.iter().find(|other| other.is_serving && other.sst_account.is_some_and(|own| own.user == user))?;
+    if first.name() != donor.name() {
+        return None;
+    }
     let kept_out = joiners.iter().filter(|joiner| uses_backup(joiner) && joiner.needs_sst);
     let finding = |check_id| CheckFinding {
         keeps_out: kept_out.clone().map(|joiner| joiner.name().to_owned()).collect(),
         ..donor.finding(check_id).with_settings(donor.config.server.get("wsrep_sst_auth")).with_text("user", user)
     };
-    // The backup program connects through the socket. A pattern of hosts may match that too.
-    let may_be_local = |host: &str| host == "localhost" || host.starts_with(['%', 'l', '_']) || host == "127.0.0.1";
-    if !accounts().any(|fact| fact.schema == user && may_be_local(&fact.name)) {
-        accounts().next()?;
+    if !account.exists {
         return Some(finding("sst-account-missing").with_repair(Change::CreateSstAccount { user: user.to_owned() }));
     }
-    let account = accounts().find(|fact| fact.schema == user && fact.name == "localhost")?;
-    let public = accounts().find(|fact| fact.schema == "PUBLIC").and_then(|fact| fact.value.parse().ok());
-    let granted = account.value.parse::<u64>().ok()? | public.unwrap_or(0_u64);
-    let missing =
-        Vec::from_iter(REQUIRED_PRIVILEGES.iter().filter(|(_, bit)| granted & bit == 0).map(|(name, _)| *name));
-    let has_role = catalog.of_kind("grant").any(|fact| fact.schema == user && fact.part.starts_with("of role"));
-    if missing.is_empty() || has_role {
+    let granted = account.privileges.as_ref()?;
+    let missing = Vec::from_iter(REQUIRED_PRIVILEGES.into_iter().filter(|name| granted.iter().all(|own| own != name)));
+    if missing.is_empty() || account.has_role {
         return None;
     }
     let finding = finding("sst-account-lacks-privileges").with_text("privileges", missing.join(" and "));
@@ -104,9 +93,9 @@ fn check_ipv6_listener(joiner: &Member<'_>) -> Option<CheckFinding> {
     let config = joiner.config;
     let setting = config.server.get("wsrep_sst_receive_address").or(config.server.get("wsrep_node_address"))?;
     let HostAndPort { host, port } = HostAndPort::parse(&setting.value)?;
-    let addresses = resolve(config, &host).filter(|addresses| addresses.iter().all(|address| address.contains(':')))?;
+    let addresses = resolve(config, &host).filter(|addresses| addresses.iter().all(|address| is_ipv6(address)))?;
     let has_option = script_option(config, "sockopt").is_some_and(|option| option.value.contains("pf=ip6"));
-    if sst_method(config) != SstMethod::Mariabackup || host.contains(':') || has_option || joiner.has_joined() {
+    if sst_method(config) != SstMethod::Mariabackup || is_ipv6(&host) || has_option || joiner.has_joined() {
         return None;
     }
     let line = format!("{} = {}", setting.name, super::member::format_address(addresses.first()?, port));

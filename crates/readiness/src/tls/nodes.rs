@@ -1,5 +1,6 @@
 //! Loads the TLS files that the nodes' configurations name, and runs all TLS checks on them.
 
+use galera_rca_node::certificate::description::{Origin, origin};
 use galera_rca_node::configuration::ProviderOptionSet;
 use galera_rca_node::tls_facts::TlsFacts;
 use galera_rca_rules::schema::CaptureType;
@@ -145,6 +146,30 @@ pub fn load_file_sets(
         })
     };
     tls_settings(node).iter().map(|settings| files(settings).ok_or_else(|| settings.certificate.path.clone())).collect()
+}
+
+/// Removes the file sets with a description that is damaged, or that cannot be compared with the other files. Returns the
+/// node and the reason for each.
+pub fn remove_unusable_descriptions(sets: &mut Vec<TlsFileSet>) -> Vec<(String, &'static str)> {
+    let origins_of = |set: &TlsFileSet| {
+        let files = [Some(&set.certificate), set.key.as_ref(), set.ca_file.as_ref()].into_iter().flatten();
+        Vec::from_iter(files.filter_map(|file| file.content.as_deref().ok()).map(origin))
+    };
+    let reference = sets.iter().flat_map(origins_of).min();
+    let mut removed = Vec::new();
+    sets.retain(|set| {
+        let origins = origins_of(set);
+        let reason = if origins.contains(&Origin::DamagedDescription) {
+            "the description of one of them is damaged"
+        } else if origins.iter().any(|origin| Some(*origin) != reference) {
+            "they were not redacted together with the other files"
+        } else {
+            return true;
+        };
+        removed.push((set.node.clone(), reason));
+        false
+    });
+    removed
 }
 
 /// Returns the host names and addresses in the node's configuration, followed by `others`, without duplicates.

@@ -3,7 +3,7 @@
 
 use galera_rca_model::identity::id::host_of;
 use galera_rca_node::configuration::ProviderOptionSet;
-use galera_rca_node::configuration::address::{HostAndPort, is_loopback, is_wildcard};
+use galera_rca_node::configuration::address::{HostAndPort, is_ipv6, is_loopback, is_wildcard};
 use galera_rca_node::configuration::load::FileLine;
 use galera_rca_rules::tables::value::parse_bool;
 
@@ -45,7 +45,7 @@ pub fn group_address(options: &ProviderOptionSet, node_address: Option<&str>) ->
     let advertised_port = node_address.and_then(HostAndPort::parse).and_then(|address| address.port);
     let port = listen.as_ref().and_then(|address| address.port).or(base_port).or(advertised_port).unwrap_or(4567);
     match listen.map(|address| address.host).filter(|host| !is_wildcard(host)) {
-        Some(host) if host.contains(':') => format!("[{}]:{port}", host.trim_matches(['[', ']'])),
+        Some(host) if is_ipv6(&host) => format!("[{}]:{port}", host.trim_matches(['[', ']'])),
         Some(host) => format!("{host}:{port}"),
         None => format!("127.0.0.1:{port}"),
     }

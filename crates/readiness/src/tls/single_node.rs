@@ -39,6 +39,8 @@ pub(super) fn findings(files: &TlsFileSet, window: ValidityWindow) -> Vec<CheckF
 fn pem_error_finding(files: &TlsFileSet, file: &TlsFile, error: PemError) -> Option<CheckFinding> {
     let (check_id, line) = match error {
         PemError::Encrypted { .. } if files.has_password => return None,
+        // This says nothing about the file on the node.
+        PemError::DamagedDescription => return None,
         PemError::Encrypted { line } => ("certificate-key-encrypted", line),
         PemError::Unterminated { line } | PemError::NotBase64 { line } | PemError::Invalid { line, .. } => {
             ("certificate-file-damaged", line)

@@ -20,7 +20,8 @@ pub(crate) fn settings(ticket: &Ticket) -> Section<'_> {
     for name in names {
         let mut values: Vec<(&str, Vec<&str>)> = Vec::new();
         for node in &ticket.settings {
-            let Some(value) = node.value(name) else { continue };
+            let not_set = node.not_set.iter().any(|unset| unset == name).then_some("not set");
+            let Some(value) = node.value(name).or(not_set) else { continue };
             match values.iter_mut().find(|(known, _)| *known == value) {
                 Some((_, nodes)) => nodes.push(&node.node),
                 None => values.push((value, vec![&node.node])),

@@ -45,6 +45,9 @@ pub struct NodeSettings {
     /// One line of the form `name = value` for each. A status snapshot takes precedence over the log, the command of a
     /// container and the option files, in that order.
     pub text: Vec<String>,
+    /// The names of the options that another node sets, and this one does not.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub not_set: Vec<String>,
 }
 
 impl NodeSettings {

@@ -203,6 +203,10 @@ impl FactCommands {
         let unless_empty = |rows: Rows| (!rows.is_empty()).then_some(rows);
         let facts = [
             (RowKind::Address, output(Question::Addresses).map(network::addresses).and_then(unless_empty)),
+            (
+                RowKind::InterfaceNetwork,
+                output(Question::Addresses).map(network::interface_networks).and_then(unless_empty),
+            ),
             (RowKind::Resolution, unless_empty(resolutions)),
             (RowKind::Listener, output(Question::Listeners).and_then(|text| network::listeners(text, &self.ports))),
             (RowKind::Connection, output(Question::Connections).and_then(network::connections)),

@@ -22,6 +22,17 @@ pub(super) fn addresses(output: &str) -> Rows {
     rows
 }
 
+/// Reads the same lines as [`addresses`], and keeps the lengths of the prefixes.
+pub(super) fn interface_networks(output: &str) -> Rows {
+    let mut rows = Rows::new();
+    for line in output.lines() {
+        if let [_, interface, "inet" | "inet6", network, ..] = Vec::from_iter(line.split_whitespace())[..] {
+            rows.push(row([interface, network]));
+        }
+    }
+    rows
+}
+
 /// Reads lines such as `10.0.0.1 STREAM db1`. Returns `None` if the lookup did not finish.
 pub(super) fn resolution(name: &str, answer: &Answer) -> Option<Vec<String>> {
     let output = if answer.status == Some(EXIT_NOT_RESOLVED) { "" } else { answer.if_successful()? };

@@ -15,6 +15,7 @@ mod span;
 pub mod statement;
 mod variables;
 
+pub use pseudonym::AddressClass;
 pub use secrets::{SecretKind, first_secret_keyword, secret_kind};
 pub use span::{NameKind, SensitiveSpan, SpanKind, name_kind_for_field};
 

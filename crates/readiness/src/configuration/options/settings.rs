@@ -8,6 +8,7 @@ use galera_rca_node::configuration::ServerSetting;
 use galera_rca_node::configuration::address::HostAndPort;
 use galera_rca_node::configuration::getopt::parse_number;
 use galera_rca_node::configuration::server::parse_bool;
+use galera_rca_node::ip::Network;
 
 use super::{Fault, LineProblem, ServerModel};
 
@@ -227,7 +228,10 @@ fn has_file_size(file: &str) -> bool {
 }
 
 fn is_network(text: &str) -> bool {
-    matches!(text, "" | "*" | "localhost") || text.contains(':') || text.starts_with(|c: char| c.is_ascii_digit())
+    matches!(text, "" | "*" | "localhost")
+        || Network::parse(text).is_some()
+        || text.contains(':')
+        || text.starts_with(|c: char| c.is_ascii_digit())
 }
 
 fn has_invalid_query(address: &str) -> bool {
