@@ -91,6 +91,17 @@ fn post_mortem_is_short_and_redacted() {
 }
 
 #[test]
+fn post_mortem_states_each_fact_once_and_says_how_to_keep_the_names() {
+    let (sandbox, _) = recorded_cluster();
+    let ran = sandbox.run(&[&["report", "--incident=10", "-o", "-"][..], &LOGS].concat());
+    let prose = String::from_iter(ran.text().lines().filter(|line| line.starts_with("**")));
+    for fact in ["was bootstrapped", "was shut down", "overwrote", "1 transaction", "primary components", "rejoined"] {
+        assert_eq!(prose.matches(fact).count(), 1, "{fact}: {prose}");
+    }
+    assert!(ran.stderr.contains("--redact=off"), "{}", ran.stderr);
+}
+
+#[test]
 fn planned_restart_is_listed_but_is_no_failure() {
     let sandbox = Sandbox::new();
     let restart =

@@ -1,7 +1,7 @@
 //! Describes incidents and their totals, in the same words for every format.
 
 use galera_rca_document::data::DataAnswer;
-use galera_rca_document::incident::{Availability, Incident, IncidentKind, KeyEvent, NodeOutage};
+use galera_rca_document::incident::{Availability, EventKind, Incident, IncidentKind, KeyEvent, NodeOutage};
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{ClusterOutage, Document};
 use galera_rca_log::parse::version::Version;
@@ -20,9 +20,6 @@ const MAX_NAME_LIST_CHARS: usize = 20;
 
 /// Limits the recurring causes that are named.
 const MAX_RECURRING_CAUSES: usize = 5;
-
-/// Limits the events that endangered data in the summary of an incident.
-const MAX_SUMMARY_DANGERS: usize = 2;
 
 /// A percentage is given only for a period of at least this many seconds, in which one second is at most 1%.
 const MIN_SECONDS_FOR_PERCENTAGE: i64 = 100;
@@ -170,34 +167,19 @@ pub(crate) fn row(incident: &Incident) -> String {
     format!("{start}, {}, {}, data: {}. {}", duration(incident), impact(incident), data(incident), incident.title)
 }
 
-/// Summarizes an incident for a reader who reads nothing else: what failed, the effect on clients, the duration, the data,
-/// and what ended it.
+/// Summarizes an incident: its day, the effect on clients, the duration, and what ended it. The trigger, the cause and the
+/// data have paragraphs of their own.
 pub(crate) fn summary(incident: &Incident) -> String {
-    let mut sentences = Vec::new();
-    let first = incident.trigger.and_then(|index| incident.events.get(index));
-    let is_root = |event: &&KeyEvent| event.diagnosis.is_some() && event.diagnosis == incident.root;
-    let dangers = incident.events.iter().filter(|event| event.endangers_data).take(MAX_SUMMARY_DANGERS);
-    let mut told = Vec::from_iter(first.into_iter().chain(incident.events.iter().find(is_root)).chain(dangers));
-    told.extend(incident.events.first().filter(|_| told.is_empty()));
-    told.sort_by_key(|event| event.at);
-    told.dedup_by(|later, earlier| std::ptr::eq(*later, *earlier));
-    sentences.extend(incident.from.map(|from| format!("The incident began on {}.", from.date())));
-    sentences.extend(told.iter().map(|event| event.sentence(incident.from)));
-    if told.is_empty() {
-        sentences.push(format!("{}.", incident.title));
-    }
-    sentences.push(describe_clients(incident));
-    let answer = match incident.data_answer() {
-        DataAnswer::AboutToBeLost => "Data is at risk.",
-        DataAnswer::MayDiffer => "The data of the nodes may differ.",
-        DataAnswer::Lost => "Transactions were lost.",
-        DataAnswer::MayBeLost => "Transactions may have been lost.",
-        DataAnswer::Unknown => "The logs do not show whether transactions were lost.",
-        DataAnswer::NoneLost => "No transaction was lost.",
-    };
-    sentences.push(answer.to_owned());
+    let mut sentences = Vec::from_iter(incident.from.map(|from| format!("The incident began on {}.", from.date())));
+    sentences.push(
+        describe_cluster_impact(incident)
+            .or_else(|| describe_node_impact(incident))
+            .unwrap_or_else(|| "No node left service.".to_owned()),
+    );
     let end = incident.to.zip(incident.from).map(|(to, from)| to.format_relative_to(from));
     let last = incident.events.iter().rfind(|event| event.is_recovery());
+    let last = last
+        .filter(|event| incident.cause.as_ref().is_none_or(|cause| !cause.contains(&event.sentence(incident.from))));
     let means = last.map(|event| format!(", when {}", as_clause(&event.description))).unwrap_or_default();
     sentences.push(match (end, incident.seconds) {
         (_, Some(_)) if incident.is_open => {
@@ -211,22 +193,15 @@ pub(crate) fn summary(incident: &Incident) -> String {
     sentences.join(" ")
 }
 
-/// Describes the worst effect of an incident on clients in one sentence.
-fn describe_clients(incident: &Incident) -> String {
-    if incident.cluster_outages.iter().any(|outage| outage.to.is_none()) {
-        "In the end, no node served clients.".to_owned()
-    } else if incident.split_brain {
-        "Clients could write to two primary components that did not replicate to each other.".to_owned()
-    } else if !incident.cluster_outages.is_empty() {
-        format!("No node served clients for {}.", total(&incident.cluster_outages))
-    } else if !incident.blocked_commits.is_empty() {
-        format!("Commits were blocked for at least {}.", total(&incident.blocked_commits))
-    } else if incident.nodes.is_empty() {
-        "No node left service.".to_owned()
-    } else {
-        let names = format_name_list(&Vec::from_iter(incident.nodes.iter().map(String::as_str)));
-        format!("Clients could not use {names}.")
+/// Returns the root cause without the events that discarded data, which the statement about the data describes.
+pub(crate) fn describe_cause(incident: &Incident) -> Option<String> {
+    let mut cause = incident.cause.clone()?;
+    if matches!(incident.data_answer(), DataAnswer::Lost | DataAnswer::MayBeLost) {
+        for loss in incident.events.iter().filter(|event| event.kind == EventKind::DataLoss) {
+            cause = cause.replace(&format!(" {}", loss.sentence(incident.from)), "");
+        }
     }
+    Some(cause)
 }
 
 /// States the name of the cluster, its versions and the time zone of the report.
@@ -255,11 +230,17 @@ pub(crate) fn cite(document: &Document, event: &KeyEvent) -> String {
     format!("{}:{}", short_file_name(document, &event.input), event.line)
 }
 
-/// Describes what clients felt in complete sentences.
-pub(crate) fn describe_impact(incident: &Incident) -> String {
+/// Describes the outages of the nodes, unless the [`summary`] does.
+pub(crate) fn describe_impact(incident: &Incident) -> Option<String> {
+    describe_cluster_impact(incident).and(describe_node_impact(incident))
+}
+
+/// Describes what the clients of all nodes felt, if anything.
+fn describe_cluster_impact(incident: &Incident) -> Option<String> {
     let mut sentences = Vec::new();
     if incident.split_brain {
-        sentences.push("Two primary components ran at the same time (split brain).".to_owned());
+        sentences
+            .push("Clients could write to two primary components that did not replicate to each other.".to_owned());
     }
     for outage in &incident.cluster_outages {
         let from =
@@ -276,7 +257,12 @@ pub(crate) fn describe_impact(incident: &Incident) -> String {
         let from = period.from.format_relative_to(incident.from.unwrap_or(period.from));
         sentences.push(format!("Commits were blocked for at least {}, starting at {from}.", seconds(period.seconds)));
     }
-    let mut still_out = Vec::new();
+    (!sentences.is_empty()).then(|| sentences.join(" "))
+}
+
+/// Says how long each node was out of service, if any was.
+fn describe_node_impact(incident: &Incident) -> Option<String> {
+    let (mut sentences, mut still_out) = (Vec::new(), Vec::new());
     for node in &incident.nodes {
         let outages = Vec::from_iter(incident.outages.iter().filter(|outage| outage.node == *node));
         let length = |outage: &&NodeOutage| Some((outage.to?.instant() - outage.from?.instant()).num_seconds().max(0));
@@ -297,7 +283,7 @@ pub(crate) fn describe_impact(incident: &Incident) -> String {
         let verb = if still_out.len() == 1 { "was" } else { "were" };
         sentences.push(format!("{} {verb} still out of service when the logs ended.", format_name_list(&still_out)));
     }
-    if sentences.is_empty() { "No node left service.".to_owned() } else { sentences.join(" ") }
+    (!sentences.is_empty()).then(|| sentences.join(" "))
 }
 
 /// Formats a number of seconds, as in `1min 2s`.

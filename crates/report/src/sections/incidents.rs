@@ -98,9 +98,9 @@ pub(crate) fn write_up<'a>(document: &'a Document, incident: &'a Incident) -> Se
         ]);
     }
     quotes.dedup();
-    let cause = match (&incident.cause, document.root_cause_of(incident)) {
+    let cause = match (wording::describe_cause(incident), document.root_cause_of(incident)) {
         (Some(cause), Some(root)) => Some(format!("{cause} (Diagnosis: {}.)", describe_rule(root))),
-        (Some(cause), None) => Some(cause.clone()),
+        (Some(cause), None) => Some(cause),
         (None, _) => {
             (incident.kind == IncidentKind::Failure).then(|| "No diagnosis explains this incident.".to_owned())
         }
@@ -114,7 +114,7 @@ pub(crate) fn write_up<'a>(document: &'a Document, incident: &'a Incident) -> Se
     let blocks = [
         text_field("SUMMARY", Some(wording::summary(incident))),
         text_field("CLUSTER", Some(wording::describe_cluster(document))),
-        text_field("IMPACT", Some(wording::describe_impact(incident))),
+        text_field("IMPACT", wording::describe_impact(incident)),
         text_field("DATA", Some(incident.data.as_ref().map_or(wording::NO_POSITIONS, |statement| &statement.text))),
         text_field("TRIGGER", trigger.map(|event| event.sentence(incident.from))),
         text_field("ROOT CAUSE", cause),
