@@ -40,12 +40,19 @@ pub(crate) fn note_on_saved_cause(options: &AnalysisArgs, document: &Document) -
         serde_json::from_reader(BufReader::new(open(&path).ok()?.reader.take(MAX_DIAGNOSIS_BYTES))).ok()?;
     let saved = saved.get("redaction").and(saved["diagnoses"].get(0))?;
     let is_same = document.selected_incident.is_some()
-        || document.diagnoses.first().is_some_and(|own| saved["rule"] == *own.rule && saved["title"] == *own.title);
+        || document.diagnoses.first().is_some_and(|own| {
+            saved["rule"] == *own.rule && words(saved["title"].as_str().unwrap_or_default()) == words(&own.title)
+        });
     (!is_same).then_some(
         "NOTE      diagnosis.json in this bundle has another cause. Read report.md,\n          \
          which was written from the original files. The bundle lacks their\n          \
          statements, table definitions and real names.",
     )
+}
+
+/// Returns the words of a title in any order, because pseudonyms sort differently from the names in a list.
+fn words(title: &str) -> BTreeSet<&str> {
+    title.split([' ', ',']).collect()
 }
 
 /// Finds the files behind an analysis, grouped by node. A file that is in no node directory goes to the node that the

@@ -95,8 +95,9 @@ impl Index<'_> {
                 absent.push(format!("{directory}: {}", missing.join(", ")));
             }
         }
-        let withheld = self.withheld.iter().map(|(path, reason)| format!("{}: {reason}", path.display()));
         let redact = |line: String| self.redactor.map_or_else(|| line.clone(), |redactor| redactor.redact(&line));
+        let withheld =
+            self.withheld.iter().map(|(path, reason)| format!("{}: {reason}", redact(path.display().to_string())));
         let missing_evidence = self.ticket.document.missing_evidence.iter().map(|evidence| evidence.summary());
         [
             INTRODUCTION.to_owned(),
@@ -115,7 +116,7 @@ impl Index<'_> {
             section(
                 "Left out on purpose",
                 "A diagnosis that rests on one of these is only in the report.",
-                withheld.map(redact).collect(),
+                withheld.collect(),
             ),
             section(
                 "Not among the inputs",

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 use std::fs;
+use std::io::{BufRead, BufReader, Write};
+use std::process::{Command, Stdio};
 
 use galera_rca_bundle::redact::Redactor;
 use galera_rca_node::certificate::description::{self, Describer, FileDescription};
@@ -14,8 +16,9 @@ use serde_json::{Value, json};
 
 use super::Collection;
 use crate::suite::ticket::unpack;
-use crate::support::assert_phrases;
 use crate::support::pki::valid_tls_files;
+use crate::support::wait::{TIME_LIMIT, TimedChild as _, within};
+use crate::support::{Sandbox, assert_phrases, repo_root};
 
 /// Every planted value contains one of these. The last two are the serial number and the start of any PEM block.
 const PLANTED: [&str; 9] =
@@ -54,7 +57,7 @@ impl Collection {
     fn bundle(&self) -> Self {
         let ran = self.0.run(&["report", "--bundle", "t.tar", "case"]);
         assert_eq!(ran.code, 0, "{}", ran.stderr);
-        let copy = Self(crate::support::Sandbox::new());
+        let copy = Self(Sandbox::new());
         for (name, text) in unpack(&self.0.path("t.tar")) {
             copy.0.write(&format!("case/{name}"), text);
         }
@@ -144,6 +147,27 @@ fn with_counts(lines: &str) -> String {
     facts.map(|rows| format_fact(&rows[0][0], &Vec::from_iter(rows.iter().map(|row| row[1..].to_vec())))).collect()
 }
 
+/// Returns the response of `mcp` to one call. Its input stays open until then, because it would not wait for a slow call.
+fn call_tool(sandbox: &Sandbox, tool: &str, arguments: &Value) -> String {
+    let client = json!({ "name": "test", "version": "1" });
+    let hello = json!({ "protocolVersion": "2025-06-18", "capabilities": {}, "clientInfo": client });
+    let call = json!({ "name": tool, "arguments": arguments });
+    let requests = [
+        json!({ "jsonrpc": "2.0", "id": 1, "method": "initialize", "params": hello }),
+        json!({ "jsonrpc": "2.0", "method": "notifications/initialized" }),
+        json!({ "jsonrpc": "2.0", "id": 2, "method": "tools/call", "params": call }),
+    ];
+    let mut command = Command::new(env!("CARGO_BIN_EXE_galera-rca"));
+    command.env_clear().env("GALERA_RCA_CONFIG", "").args(["mcp", "--root"]).arg(sandbox.path(""));
+    let mut server = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().expect("a server");
+    let (mut input, output) = server.stdin.take().zip(server.stdout.take()).expect("pipes");
+    requests.iter().for_each(|request| writeln!(input, "{request}").expect("written"));
+    let response = within(TIME_LIMIT, || BufReader::new(output).lines().nth(1));
+    drop(input);
+    server.timed_wait().expect("the server exits");
+    response.expect("in time").expect("a response").expect("text")
+}
+
 #[track_caller]
 fn assert_nothing_planted(name: &str, text: &str) {
     let text = format!("{name}\n{text}").to_lowercase();
@@ -166,7 +190,8 @@ fn planted_names_are_not_in_a_bundle_that_has_the_same_findings() {
         assert!(!text.contains(&fingerprint), "{name}");
     }
     let [findings, of_bundle] = [&original, &bundle].map(|collection| {
-        let diagnoses = collection.analyze().diagnoses.into_iter();
+        // Only the catalogs have the running value of `system_time_zone`.
+        let diagnoses = collection.analyze().diagnoses.into_iter().filter(|own| own.rule != "other-settings-differ");
         BTreeSet::from_iter(diagnoses.map(|own| format!("{} {:?}", own.rule, own.node).replace("node-", "db")))
     });
     assert_eq!(findings, of_bundle);
@@ -182,22 +207,12 @@ fn planted_names_are_not_in_a_report_or_a_result_of_mcp() {
     let report = sandbox.run(&["report", "-o", "-", "case"]).text();
     assert!(report.contains("O=subject-"), "{report}");
     assert_nothing_planted("report", &report);
-    let client = json!({ "name": "test", "version": "1" });
-    let hello = json!({ "protocolVersion": "2025-06-18", "capabilities": {}, "clientInfo": client });
     let paths = json!({ "paths": ["case"] });
     let search = json!({ "paths": ["case"], "pattern": PLANTED.map(regex::escape).join("|") + "|has_role" });
     for (tool, arguments) in [("analyze", &paths), ("check", &paths), ("runbook", &paths), ("search", &search)] {
-        let call = json!({ "name": tool, "arguments": arguments });
-        let requests = [
-            json!({ "jsonrpc": "2.0", "id": 1, "method": "initialize", "params": hello }),
-            json!({ "jsonrpc": "2.0", "method": "notifications/initialized" }),
-            json!({ "jsonrpc": "2.0", "id": 2, "method": "tools/call", "params": call }),
-        ];
-        let input = requests.map(|request| format!("{request}\n")).concat();
-        let output = sandbox.run_with_input(&["mcp", "--root", "."], input.as_bytes()).text();
-        let result = output.lines().nth(1).unwrap_or_default();
-        assert!(result.contains("node-") && !result.contains("\"isError\":true"), "{tool}: {output}");
-        assert_nothing_planted(tool, result);
+        let result = call_tool(&sandbox, tool, arguments);
+        assert!(result.contains("node-") && !result.contains("\"isError\":true"), "{tool}: {result}");
+        assert_nothing_planted(tool, &result);
     }
 }
 
@@ -272,7 +287,7 @@ fn damaged_account_is_reported_and_not_judged() {
 
 #[test]
 fn bundle_of_version_0_6_is_read_and_its_firewall_is_unknown() {
-    let bundle = Collection::unpack(&crate::support::repo_root().join("tests/bundles/0.6.0.tar.xz"));
+    let bundle = Collection::unpack(&repo_root().join("tests/bundles/0.6.0.tar.xz"));
     let document = bundle.analyze();
     assert!(document.missing_evidence.iter().any(|missing| missing.why.contains("firewall was not checked")));
     let first = document.diagnoses.first().expect("a diagnosis from the logs");
@@ -291,4 +306,13 @@ fn own_words_next_to_a_value_are_not_redacted() {
         let map = fs::read_to_string(sandbox.path("map")).expect("the map");
         assert!(!map.contains("\tnot\n") && !map.contains(words), "{map}");
     }
+}
+
+#[test]
+fn own_word_is_kept_although_a_table_has_that_name() {
+    let mut redactor = Redactor::new(false);
+    redactor.learn_from_text("`shop`.`rejoined`, `shop`.`overwrote`");
+    let sentences = json!(["db1 rejoined by SST from db2", "An SST overwrote db1.", "db1 lacks the table overwrote"]);
+    let expected = json!([sentences[0], sentences[1], "db1 lacks the table table-2"]);
+    assert_eq!(redactor.redact_value(sentences), expected);
 }

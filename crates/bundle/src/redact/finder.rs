@@ -388,6 +388,7 @@ fn is_used_as_name(text: &[u8], start: usize, end: usize, kind: NameKind) -> boo
         [before @ .., b'('] if kind > NameKind::Host || before.last().is_some_and(u8::is_ascii_alphanumeric) => false,
         // If a setting takes a name, its position has shown that. The others take keywords: `--role 'donor'`.
         [before @ .., b'\'' | b'"'] if ends_with_setting(before) => false,
+        before if kind == NameKind::User && before.ends_with(b"SST account ") => true,
         _ => is_marked_as_name(text, start, end, kind.context_labels()),
     }
 }

@@ -8,7 +8,7 @@ use galera_rca_log::parse::sensitive::NameKind;
 use galera_rca_log::parse::sensitive::allowlist::is_system_schema;
 use galera_rca_log::parse::sensitive::name_kind_for_field;
 use galera_rca_model::log::Log;
-use galera_rca_node::layout::is_generic_path;
+use galera_rca_node::layout::{NODE_DIR_SUFFIX, is_generic_path};
 
 use super::Redactor;
 use super::common_words::is_generic_name;
@@ -137,6 +137,8 @@ impl Redactor {
             Component::Normal(name) => name.to_str(),
             _ => None,
         }) {
+            // A report then cites the directory under the name that it has in a bundle.
+            let directory = directory.strip_suffix(NODE_DIR_SUFFIX).unwrap_or(directory);
             if !is_generic_name(directory) && !is_generic_path(directory) {
                 self.add(NameKind::Directory, directory.as_bytes());
             }

@@ -1,8 +1,8 @@
 //! Separates the program's own words from the values that were filled into its sentences and commands.
 //!
 //! A user called `mariabackup` must be replaced where a sentence names that user, but not in the advice
-//! `wsrep_sst_method = mariabackup`. A word is our own if the built-in rules contain it with the same neighbors. Leaving
-//! it reveals nothing, because the rules are public.
+//! `wsrep_sst_method = mariabackup`. A word is our own if the built-in rules or the sentences in our code contain it
+//! with the same neighbors. Leaving it reveals nothing, because both are public.
 
 use std::ops::Range;
 use std::sync::LazyLock;
@@ -14,9 +14,12 @@ use memchr::memmem;
 /// The number of neighboring words that must also agree.
 const CONTEXT_WORDS: usize = 2;
 
-/// The lower-case sentences and commands of all built-in rules, without their example log lines.
-static RULE_TEXT: LazyLock<String> = LazyLock::new(|| {
-    let mut text: String = advice_sources().collect();
+/// The parts between the placeholders of the sentences in our code, one on each line; see `build.rs`.
+const PHRASES: &str = concat!("\n", include_str!(concat!(env!("OUT_DIR"), "/phrases.txt")));
+
+/// The [`PHRASES`], and the sentences and commands of all built-in rules without their examples, in lower case.
+static OWN_TEXT: LazyLock<String> = LazyLock::new(|| {
+    let mut text: String = advice_sources().chain([PHRASES]).collect();
     text.extend(serde_json::to_string(compare_rules()));
     for loaded in galera_rca_builtin::rules(&[]).unwrap_or_default() {
         let rule = loaded.rule;
@@ -25,22 +28,29 @@ static RULE_TEXT: LazyLock<String> = LazyLock::new(|| {
     text.replace("\\\"", "\"").to_ascii_lowercase()
 });
 
-/// Returns whether the bytes `range` of `text`, which this program wrote, come from a rule and not from an input.
+/// Returns whether the bytes `range` of `text`, which this program wrote, are its own and not from an input.
 pub(super) fn is_own_wording(text: &[u8], range: Range<usize>) -> bool {
-    let is_in_rules =
-        |range: Range<usize>| memmem::find(RULE_TEXT.as_bytes(), &text[range].to_ascii_lowercase()).is_some();
+    let is_own = |range: Range<usize>| memmem::find(OWN_TEXT.as_bytes(), &text[range].to_ascii_lowercase()).is_some();
     // Nearly all names contain a digit, which saves loading the rules.
-    if text[range.clone()].iter().any(u8::is_ascii_digit) || !is_in_rules(range.clone()) {
+    if text[range.clone()].iter().any(u8::is_ascii_digit) || !is_own(range.clone()) {
         return false;
     }
     let before = word_distances(text[..range.start].iter().rev());
     let after = word_distances(text[range.end..].iter());
+    // A phrase of two words, such as `rejoined by`, has only one neighbor to compare.
+    let with_previous = before.get(1).map(|distance| range.start - distance..range.end);
+    let with_next = after.get(1).map(|distance| range.start..range.end + distance);
+    for pair in with_previous.into_iter().chain(with_next) {
+        if memmem::find(PHRASES.as_bytes(), &[b"\n", &text[pair], b"\n"].concat()).is_some() {
+            return true;
+        }
+    }
     // A neighbor on one side may be a value, so each way of dividing the context between the sides is tried.
     let context_words = CONTEXT_WORDS.min(before.len() + after.len() - 2);
     context_words > 0
         && (0..=context_words).any(|words_before| {
             match (before.get(words_before), after.get(context_words - words_before)) {
-                (Some(before), Some(after)) => is_in_rules(range.start - before..range.end + after),
+                (Some(before), Some(after)) => is_own(range.start - before..range.end + after),
                 _ => false,
             }
         })

@@ -377,7 +377,7 @@ fn sensitive_kind(kind: NameKind, value: &str) -> Option<NameKind> {
         }
         NameKind::Host | NameKind::Node if is_uuid(value) => None,
         // Without its log, an arbitrator is recognized only by this name.
-        NameKind::Host | NameKind::Node if value == arbitrator::DEFAULT_NAME => None,
+        NameKind::Host | NameKind::Node | NameKind::CertSubject if value == arbitrator::DEFAULT_NAME => None,
         NameKind::Host if is_vendor_domain(value) => None,
         NameKind::Host if value.bytes().all(|byte| byte.is_ascii_digit()) => None,
         _ => Some(kind),
