@@ -1,13 +1,13 @@
 //! The `search` tool, which returns a bounded number of the input's lines.
 //!
 //! It searches the files as a support bundle would contain them. Matching the redacted text keeps an assistant from
-//! finding out a secret by testing guesses, and files that are never shared, such as keys, are never read.
+//! finding out a secret by testing guesses, and files that are never shared, such as keys, are never searched.
 
 use std::io::{self, Write};
 
 use anyhow::{Context, Result};
+use galera_rca_bundle::redact::Redactor;
 use galera_rca_document::printable::{printable, truncate_chars};
-use galera_rca_report::redact::Redactor;
 use regex::bytes::{Regex, RegexBuilder};
 use serde_json::{Value, json};
 

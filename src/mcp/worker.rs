@@ -9,12 +9,12 @@ use std::slice::from_ref;
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use clap::{Args, Command};
+use galera_rca_bundle::redact::{AmbiguousName, Redactor};
 use galera_rca_host::probe::file;
 use galera_rca_input::{STDIN, roots};
 use galera_rca_plan::OperatorChoices;
 use galera_rca_report::brief::budget::paginate;
 use galera_rca_report::brief::{brief, is_hint, missing_inputs, remove_empty_fields};
-use galera_rca_report::redact::{AmbiguousName, Redactor};
 use galera_rca_report::timeline::RowKind;
 use galera_rca_rules::tables::procedures;
 use serde::{Deserialize, Serialize};
@@ -298,7 +298,9 @@ impl ToolRunner<'_> {
             for Analysis { document, scanned: reading } in analyses {
                 redactor.add_explicit_files(reading, document);
                 let certificates = document.inputs.iter().filter(|input| input.format == "PEM");
-                certificates.for_each(|input| redactor.learn_from_file(&file::read_head(Path::new(&input.name))));
+                for input in certificates {
+                    redactor.learn_from_tls_file(&input.name, &file::read_head(Path::new(&input.name)));
+                }
             }
             self.install_redactor(redactor)?;
             self.nodes_by_path = self.call.paths().iter().map(|path| nodes_under_path(analyses, path)).collect();

@@ -9,6 +9,7 @@ use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{
     ClusterOutage, ConfidenceLevel, Diagnosis, Document, Evidence, EvidenceRole, RangeEnd, Verdict,
 };
+use galera_rca_log::file_name::STDIN;
 use galera_rca_model::log::UNNAMED_NODE;
 use galera_rca_model::state::OperationalState;
 use galera_rca_plan::SuccessCheck;
@@ -262,8 +263,8 @@ pub(crate) fn describe_vote(document: &Document, diagnosis: &Diagnosis) -> Optio
 /// Cites a line as `FILE:LINE`. Nobody can look up a line of a pipe, so its node is added.
 pub(crate) fn cite(document: &Document, line: &Evidence) -> String {
     match line.input.as_str() {
-        galera_rca_input::STDIN if line.node == UNNAMED_NODE => format!("stdin:{}", line.line),
-        galera_rca_input::STDIN => format!("stdin:{} ({})", line.line, line.node),
+        STDIN if line.node == UNNAMED_NODE => format!("stdin:{}", line.line),
+        STDIN => format!("stdin:{} ({})", line.line, line.node),
         input => format!("{}:{}", short_file_name(document, input), line.line),
     }
 }

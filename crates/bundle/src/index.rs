@@ -1,17 +1,17 @@
 //! Writes the index of a bundle: what it has, what was left out, and why.
 
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 
 use galera_rca_document::printable::printable;
 use galera_rca_node::layout::{FileKind, NODE_DIR_SUFFIX};
 use galera_rca_report::markdown::code_block;
-use galera_rca_report::redact::Redactor;
 use galera_rca_report::ticket::Ticket;
 
-use crate::secrets::collection::NodeFiles;
+use crate::redact::Redactor;
 
 /// The name of the index in the bundle. An analysis ignores files with this extension.
-pub(super) const FILE_NAME: &str = "INDEX.md";
+pub const FILE_NAME: &str = "INDEX.md";
 
 /// The files that support asks for first.
 const EXPECTED_KINDS: [FileKind; 4] =
@@ -31,6 +31,9 @@ finds another cause, rely on the report, which was written from the original fil
 const REDACTED: &str = "\
 Names and addresses are replaced by pseudonyms, which are the same in all files. Use them in your reply, so that the sender
 can translate it. SQL statements, row values, passwords and the comments of option files are removed.
+
+`ip-1` is an IPv4 address and `ip6-1` an IPv6 address. `loopback-1`, `linklocal-1` and `linklocal6-1` have that scope. The
+last lines of `host-facts.tsv` list the networks that contain each address.
 ";
 
 const NOT_REDACTED: &str = "\
@@ -42,23 +45,25 @@ Each log is copied in full, except for the records of other programs in a journa
 `--incident` limit only the report, so an analysis of this archive covers all incidents.";
 
 /// What the index is written from.
-pub(super) struct Index<'a> {
+pub struct Index<'a> {
     pub ticket: &'a Ticket,
     /// The path in the bundle and the kind of each file that comes from the inputs.
     pub files: &'a [(String, FileKind)],
     /// The path of each log that lacks the records of unrelated programs, and their number.
     pub removed_records: &'a [(String, u64)],
-    /// Says which inputs were left out, under their original paths.
-    pub inputs: &'a NodeFiles,
+    /// The messages about inputs that could not be read completely.
+    pub problems: &'a [String],
+    /// The original paths of the files that are never shared, each with the reason.
+    pub withheld: &'a [(PathBuf, &'static str)],
     pub redactor: Option<&'a Redactor>,
 }
 
 /// Teaches `redactor` the paths that the index and the names of the files can show.
-pub(super) fn learn_paths(inputs: &NodeFiles, redactor: &mut Redactor) {
-    for (path, _) in &inputs.withheld {
+pub fn learn_paths(problems: &[String], withheld: &[(PathBuf, &str)], redactor: &mut Redactor) {
+    for (path, _) in withheld {
         redactor.add_path(&path.to_string_lossy());
     }
-    for problem in &inputs.problems {
+    for problem in problems {
         // A message starts with its path.
         let path = problem.split(": ").next().filter(|path| path.contains(['/', '.']) || !path.contains(' '));
         path.into_iter().for_each(|path| redactor.add_path(path));
@@ -67,7 +72,7 @@ pub(super) fn learn_paths(inputs: &NodeFiles, redactor: &mut Redactor) {
 
 impl Index<'_> {
     /// Returns the text of the index. Paths and messages are untrusted, so they are in code blocks.
-    pub(super) fn to_markdown(&self) -> String {
+    pub fn to_markdown(&self) -> String {
         let mut directories: BTreeMap<&str, Vec<(&str, FileKind)>> = BTreeMap::new();
         for (name, kind) in self.files {
             directories.entry(name.split('/').next().unwrap_or_default()).or_default().push((name, *kind));
@@ -90,8 +95,9 @@ impl Index<'_> {
                 absent.push(format!("{directory}: {}", missing.join(", ")));
             }
         }
-        let withheld = self.inputs.withheld.iter().map(|(path, reason)| format!("{}: {reason}", path.display()));
         let redact = |line: String| self.redactor.map_or_else(|| line.clone(), |redactor| redactor.redact(&line));
+        let withheld =
+            self.withheld.iter().map(|(path, reason)| format!("{}: {reason}", redact(path.display().to_string())));
         let missing_evidence = self.ticket.document.missing_evidence.iter().map(|evidence| evidence.summary());
         [
             INTRODUCTION.to_owned(),
@@ -105,12 +111,12 @@ impl Index<'_> {
             section(
                 "Unreadable inputs",
                 "All or part of each is missing.",
-                self.inputs.problems.iter().cloned().map(redact).collect(),
+                self.problems.iter().cloned().map(redact).collect(),
             ),
             section(
                 "Left out on purpose",
                 "A diagnosis that rests on one of these is only in the report.",
-                withheld.map(redact).collect(),
+                withheld.collect(),
             ),
             section(
                 "Not among the inputs",
@@ -147,7 +153,8 @@ fn describe(kind: FileKind) -> &'static str {
         FileKind::Status => "status",
         FileKind::Sessions => "connections, transactions and locks",
         FileKind::Catalog => "catalog",
-        FileKind::Pem => "certificate",
+        FileKind::Pem => "description of TLS files; certificates and keys are never shared",
+        FileKind::SstAccount => "whether the SST account exists, and its privileges",
         FileKind::HostName | FileKind::Clock | FileKind::HostInfo | FileKind::HostFacts => {
             "versions or other facts of the host"
         }
