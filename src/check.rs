@@ -13,6 +13,7 @@ use galera_rca_document::Document;
 use galera_rca_host::host::{LocalHost, installed_server_series, read_local_tls_file};
 use galera_rca_host::probe::file::{self, CopiedFiles, LocalFiles};
 use galera_rca_host::probe::host_facts::gather_local;
+use galera_rca_host::probe::local_log;
 use galera_rca_input::{STDIN, roots};
 use galera_rca_log::decode::first_timestamp_millis;
 use galera_rca_log::parse::version::Series;
@@ -207,7 +208,8 @@ fn feed_non_log_inputs(options: &CheckArgs, mut logs: InputArgs, session: &mut S
     let inputs = logs.take_inputs();
     let mut classifier = CheckInputClassifier { session, logs, assume_local: options.here, fed_paths: Vec::new() };
     if inputs.is_empty() && tls.certificates.is_empty() && (!tls.request || tls.hosts.is_empty()) {
-        let local_files: Vec<PathBuf> = OPTION_FILES.iter().map(PathBuf::from).filter(|path| path.is_file()).collect();
+        let local_files: Vec<PathBuf> =
+            local_log::option_files().into_iter().map(PathBuf::from).filter(|path| path.is_file()).collect();
         if local_files.is_empty() {
             bail!("no server option file found on this host (tried {}); pass an option file", OPTION_FILES.join(", "));
         }
@@ -307,9 +309,9 @@ impl CheckInputClassifier<'_, '_> {
 /// Returns whether the server on this machine reads this option file.
 fn is_local_option_file(path: &Path) -> bool {
     let canonical = path.canonicalize().unwrap_or_default();
-    OPTION_FILES
+    local_log::option_files()
         .iter()
-        .any(|standard_path| Path::new(standard_path).canonicalize().is_ok_and(|resolved| resolved == canonical))
+        .any(|standard_path| standard_path.canonicalize().is_ok_and(|resolved| resolved == canonical))
         || canonical.starts_with("/etc/mysql")
 }
 

@@ -8,6 +8,7 @@ use clap::Args;
 use galera_rca_host::collect::CollectObserver;
 use galera_rca_host::collect::containers::{self, SelectedContainer};
 use galera_rca_host::collect::pods::ClusterPods;
+use galera_rca_host::probe::kolla;
 use galera_rca_host::probe::live::ServerAddress;
 use galera_rca_node::container::Container;
 
@@ -67,6 +68,14 @@ pub(crate) struct ContainerServer {
     pub address: ServerAddress,
     /// `None` if the platform could not describe it.
     pub container: Option<Container>,
+}
+
+impl ContainerServer {
+    /// Returns the server on this host, if Kolla-Ansible has deployed it.
+    pub(crate) fn of_kolla_host() -> Option<Self> {
+        let (container, shell) = kolla::container()?;
+        Some(Self { address: ServerAddress::Container(shell), container: Some(container) })
+    }
 }
 
 /// Discards the progress of a selection.

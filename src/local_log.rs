@@ -6,11 +6,13 @@ use std::os::unix::fs::FileTypeExt;
 use std::path::PathBuf;
 
 use anyhow::{Result, ensure};
-use galera_rca_host::probe::{journal, local_log};
+use galera_rca_diagnosis::check::live::container_observation;
+use galera_rca_host::probe::{journal, kolla, local_log};
 use galera_rca_input::{STDIN, with_rotated_files};
 use galera_rca_model::log::Log;
+use galera_rca_model::platform::{detect_platform, platform_of_container};
 use galera_rca_readiness::NodeConfig;
-use galera_rca_session::Session;
+use galera_rca_session::{ScannedInputs, Session};
 
 use super::terminal::print_message;
 
@@ -65,6 +67,15 @@ pub(crate) fn configuration(logs: &[Log]) -> Option<NodeConfig> {
     let mut names = logs.iter().filter(|log| log.is_member()).map(Log::name);
     let name = names.next()?;
     names.all(|other| other == name).then(|| NodeConfig::new(Some(name), local_log::read_option_files(), None))
+}
+
+/// Adds the description of this host's Kolla container to the log that was found here. Only that shows the engine, and
+/// whether the container has a unit.
+pub(crate) fn add_kolla_container(scanned: &mut ScannedInputs) {
+    let Some(log) = scanned.logs.iter_mut().find(|log| detect_platform(log).is_kolla()) else { return };
+    let Some((container, _)) = kolla::container() else { return };
+    log.platform = Some(platform_of_container(&container, [&container].into_iter(), &detect_platform(log)));
+    scanned.node_files.observations.push(container_observation(log.name(), container));
 }
 
 /// Returns the default inputs of `follow`: standard input if something is piped, or else the local server's log files. The

@@ -77,6 +77,7 @@ pub enum PlatformArg {
     Pacemaker,
     Docker,
     Podman,
+    Kolla,
     Kubernetes,
 }
 
@@ -87,6 +88,7 @@ impl From<PlatformArg> for PlatformChoice {
             PlatformArg::Pacemaker => Self::Pacemaker,
             PlatformArg::Docker => Self::Docker,
             PlatformArg::Podman => Self::Podman,
+            PlatformArg::Kolla => Self::Kolla,
             PlatformArg::Kubernetes => Self::Kubernetes,
         }
     }
@@ -360,6 +362,7 @@ impl AnalysisArgs {
         }
         if self.logs.is_empty() && local_log::is_nothing_piped() {
             scanned.local_configuration = local_log::configuration(&scanned.logs);
+            local_log::add_kolla_container(&mut scanned);
         }
         scanned.problems.iter().for_each(|problem| terminal::print_message(&problem.text));
         Ok(scanned)

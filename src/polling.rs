@@ -105,6 +105,12 @@ pub(crate) struct PollingArgs {
 }
 
 impl PollingArgs {
+    /// Returns whether an option says how to log in.
+    pub(crate) fn has_own_login(&self) -> bool {
+        let ClientArgs { user, socket, defaults_file } = &self.client;
+        user.is_some() || socket.is_some() || defaults_file.is_some()
+    }
+
     /// Creates a poller for the given servers, or for the local server if `addresses` is empty. With a single server,
     /// its cluster members are polled too, unless `--alone` is set. `timeout` limits the wait for each response.
     pub(crate) fn poller(&self, addresses: Vec<ServerAddress>, timeout: Duration) -> LivePoller {

@@ -14,6 +14,7 @@ use galera_rca_model::event_log;
 pub(crate) use options::StallArgs;
 use options::stall_exit_status;
 
+use super::containers::ContainerServer;
 use super::logs::{AnalysisArgs, InputArgs};
 use super::polling;
 use super::terminal;
@@ -23,7 +24,10 @@ use super::terminal;
 pub(crate) fn run(options: &StallArgs) -> Result<u8> {
     // Report a mistyped rule before polling, which takes several seconds.
     options.ignore.validate(&options.rules)?;
-    let servers = options.platform.servers(&options.inputs)?;
+    let mut servers = options.platform.servers(&options.inputs)?;
+    if servers.is_none() && options.inputs.is_empty() && options.nodes.is_empty() && !options.polling.has_own_login() {
+        servers = ContainerServer::of_kolla_host().map(|server| vec![server]);
+    }
     let containers = Vec::from_iter(servers.iter().flatten().map(|server| server.container.clone()));
     let (addresses, inputs) = match servers {
         Some(servers) => (servers.into_iter().map(|server| server.address).collect(), Vec::new()),

@@ -48,6 +48,8 @@ keyword_enum! {
         StateDir,
         /// The option file that was passed to an SST script.
         ConfigFile,
+        /// The error log in the arguments of the server that were passed to an SST script.
+        ErrorLog,
         /// The UUID of the node as a member.
         NodeUuid,
         /// The state UUID of the node's cluster.
@@ -187,6 +189,9 @@ impl LogFacts {
                 self.set(LogFact::RejectedFutureCertificate, "yes");
             }
             Event::SstRun { command, .. } => {
+                if let Some(file) = option_value(command, "--log-error") {
+                    self.set(LogFact::ErrorLog, &file);
+                }
                 if let Some(file) = option_value(command, "--defaults-file") {
                     self.set(LogFact::ConfigFile, &file);
                 }

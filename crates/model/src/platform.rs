@@ -13,6 +13,7 @@ use galera_rca_node::pod::SERVER_CONTAINERS;
 use galera_rca_node::supervision::{PacemakerResource, Supervision};
 use galera_rca_rules::command::platform::{Platform, Supervisor};
 use galera_rca_rules::table::RuleTable;
+use galera_rca_rules::tables::deployment::kolla;
 use galera_rca_rules::tables::platform::Manager;
 use galera_rca_rules::tag::Tag;
 
@@ -23,6 +24,7 @@ pub enum PlatformChoice {
     Pacemaker,
     Docker,
     Podman,
+    Kolla,
     Kubernetes,
 }
 
@@ -41,6 +43,8 @@ pub fn assign_platforms(
     });
     // Old lines of Pacemaker prove nothing where `collect` has looked for a resource.
     let has_pacemaker = hosts.resources().next().is_some() || (has_agent_lines && hosts.supervisions.is_empty());
+    // A rotated log can lack every sign of Kolla.
+    let has_kolla = logs.iter().any(|log| infer_platform(log, None).is_kolla());
     for log in logs {
         let inferred = infer_platform(log, None);
         log.platform = match containers.iter().find(|(node, _)| *node == log.name()) {
@@ -50,6 +54,7 @@ pub fn assign_platforms(
             // Redaction needs the names of the namespace and the StatefulSet.
             None if !inferred.is_host() => (inferred.supervisor == Supervisor::Kubernetes).then_some(inferred),
             None if inferred.is_arbitrator => None,
+            None if has_kolla && inferred.is_assumed && !has_pacemaker => Some(kolla_platform(inferred)),
             None if has_pacemaker => Some(hosts.pacemaker_platform(log)),
             None if hosts.has_unknown_supervisor(log) => {
                 Some(Platform { manager: Some(Manager::Unknown), is_assumed: false, ..inferred })
@@ -139,7 +144,9 @@ pub fn platform_of_container<'a>(
     // Archives of older releases have only the state of a container.
     let is_described = !container.mounts.is_empty() || !container.args.is_empty();
     let source = |container: &Container| container.data_mount(None).map(|mount| mount.source.clone());
-    let users = cluster.filter(|other| source(other) == source(container) && other.host() == container.host()).count();
+    let cluster = Vec::from_iter(cluster);
+    let users =
+        cluster.iter().filter(|other| source(other) == source(container) && other.host() == container.host()).count();
     let common = Platform {
         target: safe(&container.name),
         has_own_volume: source(container).is_some() && users == 1,
@@ -149,12 +156,20 @@ pub fn platform_of_container<'a>(
         ..Platform::default()
     };
     match &container.runtime {
+        Runtime::Engine(engine) if container.is_of_kolla() => {
+            // A bootstrap container has the same file as the others, but no health check.
+            let mut login_files = cluster.iter().filter_map(|other| other.readiness_probe.as_ref()?.login_file.clone());
+            Platform {
+                target: common.target.clone(),
+                login_file: login_files.find(|file| kolla().login_files.contains(file)),
+                ssh_login: engine.host.as_ref().map(|host| host.login.clone()).filter(|login| is_plain_argument(login)),
+                is_podman: engine.engine == Engine::Podman,
+                ..kolla_platform(common)
+            }
+        }
         Runtime::Engine(engine) => Platform {
             supervisor: Supervisor::Docker,
-            manager: match container.is_of_kolla() {
-                true => Some(Manager::Kolla),
-                false => inferred.manager.filter(|manager| *manager == Manager::BitnamiImage),
-            },
+            manager: inferred.manager.filter(|manager| *manager == Manager::BitnamiImage),
             is_remote: engine.host.is_some(),
             ssh_login: engine.host.as_ref().map(|host| host.login.clone()).filter(|login| is_plain_argument(login)),
             needs_sudo: engine.host.as_ref().is_some_and(|host| host.needs_sudo),
@@ -194,6 +209,31 @@ pub fn platform_of_container<'a>(
     }
 }
 
+/// Returns `base` with what all containers of Kolla-Ansible have in common.
+fn kolla_platform(base: Platform) -> Platform {
+    Platform {
+        supervisor: Supervisor::Docker,
+        manager: Some(Manager::Kolla),
+        target: Some(kolla().container.clone()),
+        is_remote: true,
+        needs_sudo: true,
+        is_outside_compose: true,
+        has_own_volume: true,
+        ..base
+    }
+}
+
+/// Returns whether a log has or names the path of Kolla, or has its cluster name together with its start script.
+fn suggests_kolla(log: &Log) -> bool {
+    let is_own = |path: &str| kolla().logs.iter().any(|own| path.contains(own.trim_start_matches('/')));
+    let logged = log.facts.get(LogFact::ErrorLog);
+    let has_name = log.facts.get(LogFact::ClusterName) == Some(&kolla().cluster_name)
+        && log.facts.get(LogFact::StartScriptLines).is_some()
+        && log.facts.get(LogFact::PacemakerLines).is_none()
+        && !log.is_collected;
+    log.files.iter().any(|file| is_own(&file.path)) || logged.map_or(has_name, is_own)
+}
+
 /// Returns the options that select the project and the files of a Compose service. Returns `None` if its files are
 /// unknown, or if a value would need quotes.
 fn compose_options(compose: &ComposeService) -> Option<String> {
@@ -220,11 +260,14 @@ fn is_plain_argument(value: &str) -> bool {
 fn chosen_platform(log: &Log, choice: PlatformChoice) -> Platform {
     let supervisor = match choice {
         PlatformChoice::Systemd | PlatformChoice::Pacemaker => Supervisor::Systemd,
-        PlatformChoice::Docker | PlatformChoice::Podman => Supervisor::Docker,
+        PlatformChoice::Docker | PlatformChoice::Podman | PlatformChoice::Kolla => Supervisor::Docker,
         PlatformChoice::Kubernetes => Supervisor::Kubernetes,
     };
     let platform = infer_platform(log, Some(supervisor));
     let platform = Platform { is_assumed: false, is_podman: choice == PlatformChoice::Podman, ..platform };
+    if choice == PlatformChoice::Kolla && !platform.is_arbitrator {
+        return kolla_platform(platform);
+    }
     if choice != PlatformChoice::Pacemaker || platform.is_arbitrator {
         return platform;
     }
@@ -253,6 +296,7 @@ fn infer_platform(log: &Log, supervisor: Option<Supervisor>) -> Platform {
             let logs_to_journal = file.format.starts_with("journald");
             Platform { logs_to_journal, is_assumed: !logs_to_journal && !log.is_collected, ..common }
         }
+        Supervisor::Docker if suggests_kolla(log) => kolla_platform(common),
         supervisor @ Supervisor::Docker => Platform {
             supervisor,
             manager: is_bitnami.then_some(Manager::BitnamiImage),
@@ -328,7 +372,7 @@ fn detect_runner(log: &Log, file: &LogFileStats) -> Supervisor {
         || pod_from_path(file).is_some()
     {
         Supervisor::Kubernetes
-    } else if is_in_container {
+    } else if is_in_container || suggests_kolla(log) {
         Supervisor::Docker
     } else {
         Supervisor::Systemd

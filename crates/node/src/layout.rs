@@ -36,7 +36,7 @@ pub const COMMANDS_FILE: &str = "commands.txt";
 
 /// Space-separated words that occur in paths on every machine, and so identify neither a node nor a customer.
 const GENERIC_PATH_WORDS: &str = "archive backup bitnami ca cert certs client clients cnf commands conf config containers current d dat data \
-    database datadir err error errors etc files galera grastate gvwstate gz hostname innobackup journal json kern kernel kolla lib local log \
+    database datadir err error errors etc files galera grastate gvwstate gz healthcheck hostname innobackup journal json kern kernel kolla lib local log \
     logs mariabackup mariadb mariadbd messages move my mysql mysqld mysqldump namespaces opt out pem percona pods \
     prepare previous pxc safe server sos ssl sst status stderr stdout strings supervisor syslog tailed tls txt unit usr var wsrep xz zst";
 

@@ -122,6 +122,9 @@ pub struct RemedyStep {
     /// The option and the value that the step sets, if it does nothing else.
     #[serde(skip)]
     pub sets: Option<(String, String)>,
+    /// The option that the step changes, if it names one.
+    #[serde(skip)]
+    pub option: Option<String>,
     /// The roles in which nodes take part. Empty if the text says where the step is done.
     #[serde(skip)]
     pub targets: Vec<StepTarget>,
@@ -165,6 +168,7 @@ impl RemedyStep {
         let (paste, repair, targets, nodes, role, then, is_online, is_offline, run, example, values) =
             Default::default();
         Self {
+            option: None,
             step,
             risk,
             paste,
@@ -229,6 +233,13 @@ impl RemedyStep {
                 TakesEffect::AtOnce
             },
         })
+    }
+
+    /// Returns the option that the step changes, or whose line it has a person paste.
+    pub(crate) fn edited_option(&self) -> Option<String> {
+        let is_name = |name: &&str| name.chars().all(|letter| letter.is_ascii_lowercase() || "_-".contains(letter));
+        let pasted = self.paste.lines().filter_map(|line| Some(line.split_once('=')?.0.trim())).find(is_name);
+        Some(self.option.as_deref().or(pasted)?.replace('-', "_"))
     }
 }
 

@@ -134,7 +134,7 @@ impl FixOutline {
         if steps.is_empty() {
             steps.push(Steps::defer_to_complete_plan(fault.remedies.first()?));
         }
-        Some(Self::new(outline(&steps)))
+        Some(Self::new(outline(&Steps::with_lasting_changes(steps))))
     }
 }
 

@@ -17,14 +17,15 @@ use galera_rca_model::ids::ClusterId;
 use galera_rca_model::log::Log;
 use galera_rca_model::platform::{detect_platform, platform_of_container};
 use galera_rca_model::state::OperationalState;
-use galera_rca_node::configuration::ServerSettings;
 use galera_rca_node::container::DEFAULT_DATADIRS;
 use galera_rca_node::state_file::NIL_STATE_UUID;
 use galera_rca_node::storage::Storage;
 use galera_rca_node::supervision::Hold;
+use galera_rca_readiness::NodeConfig;
 use galera_rca_text::printable::sanitize;
 use galera_rca_text::timestamp::ReportTimestamp;
 
+use crate::GeneratedOptions;
 use crate::bootstrap::BootstrapCandidate;
 use crate::bootstrap::decision::BootstrapDecision;
 use crate::host::{Host, ServerOptions};
@@ -36,8 +37,8 @@ use crate::state::{
 /// What the state depends on besides the model. Node names are not escaped.
 #[derive(Debug, Default)]
 pub struct Sources<'a> {
-    /// The name and the settings of each node that has option files.
-    pub settings: Vec<(&'a str, &'a ServerSettings)>,
+    /// The option files of the nodes that have any.
+    pub configurations: &'a [NodeConfig],
     /// The nodes that `collect` could not reach.
     pub unreachable_hosts: Vec<&'a str>,
     /// The nodes on which `collect` could not fetch everything. That it tried shows that their logs are no old copies.
@@ -60,6 +61,11 @@ impl ClusterState {
         }
         contest_first_data(model, &mut unique);
         rule_out_empty_nodes(model, &mut unique);
+        if let Some(kept) =
+            member_beside_empty_cluster(model, &unique).filter(|_| groups.len() <= 1 && choices.keep.is_none())
+        {
+            (state.choices.keep, state.keep_basis) = (Some(kept), KeepBasis::Inferred);
+        }
         state.add_platforms(model);
         state.add_nodes(model, sources, &unique);
         state.add_crash_loops(model);
@@ -263,6 +269,20 @@ fn rule_out_empty_nodes(model: &ClusterModel<'_>, unique: &mut BTreeMap<String, 
     }
 }
 
+/// Returns a member with a user database, if the only other data is a new history without any, as after the bootstrap of
+/// a reinstalled host. There is then nothing to choose.
+fn member_beside_empty_cluster(model: &ClusterModel<'_>, unique: &BTreeMap<String, UniqueData>) -> Option<String> {
+    let is_empty = |(name, data): (&String, &UniqueData)| {
+        matches!(data.origin, Origin::History { reason: Reason::OtherUuid, .. })
+            && model.nodes().any(|node| sanitize(node.name) == *name && node.has_user_databases() == Some(false))
+    };
+    if !unique.values().any(|data| data.is_contested) || !unique.iter().all(is_empty) {
+        return None;
+    }
+    let kept = model.nodes().find(|node| node.is_serving() && node.has_user_databases() == Some(true))?;
+    Some(sanitize(kept.name))
+}
+
 /// Returns the nodes that may have writes that their main primary component lacks, by escaped name.
 fn unique_data(model: &ClusterModel<'_>, groups: &[RelatedNodes<'_>]) -> BTreeMap<String, UniqueData> {
     let mut unique = BTreeMap::new();
@@ -319,7 +339,7 @@ impl NodeReader<'_> {
         let is_collected_host = history.live.unit.is_some() && history.live.cluster_address.is_some();
         let empty_log = is_collected_host.then(|| Log { is_collected: true, ..Log::default() });
         if let Some(log) = self.model.log_of(history).or(empty_log.as_ref()) {
-            let settings = self.sources.settings.iter().find(|(name, _)| *name == history.name);
+            let settings = self.sources.configurations.iter().find(|config| config.name == history.name);
             let candidates = self.sources.decision.map_or(&[][..], |decision| &decision.nodes);
             let candidate = candidates.iter().find(|candidate| candidate.name == node.name);
             live_state = observed_state(history);
@@ -328,8 +348,10 @@ impl NodeReader<'_> {
             node.is_collected = log.is_collected
                 && (history.live.collection.is_some() || history.live.container.is_some() || settings.is_some());
             let options =
-                ServerOptions { settings: settings.map(|(_, settings)| *settings), container: history.live.container };
-            node.host = Some(Host::from_log(log, options, node.storage.datadir.as_deref()));
+                ServerOptions { settings: settings.map(|config| &config.server), container: history.live.container };
+            let host = Host::from_log(log, options, node.storage.datadir.as_deref());
+            node.has_bootstrap_container = host.platform.is_bootstrap_container();
+            node.host = Some(Host { generated: GeneratedOptions::new(&host.platform, log, settings), ..host });
             node.runs = history.log.map(|id| self.model.server_runs(id)).unwrap_or_default();
             // Where a manager is in charge, an inactive unit says nothing about the server.
             let is_managed = node.host.as_ref().is_some_and(|host| host.platform.manager.is_some());
@@ -452,7 +474,8 @@ impl NodeReader<'_> {
 /// Returns the sizes on a node. If it was not measured, the mounts of its container may still show its data directory.
 fn storage_of(node: &NodeHistory<'_>) -> Storage {
     let mut storage = node.storage().cloned().unwrap_or_default();
-    if let Some(container) = node.live.container.filter(|_| storage.datadir.is_none()) {
+    // The volume of a Kolla container is measured on its host, where it has another path.
+    if let Some(container) = node.live.container.filter(|own| storage.datadir.is_none() || own.is_of_kolla()) {
         let is_mounted = |directory: &&str| container.data_mount(Some(directory)).is_some();
         let datadir = container.option("datadir").or_else(|| DEFAULT_DATADIRS.into_iter().find(is_mounted));
         storage.datadir = datadir.map(str::to_owned);

@@ -11,9 +11,12 @@ use galera_rca_node::configuration::{ProviderOptionSet, ServerSettings};
 use galera_rca_node::container::{Container, Mount, MountSource};
 use galera_rca_rules::command::platform::Platform;
 use galera_rca_rules::schema::CaptureType;
+use galera_rca_rules::tables::deployment::kolla;
 use galera_rca_rules::tables::platform::Manager;
 use galera_rca_text::printable::sanitize;
 use galera_rca_text::quote::shell_word;
+
+use crate::GeneratedOptions;
 
 /// The options that put InnoDB or Aria files outside the data directory, and the names of those files. An SST deletes
 /// them too. The system tablespace has names of its own.
@@ -57,6 +60,7 @@ pub struct Host {
     pub tls_files: Vec<(&'static str, String)>,
     /// The mounts of its container, if that was collected.
     pub mounts: Vec<Mount>,
+    pub generated: GeneratedOptions,
     /// The path of the provider library.
     pub provider: Option<String>,
     /// Whether the server is new enough to have the wsrep provider plugin, or its version is unknown.
@@ -265,6 +269,11 @@ impl Host {
             None | Some(Manager::Unknown) => {}
             // The agent passes its own wsrep_cluster_address.
             Some(Manager::Pacemaker) => bootstrap_settings.retain(|own| own.kind == BootstrapSettingKind::NewCluster),
+            Some(Manager::Kolla) => {
+                for file in bootstrap_settings.iter_mut().flat_map(|setting| &mut setting.file) {
+                    *file = kolla().source_of(file).to_owned();
+                }
+            }
             // The managers of containers write the options again at each start.
             Some(_) => bootstrap_settings.clear(),
         }
@@ -279,6 +288,7 @@ impl Host {
             complete_binary_logs: binary_logs.filter(|_| logs_write_sets).map(without_indexes),
             bootstrap_settings,
             tls_files,
+            generated: GeneratedOptions::default(),
             mounts: options.container.map(|container| container.mounts.clone()).unwrap_or_default(),
             provider: log.facts.get(LogFact::Provider).and_then(usable_directory),
             may_have_provider_plugin: version.is_none_or(|version| version >= Version(11, 0, 0)),

@@ -24,6 +24,7 @@ pub mod bootstrap;
 pub mod fault;
 mod fix;
 pub mod from_model;
+mod generated;
 pub mod host;
 mod placeholders;
 mod planner;
@@ -40,6 +41,7 @@ use galera_rca_readiness::repair::Repair;
 use galera_rca_rules::schema::Risk;
 use galera_rca_rules::tables::{Placeholder, RunbookStage};
 use galera_rca_text::timestamp::ReportTimestamp;
+pub use generated::GeneratedOptions;
 pub use planner::{plan, unchecked_plan};
 pub use question::Question;
 pub use repairs::Repairs;
@@ -149,6 +151,12 @@ pub struct Step {
     /// Whether it removes a setting that makes every start of its nodes a bootstrap. Not serialized.
     #[serde(skip)]
     pub removes_bootstrap_setting: bool,
+    /// The sentence that says where its edit must be repeated, if a tool generates the file. Not serialized.
+    #[serde(skip)]
+    pub lasting_change: Option<String>,
+    /// Whether it runs a deployment tool, which generates the option files again. Not serialized.
+    #[serde(skip)]
+    pub runs_play: bool,
     /// The nodes that it bans before it makes its change, so that the change cannot let them rejoin. Not serialized.
     #[serde(skip)]
     pub banned_nodes: Vec<String>,

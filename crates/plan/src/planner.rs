@@ -1,6 +1,7 @@
 //! Decides which steps a cluster needs, and in which order.
 
 mod choice;
+mod deployment;
 mod manual_bootstrap;
 mod obstacles;
 mod platform;
@@ -104,6 +105,7 @@ pub fn unchecked_plan(repairs: &Repairs) -> Option<Plan> {
 
 /// Adds to `planned`, which follows the steps `earlier`, the safeguards and the temporary pods that it needs.
 fn finish(state: &ClusterState, earlier: &[Step], planned: Vec<Step>) -> Vec<Step> {
+    let planned = Steps::with_lasting_changes(planned);
     Steps::new(state).with_open_volumes(safety::with_safeguards(state, earlier, planned))
 }
 
@@ -192,7 +194,7 @@ fn draft_plan(repairs: &Repairs) -> Option<Plan> {
         situation: describe_nodes(&state.nodes),
         fix: None,
         evidence_end: state.evidence_end,
-        assumption: planner.steps.platform().assumption(),
+        assumption: planner.steps.describe_assumption(),
         workplace,
         obstacles: planner.obstacles,
         placeholders: Vec::new(),
@@ -428,7 +430,7 @@ fn can_recover(state: &ClusterState, nodes: &[Node]) -> bool {
         let can_return = (is_absent(node) || node.condition == Condition::Unknown) && node.has_saved_view;
         let is_ready =
             if node.is_waiting() { !node.needs.restart } else { can_return && !node.needs.is_failing_to_start };
-        is_ready && is_trusted(node) && node.starts_with_position(node.condition)
+        is_ready && is_trusted(node) && !node.has_bootstrap_container && node.starts_with_position(node.condition)
     };
     // A StatefulSet cannot keep a single pod stopped.
     let can_unblock = |blockers: &Vec<String>| !blockers.is_empty() && !Steps::new(state).has_stateful_set();
@@ -468,7 +470,12 @@ impl Planner<'_> {
         if matches!(step.action, Action::Stop | Action::Restart) {
             let takes_writes =
                 |node: &Node| node.last_service == LastService::Standalone && node.condition == Condition::Detached;
-            for node in self.select(|node| step.nodes.contains(&node.name) && node.is_new && takes_writes(node)) {
+            let is_empty_side = |node: &Node| {
+                let is_inferred = self.state.keep_basis == KeepBasis::Inferred && self.state.kept_node().is_some();
+                is_inferred && node.unique.is_some() && node.is_serving()
+            };
+            let must_be_empty = |node: &Node| (node.is_new && takes_writes(node)) || is_empty_side(node);
+            for node in self.select(|node| step.nodes.contains(&node.name) && must_be_empty(node)) {
                 self.record(Step { stage: step.stage, ..self.steps.check_still_empty(&node) });
             }
         }
@@ -560,7 +567,8 @@ impl Planner<'_> {
         }
         self.stop_before_manager_restarts();
         // Pods are then stopped all at once, or not at all.
-        let is_left_to_platform = self.stops_all_pods() || self.bans_all_nodes() || self.is_left_to_manager();
+        let is_left_to_platform =
+            self.stops_all_pods() || self.bans_all_nodes() || self.stops_all_units() || self.is_left_to_manager();
         let dependent_member = self.member_that_depends_on_crash_loop();
         let is_looping = |node: &Node| {
             // The bootstrap stops a waiting server, after a check that it has not become Primary.
@@ -643,8 +651,10 @@ impl Planner<'_> {
     /// StatefulSet share their definition, so their repairs cannot.
     fn node_that_restores_service(&self) -> Option<Node> {
         let name = self.state.choices.keep.as_ref().or(self.state.bootstrap.as_ref());
-        let can_wait =
-            self.situation == Situation::Stopped && !self.steps.has_stateful_set() && !self.is_left_to_manager();
+        let can_wait = self.situation == Situation::Stopped
+            && !self.steps.has_stateful_set()
+            && !self.is_left_to_manager()
+            && !self.can_use_recovery_play();
         self.nodes.iter().find(|node| can_wait && Some(&node.name) == name && is_trusted(node)).cloned()
     }
 
@@ -900,6 +910,7 @@ impl Planner<'_> {
         for remedy in &fault.remedies {
             let as_steps = || steps.remedy(remedy, RunbookStage::Fix, Action::Fix);
             match remedy.kind {
+                RemedyKind::Fix if self.is_settled_by_replacement(remedy) => {}
                 RemedyKind::Fix if remedy.is_online && !self.has_primary_component() => {
                     self.online_fixes.extend(steps.remedy(remedy, RunbookStage::Rejoin, Action::Fix));
                 }
@@ -980,6 +991,7 @@ impl Planner<'_> {
                 self.obstacles.extend(self.state.describe_unseen_cluster_risk());
                 self.ask_for_positions(self.steps.collect_before_joining())
             }
+            Situation::Stopped if self.can_use_recovery_play() => self.run_recovery_play(),
             Situation::Stopped => self.bootstrap(),
             Situation::Undecided => self.ask_which_data(),
         }
@@ -1037,7 +1049,11 @@ impl Planner<'_> {
         let is_left_alone = |node: &Node| node.is_host_unreachable && chosen.is_none();
         let running = self.select(|node| node.condition != Condition::Down && !is_left_alone(node));
         // Somebody may have restored the cluster since the evidence was gathered.
-        if (chosen.is_some() || !steps.platform().is_host()) && !self.stops_all_pods() && !self.bans_all_nodes() {
+        if (chosen.is_some() || !steps.platform().is_host())
+            && !self.stops_all_pods()
+            && !self.bans_all_nodes()
+            && !self.stops_all_units()
+        {
             let role = if running.is_empty() { NodeRole::Every } else { NodeRole::Joiner };
             for node in self.select(|node| node.condition == Condition::Down) {
                 self.push(steps.check_stopped(&node, role));
@@ -1194,9 +1210,10 @@ impl Planner<'_> {
         if steps.has_stateful_set() {
             self.start_pods();
         }
-        for node in self.select(|node| !is_trusted(node)) {
+        for node in self.select(|node| !is_trusted(node) && !node.has_bootstrap_container) {
             self.push_join(steps.start(&node, Some(&self.known_donors())));
         }
+        self.replace_bootstrap_containers();
         for node in untrusted.iter().filter(|node| node.unique.is_some()) {
             // The name of a dump depends on the state in which it was taken.
             let observed = state.nodes.iter().find(|observed| observed.name == node.name);
@@ -1261,7 +1278,7 @@ impl Planner<'_> {
     }
 
     fn rejoin_trusted_nodes(&mut self) {
-        let mut joiners = self.select(|node| must_rejoin(node) && is_trusted(node));
+        let mut joiners = self.select(|node| must_rejoin(node) && is_trusted(node) && !node.has_bootstrap_container);
         // Nodes that are already joining come first, and those whose start may fail again come last.
         joiners.sort_by_key(|node| {
             (

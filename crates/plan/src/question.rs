@@ -14,6 +14,10 @@ const STATUS_QUERY: &str =
 
 const POSITION_QUERY: &str = "SHOW STATUS WHERE Variable_name IN ('wsrep_cluster_status','wsrep_last_committed')";
 
+const ACTIVE_UNIT: [&str; 3] = ["active", "activating", "deactivating"];
+
+const ACTIVE_CONTAINER: [&str; 3] = ["running", "restarting", "paused"];
+
 /// A statement about one server that a step tests. The safety check and FIX read it instead of the command.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Question {
@@ -115,8 +119,9 @@ impl Question {
             }
             Self::IsStopped => {
                 let running = match shell.is_host() {
-                    true => ["active", "activating", "deactivating"],
-                    false => ["running", "restarting", "paused"],
+                    true => ACTIVE_UNIT.to_vec(),
+                    false if shell.host.platform.is_kolla() => [ACTIVE_UNIT, ACTIVE_CONTAINER].concat(),
+                    false => ACTIVE_CONTAINER.to_vec(),
                 };
                 (shell.commands(Operation::IsActive).pop()?, Vec::new(), words(&running))
             }

@@ -113,7 +113,7 @@ impl<'a> SimulatedNode<'a> {
             is_in_main_component: node.condition.is_member() && !node.is_contested(),
             is_compared: false,
             copy: DataCopy::None,
-            has_bootstrap_setting: has_flag || !shell.bootstrap_settings().is_empty(),
+            has_bootstrap_setting: has_flag || node.has_bootstrap_container || !shell.bootstrap_settings().is_empty(),
             doubts: Doubts::about(node),
         }
     }
@@ -177,6 +177,10 @@ impl<'a> Simulation<'a> {
         let scales_up = step.action == Action::Start && step.role == NodeRole::Operator;
         if let Some(pod) = self.nodes.iter().find(|node| scales_up && node.is_excluded && node.has_unique_writes) {
             return Err(format!("Scaling up would start {}, and its data has not been saved.", pod.node.name));
+        }
+        // So does a play.
+        if let Some(unsaved) = self.nodes.iter().find(|node| step.runs_play && node.has_unique_writes) {
+            return Err(format!("The play would start {}, and its data has not been saved.", unsaved.node.name));
         }
         if let Some(safeguard) = self.missing_safeguard(step) {
             return Err(safeguard.describe_danger());
@@ -248,7 +252,7 @@ impl<'a> Simulation<'a> {
                 "{name} may have writes that the cluster lacks, and there is no verified copy of them."
             ));
         }
-        if starts && target.has_bootstrap_setting {
+        if starts && target.has_bootstrap_setting && !step.removes_bootstrap_setting {
             return Err(format!("A start of {name} would form a new cluster, because it has a bootstrap setting."));
         }
         if action == Action::MoveDataAside && (target.is_kept || target.condition != Condition::Down) {

@@ -43,11 +43,15 @@ impl Shell {
             let model = state.nodes.iter().find_map(|node| node.host.as_ref());
             let platform = state.platforms.get(name).cloned();
             let platform = platform.or_else(|| Some(model?.platform.without_target())).unwrap_or_default();
-            // The pods of a StatefulSet have the same paths.
-            let sibling = model.filter(|_| platform.supervisor == Supervisor::Kubernetes).cloned().unwrap_or_default();
+            // The pods of a StatefulSet have the same paths, and so have the containers of Kolla.
+            let sibling = model
+                .filter(|_| platform.supervisor == Supervisor::Kubernetes || platform.is_kolla())
+                .cloned()
+                .unwrap_or_default();
             let collected = || usable_directory(own?.storage.datadir.as_deref()?);
             let (datadir, outside_files) = (sibling.datadir.or_else(collected), sibling.outside_files);
-            Host { platform, datadir, outside_files, may_have_provider_plugin: true, ..Host::default() }
+            let generated = model.map(|host| host.generated.clone()).unwrap_or_default();
+            Host { platform, datadir, generated, outside_files, may_have_provider_plugin: true, ..Host::default() }
         });
         let storage = own.map(|node| &node.storage).filter(|storage| storage.datadir == host.datadir);
         host.platform.is_arbitrator |= state.arbitrators.iter().any(|node| node.name == name);
@@ -103,7 +107,8 @@ impl Shell {
     /// Returns the command that runs SQL. The statement must not contain untrusted text, or characters that are special
     /// inside double quotes.
     pub(crate) fn sql(&self, statement: &str) -> String {
-        self.commands_with(Operation::Sql, &format!("-e \"{statement}\""), CommandValues::new()).concat()
+        let arguments = format!("-e \"{statement}\"");
+        self.commands_with(self.host.platform.client_operation(&arguments), &arguments, CommandValues::new()).concat()
     }
 
     /// Returns the command that sets a provider option to 1. A server with the provider plugin enabled accepts only the

@@ -170,6 +170,8 @@ pub struct Node {
     pub supervisor: Option<Supervisor>,
     /// The state of its systemd unit, if `collect` has recorded it.
     pub unit: Option<UnitState>,
+    /// Whether its container is one that an interrupted recovery has left, which only a play can replace.
+    pub has_bootstrap_container: bool,
     /// What keeps Pacemaker from starting its server.
     pub holds: Vec<Hold>,
     /// Whether `collect` has recorded the state of Pacemaker on its host, so that `holds` is complete.
@@ -623,7 +625,9 @@ impl Node {
         if self.is_waiting() && condition == Condition::Joining {
             return self.runs.last == LastRun::AwaitsSavedView { has_position: true };
         }
-        let supervisor = self.host.as_ref().map(|host| host.platform.supervisor).or(self.supervisor);
-        supervisor.is_none_or(|supervisor| supervisor.table().recovers_position)
+        match &self.host {
+            Some(host) => host.platform.recovers_position(),
+            None => self.supervisor.is_none_or(|supervisor| supervisor.table().recovers_position),
+        }
     }
 }

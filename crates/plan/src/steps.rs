@@ -1,5 +1,6 @@
 //! Builds the individual steps of a plan, with their wording. The planner decides which are needed, and in which order.
 
+mod deployment;
 mod platform;
 mod positions;
 mod repair;
@@ -55,6 +56,8 @@ impl Step {
             needs_open_volume: false,
             runs_recovery: action == Action::RecoverPosition,
             removes_bootstrap_setting: false,
+            lasting_change: None,
+            runs_play: false,
             banned_nodes: Vec::new(),
             question: None,
             offers_continuation: false,
@@ -344,7 +347,11 @@ impl<'a> Steps<'a> {
                     of other nodes.";
         let role = if node.unique.is_some() { role_of(node) } else { NodeRole::Member };
         let step = Step::new(Isolate, Action::StopWrites, text).on_node(role, node);
-        let command = self.shell(&node.name).sql("SET GLOBAL read_only=ON");
+        let shell = self.shell(&node.name);
+        // Only a restart undoes that statement, so it is for a node whose data is certain to be replaced.
+        let tool = shell.host.generated.tool.filter(|_| self.state.kept_node().is_some());
+        let command =
+            shell.sql(tool.and_then(|tool| tool.leave_load_balancer.as_deref()).unwrap_or("SET GLOBAL read_only=ON"));
         step.running([command], Risk::Low).requiring(Precondition::NodeRunning)
     }
 
@@ -451,6 +458,7 @@ impl<'a> Steps<'a> {
             Step::new(stage, Action::Fix, format!("{change}, because a start would otherwise form a new cluster."))
                 .summarized(format!("{change}."));
         let mut step = Step { removes_bootstrap_setting: true, ..step.on_node(NodeRole::Faulty, node) };
+        step.lasting_change = shell.host.generated.describe_lasting_change(Some(place));
         if shell.host.platform.is_bootstrap_file(place) {
             return step.performing(&shell, Operation::EndBootstrap, Risk::Low);
         }
@@ -725,6 +733,7 @@ impl<'a> Steps<'a> {
         let precondition = if remedy.is_offline { Precondition::NodeStopped } else { Precondition::None };
         let step =
             Step { paste: remedy.paste.clone(), precondition, repair, ..Step::new(stage, action, remedy.step.clone()) };
+        let step = self.naming_generated_file(step, remedy);
         let step_on = |nodes: &[String]| {
             let shell = self.shell(nodes.first().map_or("", String::as_str));
             let step = step.clone().on(remedy.role, nodes).running(shell.remedy(&remedy.run, &remedy.values), risk);
@@ -1022,7 +1031,7 @@ impl<'a> Steps<'a> {
             .on_node(NodeRole::Joiner, node)
     }
 
-    /// Checks that a server without Galera, which had no database of a user at the collection, still has none.
+    /// Checks that a server that had no database of a user at the collection still has none.
     pub(crate) fn check_still_empty(self, node: &Node) -> Step {
         let text = "Check that no client has created a table on this server, because an SST would delete it.";
         let query = "SELECT COUNT(*) FROM information_schema.tables WHERE table_schema NOT IN \

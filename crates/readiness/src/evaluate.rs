@@ -134,11 +134,14 @@ impl Obstacle {
             _ => Stage::Join,
         };
         let node = nodes.iter().find(|node| finding.node.single() == Some(&node.name));
-        let repair = Repair {
+        let mut repair = Repair {
             nodes: finding.node.iter().map(sanitize).collect(),
             change: finding.change.clone().unwrap_or_else(|| manual_change(node, check, finding)),
             takes_effect: if is_for_sst { TakesEffect::AtOnce } else { fails.prerequisite().takes_effect },
         };
+        if finding.node.iter().any(|name| finding.platform_of(name).is_kolla()) {
+            repair.change.move_to_kolla_host();
+        }
         let is_serving = |name: &str| model.nodes().any(|node| node.name == name && model.has_joined_cluster(node));
         let keeps_out =
             Vec::from_iter(finding.keeps_out.iter().filter(|name| !is_serving(name)).map(|name| sanitize(name)));

@@ -28,4 +28,4 @@ pub mod volumes;
 pub use evaluate::{MissingFact, Obstacle, Readiness, Requirement, Stage, Status, intended_server_option};
 pub use finding::CheckFinding;
 pub use hidden::with_hidden_obstacles;
-pub use node_config::{CitedFileLine, NodeConfig};
+pub use node_config::{CitedFileLine, NodeConfig, collected_path};

@@ -55,7 +55,7 @@ impl CitedFileLine {
 }
 
 /// Returns the path that a file of a collection has on its node, or `None` if `input` is not in a collection.
-pub(crate) fn collected_path(input: &str) -> Option<&str> {
+pub fn collected_path(input: &str) -> Option<&str> {
     Some(&input[input.find(&format!("{NODE_DIR_SUFFIX}/"))? + NODE_DIR_SUFFIX.len()..])
 }
 

@@ -2,6 +2,7 @@
 
 use galera_rca_node::configuration::load::FileLine;
 use galera_rca_rules::tables::TakesEffect;
+use galera_rca_rules::tables::deployment::kolla;
 use galera_rca_text::printable::is_invisible;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -180,6 +181,30 @@ impl Change {
     /// Returns the edit that sets one provider option and keeps the others. A `value` of `None` removes it.
     pub(crate) fn set_provider_option(node: &NodeConfig, key: &str, value: Option<&str>) -> Option<Self> {
         Self::set_option(node, "wsrep_provider_options", &node.provider.render_with_changes(&[(key, value)]))
+    }
+
+    /// Returns the option file that the change edits, if it names one.
+    pub fn option_file(&self) -> Option<&str> {
+        match self {
+            Self::SetOption(edit) | Self::AcceptPlaintext { edit, .. } => Some(&edit.file),
+            Self::ChooseValue { file, .. }
+            | Self::RenameGroup { file, .. }
+            | Self::AddGroupHeader { file }
+            | Self::RenameFile { from: file, .. } => Some(file),
+            _ => None,
+        }
+    }
+
+    /// Moves an edit of the option file in a Kolla container to the file on the host, which each start copies over it.
+    pub fn move_to_kolla_host(&mut self) {
+        if let Self::SetOption(OptionEdit { file, .. })
+        | Self::AcceptPlaintext { edit: OptionEdit { file, .. }, .. }
+        | Self::ChooseValue { file, .. }
+        | Self::RenameGroup { file, .. }
+        | Self::AddGroupHeader { file } = self
+        {
+            *file = kolla().source_of(file).to_owned();
+        }
     }
 
     /// Returns whether the option files after the change are known.

@@ -143,7 +143,10 @@ impl DiscoveredFiles {
         // The directory has the name of the container or pod, which may differ from that of the node.
         let directory = descriptions.first().and_then(|(source, _)| Path::new(source).parent()?.file_name()?.to_str());
         if let Some((node, directory)) = name.zip(directory) {
-            let container = container::describe(parse_node_dir_name(directory).0, &descriptions);
+            let mut container = container::describe(parse_node_dir_name(directory).0, &descriptions);
+            if let Some((container, files)) = container.as_mut().zip(node_files.configurations.get(existing_count)) {
+                container.infer_bootstrap_flag(&files.configuration);
+            }
             node_files.observations.extend(container.map(|container| container_observation(node, container)));
         }
         unread

@@ -345,7 +345,7 @@ impl ScannedInputs {
             self.decide_bootstrap(model, choices.size, without, |_| None, BootstrapEvidence::assume_outsiders_stopped)
         });
         let sources = Sources {
-            settings: configurations.iter().map(|node| (node.name.as_str(), &node.server)).collect(),
+            configurations,
             unreachable_hosts: self.node_files.unreachable_hosts(),
             attempted_hosts: self.node_files.gaps.iter().map(|gap| gap.node.as_str()).collect(),
             decision: decision.as_ref(),

@@ -159,8 +159,12 @@ pub(super) fn risks(model: &ClusterModel<'_>, configurations: &[NodeConfig]) -> 
     let mut findings = shared_volumes(&members, configurations);
     findings.extend(finding_for("container-bootstrap-flag", &members, |member| {
         let in_template = || member.container.pod()?.stateful_set.as_ref()?.template_bootstrap_flag.as_ref();
-        member.container.bootstrap_flag.as_ref().or_else(in_template)
+        member.container.bootstrap_flag.as_ref().or_else(in_template).filter(|_| !member.container.is_of_kolla())
     }));
+    let leftover = finding_for("kolla-recovery-interrupted", &members, |member| {
+        member.container.bootstrap_flag.as_ref().filter(|_| member.container.is_of_kolla())
+    });
+    findings.extend(leftover.map(|finding| CheckFinding { prevents_start: true, ..finding }));
     findings.extend(finding_for("container-probe-port-only", &members, |member| {
         member.container.readiness_probe.as_ref().filter(|probe| probe.only_opens_port).map(|probe| &probe.line)
     }));

@@ -270,6 +270,10 @@ fn compare_command(suspects: &[&str], sources: &Sources<'_>) -> Vec<DiagnosisChe
 /// Returns the step that says that a rebuild may not last, and how to find out.
 fn warn_of_return(trace: &Trace<'_>, suspects: &[&str]) -> Option<RemedyStep> {
     trace.vote.as_ref()?;
+    // A full volume (ENOSPC) or quota (EDQUOT) is the cause, and has a diagnosis of its own.
+    if trace.errors.iter().any(|(_, text)| ["(Errcode: 28 ", "(Errcode: 122 "].iter().any(|code| text.contains(code))) {
+        return None;
+    }
     let advice = match (&trace.candidates[..], suspects) {
         ([], []) if trace.are_settings_known => "No setting explains it. Find out who writes with wsrep_on=OFF or \
                                                   changes tables with RSU, and run galera-rca compare --rows afterward."

@@ -2,6 +2,7 @@
 //! or `podman`.
 
 use std::io;
+use std::path::Path;
 
 use galera_rca_diagnosis::check::gaps::NO_STATUS_PREFIX;
 use galera_rca_node::container::{Container, ContainerState, EngineHost, Runtime, SavedContainer};
@@ -16,7 +17,7 @@ use super::node::{NodeCollector, ShellLocation};
 use super::shell::{self, StderrMode};
 use super::ssh::SshTarget;
 use super::stopped::copy_files;
-use super::window;
+use super::{container_host, window};
 use crate::probe::container::{ContainerShell, ContainerTool};
 
 /// An image whose name contains one of these words is not a server, even if the name also mentions the database.
@@ -230,11 +231,31 @@ impl SelectedContainer {
     /// # Errors
     /// Fails if a temporary file cannot be written.
     pub fn fetch<'a>(&self, options: CollectOptions<'a>) -> io::Result<CollectedNode<'a>> {
-        let Self { tool, name, label, inspected, .. } = self;
-        let inspected = match inspected {
+        let inspected = match &self.inspected {
             Ok(inspected) => inspected,
-            Err(error) => return Ok(NodeBundle::unreachable(label, &error.to_string()).into()),
+            Err(error) => return Ok(NodeBundle::unreachable(&self.label, &error.to_string()).into()),
         };
+        let mut node = self.fetch_as(inspected, options)?;
+        let Some(container) = self.describe().filter(Container::is_of_kolla) else { return Ok(node) };
+        // Its unit restarts it without end, so it may have exited during the collection, which ends the shell in it.
+        if !container.is_stopped()
+            && let Ok(current) = inspect(&self.tool, &self.name, options.observer)
+            && current["State"]["FinishedAt"] != inspected["State"]["FinishedAt"]
+        {
+            node = self.fetch_as(&current, options)?;
+        }
+        let destination = container.data_mount(None).map(|mount| mount.destination.as_str());
+        let mount = items(&inspected["Mounts"]).find(|mount| mount["Destination"].as_str() == destination);
+        if let Some(volume) = mount.and_then(|mount| mount["Source"].as_str()).filter(|path| path.starts_with('/')) {
+            let shell = [self.tool.ssh.clone(), vec!["sh".to_owned()]].concat();
+            container_host::add_to(node.bundle_mut(), shell, Path::new(volume), options)?;
+        }
+        Ok(node)
+    }
+
+    /// Collects the container in the state that `inspected` shows.
+    fn fetch_as<'a>(&self, inspected: &Value, options: CollectOptions<'a>) -> io::Result<CollectedNode<'a>> {
+        let Self { tool, name, label, .. } = self;
         let description = self.description(inspected);
         let mut bundle = NodeBundle::new(label);
         bundle.path_prefix = "containers/".to_owned();

@@ -76,6 +76,13 @@ impl CollectedNode<'_> {
         }
     }
 
+    pub(super) fn bundle_mut(&mut self) -> &mut NodeBundle {
+        match &mut self.0 {
+            Stage::Connected(collector) => &mut collector.bundle,
+            Stage::WithoutShell(bundle) => bundle,
+        }
+    }
+
     /// Reads what remains, closes the connection, and returns the complete bundle.
     ///
     /// # Errors

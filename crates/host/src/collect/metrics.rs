@@ -42,10 +42,15 @@ impl NodeCollector<'_> {
                 self.process_id.into_iter().for_each(|id| facts.add_process_commands(id));
             }
             ShellLocation::Container => {}
+            ShellLocation::ContainerHost => facts.move_to_container_host(),
             // Its programs and files are not those of the server.
             ShellLocation::Sidecar => facts.commands.clear(),
         }
         let mut commands = Vec::from(AFTER_STATUS.map(|(_, template)| self.fill(template)));
+        // Only root can reach the volumes of a container engine.
+        for command in commands.iter_mut().filter(|_| self.location == ShellLocation::ContainerHost) {
+            command.sudo = Sudo::Optional;
+        }
         commands.extend(self.size_commands());
         for marker in SST_MARKERS {
             commands.push(RemoteCommand::new(&["ls", "-d", &self.files.datadir.join(marker).to_string_lossy()]));

@@ -8,6 +8,7 @@
 mod bundle;
 mod commands;
 mod connection;
+mod container_host;
 pub mod containers;
 mod error;
 mod follow_up;

@@ -55,6 +55,8 @@ pub(super) enum ShellLocation {
     Container,
     /// Another container of the server's pod, which may have the same volumes.
     Sidecar,
+    /// The host of the server's container, whose network it shares.
+    ContainerHost,
 }
 
 /// The configuration of a server, and the locations of its files.
@@ -126,6 +128,16 @@ pub(super) struct NodeCollector<'a> {
 }
 
 impl<'a> NodeCollector<'a> {
+    pub(super) fn new(
+        connection: Connection<'a>,
+        location: ShellLocation,
+        options: CollectOptions<'a>,
+        bundle: NodeBundle,
+    ) -> Self {
+        let (supervision, files, logs, server) = Default::default();
+        Self { connection, location, options, bundle, supervision, process_id: None, files, logs, server }
+    }
+
     /// Collects everything available into `bundle`. If the connection breaks, the files collected so far are kept.
     pub(super) fn collect(
         mut connection: Connection<'a>,
@@ -137,9 +149,7 @@ impl<'a> NodeCollector<'a> {
         if location != ShellLocation::Host {
             connection.sudo = SudoState::Refused(String::new());
         }
-        let (supervision, files, logs, server) = Default::default();
-        let mut collector =
-            Self { connection, location, options, bundle, supervision, process_id: None, files, logs, server };
+        let mut collector = Self::new(connection, location, options, bundle);
         if let Err(error) = collector.collect_all(container) {
             collector.bundle.log_error.get_or_insert(error.to_string());
         }
@@ -171,7 +181,8 @@ impl<'a> NodeCollector<'a> {
         self.collect_option_files(&arguments)?;
         self.bundle.may_have_container = match &self.supervision.process {
             Some(process) => process.is_in_container(),
-            None => self.bundle.files.is_empty() && self.connection.is_open(),
+            // A client package has option files too.
+            None => !self.files.node.has_provider() && self.connection.is_open(),
         };
         self.bundle.server_identity = format!("{identity}{}", self.files.datadir.display());
         self.collect_files_and_logs()?;
@@ -192,11 +203,13 @@ impl<'a> NodeCollector<'a> {
             self.wait_until(first_sample + SAMPLE_INTERVAL, "the second status sample");
             self.collect_last_status()?;
         }
-        if is_in_sst {
-            self.wait_until(first_size + SAMPLE_INTERVAL, "the progress of the SST");
-            self.measure_data_again()?;
-        }
-        Ok(())
+        if is_in_sst { self.measure_progress(first_size) } else { Ok(()) }
+    }
+
+    /// Measures the data again, one interval after the time of the first measurement.
+    pub(super) fn measure_progress(&mut self, first_size: Duration) -> io::Result<()> {
+        self.wait_until(first_size + SAMPLE_INTERVAL, "the progress of the SST");
+        self.measure_data_again()
     }
 
     /// Sleeps until the observer's clock shows `time`, unless the collection ends first.
@@ -295,7 +308,7 @@ impl<'a> NodeCollector<'a> {
     }
 
     /// Reads the option files, with one batch for each level of includes, and saves them without their secrets.
-    fn collect_option_files(&mut self, arguments: &[String]) -> io::Result<()> {
+    pub(super) fn collect_option_files(&mut self, arguments: &[String]) -> io::Result<()> {
         let source = FetchedOptionFiles::default();
         loop {
             self.files = ServerFiles::locate(&source, self.options, arguments);

@@ -1,6 +1,9 @@
 //! Builds the commands that run in a container or pod, through the user's own `docker`, `podman` or `kubectl`.
 
+use std::sync::LazyLock;
 use std::time::Duration;
+
+use galera_rca_rules::tables::deployment::kolla;
 
 use super::program::CommandSpec;
 
@@ -9,9 +12,19 @@ pub(crate) const EXEC_TIME_LIMIT: Duration = Duration::from_secs(15);
 
 /// Starts the client as root, with the password that the container was created with. The password stays in the container
 /// and appears on no command line.
-const CLIENT_SCRIPT: &str = "export MYSQL_PWD=\"${MARIADB_ROOT_PASSWORD:-${MYSQL_ROOT_PASSWORD:-\
+const ROOT_LOGIN: &str = "export MYSQL_PWD=\"${MARIADB_ROOT_PASSWORD:-${MYSQL_ROOT_PASSWORD:-\
     $(cat \"${MARIADB_ROOT_PASSWORD_FILE:-$MYSQL_ROOT_PASSWORD_FILE}\" 2>/dev/null)}}\"; \
     command -v mariadb >/dev/null && exec mariadb -uroot --skip-ssl-verify-server-cert \"$@\"; exec mysql -uroot \"$@\"";
+
+/// Starts the client with the account of the health check in a container of Kolla, which has no password in its
+/// environment, and otherwise as root.
+static CLIENT_SCRIPT: LazyLock<String> = LazyLock::new(|| {
+    let files = kolla().login_files.join(" ");
+    format!(
+        "for file in {files}; do test -n \"$KOLLA_CONFIG_STRATEGY\" && test -r $file && \
+         exec mariadb --defaults-file=$file --skip-ssl-verify-server-cert \"$@\"; done; {ROOT_LOGIN}"
+    )
+});
 
 /// The command-line tool of a container engine or of Kubernetes, on this machine or on an SSH host.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -67,7 +80,7 @@ impl ContainerShell {
 
 /// Returns the command that runs the SQL client with `options` in a server's container.
 pub(crate) fn client_argv<'a>(options: impl Iterator<Item = &'a str>) -> Vec<&'a str> {
-    ["sh", "-c", CLIENT_SCRIPT, "mariadb"].into_iter().chain(options).collect()
+    ["sh", "-c", CLIENT_SCRIPT.as_str(), "mariadb"].into_iter().chain(options).collect()
 }
 
 /// Returns whether `program` is the command-line tool of a container engine or of Kubernetes, or reaches one.

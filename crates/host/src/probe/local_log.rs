@@ -9,7 +9,7 @@ use galera_rca_node::configuration::{Configuration, ServerSettings, load};
 
 use super::file::LocalFiles;
 use super::local_node::{default_datadir, host_name};
-use super::process;
+use super::{kolla, process};
 
 /// The error log file of a server on this host.
 pub struct LocalErrorLog {
@@ -38,12 +38,21 @@ pub fn find_error_logs_to_follow() -> Vec<LocalErrorLog> {
     if !running.is_empty() {
         return running;
     }
+    if let Some(path) = kolla::error_log() {
+        return vec![LocalErrorLog { path: path.to_owned(), origin: "Kolla-Ansible keeps the log there".to_owned() }];
+    }
     Vec::from_iter(configured_error_log(&read_option_files(), &host_name()))
 }
 
 /// Reads the default option files of this host. Files that are missing or unreadable are left out.
 pub fn read_option_files() -> Configuration {
-    load(&LocalFiles, &OPTION_FILES.map(Path::new))
+    load(&LocalFiles, &option_files())
+}
+
+/// Returns the paths of the default option files of this host's server, which need not exist. On a host of Kolla, the
+/// standard files can only be those of a client.
+pub fn option_files() -> Vec<&'static Path> {
+    kolla::option_file().map_or_else(|| OPTION_FILES.map(Path::new).to_vec(), |file| vec![file])
 }
 
 /// Resolves `log_error` as the server does: relative to the data directory, with `.err` appended if it has no

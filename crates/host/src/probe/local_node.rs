@@ -17,6 +17,7 @@ use super::access::SystemUser;
 use super::file::{self, LocalFiles};
 use super::process::{self, ProcessInfo};
 use super::trust::ensure_trusted;
+use super::{kolla, local_log};
 
 /// Returns the default data directory. Newer packages use `/var/lib/mariadb` and older ones `/var/lib/mysql`.
 pub(super) fn default_datadir() -> &'static str {
@@ -86,7 +87,8 @@ pub fn running_nodes() -> Vec<LocalNode> {
 /// Returns whether the log names an address or the host name of this host, or is its configured error log. The logged
 /// data directory must also exist, because private addresses are not unique.
 fn is_local_log(log: &Log, settings: Option<&LocalSettings>) -> bool {
-    if log.facts.get(LogFact::Datadir).is_some_and(|datadir| !Path::new(datadir).exists()) {
+    let has_volume = settings.and_then(LocalSettings::volume).is_some();
+    if !has_volume && log.facts.get(LogFact::Datadir).is_some_and(|datadir| !Path::new(datadir).exists()) {
         return false;
     }
     let mut known_hosts: Vec<&str> = log.files.iter().filter_map(|file| file.host.as_deref()).collect();
@@ -134,7 +136,7 @@ fn load_settings(log: &Log, explicit_file: Option<&Path>, servers: &[ProcessInfo
     if let Some(file) = option_file.filter(|file| explicit_file.is_some() || file.is_file()) {
         return Some(LocalSettings::read(&[file]));
     }
-    let default_files: Vec<&Path> = OPTION_FILES.iter().map(Path::new).filter(|file| file.is_file()).collect();
+    let default_files: Vec<&Path> = local_log::option_files().into_iter().filter(|file| file.is_file()).collect();
     let settings = (!default_files.is_empty()).then(|| LocalSettings::read(&default_files))?;
     let configured = settings.get("datadir").unwrap_or(default_datadir()).trim_end_matches('/');
     datadir.is_none_or(|logged| logged == Path::new(configured)).then_some(settings)
@@ -157,6 +159,11 @@ impl LocalSettings {
         } else {
             self.config.server.value(&name.replace('-', "_"))
         }
+    }
+
+    /// Returns the data directory on this host, if the server runs in a container of Kolla.
+    fn volume(&self) -> Option<&'static Path> {
+        kolla::is_own(&self.config.configuration).then(kolla::datadir)?
     }
 
     pub(super) fn has_tls(&self) -> bool {
@@ -204,6 +211,9 @@ impl LocalNode {
 
     /// Returns the data directory: the configured one, else the logged one, else the default.
     pub fn datadir(&self) -> PathBuf {
+        if let Some(volume) = self.settings.as_ref().and_then(LocalSettings::volume) {
+            return volume.to_owned();
+        }
         PathBuf::from(self.setting_or_fact("datadir", LogFact::Datadir).unwrap_or(default_datadir()))
     }
 

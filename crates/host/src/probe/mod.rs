@@ -16,6 +16,7 @@ pub mod file;
 pub mod handshake;
 pub mod host_facts;
 pub mod journal;
+pub mod kolla;
 pub mod live;
 pub mod liveness;
 pub mod local_log;

@@ -7,6 +7,7 @@ use std::path::{Component, Path, PathBuf};
 
 use galera_rca_log::parse::sensitive::{SecretKind, first_password, secret_kind};
 
+use super::header::find_generator;
 use super::option_file::{
     MAX_LINE_BYTES, OPTION_WITHOUT_GROUP, OptionFileLine, normalize_option_name, parse_lines_from, strip_comment,
 };
@@ -118,6 +119,8 @@ pub struct LoadedFile {
     pub path: String,
     pub bytes: u64,
     pub lines: u64,
+    /// The id of the tool that generates the file according to its header, such as `puppet`.
+    pub generator: Option<&'static str>,
 }
 
 /// One option in an option file.
@@ -180,6 +183,7 @@ impl<F: OptionFileSource> OptionFileLoader<'_, F> {
             path: name.clone(),
             bytes: text.len() as u64,
             lines: line_count as u64,
+            generator: find_generator(&String::from_utf8_lossy(&text)).map(|(_, id)| id),
         });
         let mut group = String::new();
         let raw_lines: Vec<&[u8]> = text.split_inclusive(|byte| *byte == b'\n').collect();
@@ -300,7 +304,7 @@ impl<F: OptionFileSource> OptionFileLoader<'_, F> {
 }
 
 /// Returns the text of an option file with secrets masked and line numbers preserved. Comments are removed because they
-/// often contain old passwords.
+/// often contain old passwords. The header of a generated file is reduced to the name of its tool.
 pub fn redact_secrets(text: &str) -> String {
     let redact_line = |line: &str| {
         let content = String::from_utf8_lossy(strip_comment(line.as_bytes())).trim_end().to_owned();
@@ -314,7 +318,11 @@ pub fn redact_secrets(text: &str) -> String {
             _ => content,
         }
     };
-    text.lines().map(|line| redact_line(line) + "\n").collect()
+    let mut lines = Vec::from_iter(text.lines().map(|line| redact_line(line) + "\n"));
+    if let Some((index, id)) = find_generator(text) {
+        lines[index] = format!("# managed by {id}\n");
+    }
+    lines.concat()
 }
 
 /// Removes the passwords from tab-separated `SHOW VARIABLES` output: the rows of secret variables are dropped, and other

@@ -6,6 +6,7 @@
 
 pub mod address;
 pub mod getopt;
+mod header;
 pub mod load;
 pub mod option_file;
 pub mod provider;

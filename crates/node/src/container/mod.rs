@@ -16,6 +16,8 @@ pub(crate) mod saved;
 use chrono::NaiveDateTime;
 use serde::{Deserialize, Serialize};
 
+use crate::configuration::Configuration;
+
 pub use parse::describe;
 pub use saved::{CONTAINER_FILE, SavedContainer};
 
@@ -38,7 +40,7 @@ pub struct Container {
     pub args: Vec<String>,
     /// The line on which the command begins, or that names the image. `None` if the command was not collected.
     pub command_line: Option<DescriptionLine>,
-    /// The line of the argument that contains `--wsrep-new-cluster`, if there is one.
+    /// The line of the argument, or of Kolla's variable `BOOTSTRAP_ARGS`, that contains `--wsrep-new-cluster`, if there is one.
     pub bootstrap_flag: Option<DescriptionLine>,
     pub mounts: Vec<Mount>,
     /// The memory limit as the platform writes it, such as `60Mi`, or in bytes.
@@ -244,6 +246,9 @@ pub enum MountSource {
 pub struct Probe {
     /// Whether the probe only opens a TCP connection.
     pub only_opens_port: bool,
+    /// The option file with which the probe logs in.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub login_file: Option<String>,
     pub line: DescriptionLine,
 }
 
@@ -276,6 +281,17 @@ impl Container {
     /// Returns whether Kolla-Ansible has created the container, which mounts its configuration at this path.
     pub fn is_of_kolla(&self) -> bool {
         self.mounts.iter().any(|mount| mount.destination.trim_end_matches('/') == KOLLA_CONFIGURATION)
+    }
+
+    /// Recognizes the bootstrap container of Kolla in an archive that does not record `BOOTSTRAP_ARGS`. It has no health
+    /// check, and `pc.bootstrap=yes` in its options.
+    pub fn infer_bootstrap_flag(&mut self, configuration: &Configuration) {
+        if self.is_of_kolla() && self.readiness_probe.is_none() && self.bootstrap_flag.is_none() {
+            let mut lines = configuration.options.iter().map(|option| &option.position);
+            let found = lines.find(|line| line.text.contains("pc.bootstrap=yes")).cloned();
+            self.bootstrap_flag =
+                found.map(|line| DescriptionLine { input: line.file, line: line.line, text: line.text });
+        }
     }
 
     /// Returns whether the container is known to have no process.

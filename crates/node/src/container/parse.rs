@@ -10,6 +10,9 @@ use crate::configuration::load::before_secret;
 use crate::flat_object::{FlatObject, for_each_object};
 use crate::pod::{PROBE_KILL, SERVER_CONTAINERS};
 
+/// The variable with which the start script of Kolla bootstraps a cluster.
+const KOLLA_BOOTSTRAP_VARIABLE: &str = "BOOTSTRAP_ARGS=--wsrep-new-cluster";
+
 /// The path of the pod's specification in a StatefulSet.
 const TEMPLATE_SPEC: &str = "spec/template/spec";
 
@@ -119,7 +122,10 @@ impl Description<'_> {
     /// Reads a probe whose command is at `path`.
     fn command_probe(&self, label: &str, path: &str) -> Option<Probe> {
         let (words, lines): (Vec<_>, Vec<_>) = self.words(label, path).into_iter().unzip();
-        Some(Probe { only_opens_port: only_opens_port(&words), line: lines.into_iter().next()? })
+        let items = self.object.items(path);
+        let original = items.iter().filter_map(|item| self.text(item)).flat_map(|text| text.split([' ', '=']));
+        let login_file = original.skip_while(|word| *word != "--defaults-file").nth(1).map(str::to_owned);
+        Some(Probe { only_opens_port: only_opens_port(&words), login_file, line: lines.into_iter().next()? })
     }
 
     fn engine_container(&self) -> Option<Container> {
@@ -148,6 +154,8 @@ impl Description<'_> {
         let has_exited = state == ContainerState::Exited || self.is("State/Status", "restarting");
         let at = self.object.time("State/FinishedAt");
         let mounts = self.object.items("Mounts");
+        let command = self.command("Config/Image", "Config/Entrypoint", "Config/Cmd");
+        let variable = self.object.items("Config/Env").into_iter().find(|item| self.is(item, KOLLA_BOOTSTRAP_VARIABLE));
         Some(Container {
             name: self.text("Name")?.trim_start_matches('/').to_owned(),
             runtime: Runtime::Engine(EngineContainer {
@@ -164,7 +172,8 @@ impl Description<'_> {
             mounts: mounts.iter().filter_map(|mount| self.engine_mount(mount)).collect(),
             memory_limit: self.string("HostConfig/Memory").filter(|bytes| bytes != "0"),
             readiness_probe: self.command_probe("Healthcheck", "Config/Healthcheck/Test"),
-            ..self.command("Config/Image", "Config/Entrypoint", "Config/Cmd")
+            bootstrap_flag: command.bootstrap_flag.clone().or_else(|| self.cite("Env", &variable?)),
+            ..command
         })
     }
 
@@ -307,7 +316,7 @@ impl Description<'_> {
             mounts: mounts.iter().filter_map(|mount| self.pod_mount(mount, spec, name)).collect(),
             memory_limit: self.string(&field("resources/limits/memory")),
             readiness_probe: port_probe
-                .map(|line| Probe { only_opens_port: true, line })
+                .map(|line| Probe { only_opens_port: true, login_file: None, line })
                 .or_else(|| self.command_probe("readinessProbe", &field("readinessProbe/exec/command"))),
             ..self.command(&field("image"), &field("command"), &field("args"))
         };

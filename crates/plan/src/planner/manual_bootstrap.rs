@@ -14,9 +14,14 @@ use crate::steps::{Ban, Steps};
 use crate::{Action, NodeRole, Step};
 
 impl Planner<'_> {
+    /// Returns whether a person can choose the node by its seqno, and the commands are the same for every choice.
+    pub(super) fn can_bootstrap_manually(&self) -> bool {
+        self.does_highest_seqno_decide() && !self.nodes.iter().any(|node| node.has_bootstrap_container)
+    }
+
     /// Returns whether the highest seqno is all that decides: the nodes are known, none is chosen, and nothing suggests
     /// a second history.
-    pub(super) fn can_bootstrap_manually(&self) -> bool {
+    pub(super) fn does_highest_seqno_decide(&self) -> bool {
         let (state, platform) = (self.state, self.steps.platform());
         let is_comparable = |node: &Node| {
             // The cluster has continued without such a node, so it is no candidate, and its data is saved.
@@ -97,7 +102,8 @@ impl Planner<'_> {
         let is_managed = steps.platform().restarts_servers();
         let may_run = self.select(|node| {
             node.condition != Condition::Down
-                || (self.is_restarted_by_manager(node) && !self.has_planned(Action::Stop, node))
+                || ((self.is_restarted_by_manager(node) || self.is_restarted_by_unit(node))
+                    && !self.has_planned(Action::Stop, node))
         });
         may_run.iter().for_each(|node| self.push(steps.check_not_primary(node)));
         self.planned.extend(steps.release_resource(Ban::All));

@@ -49,6 +49,9 @@ impl Planner<'_> {
             if self.is_restarted_by_manager(&node) {
                 let reason = " at once, or keep it stopped. If Pacemaker restarts it, an SST can replace its data";
                 self.push(self.steps.stop_starting(&node, RunbookStage::Isolate, reason));
+            } else if node.condition == Condition::Down && self.is_restarted_by_unit(&node) {
+                let reason = " at once. If its unit restarts it, an SST can replace its data";
+                self.push(self.steps.stop_starting(&node, RunbookStage::Isolate, reason));
             }
         }
     }
@@ -96,6 +99,9 @@ impl Planner<'_> {
                 }
                 self.push(check);
             }
+        }
+        if self.stops_all_units() {
+            self.stop_all_units();
         }
         let reason = ", because the cluster must be bootstrapped";
         if self.bans_all_nodes() {
@@ -213,7 +219,8 @@ impl Planner<'_> {
         }
         // The next step needs access to the host anyway.
         let reached = Node { is_host_unreachable: false, ..node.clone() };
-        self.push(match self.steps.has_stateful_set() || self.is_restarted_by_manager(&reached) {
+        let is_restarted = self.is_restarted_by_manager(&reached) || self.is_restarted_by_unit(&reached);
+        self.push(match self.steps.has_stateful_set() || is_restarted {
             true => self.steps.stop(node, stage, ", so that it is not restarted automatically"),
             false => Step { stage, ..self.steps.check_stopped(node, NodeRole::Joiner) },
         });

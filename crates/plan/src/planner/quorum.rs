@@ -17,7 +17,9 @@ pub(super) fn needs_full_stop(state: &ClusterState, nodes: &[Node]) -> bool {
         && !nodes.iter().any(|node| may_be_primary(node) || node.unique.is_some())
         && node_to_force(state, nodes).is_none();
     let mut survivors = nodes.iter().filter(|node| node.condition == Condition::NonPrimary);
-    (is_beyond_repair || survivors.all(is_outdated_survivor))
+    // Such a node cannot be started in order to restore the quorum.
+    let lacks_container = nodes.iter().any(|node| node.has_bootstrap_container && node.condition == Condition::Down);
+    (is_beyond_repair || lacks_container || survivors.all(is_outdated_survivor))
         && !state.has_unseen_members
         && !Steps::new(state).has_stateful_set()
 }

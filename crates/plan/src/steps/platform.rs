@@ -58,9 +58,11 @@ impl Steps<'_> {
 
     /// Returns the SSH host of a node's container as a shell word. A host that was not reached gives its name to its node.
     pub(super) fn ssh_login(self, node: &Node) -> Option<String> {
-        let unreached = || shell_word(&node.name, CaptureType::Host).filter(|_| node.is_host_unreachable);
         let platform = self.shell(&node.name).host.platform;
-        platform.ssh_login.or_else(unreached).filter(|_| platform.is_remote)
+        // Kolla names each node after its host.
+        let is_host_name = node.is_host_unreachable || (platform.is_kolla() && !node.has_placeholder_name);
+        let by_name = || shell_word(&node.name, CaptureType::Host).filter(|_| is_host_name);
+        platform.ssh_login.or_else(by_name).filter(|_| platform.is_remote)
     }
 
     pub(crate) fn has_stateful_set(self) -> bool {
@@ -103,7 +105,7 @@ impl Steps<'_> {
                 hosts.extend(arbitrators);
                 Some(hosts.join(" "))
             }
-            Supervisor::Docker if self.state.platforms.is_empty() => None,
+            Supervisor::Docker if self.state.platforms.is_empty() && !platform.is_kolla() => None,
             Supervisor::Docker if platform.is_remote => {
                 let target = |node: &Node| self.shell(&node.name).host.platform.target;
                 let address = |node: &Node| Some(format!("{}:{}", self.ssh_login(node)?, target(node)?));
@@ -353,7 +355,7 @@ impl Steps<'_> {
 
     pub(crate) fn manager_notice(self) -> Option<Step> {
         let manager = self.state.nodes.iter().find_map(|node| self.shell(&node.name).host.platform.manager_table())?;
-        let mut text = manager.notice.clone();
+        let mut text = self.platform().insert_names(&manager.notice);
         if manager.is_untested {
             text.push_str(" These steps follow its documentation, and we have not tested them.");
         }
@@ -530,18 +532,14 @@ impl Steps<'_> {
     pub(crate) fn show_positions(self) -> Step {
         let step = Step::new(Rejoin, Action::Inspect, self.platform().note(Operation::ShowPositions));
         let first = self.state.nodes.get(..1).unwrap_or_default();
-        let step = step.once_for(first).running(self.cluster_commands(Operation::ShowPositions), Risk::None);
-        let names = Vec::from_iter(self.state.nodes.iter().map(|node| node.name.clone()));
-        if self.platform().is_remote { step.on(NodeRole::Every, &names) } else { step }
+        step.once_for(first).running(self.cluster_commands(Operation::ShowPositions), Risk::None)
     }
 
     /// Ends a plan with the manager's way to bootstrap the node `name`, or else the one that a person finds.
     pub(crate) fn recover_cluster(self, name: Option<&str>) -> Step {
         let shell = self.shell(name.unwrap_or_default());
         let choice = match name {
-            Some(name) if !self.has_stateful_set() => format!("The node to bootstrap is {name}."),
             Some(name) => format!("Do this only for {name}."),
-            None if !self.has_stateful_set() => "Do this only if all hosts are up.".to_owned(),
             None => {
                 "Do this only for the pod with the highest seqno, once the positions of all pods are known.".to_owned()
             }

@@ -29,7 +29,17 @@ impl Steps<'_> {
     }
 
     pub(crate) fn repair(self, repair: &Repair, stage: RunbookStage) -> Step {
-        let (change, shell) = (&repair.change, self.shell(repair.nodes.first().map_or("", String::as_str)));
+        let (mut repair, shell) = (repair.clone(), self.shell(repair.nodes.first().map_or("", String::as_str)));
+        if shell.host.platform.is_kolla() {
+            repair.change.move_to_kolla_host();
+        }
+        let file = repair.change.option_file();
+        let lasting_change = file.and_then(|file| shell.host.generated.describe_lasting_change(Some(file)));
+        Step { lasting_change, ..self.repair_with(shell, &repair, stage) }
+    }
+
+    fn repair_with(self, shell: Shell, repair: &Repair, stage: RunbookStage) -> Step {
+        let change = &repair.change;
         let text = change.describe() + &self.describe_files_on_host(repair).unwrap_or_default();
         let step = Step::new(stage, Action::Fix, text).on(NodeRole::Faulty, &repair.nodes);
         let step = Step { repair: Some(repair.clone()), paste: change.paste().to_owned(), risk: Risk::Low, ..step };

@@ -111,6 +111,8 @@ fn check_owner(member: &Member<'_>) -> Option<CheckFinding> {
     let (host, server) = (&member.config.host, &member.config.server);
     let of_unit = host.unit_property("User").map(|property| property.value.value.as_str());
     let user = of_unit.filter(|user| *user != "root").or(server.value("user")).filter(|user| *user != "root")?;
+    // Without the paths, the facts are from the host of a container, which has other accounts.
+    host.paths.as_ref()?;
     let datadir = member.config.datadir();
     let is_needed = |entry: &&Cited<FileEntry>| {
         entry.value.path == "mysql" || entry.value.metadata.as_ref().is_some_and(|metadata| !metadata.is_directory)

@@ -38,7 +38,8 @@ impl<'a> Member<'a> {
         let mut members = Vec::new();
         for config in nodes.iter().filter(|node| node.is_local || node.is_collected()) {
             let history = model.nodes().find(|node| node.name == config.name);
-            if history.is_some_and(|node| node.live.container.is_some()) {
+            // A container of Kolla has the network of its host, and no options in its command.
+            if history.and_then(|node| node.live.container).is_some_and(|container| !container.is_of_kolla()) {
                 continue;
             }
             let log = history.and_then(|node| model.log_of(node));

@@ -89,6 +89,7 @@ impl ContainerRedactor<'_> {
             memory_limit: container.memory_limit.clone().filter(|limit| is_quantity(limit)),
             readiness_probe: container.readiness_probe.as_ref().map(|probe| Probe {
                 only_opens_port: probe.only_opens_port,
+                login_file: probe.login_file.clone().filter(|path| is_generic_path(path)),
                 line: citation(format!("probe: {}", if probe.only_opens_port { "opens a port" } else { MASK })),
             }),
             name,

@@ -3,6 +3,7 @@
 //! The commands themselves are in `rules/tables/platforms`. This module works only on templates, before any untrusted
 //! log text is inserted into them.
 
+use crate::tables::deployment::kolla;
 use crate::tables::platform::{Manager, ManagerTable, Operation, OperationSpec, PlatformTable};
 use crate::tables::read::{DOCKER, KUBERNETES, MANAGERS, PROGRAMS, SYSTEMD};
 
@@ -70,6 +71,8 @@ pub struct Platform {
     pub has_own_volume: bool,
     /// Whether the command of the container, or its template, has `--wsrep-new-cluster`. `None` if unknown.
     pub has_bootstrap_flag: Option<bool>,
+    /// The option file in the container with which the health check logs in, if one is known to exist.
+    pub login_file: Option<String>,
     /// True for MySQL and Percona XtraDB Cluster.
     pub is_mysql: bool,
     /// True for `garbd`.
@@ -218,6 +221,33 @@ impl Platform {
         self.supervisor == Supervisor::Systemd
     }
 
+    /// Returns whether the server runs in a container of Kolla-Ansible.
+    pub fn is_kolla(&self) -> bool {
+        self.manager == Some(Manager::Kolla)
+    }
+
+    /// Returns whether that container is one that an interrupted `mariadb-recovery` has left.
+    pub fn is_bootstrap_container(&self) -> bool {
+        self.is_kolla() && self.has_bootstrap_flag == Some(true)
+    }
+
+    /// Returns whether every start first recovers the position of the data.
+    pub fn recovers_position(&self) -> bool {
+        self.supervisor.table().recovers_position
+            || self.manager_table().is_some_and(|manager| manager.recovers_position)
+    }
+
+    /// Returns the operation that runs the SQL client with these trusted `arguments`, without a password if possible.
+    pub fn client_operation(&self, arguments: &str) -> Operation {
+        let reads_status =
+            ["-e \"SHOW STATUS ", "-e \"SHOW GLOBAL STATUS "].iter().any(|start| arguments.starts_with(start));
+        if reads_status && !arguments.contains(';') && self.login_file.is_some() {
+            Operation::ReadStatus
+        } else {
+            Operation::Sql
+        }
+    }
+
     /// Returns the table of the operator or cluster manager, if there is one.
     pub fn manager_table(&self) -> Option<&'static ManagerTable> {
         MANAGERS.expect_valid().get(&self.manager?)
@@ -260,6 +290,7 @@ impl Platform {
     pub fn assumption(&self) -> Option<String> {
         let name = match self.supervisor {
             Supervisor::Systemd => "hosts with systemd",
+            Supervisor::Docker if self.is_kolla() => "Kolla-Ansible with Docker",
             Supervisor::Docker => "Docker",
             Supervisor::Kubernetes => "Kubernetes",
         };
@@ -292,8 +323,10 @@ impl Platform {
     }
 
     fn operation(&self, operation: Operation) -> Option<&'static OperationSpec> {
-        let own = self.manager_table().and_then(|manager| manager.operations.get(&operation));
-        own.or_else(|| self.supervisor.table().operations.get(&operation))
+        let Some(manager) = self.manager_table() else { return self.supervisor.table().operations.get(&operation) };
+        let base = if manager.host_operations.contains(&operation) { Supervisor::Systemd } else { self.supervisor };
+        let special = manager.bootstrap_container.get(&operation).filter(|_| self.is_bootstrap_container());
+        special.or(manager.operations.get(&operation)).or(base.table().operations.get(&operation))
     }
 
     /// Adapts the template of a check, which is written for MariaDB on a host, so that an operator can run it from
@@ -308,6 +341,16 @@ impl Platform {
         if let Some(adapted) = self.replace_host_query(template) {
             return adapted;
         }
+        // A temporary container lacks the copy of the option file, and that of a running one may be outdated.
+        if let Some((search, files)) =
+            template.split_once("{config_file").filter(|_| self.is_kolla() && program(template) == "grep")
+        {
+            let rest = files.split_once('}').map_or("", |(_, rest)| rest);
+            return AdaptedCommand {
+                run: format!("sudo {search}{}{rest}", kolla().option_file),
+                ..AdaptedCommand::default()
+            };
+        }
         let run = self.adapt_to_server(template);
         let (program, arguments) = run.split_once(' ').unwrap_or((&run, ""));
         let is_client = matches!(program, "mariadb" | "mysql");
@@ -317,7 +360,7 @@ impl Platform {
             return AdaptedCommand { run, needs_running_server: is_client, ..AdaptedCommand::default() };
         }
         if is_client {
-            let run = self.templates(Operation::Sql, arguments).concat();
+            let run = self.templates(self.client_operation(arguments), arguments).concat();
             return AdaptedCommand { run, needs_running_server: true, ..AdaptedCommand::default() };
         }
         // `command` is built into the shell.
@@ -442,6 +485,11 @@ impl Platform {
         if let Some((set, ordinal)) = self.stateful_set() {
             insert("stateful_set", set);
             insert("ordinal", &ordinal.to_string());
+        }
+        if self.is_kolla() {
+            insert("option_file", &kolla().option_file);
+            insert("error_log", kolla().logs.first().map_or("", String::as_str));
+            insert("login_file", self.login_file.as_deref().unwrap_or_default());
         }
         if let Some(resource) = &self.resource {
             insert("resource", resource);

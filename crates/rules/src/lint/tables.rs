@@ -15,8 +15,8 @@ use crate::nearest::hint;
 use crate::read::LoadedRule;
 use crate::schema::Risk;
 use crate::tables::read::{
-    AREA_TAGS, COMPARE, CONFIG_CHECKS, DOCKER, EVENTS, KUBERNETES, MANAGERS, PREREQUISITES, PREVENTION, PROCEDURES,
-    PROGRAMS, PROVIDER_OPTIONS, RELEASES, SETTINGS, STALLS, SYSTEMD, TableFile, VARIABLES,
+    AREA_TAGS, COMPARE, CONFIG_CHECKS, DEPLOYMENTS, DOCKER, EVENTS, KUBERNETES, MANAGERS, PREREQUISITES, PREVENTION,
+    PROCEDURES, PROGRAMS, PROVIDER_OPTIONS, RELEASES, SETTINGS, STALLS, SYSTEMD, TableFile, VARIABLES,
 };
 use crate::tables::stall::StallRuleSet;
 use crate::tables::{
@@ -74,6 +74,7 @@ pub fn lint_tables(rules: &[LoadedRule]) -> Vec<LintDiagnostic> {
     diagnostics.extend(lint_file(&VARIABLES, |_, _| {}));
     diagnostics.extend(lint_file(&PROGRAMS, |_, _| {}));
     diagnostics.extend(lint_file(&MANAGERS, |_, _| {}));
+    diagnostics.extend(lint_file(&DEPLOYMENTS, |_, _| {}));
     for file in [&SYSTEMD, &DOCKER, &KUBERNETES] {
         diagnostics.extend(lint_file(file, |_, _| {}));
     }

@@ -3,6 +3,7 @@
 //! upgrade obstacles and the commands for each platform.
 
 pub mod condition;
+pub mod deployment;
 mod descriptions;
 pub mod maintenance;
 mod option;

@@ -16,6 +16,8 @@ pub enum Operation {
     ExecInCopy,
     /// Runs the SQL client as an administrator, with the arguments `{command}`.
     Sql,
+    /// Does the same with the account of the health check, which needs no password and can read only the status.
+    ReadStatus,
     /// Prints one word for the state of the service, as `systemctl is-active` does.
     IsActive,
     /// Prints `True` if the pod exists and is ready.
@@ -101,6 +103,10 @@ pub enum Operation {
     ShowPositions,
     /// The manager's own way to bootstrap a pod.
     RecoverCluster,
+    /// Runs the play that bootstraps the node with the highest seqno and starts the others.
+    BootstrapHighest,
+    /// Runs the play that replaces a bootstrap container by an ordinary one.
+    ReplaceContainer,
     /// Makes the volume of a stopped server accessible to the operations that need that.
     OpenVolume,
     /// Undoes [`Self::OpenVolume`].
@@ -278,6 +284,15 @@ pub struct ManagerTable {
     /// Whether it also acts on a loss of quorum, and not only when all servers are down.
     #[serde(default)]
     pub restores_quorum: bool,
+    /// Whether every start first recovers the position of the data, although its platform does not.
+    #[serde(default)]
+    pub recovers_position: bool,
+    /// The operations that are carried out on the container's host, with the commands for systemd.
+    #[serde(default)]
+    pub host_operations: Vec<Operation>,
+    /// The operations that differ for a container that the manager has created only for a bootstrap.
+    #[serde(default)]
+    pub bootstrap_container: BTreeMap<Operation, OperationSpec>,
     /// The operations that replace or add to those of the platform.
     #[serde(rename = "operation")]
     pub operations: BTreeMap<Operation, OperationSpec>,

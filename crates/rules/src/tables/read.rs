@@ -10,6 +10,7 @@ use std::sync::OnceLock;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
+use super::deployment::DeploymentTable;
 use super::descriptions::{CompareRule, ConfigCheck, EventDescription, GlossaryEntry};
 use super::option::ProviderOptionSpec;
 use super::platform::{Manager, ManagerTable, PlatformTable, ProgramNames};
@@ -142,6 +143,8 @@ pub(crate) static KUBERNETES: TableFile<PlatformTable> = TableFile::new("rules/t
 /// The procedures of operators and cluster managers.
 pub(crate) static MANAGERS: TableFile<BTreeMap<Manager, ManagerTable>> =
     TableFile::new("rules/tables/platforms/managers.toml");
+/// The tools that generate option files.
+pub(crate) static DEPLOYMENTS: TableFile<DeploymentTable> = TableFile::new("rules/tables/platforms/deployments.toml");
 /// The program names that the platform tables refer to.
 pub(crate) static PROGRAMS: TableFile<ProgramNames> = TableFile::new("rules/tables/platforms/programs.toml");
 
@@ -205,6 +208,7 @@ pub fn advice_sources() -> impl Iterator<Item = &'static str> {
         DOCKER.text(),
         KUBERNETES.text(),
         MANAGERS.text(),
+        DEPLOYMENTS.text(),
         PROGRAMS.text(),
     ];
     CONFIG_CHECKS.iter().map(TableFile::text).chain(STALLS.iter().map(TableFile::text)).chain(others)

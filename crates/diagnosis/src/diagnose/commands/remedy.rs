@@ -32,6 +32,7 @@ pub(crate) fn build_remedy(remedy: &Remedy, values: &dyn Placeholders) -> Remedy
             fix_text: values.render_text(&remedy.instruction()),
             joiners: values.command_target(RunOn::Joiner).nodes,
         }),
+        option: remedy.option.clone(),
         sets: remedy.option.clone().zip(remedy.value.clone()),
         is_online: remedy.online,
         is_offline: remedy.offline,

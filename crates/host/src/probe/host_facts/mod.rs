@@ -22,7 +22,9 @@ use galera_rca_node::layout::is_safe_host_name;
 use galera_rca_readiness::NodeConfig;
 use galera_rca_readiness::configuration::{listening_ports, required_files};
 use galera_rca_rules::command::check_read_only;
+use galera_rca_rules::tables::deployment::tools;
 
+use super::kolla;
 use super::local_node::default_datadir;
 use super::program::{self, CommandSpec};
 
@@ -61,6 +63,8 @@ pub(crate) enum Question {
     ManagerEnvironment,
     Program(String),
     Path(String),
+    /// A file that a deployment tool leaves. It is recorded only if it exists.
+    Marker(&'static str),
     OptionEntries,
     DataEntries,
     LinkedTables,
@@ -144,15 +148,36 @@ impl FactCommands {
 
     /// Adds the commands for the firewall and for the server's unit. `running_unit` is the unit of its process, if known.
     pub(crate) fn add_host_commands(&mut self, running_unit: Option<&str>) {
-        for (tool, arguments) in firewall::TOOLS {
-            let program: &str = tool.into();
-            self.add_program(program);
-            self.add(Question::Firewall(tool), &[&[program], arguments].concat());
+        self.add_firewall_commands();
+        for marker in tools().values().filter_map(|tool| tool.marker.as_deref()) {
+            self.add(Question::Marker(marker), &["stat", "-L", "-c", files::STAT_FORMAT, marker]);
         }
         let units = running_unit.map_or(unit::NAMES.to_vec(), |name| vec![name]);
         self.add(Question::Unit, &[&["systemctl", "show", unit::PROPERTIES], &units[..]].concat());
         self.add(Question::UnitFiles, &[&["systemctl", "cat"], &units[..]].concat());
         self.add(Question::ManagerEnvironment, &["systemctl", "show", "--property=Environment"]);
+        self.add_mount_commands();
+    }
+
+    /// Adapts the commands to the host of a container, which has the network and the volumes of the server, but neither
+    /// its programs nor its accounts.
+    pub(crate) fn move_to_container_host(&mut self) {
+        self.commands.retain(|(question, _)| {
+            !matches!(question, Question::Program(_) | Question::Path(_) | Question::OptionEntries)
+        });
+        self.add_firewall_commands();
+        self.add_mount_commands();
+    }
+
+    fn add_firewall_commands(&mut self) {
+        for (tool, arguments) in firewall::TOOLS {
+            let program: &str = tool.into();
+            self.add_program(program);
+            self.add(Question::Firewall(tool), &[&[program], arguments].concat());
+        }
+    }
+
+    fn add_mount_commands(&mut self) {
         self.add(Question::Mounts, &["findmnt", "-l", "-n", "-o", resources::MOUNT_COLUMNS]);
         self.add(Question::Fstab, &["findmnt", "-s", "-l", "-n", "-o", resources::MOUNT_COLUMNS]);
     }
@@ -187,6 +212,7 @@ impl FactCommands {
                     programs.push(row([name, answer.if_successful().map_or(MISSING, |_| INSTALLED)]))
                 }
                 Question::Path(path) => paths.extend(files::path(path, answer)),
+                Question::Marker(path) if answer.status == Some(0) => paths.extend(files::path(path, answer)),
                 Question::Firewall(tool) => firewalls.push((tool.into(), firewall::rules(*tool, answer, &self.ports))),
                 Question::LogSpace(directory) => log_space = resources::log_space(directory, &answer.output),
                 // `findmnt` exits with 1 if the table is empty.
@@ -240,13 +266,36 @@ impl FactCommands {
 /// Gathers the facts for a server on this host, with the permissions of the caller.
 pub fn gather_local(node: &NodeConfig) -> HostFacts {
     let datadir = Path::new("/").join(node.server.value("datadir").unwrap_or(default_datadir()));
-    let mut facts = FactCommands::new(node, &datadir);
-    facts.add_host_commands(None);
+    let is_kolla = kolla::is_own(&node.configuration);
+    let mut facts = FactCommands::new(node, kolla::datadir().filter(|_| is_kolla).unwrap_or(&datadir));
+    if is_kolla {
+        facts.move_to_container_host();
+    } else {
+        facts.add_host_commands(None);
+    }
     let answers = thread::scope(|scope| {
         let threads = Vec::from_iter(facts.commands.iter().map(|(_, argv)| scope.spawn(|| run_locally(argv))));
         Vec::from_iter(threads.into_iter().map(|thread| thread.join().ok().flatten().unwrap_or_default()))
     });
     HostFacts::parse(LOCAL_INPUT, &facts.to_text(&answers))
+}
+
+/// Returns the facts of a `container` together with those of its `host` that it lacks. The programs of both are listed.
+pub(crate) fn merge(container: &str, host: &str) -> String {
+    let mut facts: Vec<(&str, Rows)> = Vec::new();
+    for text in [container, host] {
+        let lines = Vec::from_iter(text.lines().filter_map(|line| line.split_once('\t')));
+        for section in lines.chunk_by(|line, next| line.0 == next.0) {
+            let kind = section[0].0;
+            let rows = section[1..].iter().map(|(_, cells)| cells.split('\t').map(str::to_owned).collect());
+            match facts.iter_mut().find(|(known, _)| *known == kind) {
+                Some((_, known)) if kind.parse() == Ok(RowKind::Program) => known.extend(rows),
+                Some(_) => {}
+                None => facts.push((kind, rows.collect())),
+            }
+        }
+    }
+    facts.iter().fold(HEADER.to_owned(), |text, (kind, rows)| text + &format_fact(kind, rows))
 }
 
 fn run_locally(argv: &[String]) -> Option<Answer> {

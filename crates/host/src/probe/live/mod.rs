@@ -31,6 +31,9 @@ use super::program::{CommandSpec, InteractiveProcess, ProgramError};
 /// Limits the number of discovered members. No real cluster is larger, so a longer member list is not trusted.
 const MAX_NODES: usize = 32;
 
+/// The errors of a login with a wrong password, or without one.
+const LOGIN_REFUSALS: [&str; 2] = ["ERROR 1045 ", "ERROR 1698 "];
+
 /// Starts the failure reason when the client was left waiting, as opposed to being refused.
 const TIMEOUT_PREFIX: &str = "the query timed out: ";
 
@@ -76,6 +79,8 @@ struct PolledServer {
     counters: [String; 2],
     /// The transaction and lock tables from the latest poll, or the reason why they are missing.
     tables: String,
+    /// Whether the server has refused the login. It logs each attempt, and may block the account after several.
+    is_login_refused: bool,
 }
 
 impl LivePoller {
@@ -163,7 +168,7 @@ impl LivePoller {
 impl PolledServer {
     fn new(address: ServerAddress) -> Self {
         let (client, snapshot, pid, counters, tables) = Default::default();
-        Self { address, client, snapshot, pid, counters, tables }
+        Self { address, client, snapshot, pid, counters, tables, is_login_refused: false }
     }
 
     fn name(&self, options: &ConnectOptions) -> String {
@@ -179,6 +184,9 @@ impl PolledServer {
     }
 
     fn poll(&mut self, options: &ConnectOptions) -> Result<(), ProgramError> {
+        if self.is_login_refused {
+            return Ok(());
+        }
         // The connection may have been killed since the last poll, which says nothing about the server. Reconnect
         // unless the query timed out.
         if let Some(client) = self.client.take() {
@@ -191,7 +199,10 @@ impl PolledServer {
         }
         match connect(&self.address, options)? {
             Ok(client) => self.query(client, options, true),
-            Err(error) => self.record_failure(&error),
+            Err(error) => {
+                self.record_failure(&error);
+                self.is_login_refused = LOGIN_REFUSALS.iter().any(|refusal| self.tables.contains(refusal));
+            }
         }
         Ok(())
     }
