@@ -7,10 +7,13 @@ use std::path::PathBuf;
 
 use anyhow::{Result, ensure};
 use galera_rca_diagnosis::check::live::container_observation;
+use galera_rca_diagnosis::check::node_files::NodeOptionFiles;
+use galera_rca_host::probe::host_facts::gather_local;
 use galera_rca_host::probe::{journal, kolla, local_log};
-use galera_rca_input::{STDIN, with_rotated_files};
+use galera_rca_input::{NodeDir, STDIN, with_rotated_files};
 use galera_rca_model::log::Log;
 use galera_rca_model::platform::{detect_platform, platform_of_container};
+use galera_rca_node::layout::FileKind;
 use galera_rca_readiness::NodeConfig;
 use galera_rca_session::{ScannedInputs, Session};
 
@@ -69,13 +72,39 @@ pub(crate) fn configuration(logs: &[Log]) -> Option<NodeConfig> {
     names.all(|other| other == name).then(|| NodeConfig::new(Some(name), local_log::read_option_files(), None))
 }
 
-/// Adds the description of this host's Kolla container to the log that was found here. Only that shows the engine, and
-/// whether the container has a unit.
-pub(crate) fn add_kolla_container(scanned: &mut ScannedInputs) {
+/// Adds the option file and the container of a Kolla host to the log that was found there. Only the container shows the
+/// engine, and whether it has a unit.
+pub(crate) fn add_kolla_host(scanned: &mut ScannedInputs) {
     let Some(log) = scanned.logs.iter_mut().find(|log| detect_platform(log).is_kolla()) else { return };
-    let Some((container, _)) = kolla::container() else { return };
-    log.platform = Some(platform_of_container(&container, [&container].into_iter(), &detect_platform(log)));
-    scanned.node_files.observations.push(container_observation(log.name(), container));
+    let files = &mut scanned.node_files;
+    if let Some((container, _)) = kolla::container() {
+        log.platform = Some(platform_of_container(&container, [&container].into_iter(), &detect_platform(log)));
+        files.observations.push(container_observation(log.name(), container));
+    }
+    if let Some(node) = scanned.local_configuration.take_if(|node| node.is_galera_enabled()) {
+        let host = gather_local(&node).into();
+        files.configurations.push(NodeOptionFiles {
+            node: Some(node.name),
+            configuration: node.configuration,
+            is_local: true,
+            host,
+        });
+        files.options.only_obstacles = true;
+    }
+}
+
+/// Returns the name of the node on a Kolla host, whose log has the same name on every host.
+pub(crate) fn kolla_node_name() -> Option<String> {
+    kolla::option_file()?;
+    NodeConfig::new(None, local_log::read_option_files(), None).server.value("wsrep_node_name").map(str::to_owned)
+}
+
+/// Returns the option file and the state file of a Kolla host, for a bundle.
+pub(crate) fn kolla_files() -> Option<NodeDir> {
+    let mut files = vec![(kolla::option_file()?.to_owned(), FileKind::OptionFile)];
+    let state_file = kolla::datadir().map(|datadir| datadir.join("grastate.dat")).filter(|path| path.is_file());
+    files.extend(state_file.map(|path| (path, FileKind::StateFile)));
+    Some(NodeDir { root: "/".into(), name: kolla_node_name(), log: None, files })
 }
 
 /// Returns the default inputs of `follow`: standard input if something is piped, or else the local server's log files. The

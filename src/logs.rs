@@ -362,7 +362,7 @@ impl AnalysisArgs {
         }
         if self.logs.is_empty() && local_log::is_nothing_piped() {
             scanned.local_configuration = local_log::configuration(&scanned.logs);
-            local_log::add_kolla_container(&mut scanned);
+            local_log::add_kolla_host(&mut scanned);
         }
         scanned.problems.iter().for_each(|problem| terminal::print_message(&problem.text));
         Ok(scanned)

@@ -160,6 +160,11 @@ pub(crate) fn run(options: &FollowArgs) -> Result<u8> {
     if options.inputs.is_empty() && options.nodes.is_empty() && options.live.is_none() {
         options.inputs = local_log::default_follow_inputs()?;
         needs_journal = options.inputs.is_empty();
+        if let Some(name) =
+            local_log::kolla_node_name().filter(|_| options.inputs.len() == 1 && local_log::is_nothing_piped())
+        {
+            options.nodes.extend(options.inputs.pop().map(|path| (name, path)));
+        }
     }
     let scanner = Scanner::new(load_rule_table(&options.rules)?)?;
     options.ignore.validate(&options.rules)?;

@@ -78,6 +78,9 @@ pub(crate) fn find_node_files(inputs: &InputArgs, analysis: &Analysis) -> NodeFi
             withheld.push((path.clone(), "it is neither a server log nor a status snapshot"));
         }
     }
+    if inputs.is_empty() && crate::local_log::is_nothing_piped() {
+        explicit.extend(crate::local_log::kolla_files());
+    }
     discovered.node_dirs.extend(explicit);
     discovered.node_dirs = group_by_node(discovered.node_dirs, &analysis.document);
     let mut node_files = NodeFiles::read(&discovered);

@@ -51,6 +51,7 @@ mod merged_logs;
 mod mixed_input;
 mod neighbors;
 mod open;
+mod openstack;
 mod options_and_damaged_inputs;
 mod outages;
 mod page;

@@ -126,6 +126,7 @@ impl ReportWriter<'_> {
                 (_, Reason::OtherComponent) if self.have_closed_providers(&nodes) => {
                     format!("Save {its} data before you restart {it}.")
                 }
+                (_, Reason::OtherComponent) if self.are_empty(&nodes) => format!("Keep clients away from {it}."),
                 (_, Reason::OtherComponent) if !self.history.sides.is_empty() => {
                     "Stop writes on one side, and back up both sides before they reconnect.".to_owned()
                 }
@@ -147,6 +148,12 @@ impl ReportWriter<'_> {
         })
     }
 
+    /// Returns whether none of `nodes` has a database of a user, according to the listings of their data directories.
+    fn are_empty(&self, nodes: &[&NodeData]) -> bool {
+        let has_databases = |data: &NodeData| self.model.node(self.cluster, &data.name)?.has_user_databases();
+        nodes.iter().all(|data| has_databases(data) == Some(false))
+    }
+
     /// Describes why the data of `nodes` differs. `divergence` is that of the first node.
     fn describe_risk(&self, nodes: &[&NodeData], divergence: &Divergence) -> String {
         let names = format_name_list(&Vec::from_iter(nodes.iter().map(|node| node.name.as_str())));
@@ -158,11 +165,8 @@ impl ReportWriter<'_> {
         let writes = describe_writes(most.map_or(divergence.writes, |most| most.writes));
         let with_seqnos: Vec<String> = nodes.iter().map(|node| name_with_seqno(node)).collect();
         let with_seqnos = format_name_list(&Vec::from_iter(with_seqnos.iter().map(String::as_str)));
-        let is_empty = |data: &&NodeData| {
-            self.model.node(self.cluster, &data.name).is_some_and(|node| node.has_user_databases() == Some(false))
-        };
         match (divergence.reason, &divergence.point) {
-            (Reason::OtherComponent | Reason::OtherUuid, _) if nodes.iter().all(is_empty) => {
+            (Reason::OtherComponent | Reason::OtherUuid, _) if self.are_empty(nodes) => {
                 format!("{names} {has} another cluster history, but no database of a user so far.")
             }
             (Reason::NoPosition, _) => format!(

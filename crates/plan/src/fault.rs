@@ -24,6 +24,8 @@ pub struct Fault {
     pub is_corrected: bool,
     /// Whether it is a write-set or a statement that some nodes could not apply.
     pub is_inconsistency: bool,
+    /// Whether its nodes lack space, inodes, file descriptors or memory.
+    pub is_shortage: bool,
     /// The nodes at fault or, unless `are_nodes_known`, those that observed the fault.
     pub nodes: Vec<String>,
     pub are_nodes_known: bool,
@@ -125,6 +127,9 @@ pub struct RemedyStep {
     /// The option that the step changes, if it names one.
     #[serde(skip)]
     pub option: Option<String>,
+    /// Whether it edits an option file, although it names no option.
+    #[serde(skip)]
+    pub edits_options: bool,
     /// The roles in which nodes take part. Empty if the text says where the step is done.
     #[serde(skip)]
     pub targets: Vec<StepTarget>,
@@ -169,6 +174,7 @@ impl RemedyStep {
             Default::default();
         Self {
             option: None,
+            edits_options: false,
             step,
             risk,
             paste,

@@ -272,14 +272,18 @@ fn rule_out_empty_nodes(model: &ClusterModel<'_>, unique: &mut BTreeMap<String, 
 /// Returns a member with a user database, if the only other data is a new history without any, as after the bootstrap of
 /// a reinstalled host. There is then nothing to choose.
 fn member_beside_empty_cluster(model: &ClusterModel<'_>, unique: &BTreeMap<String, UniqueData>) -> Option<String> {
-    let is_empty = |(name, data): (&String, &UniqueData)| {
-        matches!(data.origin, Origin::History { reason: Reason::OtherUuid, .. })
-            && model.nodes().any(|node| sanitize(node.name) == *name && node.has_user_databases() == Some(false))
-    };
-    if !unique.values().any(|data| data.is_contested) || !unique.iter().all(is_empty) {
+    if !unique.values().any(|data| data.is_contested) {
         return None;
     }
     let kept = model.nodes().find(|node| node.is_serving() && node.has_user_databases() == Some(true))?;
+    let uuid_of = |node: &NodeHistory<'_>| model.log_of(node)?.facts.get(LogFact::StateUuid).map(str::to_owned);
+    for name in unique.keys() {
+        let node = model.nodes().find(|node| sanitize(node.name) == *name)?;
+        // Within one history, somebody may have dropped the databases on purpose.
+        if node.has_user_databases()? || uuid_of(node)? == uuid_of(kept)? {
+            return None;
+        }
+    }
     Some(sanitize(kept.name))
 }
 

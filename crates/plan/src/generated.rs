@@ -51,21 +51,23 @@ impl GeneratedOptions {
     }
 
     /// Returns the file in which a person changes `option`: the one that sets it, or else the one with the Galera options.
-    pub(crate) fn file_for(&self, option: &str) -> Option<&str> {
+    pub(crate) fn file_for(&self, option: Option<&str>) -> Option<&str> {
+        // A tool with a single file generates all options.
+        if let (Some(_), [(file, _)]) = (self.tool, &self.files[..]) {
+            return Some(file);
+        }
+        let option = option?;
         let option = if option.contains('.') { "wsrep_provider_options" } else { option };
         let find = |name: &str| self.file_by_option.iter().find(|(own, _)| own == name);
-        match (find(option).or(find("wsrep_cluster_address")), &self.files[..]) {
-            (Some((_, file)), _) | (None, [(file, _)]) => Some(file),
-            (None, _) => None,
-        }
+        find(option).or(find("wsrep_cluster_address")).map(|(_, file)| file.as_str())
     }
 
     /// Returns the sentence that says where a change to `file` lasts, or `None` if the file is not generated. An unknown
-    /// file is taken to be generated if a tool has deployed the server.
+    /// file is taken to be generated if any file is.
     pub(crate) fn describe_lasting_change(&self, file: Option<&str>) -> Option<String> {
         let tool = match file {
             Some(file) => self.files.iter().find(|(path, _)| path == file)?.1,
-            None => self.tool?,
+            None => self.files.first()?.1,
         };
         let source = file.and_then(|file| tool.files.get(file)).unwrap_or(&tool.source);
         Some(format!("Make the edit also in {source}, or {} undoes it.", tool.name))

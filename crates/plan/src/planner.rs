@@ -160,6 +160,7 @@ fn draft_plan(repairs: &Repairs) -> Option<Plan> {
     planner.confirm(&urgent);
     planner.prepare_containers();
     planner.fix(&urgent, is_urgent);
+    planner.dump_after_shortage();
     if repairs_first {
         planner.check_primary_component(RunbookStage::Rejoin);
     }
@@ -748,7 +749,8 @@ impl Planner<'_> {
                 Situation::Stopped | Situation::HostsMissing => has_kind(RemedyKind::Bootstrap),
                 _ => false,
             };
-            let is_proven_by_files = fault.remedies.iter().any(|remedy| remedy.repair.is_some());
+            let is_proven_by_files =
+                fault.remedies.iter().any(|remedy| remedy.repair.is_some() || self.is_settled_by_replacement(remedy));
             if is_proven_by_files || (is_settled_by_plan && !has_kind(RemedyKind::Fix)) {
                 continue;
             }

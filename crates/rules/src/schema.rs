@@ -660,6 +660,9 @@ pub struct Remedy {
     /// The server option or provider option that the step edits. A plan shows how to find the files that set it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub option: Option<String>,
+    /// Whether the step edits an option file, although it has no `option`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub edits_options: bool,
     /// The value to which the step sets `option`. The step is left out if the option files already have this value.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub value: Option<String>,
@@ -709,7 +712,21 @@ impl Remedy {
     /// Creates a fix for the node at fault.
     pub fn fix(step: String, risk: Risk) -> Self {
         let (option, value, on, then, run, example, online, offline) = Default::default();
-        Self { step, option, value, on, risk, kind: RemedyKind::Fix, then, online, offline, run, example, only: None }
+        Self {
+            step,
+            option,
+            value,
+            edits_options: false,
+            on,
+            risk,
+            kind: RemedyKind::Fix,
+            then,
+            online,
+            offline,
+            run,
+            example,
+            only: None,
+        }
     }
 
     /// Returns the text of the step, with the sentence for `offline`. Placeholders are not filled in.

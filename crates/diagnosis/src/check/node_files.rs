@@ -261,7 +261,7 @@ impl NodeFiles {
                 !logs.is_empty() || !snapshots.is_empty(),
             );
         }
-        findings.retain(|finding| finding.obstacle.is_some() || !self.options.only_obstacles);
+        findings.retain(|finding| finding.obstacle.is_some() || finding.prevents_start || !self.options.only_obstacles);
         let configured = findings.into_iter().filter_map(|finding| to_finding(finding, Source::Check));
         let observed = observed.into_iter().filter_map(|finding| to_finding(finding, Source::Status));
         (configured.chain(observed).collect(), readiness)

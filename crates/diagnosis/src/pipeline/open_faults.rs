@@ -125,6 +125,7 @@ pub(super) fn add(open: &mut OpenFaults, mut fault: fault::Fault, part: Part, wr
     }
     fault.prevention = prevention(written);
     fault.is_inconsistency = written.tags.contains(&Tag::Inconsistency);
+    fault.is_shortage = written.tags.contains(&Tag::Shortage);
     fault.changes_tls_files = changes_tls_files(&fault.remedies, written.tags.contains(&Tag::Tls));
     open.all.push(fault.clone());
     match part {

@@ -117,6 +117,13 @@ impl NodeCollector<'_> {
         if answer.is_success() || answer.message.contains("METADATA_LOCK_INFO") {
             return self.bundle.append_text("processlist.txt", &without_values(&answer.text));
         }
+        // A container offers no other account, so there is nothing that the user could provide.
+        if self.location == ShellLocation::Container && answer.message.contains("PROCESS privilege") {
+            self.bundle
+                .notices
+                .push("the locks were not read, because the account lacks the PROCESS privilege".to_owned());
+            return Ok(());
+        }
         self.bundle.gaps.push(format!("cannot query the server's locks: {}", answer.message));
         Ok(())
     }

@@ -29,7 +29,7 @@ pub(super) fn is_own(configuration: &Configuration) -> bool {
 }
 
 /// Returns the data directory as a path on this host, if it exists.
-pub(super) fn datadir() -> Option<&'static Path> {
+pub fn datadir() -> Option<&'static Path> {
     kolla().datadirs.iter().map(Path::new).find(|path| path.is_dir())
 }
 

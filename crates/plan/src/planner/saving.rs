@@ -35,7 +35,8 @@ impl Planner<'_> {
         if self.situation != Situation::Undecided {
             let running = self.select(|node| node.unique.is_some() && node.condition.accepts_connections());
             for (index, node) in running.iter().enumerate() {
-                if !running[..index].iter().any(|earlier| earlier.runs_with(node)) {
+                if !running[..index].iter().any(|earlier| earlier.runs_with(node)) && !self.is_blocked_by_shortage(node)
+                {
                     self.push_sequence(steps.dump_before_rebuild(node));
                 }
             }
@@ -56,6 +57,25 @@ impl Planner<'_> {
                 }
                 self.push_sequence(steps.dump_for_comparison(&node));
             }
+        }
+    }
+
+    /// Returns whether the dump of a node outside a running cluster must wait for a repair. An applier that waits for disk
+    /// space blocks the statement that prepares the dump.
+    fn is_blocked_by_shortage(&self, node: &Node) -> bool {
+        self.situation.has_primary_component()
+            && node.condition == Condition::Detached
+            && self.faults.iter().any(|fault| fault.is_shortage && fault.nodes.contains(&node.name))
+    }
+
+    /// Makes the dumps that had to wait for the repairs.
+    pub(super) fn dump_after_shortage(&mut self) {
+        for node in self.select(|node| node.unique.is_some() && self.is_blocked_by_shortage(node)) {
+            let mut dump = self.steps.dump_before_rebuild(&node);
+            for step in dump.iter_mut().filter(|step| step.action == Action::Dump) {
+                step.text.push_str(" If the first command has not returned after two minutes, skip the dump.");
+            }
+            self.planned.extend(dump.into_iter().map(|step| Step { stage: RunbookStage::Fix, ..step }));
         }
     }
 

@@ -25,14 +25,17 @@ impl Steps<'_> {
 
     /// Adds the file and the lasting change to the `step` for a remedy, if that changes an option in a generated file.
     pub(super) fn naming_generated_file(self, mut step: Step, remedy: &RemedyStep) -> Step {
-        let Some(option) = remedy.edited_option().filter(|_| step.action == Action::Fix) else { return step };
+        let option = remedy.edited_option();
+        if step.action != Action::Fix || (option.is_none() && !remedy.edits_options) {
+            return step;
+        }
         let generated = self.shell(remedy.nodes.first().map_or("", String::as_str)).host.generated;
-        let file = generated.file_for(&option);
+        let file = generated.file_for(option.as_deref());
         step.lasting_change = generated.describe_lasting_change(file);
         if step.lasting_change.is_some() {
             step.text.extend(file.map(|file| format!(" The file is {file}.")));
             step.text
-                .extend(generated.tool.and_then(|tool| tool.option_notes.get(&option)).map(|note| format!(" {note}")));
+                .extend(generated.tool.and_then(|tool| tool.option_notes.get(&option?)).map(|note| format!(" {note}")));
         }
         step
     }

@@ -421,7 +421,7 @@ impl Platform {
             ssh_login: None,
             claims: None,
             compose_service: None,
-            has_own_volume: false,
+            has_own_volume: self.is_kolla(),
             has_bootstrap_flag: None,
             is_arbitrator: false,
             ..self.clone()

@@ -33,6 +33,7 @@ pub(crate) fn build_remedy(remedy: &Remedy, values: &dyn Placeholders) -> Remedy
             joiners: values.command_target(RunOn::Joiner).nodes,
         }),
         option: remedy.option.clone(),
+        edits_options: remedy.edits_options,
         sets: remedy.option.clone().zip(remedy.value.clone()),
         is_online: remedy.online,
         is_offline: remedy.offline,
