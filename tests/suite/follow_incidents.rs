@@ -16,7 +16,8 @@ const NODES: [&str; 3] = ["node1", "node2", "node3"];
 
 /// Replays the logs of `nodes` in a sample, without the shutdown of the whole cluster that ends every recording.
 fn replay_sample(sample: &str, nodes: &[&str]) -> Replay {
-    let read = |node: &str| String::from_utf8(read_sample_with_shutdown(&format!("{sample}/{node}.log"))).expect("UTF-8");
+    let read =
+        |node: &str| String::from_utf8(read_sample_with_shutdown(&format!("{sample}/{node}.log"))).expect("UTF-8");
     let last_shutdown =
         |node: &str| read(node).lines().rfind(|line| line.contains("Normal shutdown")).and_then(time_of);
     let end = NODES.into_iter().filter_map(last_shutdown).min();

@@ -53,6 +53,7 @@ mod nagios;
 mod neighbors;
 mod next_commands;
 mod open;
+mod openstack;
 mod options_and_damaged_inputs;
 mod outages;
 mod page;

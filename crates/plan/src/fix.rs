@@ -166,6 +166,7 @@ impl FixOutline {
         if steps.is_empty() {
             steps.push(Steps::defer_to_complete_plan(fault.remedies.first()?));
         }
+        let mut steps = Steps::with_lasting_changes(steps);
         number_steps(&mut steps, 0);
         Some(Self::new(outline(&steps)))
     }
