@@ -1,6 +1,6 @@
 //! Generates incidents that nobody chose on real clusters, and checks the diagnoses and plans against the servers.
 //!
-//! docs/internals/random-incidents.md describes the environment variables, the checks and the results.
+//! docs/internals/random-incidents.md describes the environment variables and the checks.
 
 mod catalog;
 mod incident;
