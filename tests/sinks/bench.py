@@ -29,8 +29,7 @@ def split_at_last_line(text, marker):
 
 
 # The log of a node that was killed and is restarting, and the subsequent lines in which it becomes SYNCED.
-_BEFORE_SHUTDOWN, _ = split_at_last_line(sample("kill9-one-restart/node3.log"), "Normal shutdown")
-KILLED_LOG, RECOVERY_LOG = split_at_last_line(_BEFORE_SHUTDOWN, "JOINED -> SYNCED")
+KILLED_LOG, RECOVERY_LOG = split_at_last_line(sample("kill9-one-restart/node3.log"), "JOINED -> SYNCED")
 
 
 def wait_until(condition):

@@ -53,7 +53,7 @@ const OVERLAP_SCRIPT: &str = "
 #[ignore = "needs chromium"]
 fn first_screen_shows_cause_and_next_step() {
     let script = "
-        const parts = ['.verdict', '.redaction', 'h1', '.field-cause', '.field-node', '.facts', '.command', '.command button'];
+        const parts = ['.verdict', '.redaction', 'h1', '.field-cause', '.field-status', '.facts', '.command', '.command button'];
         const missing = parts.filter((part) => {
             const box = document.querySelector('.first ' + part)?.getBoundingClientRect();
             return !box || !box.width || box.top < 0 || box.bottom > innerHeight || box.right > WIDTH;
