@@ -138,7 +138,9 @@ impl<'a> LogFollower<'a> {
     /// Standard output cannot be written, or the servers cannot be polled.
     pub(crate) fn step(&mut self) -> Result<()> {
         let mut notices = Vec::new();
-        let mut change = self.inputs.read(self.schedule.is_stale(), &mut notices);
+        let diagnoses = self.incidents.open_incidents().into_iter().flat_map(|status| &status.diagnoses);
+        let reported = diagnoses.map(|diagnosis| diagnosis.rule.as_str()).collect();
+        let mut change = self.inputs.read(self.schedule.is_stale(), &reported, &mut notices);
         self.emit_input_notices(notices)?;
         if let Some((poller, _)) = &self.polling
             && let Some(snapshots) = poller.recv_timeout(Duration::ZERO)?

@@ -1,7 +1,7 @@
 //! Opens the logs to follow, which are growing files or streams, chooses where reading starts, and feeds new lines to
 //! the session.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant, SystemTime};
@@ -20,7 +20,7 @@ use galera_rca_session::{JOURNAL, Session, last_date_in_file};
 
 use super::checkpoint::FollowState;
 use super::host_log::HostLog;
-use super::schedule::InputChange;
+use super::schedule::{InputChange, WarningBursts};
 use crate::local_log;
 use crate::terminal::print_message;
 
@@ -57,6 +57,7 @@ pub(crate) struct FollowedLog {
     pub last_write: Option<Instant>,
     /// Like `last_write`, but without harmless lines.
     pub last_relevant_write: Option<Instant>,
+    warning_bursts: WarningBursts,
     /// Whether this is the journal or the error log of a [`HostLog`].
     is_merged: bool,
     /// Where reading started. `None` for streams and when no position could be determined, as with `--from end`.
@@ -135,8 +136,13 @@ impl<'a> FollowedLogs<'a> {
     }
 
     /// Reads the new lines of all inputs and appends any notices. Returns what has changed. If `is_stale` is set, an
-    /// analysis is due anyway, so the lines are not examined.
-    pub(crate) fn read(&mut self, is_stale: bool, notices: &mut Vec<FollowedLogNotice>) -> InputChange {
+    /// analysis is due anyway, so the lines are not examined. `reported` has the rule ids of the open diagnoses.
+    pub(crate) fn read(
+        &mut self,
+        is_stale: bool,
+        reported: &BTreeSet<&str>,
+        notices: &mut Vec<FollowedLogNotice>,
+    ) -> InputChange {
         let (now, mut change) = (Instant::now(), InputChange::None);
         let Self { session, logs, host } = self;
         let is_followed = |path: &Path| logs.iter().any(|log| Path::new(&log.input) == path);
@@ -152,19 +158,23 @@ impl<'a> FollowedLogs<'a> {
             let (log, mut own_change) = (&mut logs[index], InputChange::None);
             let (mut merged, is_first_read) =
                 (host.as_mut().filter(|_| log.is_merged), log.end_position.is_none() && log.lines == 0);
+            let mut bursts = std::mem::take(&mut log.warning_bursts);
             log.read(now, notices, &mut |lines| {
-                let is_harmless = own_change < InputChange::Relevant && !is_stale && session.is_harmless(lines.bytes);
-                own_change = if is_harmless { InputChange::Harmless } else { InputChange::Relevant };
+                own_change = match own_change < InputChange::Relevant && !is_stale {
+                    true => own_change.max(bursts.record(session.only_warnings(lines.bytes), reported, now)),
+                    false => InputChange::Relevant,
+                };
                 match &mut merged {
                     Some(host) => host.push(session, lines),
                     None => lines.feed_to(session),
                 }
             });
+            log.warning_bursts = bursts;
             // The lines that a file had when it was opened are as old as the file.
             if own_change != InputChange::None && (log.is_stream() || !is_first_read || log.last_write.is_none()) {
                 log.last_write = Some(now);
                 log.last_relevant_write =
-                    log.last_relevant_write.max((own_change == InputChange::Relevant).then_some(now));
+                    log.last_relevant_write.max((own_change > InputChange::Harmless).then_some(now));
             }
             change = change.max(own_change);
         }
@@ -332,6 +342,7 @@ impl FollowedLog {
             has_ended: false,
             last_write,
             last_relevant_write: last_write,
+            warning_bursts: WarningBursts::default(),
             is_merged: false,
             start_position: None,
             end_position: None,

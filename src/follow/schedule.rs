@@ -1,5 +1,6 @@
 //! Decides when `follow` repeats its analysis, which is where nearly all of its CPU time goes.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 /// Each analysis postpones the next by this multiple of its duration, so that a busy log uses at most about a fifth of
@@ -14,13 +15,45 @@ const MAX_IDLE_CREDIT: Duration = Duration::from_secs(1);
 const MIN_HARMLESS_DELAY: Duration = Duration::from_secs(10);
 const MAX_HARMLESS_DELAY: Duration = Duration::from_secs(60);
 
+/// The time for which the repetitions of a reported warning stay unanalyzed. A longer pause ends their burst.
+const REPETITION_DELAY: Duration = Duration::from_secs(5);
+
 /// What has changed since the latest analysis.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum InputChange {
     None,
     /// The new lines show only that time has passed, which some rules wait for.
     Harmless,
+    /// The new lines only extend the burst of a warning that has been reported.
+    Repetition,
     Relevant,
+}
+
+/// The warnings that one log is repeating: the rule id of each, and when it was last read.
+#[derive(Default)]
+pub(crate) struct WarningBursts(BTreeMap<String, Instant>);
+
+impl WarningBursts {
+    /// Records new lines of the log, and returns what they change. `warnings` is the result of `Session::only_warnings`.
+    /// A rule that is not in `reported` may reach its threshold with any line.
+    pub(crate) fn record(
+        &mut self,
+        warnings: Option<BTreeSet<&str>>,
+        reported: &BTreeSet<&str>,
+        now: Instant,
+    ) -> InputChange {
+        let Some(warnings) = warnings else {
+            self.0.clear();
+            return InputChange::Relevant;
+        };
+        let mut change = InputChange::Harmless;
+        for rule in warnings {
+            let previous = self.0.insert(rule.to_owned(), now);
+            let is_repeated = reported.contains(rule) && previous.is_some_and(|at| now - at <= REPETITION_DELAY);
+            change = change.max(if is_repeated { InputChange::Repetition } else { InputChange::Relevant });
+        }
+        change
+    }
 }
 
 /// The times of the analyses.
@@ -63,6 +96,7 @@ impl AnalysisSchedule {
             InputChange::Harmless => {
                 Some(self.earliest.max(self.changed_at + quiet.clamp(MIN_HARMLESS_DELAY, MAX_HARMLESS_DELAY)))
             }
+            InputChange::Repetition => Some(self.earliest.max(self.changed_at + REPETITION_DELAY)),
             InputChange::Relevant => Some(self.earliest),
         }
     }
@@ -95,5 +129,24 @@ mod tests {
         }
         assert_eq!(analyses, [0, 11, 24, 50, 102, 163, 224, 285, 300]);
         assert_eq!(schedule.due(), None);
+    }
+
+    #[test]
+    fn warning_is_analyzed_at_once_until_it_is_reported_and_then_on_a_timer() {
+        let start = Instant::now();
+        let (mut schedule, mut bursts) = (AnalysisSchedule::new(start), WarningBursts::default());
+        let mut analyses = Vec::new();
+        // The warning is reported after second 2, a view is logged at second 16, and a new burst begins at second 40.
+        for second in (0..=17).chain([40, 41]) {
+            let now = start + Duration::from_secs(second);
+            let reported = BTreeSet::from_iter((second > 2).then_some("connections-exhausted"));
+            let warnings = (second != 16).then(|| BTreeSet::from(["connections-exhausted"]));
+            schedule.record_change(bursts.record(warnings, &reported, now), now);
+            if schedule.due().is_some_and(|due| due <= now) {
+                schedule.record_analysis(now, Duration::from_millis(10));
+                analyses.push(second);
+            }
+        }
+        assert_eq!(analyses, [0, 1, 2, 8, 14, 16, 17, 40]);
     }
 }

@@ -208,6 +208,14 @@ fn a_full_disk_is_closed_when_its_lines_stop_and_opens_again_with_the_next() {
 }
 
 #[test]
+fn flood_of_refused_connections_is_only_a_warning() {
+    let line = "2026-11-24 10:00:00 0 [Warning] Aborted connection 0 to db: 'unconnected' user: 'unauthenticated' \
+                host: 'connecting host' (Too many connections)\n";
+    let warnings = Session::new(scanner()).only_warnings(line.repeat(3).as_bytes());
+    assert_eq!(warnings, Some(["connections-exhausted"].into()));
+}
+
+#[test]
 fn only_lines_that_no_incident_depends_on_are_harmless() {
     let session = Session::new(scanner());
     let aborted = "[Warning] Aborted connection 9 to db: 'unconnected' user: 'unauthenticated' host: 'lb1'";
@@ -222,10 +230,18 @@ fn only_lines_that_no_incident_depends_on_are_harmless() {
         ("[Note] A record\n\tand its second line", false),
     ] {
         let line = format!("2026-11-24 10:00:00 9 {message}\n");
-        assert_eq!(session.is_harmless(line.as_bytes()), is_harmless, "{message}");
+        assert_eq!(
+            session.only_warnings(line.as_bytes()).is_some_and(|rules| rules.is_empty()),
+            is_harmless,
+            "{message}"
+        );
         if !message.contains('\n') {
             let entry = format!("2026-11-24T10:00:00.000001+01:00 db1 mariadbd[7]: {line}");
-            assert_eq!(session.is_harmless(entry.as_bytes()), is_harmless, "{entry}");
+            assert_eq!(
+                session.only_warnings(entry.as_bytes()).is_some_and(|rules| rules.is_empty()),
+                is_harmless,
+                "{entry}"
+            );
         }
     }
 }

@@ -33,7 +33,7 @@ mod text_files;
 mod workers;
 
 use std::cell::Cell;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
 
@@ -52,7 +52,6 @@ use galera_rca_model::log::Log;
 use galera_rca_model::recent::MAX_LOGS;
 use galera_rca_node::kind::{InputKind, SNIFF_BYTES, detect_kind};
 use galera_rca_rules::schema::{Role, Severity};
-use galera_rca_scan::block::HitLine;
 use galera_rca_scan::scanner::Scanner;
 pub use live_merge::LiveMerger;
 use log_stream::LogStream;
@@ -149,26 +148,38 @@ impl<'a> Session<'a> {
         }
     }
 
-    /// Returns whether whole lines of a log can change an analysis only by showing that time has passed. Such lines are
-    /// unknown notes and warnings, benign messages, and the failed or abandoned logins of clients.
-    pub fn is_harmless(&self, lines: &[u8]) -> bool {
+    /// Returns the ids of the warning rules that whole lines of a log match, or `None` if the lines may show more than
+    /// that, such as an error, a view or a state change.
+    ///
+    /// Lines with an empty result are harmless: they show only that time has passed. Those are unknown notes and warnings,
+    /// benign messages, and the failed or abandoned logins of clients.
+    pub fn only_warnings(&self, lines: &[u8]) -> Option<BTreeSet<&'a str>> {
         if lines.len() > BLOCK_BYTES {
-            return false;
+            return None;
         }
         let text = decode_to_text(lines);
         // A line without a prefix may continue a record that matters, or belong to an export that cannot be read in part.
         if text.is_empty() || text.split_inclusive(|byte| *byte == b'\n').any(|line| parse_line_prefix(line).is_none())
         {
-            return false;
+            return None;
         }
         let (table, scanned) = (&self.scanner.table, self.scanner.scan_text(text));
-        let is_note = |signature: &u32| {
-            let rule = table.rule(table.signatures[*signature as usize].match_id).map(|compiled| &compiled.rule);
-            rule.is_some_and(|rule| rule.severity == Severity::Info && rule.role == Role::Cause && rule.ends.is_none())
-        };
-        let is_harmless = |hit: &HitLine| hit.level != Some(Level::Error) && hit.signatures.iter().all(is_note);
-        scanned.events.iter().all(|event| matches!(event, Event::LoginAbandoned { .. }))
-            && scanned.hits.iter().all(is_harmless)
+        if scanned.events.iter().any(|event| !matches!(event, Event::LoginAbandoned { .. }))
+            || scanned.hits.iter().any(|hit| hit.level == Some(Level::Error))
+        {
+            return None;
+        }
+        let mut warnings = BTreeSet::new();
+        for signature in scanned.hits.iter().flat_map(|hit| &hit.signatures) {
+            let rule = &table.rule(table.signatures[*signature as usize].match_id)?.rule;
+            if rule.severity > Severity::Warning || rule.role != Role::Cause || rule.ends.is_some() {
+                return None;
+            }
+            if rule.severity == Severity::Warning {
+                warnings.insert(rule.id.as_str());
+            }
+        }
+        Some(warnings)
     }
 
     /// Records a date from an input that is fed later. Timestamps without a year take it from such dates.
