@@ -9,6 +9,7 @@ use galera_rca_log::parse::event::{Event, Gtid};
 
 use super::{DataHistory, Divergence, Doubt, NodeData, Reason, SavedPosition, Standing, Writes};
 use crate::cluster::live::StatusReport;
+use crate::cluster::local_changes::{LocalChange, LocalChangeKind};
 use crate::cluster::votes::Ballot;
 use crate::cluster::{ClusterModel, NodeHistory};
 use crate::identity::id::is_nil_uuid;
@@ -155,6 +156,7 @@ impl ClusterModel<'_> {
     /// Corrects the standings in the replayed `history` of a cluster. `saved` holds the positions in its state files.
     pub(super) fn add_unlogged_evidence(&self, cluster: ClusterId, saved: &[SavedPosition], history: &mut DataHistory) {
         let ballots = if self.nodes().all(NodeHistory::is_serving) { Vec::new() } else { self.votes() };
+        let changes = if ballots.iter().any(Ballot::is_tied) { self.local_changes() } else { Vec::new() };
         let mut replaced = Vec::new();
         for data in &mut history.nodes {
             let node = self.node(cluster, &data.name);
@@ -163,7 +165,7 @@ impl ClusterModel<'_> {
                 self.has_lost_state_file(node) && !self.ends_with_recovery(node) && !self.is_new(node)
             });
             data.is_serving = node.is_some_and(NodeHistory::is_serving);
-            data.apply_own_vote(&ballots);
+            data.apply_own_vote(&ballots, &changes);
             if is_replaced {
                 data.is_exact = false;
                 replaced.push(data.name.clone());
@@ -265,14 +267,31 @@ impl NodeData {
     }
 
     /// Adds what the votes of all members show about a vote that the node lost according to its own log.
-    fn apply_own_vote(&mut self, ballots: &[Ballot<'_>]) {
+    fn apply_own_vote(&mut self, ballots: &[Ballot<'_>], changes: &[LocalChange<'_>]) {
         let Standing::Unique(Divergence { reason: Reason::LostVote { is_disputed }, .. }) = &mut self.standing else {
             return;
         };
         let Some(ballot) = ballots.iter().rfind(|ballot| ballot.expelled.contains(&self.name.as_str())) else { return };
-        *is_disputed |= ballot.is_tied();
+        *is_disputed |= ballot.is_tied() && !is_loser_proven_wrong(ballot, changes);
         self.vote_table = ballot.table.map(str::to_owned);
     }
+}
+
+/// Returns whether the expelled nodes had skipped a statement on the table of the vote, and the other voters differ by no
+/// change of their own. A tie does not show whose data is right, but this does.
+fn is_loser_proven_wrong(ballot: &Ballot<'_>, changes: &[LocalChange<'_>]) -> bool {
+    let is_origin = |change: &LocalChange<'_>| {
+        let LocalChangeKind::Skipped { statement, .. } = &change.kind else { return false };
+        let Some(table) = statement.object.as_deref() else { return false };
+        // The error names a table that does not exist, for which no row event is logged.
+        let is_same_table =
+            ballot.table == Some(table) || ballot.error.is_some_and(|error| error.contains(&format!("'{table}'")));
+        is_same_table && change.line.at <= ballot.at
+    };
+    let affects_only_losers = |change: &LocalChange<'_>| {
+        matches!(change.kind, LocalChangeKind::Skipped { .. }) && change.affected_now == ballot.expelled
+    };
+    changes.iter().any(is_origin) && changes.iter().all(affects_only_losers)
 }
 
 /// Returns whether two snapshots show views without a common member. Views that merely differ may be those of one
