@@ -129,7 +129,8 @@ fn is_outcome(fault: &Diagnosis) -> bool {
 }
 
 /// Returns whether two diagnoses describe one fault: one prerequisite that several checks or nodes fail, one firewall, one
-/// copied option file, one inconsistency, the symptoms of one failed operation, or one split of the cluster, which each pair of logs shows.
+/// copied option file, one missing bootstrap, one inconsistency, the symptoms of one failed operation, or one split of the
+/// cluster, which each pair of logs shows.
 fn is_same_fault(first: &Diagnosis, other: &Diagnosis) -> bool {
     let have_tag = |tag| first.tags.contains(&tag) && other.tags.contains(&tag);
     let is_split = |fault: &Diagnosis| {
@@ -151,6 +152,7 @@ fn is_same_fault(first: &Diagnosis, other: &Diagnosis) -> bool {
     has_same_subject
         || (first.is_symptom() && other.is_symptom() && other.nodes().all(mentions))
         || have_tag(Tag::CopiedIdentity)
+        || have_tag(Tag::MissingBootstrap)
         || (have_tag(Tag::Inconsistency) && has_same_node)
         || (is_split(first) && is_split(other))
 }

@@ -25,6 +25,8 @@ pub enum Tag {
     RoutineStall,
     /// It is about a bootstrap that was made, refused or left out.
     Bootstrap,
+    /// It reports that servers were started after a full outage, and none of them as a bootstrap.
+    MissingBootstrap,
     /// It is about who is a member, which the events of an incident show themselves.
     Membership,
     /// It reports that the data or the definitions of the nodes differ.
