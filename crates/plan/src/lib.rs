@@ -38,7 +38,7 @@ pub mod state;
 mod steps;
 
 pub use fix::{FixOutline, OutlineItem, SuccessCheck, success_check};
-use galera_rca_readiness::repair::Repair;
+use galera_rca_readiness::repair::{Change, Repair};
 use galera_rca_rules::schema::Risk;
 use galera_rca_rules::tables::{Placeholder, RunbookStage};
 use galera_rca_text::timestamp::ReportTimestamp;
@@ -179,6 +179,24 @@ pub struct Step {
     /// What the step finds out about the server on each of its nodes. It fails unless the answer is yes. Not serialized.
     #[serde(skip)]
     pub question: Option<Question>,
+    /// What the step is about, if its action and its nodes do not identify it. Not serialized.
+    #[serde(skip)]
+    pub subject: Option<Subject>,
+}
+
+/// What a repair or an inspection is about. The planner uses it to recognize work that is already planned.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Subject {
+    /// The instruction of a rule or of a check of the node's files.
+    Remedy(Change),
+    /// The unknown reason why a node is out of the cluster.
+    Absence,
+    /// A setting in the options that makes every start a bootstrap.
+    BootstrapSetting(host::BootstrapSetting),
+    /// `--wsrep-new-cluster` in the command of a container.
+    BootstrapFlag,
+    /// Whatever made the last start a bootstrap, if the evidence does not show it.
+    UnknownBootstrapSetting,
 }
 
 /// How FIX shows a step.

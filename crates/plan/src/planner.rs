@@ -79,7 +79,7 @@ fn continue_with_recommendation(first: &mut Plan, observed: &ClusterState, repai
         let is_dump = |done: &Step| done.action == Action::Dump && done.nodes == step.nodes;
         match step.action {
             Action::Stop => earlier.iter().any(|done| done.action == Action::Stop && done.nodes == step.nodes),
-            Action::Fix => earlier.iter().any(|done| is_same(done) && done.text == step.text),
+            Action::Fix => earlier.iter().any(|done| is_same(done) && done.subject == step.subject),
             _ if step.stage != RunbookStage::Isolate => false,
             Action::Inspect | Action::Dump => earlier.iter().any(is_dump),
             _ => earlier.iter().any(is_same),

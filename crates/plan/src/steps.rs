@@ -20,7 +20,7 @@ use super::fault::{Check, DataDifference, RemedyStep};
 use super::state::{
     ClusterState, Condition, EvidenceGap, LastService, LastTransfer, Node, Origin, Position, Suspicion,
 };
-use super::{Action, Branch, NodeRole, Outline, Postcondition, Precondition, Question, Step};
+use super::{Action, Branch, NodeRole, Outline, Postcondition, Precondition, Question, Step, Subject};
 use crate::bootstrap::decision::RECOVERY_FILE_SUFFIX;
 use crate::host::{BootstrapSetting, BootstrapSettingKind};
 use crate::shell::{Shell, paths};
@@ -62,6 +62,7 @@ impl Step {
             runs_play: false,
             banned_nodes: Vec::new(),
             question: None,
+            subject: None,
             offers_continuation: false,
             recommended: None,
         }
@@ -174,6 +175,10 @@ impl Step {
         Self { outline: Outline::Omitted, ..self }
     }
 
+    fn about(self, subject: Subject) -> Self {
+        Self { subject: Some(subject), ..self }
+    }
+
     fn requiring(self, precondition: Precondition) -> Self {
         Self { precondition, ..self }
     }
@@ -254,9 +259,13 @@ impl Step {
 
     /// Returns whether `other` adds nothing to this step: it is the same, or makes the same inspection or repair.
     pub(crate) fn covers(&self, other: &Self) -> bool {
+        // Whether a node is Synced changes in the course of a plan.
+        let is_same_question =
+            self.question == other.question && !matches!(self.question, None | Some(Question::IsSynced));
+        let is_same_subject = self.subject.is_some() && self.subject == other.subject;
         let is_same_inspection = [self.action, other.action] == [Action::Inspect; 2]
             && self.run == other.run
-            && (!self.run.is_empty() || self.text == other.text);
+            && (!self.run.is_empty() || is_same_question || is_same_subject);
         let has_nodes = !other.nodes.is_empty() && other.nodes.iter().all(|node| self.nodes.contains(node));
         let is_same_repair = self.repair.is_some() && self.change() == other.change();
         self == other || ((is_same_inspection || is_same_repair) && has_nodes)
@@ -472,7 +481,8 @@ impl<'a> Steps<'a> {
         };
         let step =
             Step::new(stage, Action::Fix, format!("{change}, because a start would otherwise form a new cluster."))
-                .summarized(format!("{change}."));
+                .summarized(format!("{change}."))
+                .about(Subject::BootstrapSetting(setting.clone()));
         let mut step = Step { removes_bootstrap_setting: true, ..step.on_node(NodeRole::Faulty, node) };
         step.lasting_change = shell.host.generated.describe_lasting_change(Some(place));
         if shell.host.platform.is_bootstrap_file(place) {
@@ -749,7 +759,7 @@ impl<'a> Steps<'a> {
         let precondition = if remedy.is_offline { Precondition::NodeStopped } else { Precondition::None };
         let step =
             Step { paste: remedy.paste.clone(), precondition, repair, ..Step::new(stage, action, remedy.step.clone()) };
-        let step = self.naming_generated_file(step, remedy);
+        let step = self.naming_generated_file(step, remedy).about(Subject::Remedy(remedy.as_repair().change));
         let step_on = |nodes: &[String]| {
             let shell = self.shell(nodes.first().map_or("", String::as_str));
             let step = step.clone().on(remedy.role, nodes).running(shell.remedy(&remedy.run, &remedy.values), risk);
@@ -879,12 +889,14 @@ impl<'a> Steps<'a> {
                     "We recommend {name}, because it has the changes that the other side lacks. {LATER_WRITES_ARE_SET_ASIDE}"
                 ),
                 format!(
-                    "{name} has the good copy, so do not restart it yet. Get the plan for {option}. {LATER_WRITES_ARE_SET_ASIDE}"
+                    "{name} has the good copy, so do not restart it yet. Run the runbook with {option}. {LATER_WRITES_ARE_SET_ASIDE}"
                 ),
             ),
             Advantage::HasSkippedChanges => (
                 format!("We recommend {name}, because it has the changes that the other side lacks."),
-                format!("Get the plan for {option}, which saves the other data and rebuilds its nodes by SST."),
+                format!(
+                    "Run the runbook with {option}. It saves the data of the other side, and then rebuilds that side by SST."
+                ),
             ),
             Advantage::None => {
                 let advice = "If the rows are equal, keep any node.".to_owned();
@@ -1039,6 +1051,7 @@ impl<'a> Steps<'a> {
         let text = "Find out what keeps this node out. Check that the host is up and that no firewall \
                     blocks TCP ports 4567, 4568 and 4444. Run `galera-rca` on its error log, and repair what that reports.";
         Step::new(Rejoin, Action::Inspect, text)
+            .about(Subject::Absence)
             .outlined("Check the host, firewall and log of {nodes}, and repair them.")
             .on_node(NodeRole::Joiner, node)
     }

@@ -170,7 +170,7 @@ impl Planner<'_> {
     fn push_removal(&mut self, step: Step, node: &Node) -> bool {
         // The pods of a StatefulSet share their template.
         let is_same = |earlier: &Step| {
-            earlier.text == step.text && (self.steps.has_stateful_set() || earlier.nodes.contains(&node.name))
+            earlier.subject == step.subject && (self.steps.has_stateful_set() || earlier.nodes.contains(&node.name))
         };
         let is_new = !self.planned.iter().any(is_same);
         match step.stage {

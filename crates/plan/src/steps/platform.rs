@@ -11,7 +11,7 @@ use galera_rca_text::fill::{CommandValues, fill_with};
 use super::{Ban, Steps, role_of};
 use crate::shell::Shell;
 use crate::state::{Condition, Node, Position};
-use crate::{Action, NodeRole, Postcondition, Precondition, Question, Step};
+use crate::{Action, NodeRole, Postcondition, Precondition, Question, Step, Subject};
 use galera_rca_text::quote::shell_word;
 
 /// The end of the name of the file that keeps the log of a container that is recreated.
@@ -243,7 +243,10 @@ impl Steps<'_> {
                 "Make sure that the command of {nodes} has no --wsrep-new-cluster.",
             ),
         };
-        let step = Step::new(stage, Action::Fix, text).outlined(outline).on_node(NodeRole::Faulty, node);
+        let step = Step::new(stage, Action::Fix, text)
+            .about(Subject::BootstrapFlag)
+            .outlined(outline)
+            .on_node(NodeRole::Faulty, node);
         Step { removes_bootstrap_setting: true, ..step.performing(&shell, Operation::RemoveBootstrapFlag, Risk::Low) }
     }
 
@@ -427,6 +430,7 @@ impl Steps<'_> {
         let text = "Make sure that the next start is no bootstrap, as the last one was. `systemctl cat mariadb` must not \
                     show --wsrep-new-cluster, and wsrep_cluster_address must list the other nodes.";
         let step = Step::new(stage, Action::Fix, text)
+            .about(Subject::UnknownBootstrapSetting)
             .outlined("Remove any --wsrep-new-cluster or empty gcomm:// on {nodes}.");
         (is_second_cluster && is_unexamined && node.runs.has_tried_bootstrap)
             .then(|| step.on_node(NodeRole::Faulty, node))

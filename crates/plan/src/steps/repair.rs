@@ -10,7 +10,7 @@ use galera_rca_rules::tables::platform::Operation;
 
 use super::{Steps, list};
 use crate::shell::{Shell, paths};
-use crate::{Action, NodeRole, Step};
+use crate::{Action, NodeRole, Step, Subject};
 use galera_rca_text::fill::CommandValues;
 
 impl Steps<'_> {
@@ -43,7 +43,9 @@ impl Steps<'_> {
         let change = &repair.change;
         let text = change.introduce_diff().unwrap_or_else(|| change.describe())
             + &self.describe_files_on_host(repair).unwrap_or_default();
-        let step = Step::new(stage, Action::Fix, text).on(NodeRole::Faulty, &repair.nodes);
+        let step = Step::new(stage, Action::Fix, text)
+            .about(Subject::Remedy(repair.change.clone()))
+            .on(NodeRole::Faulty, &repair.nodes);
         let step = Step { repair: Some(repair.clone()), paste: change.paste().to_owned(), risk: Risk::Low, ..step };
         let changing = |step: Step, operation, check, values: CommandValues| {
             step.then(&shell, operation, values.clone()).chained().printing(&shell, check, "", values, "changed")
