@@ -16,6 +16,8 @@ import re
 import subprocess
 import tempfile
 
+import bench_logs
+
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 BINARY = pathlib.Path(os.environ.get("BIN", ROOT / "target" / "release" / "galera-rca")).resolve()
 CLUSTER_UUID = "6c1f2e4a-c90c-11f0-a2b1-0a58a9feac02"
@@ -175,6 +177,12 @@ def unexplained(size):
     return single_log(f"{timestamp(i)} 0 [ERROR] The {word(i)} of {word(i * 7 + 1)} is {word(i * 3 + 2)}\n" for i in range(size))
 
 
+def long_history(size):
+    """Generates the logs of a real cluster with 11 incidents on each of `size` days. Requires zstd."""
+    with tempfile.TemporaryDirectory() as directory:
+        return {log.name: [log.read_text()] for log in bench_logs.write_long_history(pathlib.Path(directory), size)}
+
+
 # The generator and the sizes for each kind of input. Each size is twice the previous one.
 KINDS = {
     "normal": (normal, [50_000, 100_000]),
@@ -192,17 +200,20 @@ KINDS = {
     "transfers": (transfers, [5_000, 10_000]),
     "incidents": (incidents, [10_000, 20_000]),
     "unexplained": (unexplained, [20_000, 40_000]),
+    "long-history": (long_history, [70, 140, 280]),
 }
+# The command for each kind that is not measured with `analyze`.
+COMMANDS = {"long-history": "incidents"}
 
 
-def run(logs, threads=1):
+def run(logs, subcommand="analyze"):
     """Analyzes the logs and returns (input MB, CPU seconds, peak MiB). CPU seconds is None after a timeout."""
     with tempfile.TemporaryDirectory() as directory:
         for name, lines in logs.items():
             with open(os.path.join(directory, name), "w") as file:
                 file.writelines(lines)
         megabytes = sum(entry.stat().st_size for entry in os.scandir(directory)) / 1e6
-        command = ["timeout", "-s", "KILL", str(TIMEOUT_SECONDS), BINARY, "--threads", str(threads), "."]
+        command = ["timeout", "-s", "KILL", str(TIMEOUT_SECONDS), BINARY, subcommand, "--threads", "1", "."]
         process = subprocess.Popen(command, cwd=directory, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         _, status, usage = os.wait4(process.pid, 0)
         process.returncode = os.waitstatus_to_exitcode(status)
@@ -232,7 +243,7 @@ def main():
         generate, sizes = KINDS[kind]
         previous_cost = None
         for size in sizes:
-            megabytes, seconds, peak = run(generate(size))
+            megabytes, seconds, peak = run(generate(size), COMMANDS.get(kind, "analyze"))
             if seconds is None:
                 print(f"{kind:20} {size:7} {megabytes:6.1f}  timed out after {TIMEOUT_SECONDS} s")
                 break

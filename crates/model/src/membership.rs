@@ -4,6 +4,8 @@
 //! the lines before the view: only a failure is preceded by timeouts or reconnection attempts (`gcomm/src/gmcast.cpp`,
 //! `gcomm/src/evs_proto.cpp`). Those lines are too numerous to retain, so they are evaluated while the log is read.
 
+use std::ops::RangeInclusive;
+
 use compact_str::CompactString;
 use galera_rca_log::parse::event::{Event, GaleraId, ViewMember};
 use galera_rca_log::parse::vocabulary::{ComponentStatus, ViewStatus};
@@ -85,6 +87,16 @@ pub struct MembershipRecord {
     pub process: usize,
     pub change: MembershipChange,
     pub(crate) step: StepNumber,
+}
+
+impl MembershipRecord {
+    /// Returns the record together with its view, or `None` if it reports another change.
+    pub(crate) fn with_view(&self) -> Option<(&Self, &View)> {
+        match &self.change {
+            MembershipChange::View(view) => Some((self, view)),
+            _ => None,
+        }
+    }
 }
 
 /// The membership changes of one log, and the links that are failing at its end.
@@ -285,10 +297,27 @@ impl Membership {
 
     /// Iterates over the views in log order, each with its record.
     pub fn views(&self) -> impl DoubleEndedIterator<Item = (&MembershipRecord, &View)> {
-        self.records.iter().filter_map(|record| match &record.change {
-            MembershipChange::View(view) => Some((record, view)),
-            _ => None,
-        })
+        self.records.iter().filter_map(MembershipRecord::with_view)
+    }
+
+    /// Iterates over the views of the server processes with these indexes, in log order.
+    pub(crate) fn views_of_processes(
+        &self,
+        processes: RangeInclusive<usize>,
+    ) -> impl DoubleEndedIterator<Item = (&MembershipRecord, &View)> {
+        let start = self.records.partition_point(|record| record.process < *processes.start());
+        let end = self.records.partition_point(|record| record.process <= *processes.end());
+        self.records.range(start..end).filter_map(MembershipRecord::with_view)
+    }
+
+    /// Returns the view that was logged at `position`.
+    pub(crate) fn view_at(&self, position: LinePosition) -> Option<&View> {
+        let line = |position: LinePosition| (position.file, position.line);
+        let end = self.records.partition_point(|record| line(record.position) <= line(position));
+        // The search usually ends at once. It covers all records, because the line numbers of merged files are unordered.
+        let records = self.records.range(0..end).rev().chain(self.records.range(end..self.records.len()));
+        let (_, view) = records.filter(|record| record.position == position).find_map(MembershipRecord::with_view)?;
+        Some(view)
     }
 
     /// Returns whether `name` is the latest member that asked this node for a backup.

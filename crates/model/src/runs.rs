@@ -51,6 +51,12 @@ impl Log {
         lists.flatten().filter(|peer| !peer.is_empty())
     }
 
+    /// Returns whether the cluster times of the views and starts never decrease, as they would if the clock was set back.
+    pub(crate) fn is_chronological(&self) -> bool {
+        self.membership.records.iter().is_sorted_by_key(|record| self.cluster_time(record.position.time))
+            && self.quorum.options.iter().is_sorted_by_key(|options| self.cluster_time(options.position.time))
+    }
+
     /// Returns the number of members of the largest primary view, or `None` if the log has no primary view.
     pub fn largest_primary_view(&self) -> Option<usize> {
         self.membership.views().filter(|(_, view)| view.is_primary).map(|(_, view)| view.members.len()).max()

@@ -1,12 +1,12 @@
 //! Orders the faults. The order of the fields of [`RankKey`] is the whole policy.
 
 use std::cmp::Reverse;
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
 use chrono::NaiveDateTime;
 use galera_rca_document::node_names::NodeNames;
 use galera_rca_document::{CheckResult, Effect, Source};
-use galera_rca_model::cluster::incidents::Incidents;
+use galera_rca_model::cluster::incidents::{IncidentId, Incidents};
 use galera_rca_model::thresholds::{CLOCK_SKEW, INCIDENT_GAP};
 use galera_rca_rules::schema::{ResolvedBy, Role, Severity};
 use galera_rca_rules::tables::{StartupOutcome, config_check};
@@ -141,12 +141,50 @@ impl RankKey {
     }
 }
 
+/// What the key of a fault needs to know about the other faults, so that thousands of them are not compared in pairs.
+struct RankContext<'f, 'a> {
+    faults: &'f [Fault<'a>],
+    /// The result of [`ranked_effect`] for each fault.
+    effects: Vec<Option<Effect>>,
+    /// The start of each incident, and the indexes of its faults.
+    by_incident: BTreeMap<Option<IncidentId>, (Option<NaiveDateTime>, Vec<usize>)>,
+    /// The sorted, distinct starts of the incidents that have a fault of each urgency and effect.
+    incident_starts: BTreeMap<(Urgency, Option<Effect>), Vec<NaiveDateTime>>,
+    /// The start of the last incident that has an error.
+    last_failure: Option<NaiveDateTime>,
+}
+
+impl<'f, 'a> RankContext<'f, 'a> {
+    fn new(faults: &'f [Fault<'a>], incidents: &Incidents<'_>) -> Self {
+        let mut by_incident = BTreeMap::new();
+        for (index, fault) in faults.iter().enumerate() {
+            let incident = fault.root.scope.incident;
+            let start = incident.and_then(|id| incidents.get(id).from);
+            by_incident.entry(incident).or_insert((start, Vec::new())).1.push(index);
+        }
+        let (mut effects, mut incident_starts, mut last_failure) = (Vec::new(), BTreeMap::<_, Vec<_>>::new(), None);
+        for fault in faults {
+            let (start, related) = &by_incident[&fault.root.scope.incident];
+            let effect = ranked_effect(fault, related.iter().map(|index| &faults[*index]));
+            effects.push(effect);
+            incident_starts.entry((Urgency::of(&fault.root), effect)).or_default().extend(*start);
+            if fault.root.severity >= Severity::Error {
+                last_failure = last_failure.max(*start);
+            }
+        }
+        for starts in incident_starts.values_mut() {
+            starts.sort();
+            starts.dedup();
+        }
+        Self { faults, effects, by_incident, incident_starts, last_failure }
+    }
+}
+
 /// Returns the faults in rank order, each with its key.
 pub(super) fn rank<'a>(faults: Vec<Fault<'a>>, incidents: &Incidents<'_>) -> Vec<(RankKey, Fault<'a>)> {
-    let effects = Vec::from_iter(faults.iter().map(|fault| (&fault.root, ranked_effect(fault, &faults))));
-    let keys = Vec::from_iter(
-        faults.iter().zip(&effects).map(|(fault, (_, effect))| rank_key(fault, *effect, &effects, incidents)),
-    );
+    let context = RankContext::new(&faults, incidents);
+    let keys =
+        Vec::from_iter(faults.iter().zip(&context.effects).map(|(fault, effect)| rank_key(fault, *effect, &context)));
     let mut ranked = Vec::from_iter(keys.into_iter().zip(faults));
     ranked.sort_by(|(left, _), (right, _)| left.cmp(right));
     ranked
@@ -154,7 +192,7 @@ pub(super) fn rank<'a>(faults: Vec<Fault<'a>>, incidents: &Incidents<'_>) -> Vec
 
 /// Returns the effect by which a fault ranks. A symptom in the logs does not overtake the causes that precede it in its
 /// incident, because a member that was already out of service has contributed to the later loss of quorum.
-fn ranked_effect(fault: &Fault<'_>, all: &[Fault<'_>]) -> Option<Effect> {
+fn ranked_effect<'f, 'a: 'f>(fault: &Fault<'_>, of_incident: impl Iterator<Item = &'f Fault<'a>>) -> Option<Effect> {
     let symptom = &fault.root;
     let is_earlier_cause = |other: &&Fault<'_>| {
         let cause = &other.root;
@@ -163,15 +201,12 @@ fn ranked_effect(fault: &Fault<'_>, all: &[Fault<'_>]) -> Option<Effect> {
         let is_ended_by_death = symptom.scope.tags.contains(&Tag::ServerDeath)
             && cause.scope.resolved_by == Some(ResolvedBy::Reconnect)
             && cause.nodes().all(|node| symptom.nodes().any(|dead| dead == node));
-        !is_ended_by_death
-            && cause.role == Some(Role::Cause)
-            && cause.scope.incident == symptom.scope.incident
-            && is_earlier
+        !is_ended_by_death && cause.role == Some(Role::Cause) && is_earlier
     };
     if symptom.source != Source::Log || (symptom.role == Some(Role::Cause) && !symptom.observed.follows_error) {
         return fault.effect;
     }
-    let causes = all.iter().filter(|other| !other.root.observed.follows_error).filter(is_earlier_cause);
+    let causes = of_incident.filter(|other| !other.root.observed.follows_error).filter(is_earlier_cause);
     causes.filter_map(|cause| cause.effect).max().map_or(fault.effect, |worst| fault.effect.min(Some(worst)))
 }
 
@@ -190,39 +225,28 @@ pub(super) fn has_ended_observers(death: &Finding<'_>, symptom: &Finding<'_>) ->
         && symptom.nodes().all(|node| death.involves(node))
 }
 
-/// Returns the key of a fault that ranks by `effect`. `all` has the root and the ranked effect of every fault.
-fn rank_key(
-    fault: &Fault<'_>,
-    effect: Option<Effect>,
-    all: &[(&Finding<'_>, Option<Effect>)],
-    incidents: &Incidents<'_>,
-) -> RankKey {
+/// Returns the key of a fault that ranks by `effect`.
+fn rank_key(fault: &Fault<'_>, effect: Option<Effect>, context: &RankContext<'_, '_>) -> RankKey {
     let root = &fault.root;
-    let incident_start = |finding: &Finding<'_>| incidents.get(finding.scope.incident?).from;
-    let is_later_failure = |other: &Finding<'_>| {
-        let is_later = root.observed.latest.zip(incident_start(other)).is_some_and(|((_, end), start)| start > end);
-        is_later && other.severity >= Severity::Error
-    };
+    let precedes_failure = root.observed.latest.is_some_and(|(_, end)| context.last_failure > Some(end));
     let is_event = root.scope.resolved_by == Some(ResolvedBy::Time);
     let urgency = match Urgency::of(root) {
         // A warning about a single event stays open for a day, but must not hide an incident that has followed it.
-        Urgency::OpenWarning if is_event && all.iter().any(|(other, _)| is_later_failure(other)) => {
-            Urgency::ResolvedWarning
-        }
+        Urgency::OpenWarning if is_event && precedes_failure => Urgency::ResolvedWarning,
         urgency => urgency,
     };
-    let (mut newer_incidents, mut is_superseded) = (BTreeSet::new(), false);
+    let (mut newer_incidents, mut is_superseded) = (0, false);
     let (mut first_sign, mut first_other_cause) = (first_sign_of(root), None::<NaiveDateTime>);
     // A finding without an incident applies now, so no incident is newer.
-    if let Some(start) = incident_start(root) {
-        for (other, _) in
-            all.iter().filter(|(other, its_effect)| *its_effect == effect && Urgency::of(other) == urgency)
-        {
-            newer_incidents.extend(incident_start(other).filter(|other_start| *other_start > start));
-            let Some(((_, end), (other_began, _))) = root.observed.latest.zip(other.observed.latest) else { continue };
-            if other.scope.incident != root.scope.incident {
+    if let (Some(start), related) = &context.by_incident[&root.scope.incident] {
+        let starts = context.incident_starts.get(&(urgency, effect)).map_or(&[][..], Vec::as_slice);
+        newer_incidents = starts.len() - starts.partition_point(|other| other <= start);
+        for &index in related {
+            let other = &context.faults[index].root;
+            if context.effects[index] != effect || Urgency::of(other) != urgency {
                 continue;
             }
+            let Some(((_, end), (other_began, _))) = root.observed.latest.zip(other.observed.latest) else { continue };
             is_superseded |= root.is_open() && (other_began - end > INCIDENT_GAP || has_ended_observers(other, root));
             // The loss of contact with a node is often only the first sign of a fault that a later finding names,
             // and several losses of contact are stages of one network fault.
@@ -251,7 +275,7 @@ fn rank_key(
         is_refuted: fault.has_check_result(CheckResult::Refuted),
         urgency,
         effect: Reverse(effect),
-        newer_incidents: newer_incidents.len(),
+        newer_incidents,
         is_superseded,
         role,
         is_corrected: fault.is_corrected,

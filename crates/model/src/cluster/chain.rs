@@ -425,10 +425,13 @@ impl<'a> ClusterEvents<'a> {
 
     /// Returns the sequence number of the last primary view of a node that has left with `departure`.
     fn last_view_before(&self, departure: &StateInterval) -> Option<u64> {
-        let mut views = self.model.logs[departure.start.log].membership.views().filter(|(_, view)| view.is_primary);
+        let membership = &self.model.logs[departure.start.log].membership;
         match departure.process {
-            Some(process) => Some(views.rfind(|(record, _)| record.process == process)?.1.id?.1),
-            None => views.rfind(|(record, _)| record.position == departure.start.position)?.1.id?.1.checked_sub(1),
+            Some(process) => {
+                let (_, view) = membership.views_of_processes(process..=process).rfind(|(_, view)| view.is_primary)?;
+                Some(view.id?.1)
+            }
+            None => membership.view_at(departure.start.position).filter(|view| view.is_primary)?.id?.1.checked_sub(1),
         }
     }
 

@@ -161,8 +161,7 @@ impl<'a> ClusterModel<'a> {
     /// Returns how a peer has lost the node, if `interval` begins with the view that shows it.
     pub(super) fn departure_kind(&self, node: &NodeHistory<'_>, interval: &StateInterval) -> Option<DepartureKind> {
         let log = Some(&self.logs[interval.start.log]).filter(|_| interval.basis == Basis::PeerLog)?;
-        let (_, view) = log.membership.views().rfind(|(record, _)| record.position == interval.start.position)?;
-        let mut departures = view.departures.iter();
+        let mut departures = log.membership.view_at(interval.start.position)?.departures.iter();
         Some(departures.find(|departure| self.name_of_id(log, &departure.id) == Some(node.name))?.kind)
     }
 
@@ -184,8 +183,8 @@ impl<'a> ClusterModel<'a> {
     /// view of its log. A server that restores its UUID from `gvwstate.dat` increments the incarnation in its fourth group
     /// (`gcomm/src/pc.cpp`), and a shutdown deletes that file.
     pub fn members_restarted_with(&self, log: &Log, process: usize) -> Vec<&'a str> {
-        let before = log.membership.views().rfind(|(record, _)| record.process == process);
-        let after = log.membership.views().find(|(record, view)| record.process > process && view.is_primary);
+        let before = log.membership.views_of_processes(process..=process).next_back();
+        let after = log.membership.views_of_processes(process + 1..=usize::MAX).find(|(_, view)| view.is_primary);
         let Some(((_, before), (_, after))) = before.zip(after) else { return Vec::new() };
         let has_restarted = |old: &&GaleraId| {
             after.members.iter().any(|new| first_group(new) == first_group(old) && !is_same_id(new, old))

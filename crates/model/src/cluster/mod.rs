@@ -56,7 +56,7 @@ pub mod votes;
 pub mod waiting;
 
 use std::cell::OnceCell;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::compare::lineage::{DataLineage, OngoingSplit, ongoing_splits};
 use crate::thresholds::{self, EvsTimeouts};
@@ -112,6 +112,23 @@ pub struct ClusterModel<'a> {
     /// The result of [`Self::cluster_outages`] for each cluster whose evidence can show them. New evidence clears it too.
     cluster_outages: OnceCell<BTreeMap<ClusterId, Vec<ClusterOutage>>>,
     view_index: views::ViewIndex<'a>,
+    /// The result of [`Self::peers_in_log`] for each log.
+    peers_in_logs: Vec<LoggedPeers<'a>>,
+}
+
+/// The nodes that one log names at any time.
+#[derive(Clone, Debug)]
+pub struct LoggedPeers<'a> {
+    /// The entries of `wsrep_cluster_address`.
+    pub configured: BTreeSet<&'a str>,
+    /// The names of the members of all views.
+    pub members: BTreeSet<&'a str>,
+}
+
+impl<'a> LoggedPeers<'a> {
+    fn of(log: &'a Log) -> Self {
+        Self { configured: log.configured_peers().collect(), members: log.identity.member_names() }
+    }
 }
 
 /// A period in which no node of a cluster served clients.
@@ -139,6 +156,11 @@ impl<'a> ClusterModel<'a> {
         model.silent_ends = model.find_silent_ends();
         model.derived_bursts = model.match_derived_events(table);
         model
+    }
+
+    /// Returns the nodes that a log names.
+    pub fn peers_in_log(&self, id: LogId) -> &LoggedPeers<'a> {
+        &self.peers_in_logs[id.index()]
     }
 
     /// Returns the number of losses of quorum in which all lost members are known to have been down.
@@ -178,10 +200,12 @@ impl<'a> ClusterModel<'a> {
             coverage: OnceCell::new(),
             cluster_outages: OnceCell::new(),
             view_index: views::ViewIndex::new(logs),
+            peers_in_logs: logs.iter().map(LoggedPeers::of).collect(),
         };
         let mut own_intervals = BTreeMap::new();
         for (key @ (cluster, name), own_logs) in logs_by_node(logs) {
             let mut node = NodeHistory::new(cluster, name, own_logs.last().copied());
+            node.has_chronological_log = own_logs.iter().all(|log| logs[*log].is_chronological());
             own_intervals.insert(key, own_log::own_intervals(logs, &own_logs, &mut node));
             model.nodes.insert(key, node);
         }

@@ -57,6 +57,8 @@ pub struct Outage {
     pub end: Option<Moment>,
     /// Index of the server process in the log of `end` that returned to service, if that is the node's own log.
     pub end_process: Option<usize>,
+    /// Index of its first state in [`NodeHistory::intervals`].
+    first_interval: usize,
 }
 
 /// Everything that the logs show about the state of one node over time.
@@ -74,6 +76,8 @@ pub struct NodeHistory<'a> {
     pub outages: Vec<Outage>,
     /// The outages end at known times that never go backward, so they can be searched by bisection.
     pub(super) has_sorted_outages: bool,
+    /// Whether the clock of the node's log was never set back, so that its records can be bisected by time.
+    pub(super) has_chronological_log: bool,
     /// When the node entered a primary component, whether or not it then became Synced.
     pub primary_entries: Vec<Moment>,
     /// When the node received a full SST.
@@ -95,6 +99,7 @@ impl<'a> NodeHistory<'a> {
             intervals,
             outages,
             has_sorted_outages: false,
+            has_chronological_log: false,
             primary_entries,
             ssts,
             lost_tails: Vec::new(),
@@ -117,6 +122,16 @@ impl<'a> NodeHistory<'a> {
     /// Returns the last known state.
     pub fn current(&self) -> Option<&StateInterval> {
         self.intervals.last()
+    }
+
+    /// Returns the states up to the last one that began at or before a cluster time.
+    pub(super) fn intervals_until(&self, time: Option<NaiveDateTime>) -> &[StateInterval] {
+        let has_begun = |interval: &StateInterval| interval.start.at <= time;
+        let count = match self.has_chronological_log {
+            true => self.intervals.partition_point(has_begun),
+            false => self.intervals.iter().rposition(has_begun).map_or(0, |last| last + 1),
+        };
+        &self.intervals[..count]
     }
 
     /// Returns the state at a cluster time, or `None` if it is before the first known state.
@@ -185,6 +200,7 @@ impl<'a> NodeHistory<'a> {
                     has_failure: interval.is_failure(),
                     end: None,
                     end_process: None,
+                    first_interval: index,
                 }),
             }
         }
@@ -202,8 +218,7 @@ impl<'a> NodeHistory<'a> {
 
     /// Returns the states during an outage of this node, followed by the one with which it ended.
     pub fn intervals_of(&self, outage: &Outage) -> &[StateInterval] {
-        let first = self.intervals.iter().position(|interval| interval.start == outage.start);
-        let rest = &self.intervals[first.unwrap_or(self.intervals.len())..];
+        let rest = self.intervals.get(outage.first_interval..).unwrap_or_default();
         let end = rest.iter().position(|interval| interval.state.is_available());
         &rest[..end.map_or(rest.len(), |end| end + 1)]
     }

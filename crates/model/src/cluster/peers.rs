@@ -14,9 +14,9 @@ use super::moment::Moment;
 use super::node::{Basis, NodeHistory, StateInterval};
 use super::{ClusterModel, NodeKey};
 use crate::identity::id::is_same_id;
-use crate::ids::{LogId, logs_with_ids};
+use crate::ids::logs_with_ids;
 use crate::log::Log;
-use crate::membership::{Departure, DepartureKind, MembershipChange, View};
+use crate::membership::{Departure, DepartureKind, MembershipChange, MembershipRecord, View};
 use crate::process::LinePosition;
 use crate::state::OperationalState;
 use crate::thresholds::{CLOCK_SKEW, EvsTimeouts};
@@ -357,7 +357,7 @@ fn apply_departure(
             .is_some_and(|current| current.state.is_available() && current.start.at < Some(observation.at));
         (is_silent && was_in_service) || is_outside_own_log(logs, node, observation, next_own)
     } else {
-        has_missed_view || !has_reacted(logs, log_id, observation, view, is_silent)
+        has_missed_view || !has_reacted(node, log, observation, view, is_silent)
     };
     if !applies {
         return;
@@ -372,20 +372,29 @@ fn apply_departure(
     node.push(interval);
 }
 
-/// Returns whether the node of `log_id` was running when a peer lost it in `peer_view`. Both sides of a partition list
+/// Returns whether `node`, whose log is `log`, was running when a peer lost it in `peer_view`. Both sides of a partition list
 /// each other as lost, whereas a dead or frozen node logs no view of its own.
-fn has_reacted(logs: &[Log], log_id: LogId, observation: &Observation<'_>, peer_view: &View, is_silent: bool) -> bool {
-    let log = &logs[log_id];
+fn has_reacted(
+    node: &NodeHistory<'_>,
+    log: &Log,
+    observation: &Observation<'_>,
+    peer_view: &View,
+    is_silent: bool,
+) -> bool {
     let timeouts = EvsTimeouts::of(log);
-    let (mut before, mut after) = (None, None);
-    for (record, view) in log.membership.views() {
-        let Some(at) = log.cluster_time(record.position.time) else { continue };
-        if at > observation.at {
-            after = Some((record.process, view, at));
-            break;
-        }
-        before = Some((record.process, view));
-    }
+    let records = &log.membership.records;
+    let time_of = |record: &MembershipRecord| log.cluster_time(record.position.time);
+    let is_earlier = |record: &MembershipRecord| time_of(record) <= Some(observation.at);
+    let earlier_count = match node.has_chronological_log {
+        true => records.partition_point(is_earlier),
+        false => records.iter().take_while(|record| is_earlier(record)).count(),
+    };
+    let timed_views = |indexes| {
+        let views = records.range(indexes).filter_map(MembershipRecord::with_view);
+        views.filter_map(|(record, view)| Some((record.process, view, time_of(record)?)))
+    };
+    let before = timed_views(0..earlier_count).next_back().map(|(process, view, _)| (process, view));
+    let after = timed_views(earlier_count..records.len()).next();
     let includes_peer =
         |view: &View| view.members.iter().any(|own| peer_view.members.iter().any(|peer| is_same_id(own, peer)));
     let is_later = |view: &View| view.id.zip(peer_view.id).is_some_and(|((_, own), (_, peer))| own > peer);

@@ -331,9 +331,13 @@ impl<'a> ViewEnd<'_, 'a> {
 
     /// Returns the options with which the member was running in the primary view.
     fn options_of(&self, name: &'a str) -> Option<&'a QuorumOptions> {
-        let log = self.model.log_of(self.node(name)?)?;
+        let node = self.node(name)?;
+        let log = self.model.log_of(node)?;
         let deadline = self.installed.map(|at| at + CLOCK_SKEW).or(self.lost);
-        log.quorum.options.iter().rfind(|options| log.cluster_time(options.position.time) <= deadline)
+        let is_earlier = |options: &QuorumOptions| log.cluster_time(options.position.time) <= deadline;
+        let logged = &log.quorum.options;
+        let end = if node.has_chronological_log { logged.partition_point(is_earlier) } else { logged.len() };
+        logged.range(0..end).rfind(|options| is_earlier(options))
     }
 
     fn fate(&self, name: &'a str, id: &GaleraId) -> Fate {
@@ -371,7 +375,7 @@ impl<'a> ViewEnd<'_, 'a> {
     /// Returns how the node's server ended during the primary view, if its own log shows that.
     fn fate_in_history(&self, node: &NodeHistory<'_>) -> Option<Fate> {
         let (log, deadline) = (self.model.log_of(node)?, self.noticed? + CLOCK_SKEW);
-        let earlier = node.intervals.iter().rev().skip_while(|interval| interval.start.at > Some(deadline));
+        let earlier = node.intervals_until(Some(deadline)).iter().rev();
         let mut fate = None;
         for interval in earlier.take_while(|interval| !interval.state.is_available()) {
             if interval.start.at < self.installed.map(|at| at - CLOCK_SKEW) {
@@ -397,9 +401,8 @@ impl<'a> ViewEnd<'_, 'a> {
     /// Returns whether the connections of a peer show that the member's process had ended before it was removed.
     fn was_seen_dead(&self, id: &GaleraId) -> bool {
         self.records.iter().any(|(log, record)| {
-            let mut views = self.model.logs[*log].membership.views();
-            let view = views.rfind(|(logged, _)| logged.position == record.view.line.position);
-            let departures = view.map_or(&[][..], |(_, view)| &view.departures);
+            let view = self.model.logs[*log].membership.view_at(record.view.line.position);
+            let departures = view.map_or(&[][..], |view| &view.departures);
             departures
                 .iter()
                 .any(|departure| is_same_id(&departure.id, id) && departure.kind.shows_death(&self.model.logs[*log]))

@@ -161,14 +161,16 @@ fn collect_requests<'a>(events: &[LoggedEvent<'a>]) -> Vec<StateTransfer<'a>> {
             Event::NoDonor { joiner, reason, .. } => (joiner.as_str(), None, Some(reason.as_str())),
             _ => continue,
         };
-        let existing = transfers.iter_mut().rev().find(|transfer| {
-            transfer.joiner == joiner
-                && transfer.donor == donor
-                && is_same_request_time(transfer.requested_at, timed.at)
-                && {
-                    // A joiner without a donor retries every second. Merge the retries instead of reporting each one.
-                    donor.is_none() || transfer.confirmed_by.iter().all(|(known, _)| *known != log)
-                }
+        // The events are sorted, so only the latest requests and those without a time can be the same.
+        let untimed_count = transfers.partition_point(|transfer| transfer.requested_at.is_none());
+        let (untimed, with_time) = transfers.split_at_mut(untimed_count);
+        let recent =
+            with_time.iter_mut().rev().take_while(|transfer| is_same_request_time(transfer.requested_at, timed.at));
+        let existing = recent.chain(untimed.iter_mut().rev()).find(|transfer| {
+            transfer.joiner == joiner && transfer.donor == donor && {
+                // A joiner without a donor retries every second. Merge the retries instead of reporting each one.
+                donor.is_none() || transfer.confirmed_by.iter().all(|(known, _)| *known != log)
+            }
         });
         match existing {
             Some(transfer) => transfer.confirmed_by.push((log, timed)),

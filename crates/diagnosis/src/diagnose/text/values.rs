@@ -17,7 +17,7 @@ use galera_rca_model::compare::resolve::{NodeResolver, first_peer_host, host_of_
 use galera_rca_model::facts::LogFact;
 use galera_rca_model::identity::id::host_of;
 use galera_rca_model::identity::id::is_specific_host;
-use galera_rca_model::ids::LogId;
+use galera_rca_model::ids::{LogId, logs_with_ids};
 use galera_rca_model::log::Log;
 use galera_rca_model::recent::MAX_LOGS;
 use galera_rca_model::state::OperationalState;
@@ -293,11 +293,11 @@ impl<'a> MatchPlaceholders<'a> {
     /// Returns the nodes that a role may refer to when no line names one.
     fn candidate_nodes(&self, on: RunOn) -> Vec<&str> {
         let observer_log = &self.logs[self.rule_match.log];
-        let cluster = || self.logs.iter().take(MAX_LOGS).filter(|log| log.cluster == observer_log.cluster);
-        let members = cluster().flat_map(|log| log.identity.member_names());
-        let absent = members.filter(|member| !cluster().any(|log| log.belongs_to(member)));
+        let cluster = || logs_with_ids(self.logs).take(MAX_LOGS).filter(|(_, log)| log.cluster == observer_log.cluster);
+        let members = cluster().flat_map(|(id, _)| self.model.peers_in_log(id).members.iter().copied());
+        let absent = members.filter(|member| !cluster().any(|(_, log)| log.belongs_to(member)));
         let others: BTreeSet<&str> =
-            cluster().map(Log::name).chain(absent).filter(|name| *name != observer_log.name()).collect();
+            cluster().map(|(_, log)| log.name()).chain(absent).filter(|name| *name != observer_log.name()).collect();
         match on {
             RunOn::Every => [observer_log.name()].into_iter().chain(others).collect(),
             // List the members only if any peer will do, because an unidentified peer at fault need not be a member.
@@ -392,7 +392,7 @@ impl<'a> MatchPlaceholders<'a> {
             }
             _ => {
                 // Only a peer that is in service can answer a check.
-                let listed = Vec::from_iter(logs[observer].configured_peers());
+                let listed = &self.model.peers_in_log(observer).configured;
                 let member = self.other_members().map(Log::name).find(|name| listed.contains(name));
                 member.or_else(|| first_peer_host(&logs[observer]))
             }

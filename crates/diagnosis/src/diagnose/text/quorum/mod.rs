@@ -88,7 +88,7 @@ impl<'a> QuorumAnswers<'a> {
         let counts_node = |loss: &&QuorumLoss<'_>| {
             !is_death || loss.members.iter().any(|member| diagnosis.node.contains(&sanitize(member.voter.name)))
         };
-        if let Some(loss) = self.losses.iter().filter(counts_node).rfind(is_related) {
+        if let Some(loss) = self.losses.iter().filter(is_related).rfind(counts_node) {
             append_loss(diagnosis, loss);
         }
         let waiting = tagged(&[Tag::WaitsForSavedView]);
@@ -137,12 +137,12 @@ impl<'a> QuorumAnswers<'a> {
     /// Returns whether `diagnosis` is about what took one of the lost members down just before `loss`.
     fn has_removed_member(&self, diagnosis: &Diagnosis, lines: &[RuleLines<'_>], loss: &QuorumLoss<'_>) -> bool {
         let Some(((start, end), at)) = diagnosis.latest.zip(loss.at) else { return false };
-        let is_same_cluster = lines.iter().any(|lines| self.model.logs()[lines.span.first.log].cluster == loss.cluster);
         let slack =
             if diagnosis.in_service_since.is_some() { CLOCK_SKEW } else { EvsTimeouts::DEFAULT.impact_window() };
-        let is_at_fault =
-            loss.lost_members().any(|member| member.fate.is_down() && diagnosis.node.contains(member.voter.name));
-        is_same_cluster && is_at_fault && start <= at + CLOCK_SKEW && at <= end + slack
+        start <= at + CLOCK_SKEW
+            && at <= end + slack
+            && lines.iter().any(|lines| self.model.logs()[lines.span.first.log].cluster == loss.cluster)
+            && loss.lost_members().any(|member| member.fate.is_down() && diagnosis.node.contains(member.voter.name))
     }
 }
 
