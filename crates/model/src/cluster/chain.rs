@@ -320,6 +320,8 @@ impl<'a> ClusterEvents<'a> {
             }
             // Pacemaker's record does not show how the server ended.
             OperationalState::Down if is_live && node.log.is_none() && node.live.present.is_none() => return None,
+            // The recovery of a position shows that the server is stopped, but not when or how it ended.
+            OperationalState::Down if interval.basis == Basis::OwnLog && interval.process.is_none() => return None,
             OperationalState::Killed | OperationalState::Down => {
                 let is_reported = self.model.process_of(interval).is_some_and(ServerProcess::has_reported_exit);
                 let is_time_unknown = is_live || (interval.basis == Basis::OwnLog && !is_reported);

@@ -8,6 +8,7 @@ mod data;
 mod quorum;
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 
 use galera_rca_log::parse::event::Event;
 use galera_rca_log::parse::vocabulary::ProcessEnding;
@@ -56,8 +57,18 @@ impl ClusterModel<'_> {
 
     /// Iterates over the bursts of a match ID in one log, oldest first, with their ids.
     pub fn bursts_with_ids(&self, log: LogId, match_id: MatchId) -> impl Iterator<Item = (BurstId, &Burst)> {
+        self.bursts_in_range(log, match_id, 0..usize::MAX)
+    }
+
+    /// Iterates like [`Self::bursts_with_ids`], but only over the bursts with these indexes.
+    pub fn bursts_in_range(
+        &self,
+        log: LogId,
+        match_id: MatchId,
+        indexes: Range<usize>,
+    ) -> impl Iterator<Item = (BurstId, &Burst)> {
         let list = self.bursts(log, match_id).map_or(&[][..], |bursts| &bursts.list);
-        list.iter().enumerate().map(|(index, burst)| (BurstId(index), burst))
+        indexes.map_while(|index| Some((BurstId(index), list.get(index)?)))
     }
 
     /// Returns one burst, or `None` if the reference belongs to another model.

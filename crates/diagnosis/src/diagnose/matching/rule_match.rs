@@ -4,7 +4,7 @@
 //! conditions and version ranges. Optional evidence conditions then raise or lower its confidence.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
-use std::ops::{Index, IndexMut};
+use std::ops::{Index, IndexMut, Range};
 
 use chrono::{NaiveDateTime, TimeDelta};
 use galera_rca_model::burst::Burst;
@@ -114,6 +114,8 @@ struct RuleEvaluator<'a> {
     /// Time indexes of the bursts that conditions search for in other logs, built on first use per subject group and
     /// scope.
     interval_cache: BTreeMap<(MatchGroupId, LogScope), IntervalIndex<ConditionBurstRef>>,
+    /// Whether the bursts of a subject in a log are ordered by process and by time, determined on first use.
+    order_cache: BTreeMap<(LogId, MatchId), bool>,
     /// The rule matches of each cause or symptom rule that has been evaluated.
     rule_matches: BTreeMap<MatchId, Vec<RuleMatch>>,
 }
@@ -129,6 +131,7 @@ pub fn evaluate_rules(table: &RuleTable, model: &ClusterModel<'_>, nodes: &LogTo
     }
     let mut evaluator = RuleEvaluator {
         table,
+        order_cache: BTreeMap::new(),
         model,
         logs,
         nodes,
@@ -259,7 +262,8 @@ impl RuleEvaluator<'_> {
         if condition.node != NodeRelation::Peer {
             let window = candidate.period().map(|period| search_window(period, condition.when, condition.within));
             for (order, &subject) in subjects.iter().enumerate() {
-                for (burst, other) in self.model.bursts_with_ids(own_log, subject) {
+                let nearby = self.nearby_bursts(own_log, subject, candidate, window);
+                for (burst, other) in self.model.bursts_in_range(own_log, subject, nearby) {
                     let burst_ref = ConditionBurstRef { log: own_log, subject_index: order, burst };
                     let is_same_outage = || {
                         condition.within.is_none()
@@ -327,6 +331,28 @@ impl RuleEvaluator<'_> {
             }
         }
         silent
+    }
+
+    /// Returns the indexes of the bursts of `subject` that can satisfy [`is_in_window`]: those of the server processes next
+    /// to that of `candidate`, and those within `window`. If the clock was set back, any burst can.
+    fn nearby_bursts(
+        &mut self,
+        log: LogId,
+        subject: MatchId,
+        candidate: &Burst,
+        window: Option<(NaiveDateTime, NaiveDateTime)>,
+    ) -> Range<usize> {
+        let Some(list) = self.model.bursts(log, subject).map(|bursts| &bursts.list) else { return 0..0 };
+        let is_ordered = self.order_cache.entry((log, subject)).or_insert_with(|| {
+            list.is_sorted_by_key(|burst| burst.process)
+                && list.iter().flat_map(|burst| [burst.first.instant(), burst.last().instant()]).is_sorted()
+        });
+        let Some((since, until)) = window.filter(|_| *is_ordered) else { return 0..list.len() };
+        let start =
+            list.partition_point(|burst| burst.process + 1 < candidate.process && burst.last().instant() < Some(since));
+        let end = list
+            .partition_point(|burst| burst.process <= candidate.process + 1 || burst.first.instant() <= Some(until));
+        start..end
     }
 
     /// Adds matching bursts from the other logs in the condition's scope, latest first, until there are enough.

@@ -88,7 +88,7 @@ impl<'a> QuorumAnswers<'a> {
         let counts_node = |loss: &&QuorumLoss<'_>| {
             !is_death || loss.members.iter().any(|member| diagnosis.node.contains(&sanitize(member.voter.name)))
         };
-        if let Some(loss) = self.losses.iter().filter(is_related).rfind(counts_node) {
+        if let Some(loss) = self.losses_near(diagnosis, &non_primary).iter().filter(is_related).rfind(counts_node) {
             append_loss(diagnosis, loss);
         }
         let waiting = tagged(&[Tag::WaitsForSavedView]);
@@ -132,6 +132,18 @@ impl<'a> QuorumAnswers<'a> {
         names.sort_unstable();
         (!names.is_empty())
             .then(|| format!("The views show that {} died too, then or later.", format_name_list(&names)))
+    }
+
+    /// Returns the losses of quorum that are close enough in time to be related to `diagnosis`, whose lines about a
+    /// non-primary view are `non_primary`.
+    fn losses_near(&self, diagnosis: &Diagnosis, non_primary: &[Span]) -> &[QuorumLoss<'a>] {
+        let Some((start, end)) = diagnosis.latest else { return &self.losses };
+        let last_line = non_primary.iter().filter_map(|span| span.last.at).fold(end, Ord::max);
+        let deadline = last_line + EvsTimeouts::DEFAULT.impact_window() + CLOCK_SKEW;
+        let earlier = &self.losses[..self.losses.partition_point(|loss| loss.at <= Some(deadline))];
+        // A frozen member can log its view at any time after the loss.
+        let earliest = non_primary.is_empty().then(|| start - CLOCK_SKEW);
+        &earlier[earlier.partition_point(|loss| loss.at < earliest)..]
     }
 
     /// Returns whether `diagnosis` is about what took one of the lost members down just before `loss`.
