@@ -103,9 +103,8 @@ impl<'a> UnusualLines<'a> {
             let starts = log.processes.iter().filter(|process| process.provider_loaded.is_some());
             let starts =
                 Vec::from_iter(starts.filter_map(|process| Some(order(process.started?)..order(process.synced_at?))));
-            let is_in_start =
-                |found: &UnusualLine| starts.iter().any(|start| start.contains(&order(found.line.position)));
-            usual.extend(alarming_lines(table, log, None).filter(is_in_start).map(|found| found.template));
+            let is_in_start = |position| starts.iter().rev().any(|start| start.contains(&order(position)));
+            usual.extend(alarming_lines(table, log, is_in_start).map(|found| found.template));
         }
         Self { table, usual }
     }
@@ -113,20 +112,25 @@ impl<'a> UnusualLines<'a> {
     /// Returns the unusual lines that `log` has from the cluster time `since` on, oldest first, and each message only once.
     pub fn of(&self, log: &Log, since: Option<NaiveDateTime>) -> Vec<UnusualLine> {
         let mut seen = BTreeSet::new();
-        let lines = alarming_lines(self.table, log, since);
+        let is_in_period = |position: LinePosition| log.cluster_time(position.time).is_none_or(|at| Some(at) >= since);
+        let lines = alarming_lines(self.table, log, is_in_period);
         lines.filter(|found| !self.usual.contains(&found.template) && seen.insert(found.template.clone())).collect()
     }
 }
 
 /// Iterates over the alarming lines among those that are kept verbatim, or else over the latest errors.
-fn alarming_lines(table: &RuleTable, log: &Log, since: Option<NaiveDateTime>) -> impl Iterator<Item = UnusualLine> {
-    let harmless = table.signatures.iter().filter(|signature| log.count_only_hits.contains_key(&signature.match_id));
-    let harmless = Vec::from_iter(harmless);
+/// Only the lines that `is_wanted` accepts are parsed.
+fn alarming_lines(
+    table: &RuleTable,
+    log: &Log,
+    is_wanted: impl Fn(LinePosition) -> bool,
+) -> impl Iterator<Item = UnusualLine> {
+    let harmless_rules = log.count_only_hits.keys().filter_map(|id| table.rule(*id));
+    let harmless = Vec::from_iter(harmless_rules.flat_map(|rule| table.signatures_of(rule)));
     let errors = log.errors.iter().filter(|_| !log.recent.is_enabled);
     let errors = errors.map(|error| (error.position, &error.text[..], Some(LineClass::Known)));
     log.recent.classified_lines().chain(errors).filter_map(move |(position, text, class)| {
-        let is_in_period = log.cluster_time(position.time).is_none_or(|at| Some(at) >= since);
-        if class == Some(LineClass::Harmless) || !is_in_period || !log.window.admits(position.time) {
+        if class == Some(LineClass::Harmless) || !is_wanted(position) || !log.window.admits(position.time) {
             return None;
         }
         let prefix = parse_line_prefix(text);
