@@ -28,19 +28,14 @@ pub(crate) fn add_causes(document: &mut Document) {
     let mut events = notable_events(document, &faults);
     let (outcomes, faults): (Vec<&Diagnosis>, Vec<&Diagnosis>) =
         faults.into_iter().partition(|fault| is_outcome(fault));
-    let mut causes: Vec<Cause> = Vec::new();
+    let mut groups: Vec<(&Diagnosis, Vec<&Diagnosis>)> = Vec::new();
     for fault in &faults {
-        let is_same = |cause: &&mut Cause| {
-            cause
-                .diagnosis
-                .and_then(|rank| document.diagnosis_with_rank(rank))
-                .is_some_and(|first| is_same_fault(first, fault))
-        };
-        match causes.iter_mut().find(is_same) {
-            Some(cause) => add_to_cause(cause, fault),
-            None => causes.push(of_diagnosis(document, fault)),
+        match groups.iter_mut().find(|(first, _)| is_same_fault(first, fault)) {
+            Some((_, further)) => further.push(fault),
+            None => groups.push((fault, Vec::new())),
         }
     }
+    let mut causes = Vec::from_iter(groups.iter().map(|(first, further)| of_same_fault(document, first, further)));
     let mut losses = losses_of_members(document, &mut events, &faults);
     // The outcome of a loss of members is told with that loss. Beside other causes, the headline is enough, unless it
     // reports a missing bootstrap that they do not explain.
@@ -157,16 +152,18 @@ fn is_same_fault(first: &Diagnosis, other: &Diagnosis) -> bool {
         || (is_split(first) && is_split(other))
 }
 
-/// Adds another diagnosis of the same fault to its entry, and names the nodes that the statement lacks.
-fn add_to_cause(cause: &mut Cause, fault: &Diagnosis) {
-    let is_new = |node: &&str| !cause.nodes.iter().any(|known| known == node);
-    let new = Vec::from_iter(fault.nodes().filter(is_new));
+/// Returns one entry for several diagnoses of the same fault. It has the statement of `first`, and names the other nodes.
+fn of_same_fault(document: &Document, first: &Diagnosis, further: &[&Diagnosis]) -> Cause {
+    let mut cause = of_diagnosis(document, first);
+    let nodes = BTreeSet::from_iter(further.iter().flat_map(|fault| fault.nodes()));
+    let new = Vec::from_iter(nodes.into_iter().filter(|node| !cause.nodes.iter().any(|known| known == node)));
     cause.nodes.extend(new.iter().map(|node| (*node).to_owned()));
     cause.nodes.sort();
-    cause.further_diagnoses.push(fault.rank);
+    cause.further_diagnoses.extend(further.iter().map(|fault| fault.rank));
     if new.iter().any(|node| !cause.statement.contains(node)) {
         cause.statement += &format!(" This also concerns {}.", format_name_list(&new));
     }
+    cause
 }
 
 fn of_diagnosis(document: &Document, fault: &Diagnosis) -> Cause {
