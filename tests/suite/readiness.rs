@@ -383,7 +383,7 @@ fn guard_of_a_forced_primary_accepts_only_a_known_position_that_is_not_ahead() {
     let steps = Collection::of("killed-container-is-no-partition").steps();
     let mut commands = steps.iter().filter_map(|step| step.postcondition.as_ref()).map(|check| &check.run);
     let (_, filter) = commands.find_map(|command| command.split_once("| awk -F': ?'")).expect("the guard");
-    let uuid = filter.strip_prefix(" -v uuid=").and_then(|rest| rest.split(' ').next()).expect("the state UUID");
+    let uuid = filter.split('"').nth(1).expect("the state UUID");
     for (uuid, seqno, is_included) in [(uuid, 1, true), (uuid, -1, false), (uuid, 9999, false), ("other", 1, false)] {
         let script = format!("echo 'Recovered position: {uuid}:{seqno}' | awk -F': ?'{filter}");
         let output = Command::new("sh").args(["-c", &script]).timed_output().expect("a shell");

@@ -129,9 +129,9 @@ impl Question {
             Self::HasPosition => return None,
             Self::IsNotAheadOf(Gtid { uuid, seqno }) => {
                 let uuid = shell_word(uuid, CaptureType::Uuid).unwrap_or_default();
-                let condition = format!("$2 == uuid && $3 >= 0 && $3 <= {seqno}");
-                let compare = format!(r#"awk -F': ?' -v uuid={uuid} '{{ print }} {condition} {{ print "included" }}'"#);
-                (format!("{} | {compare}", read("")?), words(&["included"]), Vec::new())
+                let select_seqno = format!(r#"awk -F': ?' '$2 == "{uuid}" {{ print $3 }}'"#);
+                let compare = format!(r#"awk '{{ print }} /^[0-9]+$/ && $1 <= {seqno} {{ print "included" }}'"#);
+                (format!("{} | {select_seqno} | {compare}", read("")?), words(&["included"]), Vec::new())
             }
             Self::IsAtRecoveredPosition(position) => (read("")?, vec![position.to_string()], Vec::new()),
             Self::IsAtSavedSeqno { seqno, may_be_reset } => {
