@@ -151,7 +151,7 @@ pub struct IncidentDetails {
     pub verify: Vec<DiagnosisCheck>,
     pub remedy: Vec<RemedyStep>,
     /// The observations that may point to the cause, if none is proven.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub leads: Vec<Lead>,
     /// The command to run first, which text output shows as CHECK.
     pub check: Option<DiagnosisCheck>,
