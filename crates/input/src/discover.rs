@@ -9,7 +9,7 @@ use super::node_dir::{self, NodeDir};
 use super::problem::InputProblem;
 use super::search::InputSearch;
 use super::source::{self, LogSource};
-use super::{duplicates, rotation_group};
+use super::{duplicates, rotation_group, superseded};
 
 /// Finds the logs in `arguments`, which are files, directories, archives or `-`. `named` holds further paths, each
 /// paired with a node name.
@@ -56,7 +56,8 @@ pub fn discover_all(
     for (node, path) in named {
         search.add_argument(path, Some(node));
     }
-    let (files, entries, mut problems) = search.finish();
+    let (mut files, mut entries, mut problems) = search.finish();
+    problems.extend(superseded::remove_superseded(&mut files, &mut entries));
     let files = duplicates::remove_duplicates(files, &mut problems);
     let rotation_groups = rotation_group::group_rotated_files(files, &mut problems);
     problems.retain(|problem| !node_dir::is_expected_duplicate(problem, &entries));

@@ -41,6 +41,7 @@ mod rotation_group;
 mod scratch;
 mod search;
 mod source;
+mod superseded;
 #[cfg(not(target_family = "wasm"))]
 pub mod tail;
 mod utf16;

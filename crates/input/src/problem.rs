@@ -114,6 +114,14 @@ pub enum InputProblem {
     )]
     DuplicateContent { path: PathBuf, of: PathBuf },
 
+    /// A node directory was skipped because `collect` saved the same node again later, in the directory `by`.
+    #[error(
+        "{}: was skipped, because {} is a later collection of the same node; analyze it separately for the earlier state",
+        display_path(path),
+        display_path(by)
+    )]
+    Superseded { path: PathBuf, by: PathBuf },
+
     /// One file was assigned to two nodes. It is read as the log of `used`.
     #[error(
         "{}: was specified for both {used} and {ignored}, and was read as {used}; pass each file only once",
@@ -146,6 +154,7 @@ impl InputProblem {
                 | Self::Skipped { .. }
                 | Self::CompressedCopy { .. }
                 | Self::DuplicateContent { .. }
+                | Self::Superseded { .. }
                 | Self::LongLines { .. }
         )
     }
@@ -175,7 +184,8 @@ impl InputProblem {
     /// Returns whether lines of this input may be missing from the analysis.
     #[must_use]
     pub fn loses_lines(&self) -> bool {
-        !self.is_note() && !matches!(self, Self::DuplicateContent { .. } | Self::ArchiveNotOpened { .. })
+        !self.is_note()
+            && !matches!(self, Self::DuplicateContent { .. } | Self::Superseded { .. } | Self::ArchiveNotOpened { .. })
     }
 
     /// Returns the path of the affected input, as the user gave it.
@@ -198,6 +208,7 @@ impl InputProblem {
             | Self::Skipped { path, .. }
             | Self::CompressedCopy { path, .. }
             | Self::DuplicateContent { path, .. }
+            | Self::Superseded { path, .. }
             | Self::NamedTwice { path, .. }
             | Self::LongLines { path, .. } => path,
         }

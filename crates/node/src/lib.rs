@@ -20,6 +20,7 @@
 pub mod activity;
 pub mod catalog;
 pub mod certificate;
+pub mod clock;
 pub mod configuration;
 pub mod container;
 mod flat_object;

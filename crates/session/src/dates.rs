@@ -4,9 +4,9 @@
 use std::path::Path;
 
 use chrono::NaiveDate;
-use galera_rca_diagnosis::check::live::parse_collection_time;
 use galera_rca_input::{LogSource, NodeDir, is_stream, read_head_and_tail, read_small_file};
 use galera_rca_log::decode::{DecodeOptions, latest_date};
+use galera_rca_node::clock::parse_collection_time;
 use galera_rca_node::kind::SNIFF_BYTES;
 use galera_rca_node::layout::FileKind;
 
@@ -56,6 +56,6 @@ fn collection_day(directory: &NodeDir) -> Option<NaiveDate> {
     directory.date_in_name().or_else(|| {
         let (path, _) = directory.files.iter().find(|(_, kind)| *kind == FileKind::Clock)?;
         let clock = read_small_file(path).ok()?;
-        Some(parse_collection_time(&String::from_utf8_lossy(&clock))?.time.date())
+        Some(parse_collection_time(&String::from_utf8_lossy(&clock))?.date_naive())
     })
 }

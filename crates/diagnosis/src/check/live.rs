@@ -1,11 +1,11 @@
 //! Converts status snapshots and the files of `collect` into live evidence for the cluster model.
 
-use chrono::DateTime;
 use galera_rca_document::MissingEvidence;
 use galera_rca_log::parse::timestamp::Timestamp;
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::cluster::live::{Citation, Collection, LiveFact, LiveObservation, StatusReport, UnitState};
 use galera_rca_model::state::OperationalState;
+use galera_rca_node::clock::parse_collection_time;
 use galera_rca_node::container::{Container, DescriptionLine};
 use galera_rca_node::layout::{Grouping, node_dir};
 use galera_rca_node::status::StatusSnapshot;
@@ -94,14 +94,10 @@ pub fn supervision_observation(node: &str, input: &str, text: &str) -> Option<Li
 
 /// Describes the collection on a node. `clock` is the content of the file in which `collect` saves the output of `date`.
 pub fn collection_observation(node: &str, clock: &str, found: Collection) -> LiveObservation {
-    let collection = Collection { at: parse_collection_time(clock), ..found };
+    let at = parse_collection_time(clock)
+        .map(|time| Timestamp { time: time.naive_local(), offset: Some(time.offset().local_minus_utc()) });
+    let collection = Collection { at, ..found };
     LiveObservation { node: node.to_owned(), fact: LiveFact::Collection(collection), citation: None }
-}
-
-/// Returns the host's time in the text of the clock file that `collect` saves, or `None` if it has none.
-pub fn parse_collection_time(clock: &str) -> Option<Timestamp> {
-    let time = clock.lines().find_map(|line| DateTime::parse_from_str(line, "%Y-%m-%dT%H:%M:%S%z").ok())?;
-    Some(Timestamp { time: time.naive_local(), offset: Some(time.offset().local_minus_utc()) })
 }
 
 /// Returns the description of a node's container or pod as an observation that cites the line with its state.

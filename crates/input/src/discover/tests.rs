@@ -288,3 +288,30 @@ fn longer_copy_is_kept_unless_both_have_node_names() {
     let named = [("a", "a.log"), ("b", "longer-name.log.zst")];
     assert_eq!(discover_in_both_orders(&scratch, &[], &named).0.len(), 2);
 }
+
+#[test]
+fn only_the_latest_collection_of_a_host_is_read() {
+    for (directory, addresses, is_same_host) in [
+        ("db1.node", ["192.0.2.11", "192.0.2.11"], true),
+        ("db1.node", ["192.0.2.11", "192.0.2.21"], false),
+        ("node-1.node", ["ip-1", "ip-1"], false),
+        ("containers/mariadb.node", ["172.17.0.2", "172.17.0.2"], false),
+    ] {
+        let scratch = ScratchDir::new("collections");
+        for (name, time, address) in [("old", "11:00:00+0200", addresses[0]), ("new", "10:00:00+0000", addresses[1])] {
+            let facts =
+                format!("# galera-rca host facts 1\naddress\t1 found\naddress\teth0\tinet\t{address}\tglobal\n");
+            scratch.file(&format!("{name}/{directory}/host-facts.tsv"), facts);
+            scratch.file(&format!("{name}/{directory}/clock.txt"), format!("2024-05-09T{time}\n"));
+            scratch.file(&format!("{name}/{directory}/error.log"), line(9));
+        }
+        let (sources, problems) = discover_in_both_orders(&scratch, &["old", "new"], &[]);
+        if is_same_host {
+            assert_eq!(sources, ["db1: new/db1.node/error.log"]);
+            let (path, by) = (scratch.path("old/db1.node"), scratch.path("new/db1.node"));
+            assert_eq!(problems, [InputProblem::Superseded { path, by }]);
+        } else {
+            assert_eq!((sources.len(), problems), (2, Vec::new()), "{directory}");
+        }
+    }
+}
