@@ -33,8 +33,12 @@ fn replay_sample(sample: &str, nodes: &[&str]) -> Replay {
 
 /// Replays the log of a synced member of three, followed by `lines`, which begin with their time of day.
 fn replay_member(lines: &[&str]) -> Replay {
+    Replay::of(scanner(), &[("node1", &member_log(1, lines))])
+}
+
+fn member_log(number: usize, lines: &[&str]) -> String {
     let later: String = lines.iter().map(|line| format!("2026-11-24 {line}\n")).collect();
-    Replay::of(scanner(), &[("node1", &(synced_member_log(1) + &later))])
+    synced_member_log(number) + &later
 }
 
 fn resolutions(replay: &Replay) -> Vec<Resolution> {
@@ -93,6 +97,52 @@ fn a_chaotic_hour_has_its_outages_announced_and_each_incident_resolved_once() {
             assert!(verdicts.contains(&true), "no node serves at {time}: {text}");
         }
     }
+}
+
+/// Replays three synced members, each followed by its own lines, which begin with their time of day.
+fn replay_members(lines: [&[&str]; 3]) -> Replay {
+    let logs = [0, 1, 2].map(|index| member_log(index + 1, lines[index]));
+    Replay::of(scanner(), &Vec::from_iter(NODES.into_iter().zip(logs.iter().map(String::as_str))))
+}
+
+const CRASH: &str = "10:05:00 0 [ERROR] mariadbd got signal 11 ;";
+const SHUTDOWN: &str = "10:05:06 0 [Note] mariadbd (initiated by: unknown): Normal shutdown";
+
+#[test]
+fn a_line_from_before_a_failure_does_not_prove_that_its_node_has_survived() {
+    let earlier = "10:04:57 0 [Note] WSREP: Service thread queue flushed.";
+    let text = replay_members([&[], &[earlier], &[CRASH]]).text();
+    assert!(text.contains("Clients can probably write on node1 and node2. Check node1 and node2: no line"), "{text}");
+}
+
+#[test]
+fn an_outage_that_only_the_restart_shows_is_announced_once() {
+    let view = "10:05:06 0 [Note] WSREP: view(view_id(PRIM,11111111-aaaa,4) memb {\n\t11111111-aaaa,0\n} joined {\n} left {\n\
+                \t22222222-aaaa,0\n} partitioned {\n\t33333333-aaaa,0\n})";
+    let mut replay = replay_members([
+        &[
+            view,
+            "10:05:30 0 [Note] Starting MariaDB 10.11.19-MariaDB source revision 0 as process 9",
+            "10:05:30 0 [Note] WSREP: Connecting with bootstrap option: 1",
+            "10:05:30 0 [Note] WSREP: Shifting JOINED -> SYNCED (TO: 9)",
+        ],
+        &[SHUTDOWN, "10:05:06 0 [Note] mariadbd: Shutdown complete"],
+        &[CRASH],
+    ]);
+    replay.wait(30);
+    let text = replay.text();
+    assert_eq!(text.matches("The cluster was down. Service is restored on node1.").count(), 1, "{text}");
+}
+
+#[test]
+fn a_shutdown_does_not_get_the_seqno_of_an_earlier_partition() {
+    let lines = [
+        "10:05:01 0 [Note] WSREP: Shifting SYNCED -> OPEN (TO: 8)",
+        "10:05:03 0 [Note] WSREP: Shifting JOINED -> SYNCED (TO: 20)",
+        SHUTDOWN,
+    ];
+    let text = replay_members([&[], &lines, &[CRASH]]).text();
+    assert!(text.contains("node2 was shut down\n"), "{text}");
 }
 
 #[test]
@@ -218,6 +268,7 @@ fn flood_of_refused_connections_is_only_a_warning() {
 #[test]
 fn only_lines_that_no_incident_depends_on_are_harmless() {
     let session = Session::new(scanner());
+    let is_ignored = |line: &str| session.only_warnings(line.as_bytes()).is_some_and(|rules| rules.is_empty());
     let aborted = "[Warning] Aborted connection 9 to db: 'unconnected' user: 'unauthenticated' host: 'lb1'";
     for (message, is_harmless) in [
         (&*format!("{aborted} (Got an error reading communication packets)"), true),
@@ -230,18 +281,10 @@ fn only_lines_that_no_incident_depends_on_are_harmless() {
         ("[Note] A record\n\tand its second line", false),
     ] {
         let line = format!("2026-11-24 10:00:00 9 {message}\n");
-        assert_eq!(
-            session.only_warnings(line.as_bytes()).is_some_and(|rules| rules.is_empty()),
-            is_harmless,
-            "{message}"
-        );
+        assert_eq!(is_ignored(&line), is_harmless, "{message}");
         if !message.contains('\n') {
             let entry = format!("2026-11-24T10:00:00.000001+01:00 db1 mariadbd[7]: {line}");
-            assert_eq!(
-                session.only_warnings(entry.as_bytes()).is_some_and(|rules| rules.is_empty()),
-                is_harmless,
-                "{entry}"
-            );
+            assert_eq!(is_ignored(&entry), is_harmless, "{entry}");
         }
     }
 }

@@ -3,9 +3,9 @@
 use chrono::{NaiveDateTime, TimeDelta};
 use galera_rca_document::id::cluster_key;
 use galera_rca_document::incident::{Incident, IncidentKind, KeyEvent, NodeOutage};
-use galera_rca_document::node_status::{Answer, join_as_prose};
+use galera_rca_document::node_status::{Answer, NodeStatus, Sign, join_as_prose};
 use galera_rca_document::timestamp::ReportTimestamp;
-use galera_rca_document::{Diagnosis, Document, Effect, Source};
+use galera_rca_document::{ClusterOutage, Diagnosis, Document, Effect, Source};
 use galera_rca_model::cluster::{Basis, ClusterModel, NodeHistory};
 use galera_rca_model::ids::ClusterId;
 use galera_rca_model::state::OperationalState;
@@ -89,6 +89,8 @@ pub struct ObservedIncident {
     pub(super) to: Option<NaiveDateTime>,
     /// The cluster time of the latest line of a fault or of a failing node.
     pub(super) last_fault: Option<NaiveDateTime>,
+    /// The cluster time at which the latest outage of the whole cluster ended. `None` if there was none or it continues.
+    pub(super) restored_at: Option<NaiveDateTime>,
     /// How long the incident must last to be reported, because the next lines may show it to be harmless.
     pub(super) wait: TimeDelta,
     /// The time without a new line after which the incident is closed, because no line would show its end.
@@ -197,6 +199,7 @@ impl<'a> Observer<'a> {
             has_observer: self.serving(incident).any(|node| node.log.is_some()),
             to: incident.and_then(|incident| instant(incident.to)),
             last_fault: self.last_fault(incident, &diagnoses),
+            restored_at: incident.and_then(|incident| instant(self.cluster_outages(incident).last()?.to)),
             wait: wait.unwrap_or_default(),
             expiry: self.expiry(level, &open),
             confirmation_wait: out.iter().filter_map(|node| self.wait_for_own_log(node)).max(),
@@ -228,7 +231,7 @@ impl<'a> Observer<'a> {
         let diagnosed = diagnoses.iter().map(|found| self.level_of(found)).max().unwrap_or(Level::Planned);
         let has_failed = incident.is_some_and(|incident| {
             let has_lost_node = incident.kind == IncidentKind::Failure && !incident.outages.is_empty();
-            has_lost_node || (!incident.cluster_outages.is_empty() && self.has_peers(incident.cluster))
+            has_lost_node || !self.cluster_outages(incident).is_empty()
         });
         if has_failed { Level::Failure } else { diagnosed }
     }
@@ -256,8 +259,10 @@ impl<'a> Observer<'a> {
         Some(self.table.rule_by_id(&diagnosis.rule)?.rule.resolved_by.unwrap_or_default())
     }
 
-    fn has_peers(&self, cluster: ClusterId) -> bool {
-        self.model.nodes_of(cluster).nth(1).is_some()
+    /// Returns the outages of the whole cluster in an incident. The outage of the only known node is not one.
+    fn cluster_outages<'i>(&self, incident: &'i Incident) -> &'i [ClusterOutage] {
+        let has_peers = self.model.nodes_of(incident.cluster).nth(1).is_some();
+        if has_peers { &incident.cluster_outages } else { &[] }
     }
 
     fn serving(&self, incident: Option<&Incident>) -> impl Iterator<Item = &'a NodeHistory<'a>> + use<'a> {
@@ -299,9 +304,8 @@ impl<'a> Observer<'a> {
         use OperationalState::{Blocking, Stalled, Waiting};
         let failures = open.iter().filter(|found| self.level_of(found) == Level::Failure);
         let effect = failures.filter_map(|found| found.effect).max();
-        let is_down = incident.is_some_and(|incident| {
-            incident.cluster_outages.iter().any(|outage| outage.to.is_none()) && self.has_peers(incident.cluster)
-        });
+        let is_down =
+            incident.is_some_and(|incident| self.cluster_outages(incident).iter().any(|outage| outage.to.is_none()));
         let is_split = incident.is_some_and(|incident| {
             let mut histories = self.model.data_histories().iter();
             incident.split_brain
@@ -492,7 +496,8 @@ impl<'a> Observer<'a> {
     /// Says whether clients can write, and asks for a check if only the silence of the followed logs supports that.
     fn describe_service(&self) -> String {
         let service = self.document.service.clone().unwrap_or_default();
-        let silent = self.document.nodes_with_unproven_liveness();
+        let is_silent = |node: &&NodeStatus| node.serves == Answer::Probably && node.because == Sign::OwnLog;
+        let silent = Vec::from_iter(self.document.now.iter().filter(is_silent));
         match silent.iter().filter_map(|node| node.as_of).max().filter(|_| self.document.serves == Answer::Probably) {
             Some(last) => format!("{service} Check {}: no line since {}.", join_as_prose(&silent), last.format_time()),
             None => service,
@@ -502,7 +507,7 @@ impl<'a> Observer<'a> {
     /// Says what clients feel, as far as the followed logs can show it.
     fn describe_impact(&self, incident: Option<&Incident>, status: &IncidentStatus) -> String {
         let nodes = || self.model.nodes_of(incident.map_or(ClusterId::MAIN, |incident| incident.cluster));
-        let followed = Vec::from_iter(nodes().filter(|node| node.log.is_some()).map(|node| sanitize(node.name)));
+        let followed_count = nodes().filter(|node| node.log.is_some()).count();
         let is_complete = nodes().all(|node| node.log.is_some() || node.is_arbitrator);
         let has_observer = self.serving(incident).any(|node| node.log.is_some());
         let out = describe_nodes_out(&status.nodes_out);
@@ -510,12 +515,12 @@ impl<'a> Observer<'a> {
             Impact::ClusterDown if self.document.serves == Answer::No => {
                 vec!["The cluster is down: no node serves clients.".to_owned()]
             }
-            Impact::ClusterDown => vec![format!("The cluster is down, as far as {} can see.", name_list(&followed))],
+            Impact::ClusterDown => vec!["The cluster is down, as far as the followed logs show.".to_owned()],
             Impact::SplitBrain => vec!["Split brain: two primary components accept writes.".to_owned()],
             Impact::DataAtRisk => vec!["Data is at risk.".to_owned(), out],
             Impact::CommitsBlocked => vec!["Commits are blocked.".to_owned(), out],
             Impact::NodeOut if has_observer => vec![out, self.describe_service()],
-            Impact::NodeOut if is_complete && followed.len() > 1 => vec![out],
+            Impact::NodeOut if is_complete && followed_count > 1 => vec![out],
             Impact::NodeOut => vec![out, "No followed log shows the other nodes now.".to_owned()],
             Impact::ClientsFailing => vec!["Clients or peers are getting errors.".to_owned()],
             Impact::None => Vec::new(),

@@ -613,6 +613,8 @@ fn departures(model: &ClusterModel<'_>) -> Vec<Vec<Departure>> {
             let seqno = match (from, to) {
                 (Synced | Donor | DonorOrDesynced | Joined, Open | Closed) => Some(*seqno),
                 (Primary | Joiner, Open | Closed) => None,
+                // A node that is back in service has moved past the seqno of its last departure.
+                (_, Synced) => None,
                 _ => continue,
             };
             own.push(Departure { process: timed.process, line: Moment::new(model.logs, id, timed.position()), seqno });

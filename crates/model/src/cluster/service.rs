@@ -6,12 +6,14 @@
 use galera_rca_log::keyword_enum;
 use galera_rca_log::parse::timestamp::Timestamp;
 
+use super::live::ProcessProbe;
 use super::present::{Liveness, PresentState};
 use super::{Basis, ClusterModel, NodeHistory};
 use crate::ids::ClusterId;
 use crate::log::Log;
 use crate::platform::detect_platform;
 use crate::state::OperationalState;
+use crate::thresholds::CLOCK_SKEW;
 
 keyword_enum! {
     /// Whether clients can write on a node as a member of a primary component. The answer for a cluster is the highest
@@ -179,8 +181,18 @@ impl<'a> ClusterModel<'a> {
 
     /// Returns whether a query, a process or a growing log shows a running member, which would have logged any loss.
     fn has_observed_member(&self, cluster: ClusterId) -> bool {
+        let is_observed = |node: &NodeHistory<'_>, sign| match sign {
+            Liveness::Process | Liveness::Status => true,
+            // A line proves life only at its own time, so the server may have died before a later line of another log.
+            Liveness::GrowingLog => {
+                let ends = self.log_of(node).and_then(Log::end_time).zip(self.end_time());
+                node.live.probe == Some(ProcessProbe::WritesLog)
+                    || ends.is_some_and(|(own, latest)| latest - own < CLOCK_SKEW)
+            }
+            Liveness::Peer => false,
+        };
         self.present_states().any(|(node, present)| {
-            node.cluster == cluster && node.is_serving() && present.alive.is_some_and(|sign| sign != Liveness::Peer)
+            node.cluster == cluster && node.is_serving() && present.alive.is_some_and(|sign| is_observed(node, sign))
         })
     }
 

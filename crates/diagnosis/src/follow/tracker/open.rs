@@ -33,6 +33,8 @@ pub(super) struct OpenIncident {
     causes: Vec<String>,
     /// Whether a followed node served clients at the latest update.
     had_observer: bool,
+    /// An outage of the whole cluster that ended by this cluster time is no news.
+    outages_known_until: Option<NaiveDateTime>,
     /// The first sentence of the latest FIX that was reported, and the number of causes that were known at that time.
     next_step: (String, usize),
     /// The first sentence of a different FIX, and since when it has applied.
@@ -45,7 +47,18 @@ impl OpenIncident {
         let status = IncidentStatus { number, id, severity: Severity::Warning, ..observed.status.clone() };
         let (updates, events, causes, next_step, pending_step) = Default::default();
         let (worst_effect, had_observer) = (status.effect, observed.has_observer);
-        let mut open = Self { status, updates, worst_effect, events, causes, had_observer, next_step, pending_step };
+        let outages_known_until = observed.restored_at.max(observed.identity.from);
+        let mut open = Self {
+            status,
+            updates,
+            worst_effect,
+            events,
+            causes,
+            had_observer,
+            outages_known_until,
+            next_step,
+            pending_step,
+        };
         open.refresh(observed, level);
         open.record_block(observed);
         for event in &observed.events {
@@ -101,10 +114,15 @@ impl OpenIncident {
             events.extend(self.report_event(event, input.now));
         }
         let mut changes = Vec::new();
-        let restoration = || format!("Service is restored on {}.", name_list(&observed.serving));
-        if has_changed && before.effect == Impact::ClusterDown && !observed.serving.is_empty() {
+        let was_down = before.effect == Impact::ClusterDown;
+        // If the last node dies silently, only its restart shows the outage, which can be over by the next analysis.
+        let has_outage_ended = (has_changed && was_down) || observed.restored_at > self.outages_known_until;
+        self.outages_known_until = self.outages_known_until.max(observed.restored_at);
+        if has_outage_ended && !observed.serving.is_empty() {
+            let outage = if was_down { "" } else { "The cluster was down. " };
             let rest = if is_worse { String::new() } else { describe_effect(observed) };
-            changes.push((Change::Effect, format!("{} {rest}", restoration()).trim_end().to_owned()));
+            let news = format!("{outage}Service is restored on {}. {rest}", name_list(&observed.serving));
+            changes.push((Change::Effect, news.trim_end().to_owned()));
         } else if has_changed && !is_worse {
             let end = if before.effect == Impact::SplitBrain { "The split brain has ended. " } else { "" };
             changes.push((Change::Effect, format!("{end}{}", describe_effect(observed))));
