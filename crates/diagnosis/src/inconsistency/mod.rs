@@ -203,7 +203,7 @@ impl<'a> Trace<'a> {
         let mut comparisons = BTreeMap::new();
         let mut judged =
             Vec::from_iter(changes.into_iter().map(|change| (prove(&change, sources, &mut comparisons), change)));
-        let table = self.vote.as_ref().and_then(table_of);
+        let table = self.vote.as_ref().and_then(Ballot::affected_table);
         let concerns_vote = |change: &LocalChange<'_>| match (&change.kind, table) {
             (LocalChangeKind::Skipped { statement, .. }, Some(table)) => statement.concerns(table),
             (LocalChangeKind::Skipped { statement, .. }, None) => {
@@ -271,7 +271,7 @@ impl<'a> Trace<'a> {
         if matches!(self.change, Some(LocalChange { kind: LocalChangeKind::Imported { .. }, .. })) {
             return;
         }
-        let table = self.vote.as_ref().and_then(table_of);
+        let table = self.vote.as_ref().and_then(Ballot::affected_table);
         for difference in differences {
             let separates = difference.separates(&self.failing, &self.succeeding);
             let is_named = self.errors.iter().any(|(_, message)| difference.is_named_in(message));
@@ -371,12 +371,6 @@ fn display_names<'a>(model: &ClusterModel<'a>, names: Vec<&'a str>) -> Vec<&'a s
     names.into_iter().map(|name| model.display_name(ClusterId::MAIN, name)).collect()
 }
 
-/// Returns the table of a vote as `schema.table`, if the applier or the error names it.
-fn table_of<'a>(vote: &Ballot<'a>) -> Option<&'a str> {
-    let quoted = || vote.error?.split('\'').nth(1).filter(|name| name.contains('.') && !name.contains(' '));
-    vote.table.or_else(quoted)
-}
-
 fn is_follow_up(change: &LocalChange<'_>) -> bool {
     matches!(change.kind, LocalChangeKind::Skipped { code: Some(code), .. } if FOLLOW_UP_ERRORS.contains(&code))
 }
@@ -426,7 +420,7 @@ fn prove<'s>(
 fn find_earlier_rebuild<'a>(model: &ClusterModel<'a>, vote: &Ballot<'a>, earlier: &[Ballot<'a>]) -> Option<Sst<'a>> {
     let is_repeated = |other: &&Ballot<'_>| {
         other.at < vote.at
-            && table_of(other) == table_of(vote)
+            && other.affected_table() == vote.affected_table()
             && other.expelled.iter().any(|node| vote.expelled.contains(node))
     };
     let previous = earlier.iter().rfind(is_repeated)?;

@@ -6,6 +6,7 @@ use galera_rca_document::recovery::InconsistencyOrigin;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{Diagnosis, DiagnosisCheck, EvidenceRole, RemedyStep, Source};
 use galera_rca_model::cluster::local_changes::{LocalChange, LocalChangeKind};
+use galera_rca_model::cluster::votes::Ballot;
 use galera_rca_model::cluster::{ClusterModel, Moment};
 use galera_rca_model::statement::Subject;
 use galera_rca_plan::fault::DataDifference;
@@ -15,7 +16,7 @@ use galera_rca_rules::tables::{SettingEffect, settings};
 use galera_rca_text::printable::sanitize;
 use galera_rca_text::prose::format_name_list;
 
-use super::{Proof, SETTING_CHECK, Sources, Trace, is_follow_up, table_of};
+use super::{Proof, SETTING_CHECK, Sources, Trace, is_follow_up};
 use crate::check::{self, CheckFinding};
 use crate::diagnose::commands::checks::build_checks;
 use crate::diagnose::matching::finding::{Finding, FindingText, ObservedFault};
@@ -184,7 +185,7 @@ fn describe_origin(
         event.at.is_some() && (replaces_text || trace.vote.is_some() || event.kind == EventKind::Copy)
     };
     sentences.extend(events.iter().filter(is_new).map(|event| event.sentence(end)));
-    let table = trace.vote.as_ref().and_then(table_of);
+    let table = trace.vote.as_ref().and_then(Ballot::affected_table);
     sentences.extend(trace.silent_differences.as_ref().map(|found| match &found.objects[..] {
         [] => "The collected accounts differ.".to_owned(),
         [only] => format!("The definition of {only} differs."),
@@ -371,7 +372,7 @@ fn difference(trace: &Trace<'_>) -> DataDifference {
     let filtered = trace.causes.iter().find_map(|cause| cause.excluded_databases().first().copied());
     let altered =
         trace.statement().filter(|_| may_have_wrong_rows(trace)).and_then(|statement| statement.object.as_deref());
-    let table = trace.vote.as_ref().and_then(table_of).or(altered);
+    let table = trace.vote.as_ref().and_then(Ballot::affected_table).or(altered);
     DataDifference {
         complete,
         outdated: if may_have_wrong_rows(trace) && trace.is_failure() { lacking } else { Vec::new() },

@@ -97,8 +97,7 @@ impl<'a> ClusterModel<'a> {
         let last = node.intervals.iter().rfind(|interval| interval.basis != Basis::Live)?;
         let log =
             Some(&self.logs[last.start.log]).filter(|_| last.basis == Basis::PeerLog && has_departed(last.state))?;
-        let (_, view) =
-            log.membership.views().rfind(|(record, view)| record.position == last.start.position && view.is_primary)?;
+        let view = log.membership.view_at(last.start.position).filter(|view| view.is_primary)?;
         Some(view.members.iter().filter(|id| !self.is_arbitrator(log.cluster, self.member_name(log, id))).count())
     }
 

@@ -125,8 +125,8 @@ impl<'a> NodeHistory<'a> {
     }
 
     /// Returns the states up to the last one that began at or before a cluster time.
-    pub(super) fn intervals_until(&self, time: Option<NaiveDateTime>) -> &[StateInterval] {
-        let has_begun = |interval: &StateInterval| interval.start.at <= time;
+    pub(super) fn intervals_until(&self, time: NaiveDateTime) -> &[StateInterval] {
+        let has_begun = |interval: &StateInterval| interval.start.at <= Some(time);
         let count = match self.has_chronological_log {
             true => self.intervals.partition_point(has_begun),
             false => self.intervals.iter().rposition(has_begun).map_or(0, |last| last + 1),

@@ -375,7 +375,7 @@ impl<'a> ViewEnd<'_, 'a> {
     /// Returns how the node's server ended during the primary view, if its own log shows that.
     fn fate_in_history(&self, node: &NodeHistory<'_>) -> Option<Fate> {
         let (log, deadline) = (self.model.log_of(node)?, self.noticed? + CLOCK_SKEW);
-        let earlier = node.intervals_until(Some(deadline)).iter().rev();
+        let earlier = node.intervals_until(deadline).iter().rev();
         let mut fate = None;
         for interval in earlier.take_while(|interval| !interval.state.is_available()) {
             if interval.start.at < self.installed.map(|at| at - CLOCK_SKEW) {

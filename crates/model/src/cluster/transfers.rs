@@ -167,10 +167,9 @@ fn collect_requests<'a>(events: &[LoggedEvent<'a>]) -> Vec<StateTransfer<'a>> {
         let recent =
             with_time.iter_mut().rev().take_while(|transfer| is_same_request_time(transfer.requested_at, timed.at));
         let existing = recent.chain(untimed.iter_mut().rev()).find(|transfer| {
-            transfer.joiner == joiner && transfer.donor == donor && {
-                // A joiner without a donor retries every second. Merge the retries instead of reporting each one.
-                donor.is_none() || transfer.confirmed_by.iter().all(|(known, _)| *known != log)
-            }
+            // A joiner without a donor retries every second. Merge the retries instead of reporting each one.
+            let is_copy = || donor.is_none() || transfer.confirmed_by.iter().all(|(known, _)| *known != log);
+            transfer.joiner == joiner && transfer.donor == donor && is_copy()
         });
         match existing {
             Some(transfer) => transfer.confirmed_by.push((log, timed)),

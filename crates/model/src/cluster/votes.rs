@@ -35,6 +35,13 @@ pub struct Ballot<'a> {
 }
 
 impl<'a> Ballot<'a> {
+    /// Returns the table of the vote as `schema.table`, if the applier or the error names it. No row event is logged for
+    /// a table that does not exist.
+    pub fn affected_table(&self) -> Option<&'a str> {
+        let quoted = || self.error?.split('\'').nth(1).filter(|name| name.contains('.') && !name.contains(' '));
+        self.table.or_else(quoted)
+    }
+
     fn new(gtid: &'a Gtid, line: Moment) -> Self {
         let (at, error, table, votes, has_success_won, expelled) = Default::default();
         Self { gtid, at, line, error, table, votes, has_success_won, expelled }

@@ -283,10 +283,7 @@ fn is_loser_proven_wrong(ballot: &Ballot<'_>, changes: &[LocalChange<'_>]) -> bo
     let is_origin = |change: &LocalChange<'_>| {
         let LocalChangeKind::Skipped { statement, .. } = &change.kind else { return false };
         let Some(table) = statement.object.as_deref() else { return false };
-        // The error names a table that does not exist, for which no row event is logged.
-        let is_same_table =
-            ballot.table == Some(table) || ballot.error.is_some_and(|error| error.contains(&format!("'{table}'")));
-        is_same_table && change.line.at <= ballot.at
+        ballot.affected_table() == Some(table) && change.line.at <= ballot.at
     };
     let affects_only_losers = |change: &LocalChange<'_>| {
         matches!(change.kind, LocalChangeKind::Skipped { .. }) && change.affected_now == ballot.expelled
