@@ -3,8 +3,8 @@
 //! An operator collects again after each attempt at a repair, and a wildcard then selects all archives. The state files,
 //! option files and status in the earlier ones are outdated, and would appear to be further nodes with the same address.
 
+use core::net::IpAddr;
 use std::collections::BTreeMap;
-use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 
 use galera_rca_node::clock::parse_collection_time;
