@@ -191,21 +191,18 @@ fn a_removed_node_does_not_keep_a_later_failure_open() {
         )
     };
     let id = |number: usize| format!("\t{}-aaaa,0\n", number.to_string().repeat(8));
-    let later = |lines: &[String]| String::from_iter(lines.iter().map(|line| format!("2026-11-24 {line}\n")));
-    let stop = ["(initiated by: unknown): Normal shutdown", "Shutdown complete"]
-        .map(|text| format!("10:05:00 0 [Note] mariadbd: {text}"));
-    let survivor = [format!("10:05:00 {}", view(4, &(id(1) + &id(2)), &id(3), ""))];
+    let stop = [
+        "10:05:00 0 [Note] mariadbd: (initiated by: unknown): Normal shutdown",
+        "10:05:00 0 [Note] mariadbd: Shutdown complete",
+    ];
+    let departure = format!("10:05:00 {}", view(4, &(id(1) + &id(2)), &id(3), ""));
     let crash = [
-        "10:06:00 0 [ERROR] mariadbd got signal 11 ;".to_owned(),
-        "10:06:10 0 [Note] Starting MariaDB 10.11.19-MariaDB source revision 0 as process 9".to_owned(),
-        "10:06:12 0 [Note] WSREP: Shifting JOINED -> SYNCED (TO: 9)".to_owned(),
+        departure.as_str(),
+        "10:06:00 0 [ERROR] mariadbd got signal 11 ;",
+        "10:06:10 0 [Note] Starting MariaDB 10.11.19-MariaDB source revision 0 as process 9",
+        "10:06:12 0 [Note] WSREP: Shifting JOINED -> SYNCED (TO: 9)",
     ];
-    let logs = [
-        synced_member_log(1) + &later(&survivor),
-        synced_member_log(2) + &later(&survivor) + &later(&crash),
-        synced_member_log(3) + &later(&stop),
-    ];
-    let mut replay = Replay::of(scanner(), &Vec::from_iter(NODES.into_iter().zip(logs.iter().map(String::as_str))));
+    let mut replay = replay_members([&[&departure], &crash, &stop]);
     replay.wait(10);
     assert_eq!((replay.page_count(), resolutions(&replay)), (1, vec![Resolution::Over]), "{}", replay.text());
 }
