@@ -6,7 +6,7 @@ use galera_rca_model::cluster::live::UnitState;
 use galera_rca_model::cluster::runs::{LastRun, ServerRuns};
 use galera_rca_plan::host::Host;
 use galera_rca_plan::state::{Condition, EvidenceGap, KeepBasis, Node, Origin, Side, UniqueData};
-use galera_rca_plan::{Action, ClusterState, OperatorChoices, Plan, Repairs, Step, plan, safety};
+use galera_rca_plan::{Action, ClusterState, NodeRole, OperatorChoices, Plan, Repairs, Step, plan, safety};
 use galera_rca_rules::command::platform::{Platform, Supervisor};
 
 use crate::support::incidents::incident;
@@ -22,8 +22,14 @@ pub(super) fn runbook(case: &str, options: &[&str]) -> Vec<Step> {
     parse(&Sandbox::new().run_at_root(&[&["runbook", "--json", incident(case).as_str()], options].concat()).stdout)
 }
 
-/// Lists the steps that change something, and the last one, as in `Stop db1, db2`.
+/// Returns whether a step is one of those that compare the tables after an SST.
+pub(super) fn is_table_comparison(step: &Step) -> bool {
+    step.action == Action::Verify && matches!(step.role, NodeRole::Donor | NodeRole::Joiner)
+}
+
+/// Lists the steps that change something, and the last one before the comparison of the tables, as in `Stop db1, db2`.
 pub(super) fn outline(steps: &[Step]) -> Vec<String> {
+    let steps = Vec::from_iter(steps.iter().filter(|step| !is_table_comparison(step)));
     let listed = steps.iter().enumerate().filter(|(index, step)| step.action.is_change() || index + 1 == steps.len());
     listed.map(|(_, step)| format!("{:?} {}", step.action, step.nodes.join(", ")).trim_end().to_owned()).collect()
 }
@@ -99,9 +105,10 @@ fn a_node_of_another_cluster_is_not_restarted() {
 fn the_repair_does_not_depend_on_the_dump_of_a_corrupt_table() {
     let steps = runbook("dump-of-a-corrupt-table", &[]);
     assert_eq!(outline(&steps)[..4], ["Dump db2", "Stop db2", "MoveDataAside db2", "Start db2"]);
-    for step in steps.iter().take_while(|step| step.action != Action::Stop).filter(|step| !step.run.is_empty()) {
-        assert!(step.branches.iter().any(|branch| branch.on_failure && branch.steps.is_empty()), "{step:#?}");
-    }
+    // The next plan does not dump a stopped server.
+    let dump = steps.iter().find(|step| step.action == Action::Dump).expect("a dump");
+    let on_failure = dump.branches.iter().find(|branch| branch.on_failure).expect("a branch");
+    assert_eq!(outline(&on_failure.steps), ["Stop db2", "Collect"]);
     // The node is rebuilt whatever CHECK TABLE would find.
     assert_eq!(steps.iter().filter(|step| step.text.contains("CHECK TABLE")).count(), 0);
 }

@@ -15,7 +15,7 @@ use galera_rca_plan::{Action, ClusterState, Plan, Precondition, Repairs, Step, p
 use galera_rca_rules::tables::procedures;
 use regex::Regex;
 
-use super::plan_safety::{nodes_of, outline, parse, runbook};
+use super::plan_safety::{is_table_comparison, nodes_of, outline, parse, runbook};
 use crate::support::incidents::incident;
 use crate::support::tmux::collapse_whitespace;
 use crate::support::wait::{TimedChild as _, TimedCommand as _};
@@ -116,10 +116,13 @@ fn a_save_has_every_file_and_is_private_verified_and_never_replaced() {
          log_bin = {disk}/logs/bin"
     );
     let case = case.append(&format!("db2.node/{GALERA_OPTIONS}"), &options);
-    let files = ["data/mysql/db.MAD", "data/key.pem", "innodb/ibdata1", "innodb/ib_logfile0", "logs/bin.000001"];
-    for file in files.into_iter().chain(["logs/error.log", "remote/far.ibd"]) {
+    let own = ["data/mysql/db.MAD", "innodb/ibdata1", "innodb/ib_logfile0", "logs/bin.000001", "logs/bin.index"];
+    let kept = ["data/key.pem", "logs/bin.log", "remote/other.ibd", "linked/t.ibd"];
+    let files = [&own[..], &kept, &["remote/far.ibd"]].concat();
+    for file in &files {
         write(file, file);
     }
+    std::os::unix::fs::symlink(directory.path().join("linked"), directory.path().join("data/archive")).expect("a link");
     write("data/shop/far.isl", &format!("{disk}/remote/far.ibd"));
     let mut steps = case.steps(&["--keep", "db1"]);
     steps.retain(|step| step.nodes == ["db2"]);
@@ -130,10 +133,10 @@ fn a_save_has_every_file_and_is_private_verified_and_never_replaced() {
 
     let copy = step_of(&steps, Action::CopyData);
     assert!(!case.follow(copy), "a repeated step fails");
-    write("innodb/ibdata1", "written after the copy");
+    write("data/mysql/db.MAD", "written after the copy");
     assert!(!steps[space + 2..delete].iter().all(|step| case.follow(step)), "a changed original is noticed");
     assert!(!case.follow(&steps[delete]), "the copy is outdated");
-    write("innodb/ibdata1", "innodb/ibdata1");
+    write("data/mysql/db.MAD", "data/mysql/db.MAD");
     let mut server =
         Command::new("cat").current_dir(directory.path().join("data")).stdin(Stdio::piped()).spawn().expect("cat");
     let started_by_hand = format!("echo {}", server.id());
@@ -157,15 +160,147 @@ fn a_save_has_every_file_and_is_private_verified_and_never_replaced() {
     let save = fs::read_dir(&disk).expect("a directory").flatten().map(|entry| entry.path());
     let save = save.into_iter().find(|path| path.to_string_lossy().contains("data.saved-")).expect("a save");
     assert_eq!(fs::metadata(&save).expect("a directory").permissions().mode() & 0o777, 0o700);
-    let remote = format!("{}/remote/far.ibd", disk.trim_start_matches('/'));
-    for file in ["data/mysql/db.MAD", "innodb/ibdata1", "redo/ib_logfile0", "binlog/bin.000001", &remote] {
+    let saved =
+        ["data/mysql/db.MAD", "data/archive/t.ibd", "innodb/ibdata1", "redo/ib_logfile0", "tables/shop/far.ibd"];
+    for file in saved.into_iter().chain(["binlog/bin.000001", "binlog/bin.index"]) {
         assert!(save.join(file).exists(), "{file}");
     }
-    let is_left = |file: &&str| directory.path().join(file).exists();
-    assert_eq!(
-        Vec::from_iter(files.into_iter().chain(["logs/error.log"]).filter(is_left)),
-        ["data/key.pem", "logs/bin.000001", "logs/error.log"]
-    );
+    assert!(!save.join("data/archive").is_symlink());
+    assert_eq!(Vec::from_iter(files.into_iter().filter(|file| directory.path().join(file).exists())), kept);
+}
+
+/// Returns the first step that runs a command, or has a check, with these `words`.
+fn step_with<'a>(steps: &'a [Step], words: &str) -> &'a Step {
+    let has_words = |step: &&Step| {
+        step.run.iter().chain(step.postcondition.iter().map(|check| &check.run)).any(|command| command.contains(words))
+    };
+    steps.iter().find(has_words).unwrap_or_else(|| panic!("no {words} in {steps:#?}"))
+}
+
+/// Returns `step` with the sandbox in place of `/var/lib` and `/srv`, and with the stand-in for the server.
+fn in_sandbox(case: &Case, step: &Step) -> Step {
+    let root = case.0.path("").display().to_string();
+    let json = serde_json::to_string(step).expect("JSON").replace("/usr/sbin/", "");
+    let json = json.replace("/var/lib", root.trim_end_matches('/')).replace("/srv/", &root);
+    serde_json::from_str(&json).expect("a step")
+}
+
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs the GNU tools of a database host")]
+fn a_plan_from_a_log_refuses_another_layout_before_any_change() {
+    let (case, steps) = (Case::of("stale-node-was-bootstrapped"), runbook("log-alone-hides-redo-and-undo", &[]));
+    let check = in_sandbox(&case, step_with(&steps[..1], "--help"));
+    assert!(check.branches.iter().all(|branch| outline(&branch.steps) == ["Collect"]), "{check:#?}");
+
+    let datadir =
+        case.0.write("mysql/shop/orders.ibd", "rows").ancestors().nth(2).expect("a path").display().to_string();
+    let passes = |line: &str| {
+        let defaults =
+            format!("datadir {datadir}/\naria-log-dir-path {datadir}/\ninnodb-data-home-dir (No default value)");
+        case.stand_in("mariadbd", &format!("echo '{defaults}\n{}'", line.replace("DATA", &datadir)));
+        case.follow(&check)
+    };
+    for line in ["innodb-undo-directory ./", "log-bin DATA/bin", "log-bin bin", "innodb-data-file-path ibdata1:12M"] {
+        assert!(passes(line), "{line}");
+    }
+    for line in [
+        "datadir /srv/mysql/",
+        "innodb-data-home-dir DATA2",
+        "innodb-log-group-home-dir ../redo",
+        "innodb-undo-directory undo",
+        "aria-log-dir-path DATA/aria",
+        "log-bin /var/log/mysql/bin",
+        "log-bin-index /srv/bin.index",
+        "innodb-data-file-path /srv/ibdata1:12M",
+    ] {
+        assert!(!passes(line), "{line}");
+    }
+
+    case.stand_in("mariadbd", "exit 127");
+    assert!(!case.follow(&check), "the server cannot be asked");
+    case.0.write("mysql/shop/payments.isl", "/srv/fast/shop/payments.ibd");
+    assert!(!passes(""), "a table has a DATA DIRECTORY");
+}
+
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs the GNU tools of a database host")]
+fn outside_tables_are_moved_before_the_sst_and_all_tables_are_compared_after_it() {
+    let stray = "outside-file\t1 found\noutside-file\t/srv/fast/shop/stray.ibd";
+    let case = Case::of("rebuild-leaves-the-outside-file").append("db1.node/host-facts.tsv", stray);
+    let steps = case.steps(&[]);
+    let outside = case.0.write("fast/shop/payments.ibd", "own rows");
+    case.0.write("mysql/shop/payments.isl", outside.display().to_string());
+    for file in ["mysql/shop/payments.frm", "mysql/shop/orders.frm", "fast/shop/stray.ibd"] {
+        case.0.write(file, "old rows");
+    }
+
+    let rename = in_sandbox(&case, step_of(&steps, Action::MoveDataAside));
+    case.stand_in("mv", "exit 1");
+    assert!(!case.follow(&rename) && !case.follow(&Step { run: Vec::new(), ..rename.clone() }), "the move has failed");
+    case.shell(&["rm -r bin/mv mysql.saved-*".to_owned()]);
+    assert!(case.follow(&rename));
+    let saved = "cat mysql.saved-*/tables/shop/payments.ibd fast/shop/stray.ibd.saved-*; ls fast/shop | grep -c ibd$";
+    assert_eq!(case.shell(&[saved.to_owned()]).1, "own rowsold rows0\n");
+
+    case.0.write("mysql/shop/orders.frm", "new rows");
+    assert!(!case.follow(&rename), "a second plan from the same evidence");
+    assert_eq!(case.shell(&["cat mysql.saved-*/data/shop/orders.frm".to_owned()]).1, "old rows");
+
+    let [.., on_donor, on_joiner, with_save] = &steps[..] else { panic!("{steps:#?}") };
+    assert!(on_donor.nodes == ["db1"] && on_joiner.nodes == ["db3"] && on_donor.run == on_joiner.run, "{steps:#?}");
+    assert!(!case.follow(&in_sandbox(&case, with_save)), "the SST has left out a table");
+    case.0.write("mysql/shop/payments.frm", "new rows");
+    assert!(case.follow(&in_sandbox(&case, with_save)));
+}
+
+#[test]
+fn rows_are_read_only_of_outside_tables_after_rsync() {
+    let queries = |case: &Case| {
+        let comparisons = case.steps(&[]).into_iter().filter(is_table_comparison);
+        comparisons.flat_map(|step| step.run).filter(|query| query.contains("CHECKSUM TABLE shop.payments")).count()
+    };
+    let case = Case::of("rebuild-leaves-the-outside-file");
+    assert_eq!(queries(&case), 0);
+
+    // A repair that replaces the method would make the checksums unnecessary.
+    let case = case.append(&format!("db3.node/{GALERA_OPTIONS}"), "wsrep_sst_method = rsync");
+    case.shell(&["rm case/db[12].node/host-facts.tsv".to_owned()]);
+    let changes_method = case.steps(&[]).iter().any(|step| step.diff().concat().contains("wsrep_sst_method"));
+    assert_eq!(queries(&case), if changes_method { 0 } else { 2 });
+}
+
+#[test]
+fn foreign_files_are_named_before_an_sst() {
+    let facts = "foreign-file\t1 found\nforeign-file\tdumps/shop.sql";
+    for name in ["rebuild-leaves-the-outside-file", "before-the-first-restart"] {
+        let case = Case::of(name);
+        let path = case.0.path("case/db3.node/host-facts.tsv");
+        let old = fs::read_to_string(&path).unwrap_or_else(|_| galera_rca_node::host_facts::HEADER.to_owned());
+        fs::write(path, format!("{old}{facts}\n")).expect("written");
+
+        let steps = case.steps(&[]);
+        let mut before_start = steps.iter().take_while(|step| step.action != Action::Start);
+        assert!(before_start.any(|step| step.text.contains("dumps/shop.sql")), "{steps:#?}");
+    }
+}
+
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs the GNU tools of a database host")]
+fn a_failed_dump_ends_the_plan_and_leaves_no_file_to_compare() {
+    let case = Case::of("stale-node-was-bootstrapped");
+    let steps = case.steps(&[]);
+    for step in steps.iter().filter(|step| matches!(step.action, Action::Dump | Action::CopyData)) {
+        assert!(step.branches.iter().all(|branch| outline(&branch.steps) == ["Collect"]), "{step:#?}");
+    }
+
+    let dump = in_sandbox(&case, step_of(&steps, Action::Dump));
+    let dumps = |program: &str| {
+        case.stand_in("mariadb-dump", program);
+        (case.follow(&dump), case.shell(&["rm -f ./*.part; cat ./*.sql".to_owned()]).1)
+    };
+    assert_eq!(dumps("echo some; exit 2"), (false, String::new()));
+    assert_eq!(dumps("echo all"), (true, "all\n".to_owned()));
+    assert_eq!(dumps("echo later"), (false, "all\n".to_owned()));
 }
 
 #[test]
@@ -173,7 +308,8 @@ fn a_save_has_every_file_and_is_private_verified_and_never_replaced() {
 fn a_deletion_without_a_copy_checks_the_host_and_its_reason_and_works_once() {
     let case = Case::of("volume-smaller-than-the-data");
     let steps = case.steps(&[]);
-    let command = step_of(&steps, Action::MoveDataAside).run.concat().replace("/var/lib/", "./");
+    let command = step_of(&steps, Action::MoveDataAside).run.concat().replace("/var/lib/", "./").replace("/srv/", "./");
+    case.0.write("binlog/bin.000001", "events");
     let deletes = |host: &str, uuid: &str| {
         case.stand_in("hostname", &format!("echo {host}"));
         case.shell(&[format!(
@@ -186,6 +322,7 @@ fn a_deletion_without_a_copy_checks_the_host_and_its_reason_and_works_once() {
     assert!(!deletes("db2", "f200513d-0297-11f2-a075-3675c7f2a786"), "an SST has succeeded since");
     assert!(deletes("db2", NIL_STATE_UUID));
     assert!(!deletes("db2", NIL_STATE_UUID), "the command is recalled");
+    assert_eq!(case.shell(&["cat binlog/saved-*/bin.000001".to_owned()]).1, "events");
 }
 
 #[test]
@@ -204,15 +341,15 @@ fn the_directory_of_the_system_tablespace_is_not_taken_for_the_data_directory() 
             log.replace("/var/lib/mysql/ib_buffer_pool", "/srv/innodb/ib_buffer_pool").replace("--datadir", "--other")
         });
     let steps = case.steps(&["--keep", "db1"]);
-    let copy = step_of(&steps, Action::CopyData).run.join("\n");
-    assert!(copy.contains("--no-clobber /var/lib/mysql ") && copy.contains("find /srv/innodb/ "), "{copy}");
+    let save = step_with(&steps, "find /srv/innodb/ ").run.concat();
+    assert!(save.contains("find /var/lib/mysql/ -mindepth 1") && !save.contains("/srv/innodb/ -mindepth"), "{save}");
 }
 
 #[test]
 fn the_server_on_a_copy_reads_no_option_file() {
     let steps = runbook("stale-node-was-bootstrapped", &[]);
     let mut servers = steps.iter().flat_map(|step| &step.run).filter(|command| command.contains("--datadir"));
-    assert!(servers.next().is_some_and(|command| command.contains("sudo mariadbd --no-defaults ")), "{steps:#?}");
+    assert!(servers.next().is_some_and(|command| command.contains(" mariadbd --no-defaults ")), "{steps:#?}");
 }
 
 #[test]

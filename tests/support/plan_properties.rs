@@ -3,7 +3,7 @@
 use std::process::Command;
 use std::sync::LazyLock;
 
-use galera_rca_plan::{Action, FixOutline, Outline, Plan, Step};
+use galera_rca_plan::{Action, FixOutline, NodeRole, Outline, Plan, Step};
 use galera_rca_report::command::wrap_command;
 use galera_rca_report::runbook;
 use galera_rca_report::text::TextOptions;
@@ -50,7 +50,22 @@ pub(crate) fn violations(plan: &Plan) -> Vec<String> {
     let syntax = Command::new("sh").args(["-nc", &script]).timed_output().expect("sh");
     problems.extend(String::from_utf8_lossy(&syntax.stderr).lines().map(str::to_owned));
     problems.extend(violations_of_text(plan));
+    problems.extend(violations_after_sst(plan));
     problems
+}
+
+/// Checks that a complete plan compares the tables of each node that it has cleared, after its last start.
+fn violations_after_sst(plan: &Plan) -> Vec<String> {
+    let Some(verification) = plan.steps.iter().position(|step| step.action == Action::Verify) else {
+        return Vec::new();
+    };
+    let is_compared = |node: &String| {
+        let mut comparisons = plan.steps[verification..].iter().filter(|step| step.role == NodeRole::Joiner);
+        comparisons.any(|step| step.action == Action::Verify && step.nodes.contains(node))
+    };
+
+    let cleared = plan.steps.iter().filter(|step| step.action == Action::MoveDataAside).flat_map(|step| &step.nodes);
+    cleared.filter(|node| !is_compared(node)).map(|node| format!("the tables of {node} are not compared")).collect()
 }
 
 /// Checks that the runbook has the numbers of FIX, and that only a path or an option line makes a line too long.
@@ -86,7 +101,10 @@ fn check_command(step: &Step, command: &str) -> Result<(), &'static str> {
     {
         return Err("data is removed without a guard");
     }
-    let is_set = |name: &str| command.contains(&format!("{name}=")) || command.contains(&format!("for {name} in"));
+    let is_set = |name: &str| {
+        command.contains(&format!("{name}="))
+            || [" in", ";"].iter().any(|end| command.contains(&format!("for {name}{end}")))
+    };
     let lacks_arguments = command.contains("\"$@\"") && !command.contains("set -- ") && !command.contains("bash -c");
     if lacks_arguments || VARIABLE.captures_iter(command).any(|variable| !is_set(&variable[1])) {
         return Err("this needs the shell of an earlier command");

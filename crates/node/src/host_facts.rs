@@ -56,6 +56,12 @@ pub struct HostFacts {
     pub data_entries: Option<FactList<FileEntry>>,
     /// The tables with a `DATA DIRECTORY`, as `SCHEMA/TABLE.isl`.
     pub linked_tables: Option<FactList<String>>,
+    /// The absolute paths of the `.ibd` files that those `.isl` files name.
+    pub outside_files: Option<FactList<String>>,
+    /// The databases and files in the data directory that are symbolic links with a target, as relative paths.
+    pub data_links: Option<FactList<String>>,
+    /// The first few files in the data directory that are not the server's, as relative paths.
+    pub foreign_files: Option<FactList<String>>,
     /// The file systems that are mounted at the data directory or above it, from the outermost one.
     pub mounts: Option<FactList<Mount>>,
     /// The entries of `/etc/fstab` for the same directories.
@@ -269,6 +275,12 @@ pub enum RowKind {
     DataEntry,
     /// Path.
     LinkedTable,
+    /// Path.
+    OutsideFile,
+    /// Path.
+    DataLink,
+    /// Path.
+    ForeignFile,
     /// Mount point, type, flags.
     Mount,
     /// As for `Mount`.
@@ -310,6 +322,9 @@ impl HostFacts {
                 RowKind::OptionEntry => facts.option_entries = section.parse(parse_entry),
                 RowKind::DataEntry => facts.data_entries = section.parse(parse_entry),
                 RowKind::LinkedTable => facts.linked_tables = section.parse(parse_text),
+                RowKind::OutsideFile => facts.outside_files = section.parse(parse_text),
+                RowKind::DataLink => facts.data_links = section.parse(parse_text),
+                RowKind::ForeignFile => facts.foreign_files = section.parse(parse_text),
                 RowKind::Mount => facts.mounts = section.parse(parse_mount),
                 RowKind::FstabEntry => facts.fstab_entries = section.parse(parse_mount),
                 RowKind::LogSpace => facts.log_space = section.parse(parse_space),

@@ -351,8 +351,12 @@ impl NodeReader<'_> {
             // Somebody may have kept only the logs of a collection.
             node.is_collected = log.is_collected
                 && (history.live.collection.is_some() || history.live.container.is_some() || settings.is_some());
-            let options =
-                ServerOptions { settings: settings.map(|config| &config.server), container: history.live.container };
+            let options = ServerOptions {
+                settings: settings.map(|config| &config.server),
+                container: history.live.container,
+                facts: settings.map(|config| &*config.host),
+                catalog: None,
+            };
             let host = Host::from_log(log, options, node.storage.datadir.as_deref());
             node.has_bootstrap_container = host.platform.is_bootstrap_container();
             node.host = Some(Host { generated: GeneratedOptions::new(&host.platform, log, settings), ..host });

@@ -26,6 +26,7 @@ mod fix;
 pub mod from_model;
 mod generated;
 pub mod host;
+pub mod layout;
 mod numbering;
 mod placeholders;
 mod planner;
@@ -197,6 +198,10 @@ pub enum Subject {
     BootstrapFlag,
     /// Whatever made the last start a bootstrap, if the evidence does not show it.
     UnknownBootstrapSetting,
+    /// Where a node keeps its data, if the evidence does not show that.
+    Layout,
+    /// The tables that a node has after an SST.
+    Tables,
 }
 
 /// How FIX shows a step.

@@ -7,12 +7,14 @@ mod obstacles;
 mod platform;
 mod quorum;
 mod saving;
+mod tables;
 mod tls;
 
 use std::ops::ControlFlow::{self, Break, Continue};
 
 use galera_rca_model::cluster::history::Reason;
 use galera_rca_model::cluster::runs::LastRun;
+use galera_rca_readiness::Obstacle;
 use galera_rca_rules::schema::{RemedyKind, Risk};
 use galera_rca_rules::tables::RunbookStage;
 use galera_rca_text::prose::capitalized;
@@ -24,7 +26,7 @@ use super::state::{
 };
 use super::steps::{Steps, list};
 use super::{
-    Action, FixOutline, NodeRole, Outline, Plan, Precondition, Repairs, Step, numbering, placeholders, safety,
+    Action, FixOutline, NodeRole, Outline, Plan, Precondition, Repairs, Step, Subject, numbering, placeholders, safety,
 };
 
 /// Returns the shortest safe plan for the cluster, or `None` if there is nothing to repair.
@@ -81,6 +83,7 @@ fn continue_with_recommendation(first: &mut Plan, observed: &ClusterState, repai
             Action::Stop => earlier.iter().any(|done| done.action == Action::Stop && done.nodes == step.nodes),
             Action::Fix => earlier.iter().any(|done| is_same(done) && done.subject == step.subject),
             _ if step.stage != RunbookStage::Isolate => false,
+            _ if step.subject == Some(Subject::Layout) => earlier.iter().any(|done| done.covers(step)),
             Action::Inspect | Action::Dump => earlier.iter().any(is_dump),
             _ => earlier.iter().any(is_same),
         }
@@ -122,6 +125,7 @@ fn draft_plan(repairs: &Repairs) -> Option<Plan> {
     let mut planner = Planner {
         state,
         faults,
+        known_obstacles: &repairs.obstacles,
         steps: Steps::new(state),
         situation: Situation::of(state, faults, &nodes),
         nodes,
@@ -138,6 +142,7 @@ fn draft_plan(repairs: &Repairs) -> Option<Plan> {
     let presumed_primary = planner.presumed_primary().filter(|_| planner.situation == Situation::PresumedRunning);
     let presumed_primary = presumed_primary.map(|node| node.name.clone());
     planner.isolate();
+    planner.check_layouts();
     planner.dump_nodes();
     // Service comes first, so whatever its return does not need waits until the cluster runs again.
     let first = planner.node_that_restores_service();
@@ -451,6 +456,8 @@ fn can_recover(state: &ClusterState, nodes: &[Node]) -> bool {
 struct Planner<'a> {
     state: &'a ClusterState,
     faults: &'a [Fault],
+    /// What the files show to be in the way of a start. The repairs are inserted after the planner has finished.
+    known_obstacles: &'a [Obstacle],
     steps: Steps<'a>,
     situation: Situation,
     /// The nodes as they are after the steps planned so far.
@@ -1328,6 +1335,10 @@ impl Planner<'_> {
         }
         for node in joiners {
             self.examine_if_unexplained(node);
+            if self.prepare_for_sst(node) {
+                self.push_join(steps.start(node, Some(&self.known_donors())));
+                continue;
+            }
             let keeps_data = node.condition == Condition::Down && is_trusted(node) && !node.may_need_rebuild();
             if let Some(start) = steps.start_at_position(node).filter(|_| keeps_data) {
                 start.into_iter().for_each(|step| self.push_join(step));
@@ -1365,9 +1376,11 @@ impl Planner<'_> {
         let steps = self.steps;
         let mut donors = self.donors();
         donors.retain(|donor| *donor != node.name);
-        let mut rebuild = vec![steps.stop(node, RunbookStage::Rejoin, "")];
+        let mut rebuild = Vec::from_iter(steps.check_layout(node, RunbookStage::Rejoin));
+        rebuild.push(steps.stop(node, RunbookStage::Rejoin, ""));
         rebuild.extend(steps.clear_data(node, false));
         rebuild.push(steps.start(node, Some(&donors)));
+        rebuild.extend(self.compare_tables_of(&[self.as_sst_joiner(node, true)]));
         rebuild
     }
 
@@ -1488,6 +1501,10 @@ impl Planner<'_> {
         if !has_start && !state.is_comparison && self.planned.iter().any(is_on_unknown_node) {
             last = last.or_else(START_UNKNOWN_NODE, vec![steps.collect()]);
         }
+        let comparison = self.compare_tables();
+        if comparison.is_empty() && self.has_joiner() {
+            last = last.unless(COMPARE_AFTER_SST, Vec::new());
+        }
         let is_size_known = size > 1 && size == state.nodes.len() + self.arbitrators.len();
         for mut step in checks.into_iter().chain([last]).map(|check| check.joining(size)) {
             if !is_size_known {
@@ -1496,6 +1513,7 @@ impl Planner<'_> {
             self.planned.push(step);
         }
         self.planned.extend(steps.verify_roles());
+        self.planned.extend(comparison);
         let mut differences = self.faults.iter().filter_map(|fault| fault.difference.as_ref());
         if let Some(difference) = differences.next() {
             let complete = self.select(|node| difference.complete.contains(&node.name));
@@ -1511,6 +1529,9 @@ impl Planner<'_> {
 const RESOLVE_DIFFERENCES: &str = "Synced does not prove that the data is equal. If `galera-rca compare` reports \
                                    differences, repeat it with `--runbook --keep NODE` for the node that is right. It \
                                    then prints the steps that repair the others.";
+
+const COMPARE_AFTER_SST: &str = "If a node has received an SST, run `galera-rca compare` before clients return to it. \
+                                 Synced does not prove that it has every table.";
 
 const START_UNKNOWN_NODE: &str = "If a server is not running, do not start it yet, because these logs do not show whether that \
                                   is safe. A plan from the evidence of all nodes starts it:";

@@ -16,6 +16,7 @@ use galera_rca_text::quote::shell_word;
 use galera_rca_text::sudo::with_sudo;
 
 use crate::host::{BootstrapSetting, Host, usable_directory};
+use crate::layout::DataLayout;
 use crate::state::{ClusterState, Node};
 
 /// Builds the commands for one node.
@@ -49,11 +50,20 @@ impl Shell {
                 .cloned()
                 .unwrap_or_default();
             let collected = || usable_directory(own?.storage.datadir.as_deref()?);
-            let (datadir, outside_files) = (sibling.datadir.or_else(collected), sibling.outside_files);
+            let DataLayout { is_known, datadir, separate_files, binary_logs, format_arguments, .. } = sibling.layout;
+            let datadir = datadir.or_else(collected);
+            let layout = DataLayout {
+                is_known,
+                datadir,
+                separate_files,
+                binary_logs,
+                format_arguments,
+                ..DataLayout::default()
+            };
             let generated = model.map(|host| host.generated.clone()).unwrap_or_default();
-            Host { platform, datadir, generated, outside_files, may_have_provider_plugin: true, ..Host::default() }
+            Host { platform, layout, generated, may_have_provider_plugin: true, ..Host::default() }
         });
-        let storage = own.map(|node| &node.storage).filter(|storage| storage.datadir == host.datadir);
+        let storage = own.map(|node| &node.storage).filter(|storage| storage.datadir == host.layout.datadir);
         host.platform.is_arbitrator |= state.arbitrators.iter().any(|node| node.name == name);
         let is_pod = host.platform.supervisor == Supervisor::Kubernetes && is_stateful_set_pod(name);
         let is_pacemaker_node = host.platform.manager == Some(Manager::Pacemaker)
@@ -78,11 +88,12 @@ impl Shell {
     /// Creates the commands for whichever of `nodes` a person chooses. They have placeholders for what differs.
     pub(crate) fn for_any_of(nodes: &[Node], state: &ClusterState) -> Self {
         let mut shell = Self { has_position_placeholder: true, ..Self::for_node("", state) };
-        let mut directories =
-            Vec::from_iter(nodes.iter().flat_map(|node| &node.host).map(|host| (&host.datadir, &host.state_dir)));
+        let mut directories = Vec::from_iter(
+            nodes.iter().flat_map(|node| &node.host).map(|host| (&host.layout.datadir, &host.layout.state_dir)),
+        );
         directories.dedup();
         if let [(datadir, state_dir)] = directories[..] {
-            (shell.host.datadir, shell.host.state_dir) = (datadir.clone(), state_dir.clone());
+            (shell.host.layout.datadir, shell.host.layout.state_dir) = (datadir.clone(), state_dir.clone());
         }
         shell
     }
@@ -142,7 +153,7 @@ impl Shell {
             let mut template = adapted.run;
             // The server logs some paths relative to its data directory.
             for (name, (value, kind)) in values {
-                if *kind == CaptureType::Path && value.starts_with("./") && self.host.datadir.is_none() {
+                if *kind == CaptureType::Path && value.starts_with("./") && self.host.layout.datadir.is_none() {
                     template = template.replace(&format!("{{{name}}}"), &format!("{{datadir}}/{{{name}}}"));
                 }
             }
@@ -203,18 +214,18 @@ impl Shell {
         values
             .extend(self.position.as_ref().map(|gtid| ("uuid".to_owned(), (gtid.uuid.to_string(), CaptureType::Uuid))));
         values.extend(self.host.provider.clone().map(|path| ("provider".to_owned(), (path, CaptureType::Path))));
-        match self.host.state_dir.as_ref().or(self.host.datadir.as_ref()) {
+        match self.host.layout.state_dir.as_ref().or(self.host.layout.datadir.as_ref()) {
             Some(directory) => {
                 values.insert("state_file".to_owned(), (format!("{directory}/grastate.dat"), CaptureType::Path));
             }
             None => template = template.replace("{state_file}", "{datadir}/grastate.dat"),
         }
-        if let Some(datadir) = &self.host.datadir {
+        if let Some(datadir) = &self.host.layout.datadir {
             values.insert("datadir".to_owned(), (datadir.clone(), CaptureType::Path));
         } else if let Some(query) = self.host.platform.templates(Operation::PrintDatadir, "").pop() {
             template = template.replace("{datadir}", &format!("\"$({query})\""));
         } else {
-            let datadir = self.host.state_dir.as_deref().unwrap_or(DEFAULT_DATADIRS[0]);
+            let datadir = self.host.layout.state_dir.as_deref().unwrap_or(DEFAULT_DATADIRS[0]);
             values.insert("datadir".to_owned(), (datadir.to_owned(), CaptureType::Path));
         }
         fill_with(&template, &values)

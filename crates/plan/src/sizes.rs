@@ -34,8 +34,8 @@ pub(crate) struct SaveTarget {
     pub free: Option<u64>,
     /// Whether the data directory is known to be on another file system than its parent.
     pub is_on_own_volume: bool,
-    /// Whether all files are in the data directory, none must stay there, and `directory` is known to be on the same file
-    /// system.
+    /// Whether the data directory has no symbolic link and no entry that must stay there, and `directory` is known to be
+    /// on the same file system.
     pub can_rename: bool,
 }
 
@@ -43,10 +43,15 @@ impl SaveTarget {
     /// Chooses the directory of `--save-to`, or else the parent of the data directory on a host and the current
     /// directory for a container.
     pub(crate) fn new(shell: &Shell, state: &ClusterState) -> Self {
-        let datadir = shell.host.datadir.clone().unwrap_or_else(|| UNKNOWN_DATADIR.to_owned());
+        let layout = &shell.host.layout;
+        let datadir = layout.datadir.clone().unwrap_or_else(|| UNKNOWN_DATADIR.to_owned());
         let (storage, name) = (&shell.storage, shell.unique_file_name(""));
         let stamp = state.evidence_end.map(|end| end.truncated_to_second().format("-%Y%m%d-%H%M%S").to_string());
-        let chosen = state.choices.save_to.as_ref().filter(|directory| !shell.host.is_emptied_by_sst(directory));
+        let chosen = state
+            .choices
+            .save_to
+            .as_ref()
+            .filter(|directory| !(shell.is_host() && layout.is_emptied_by_sst(directory)));
         let is_beside_data = chosen.is_none() && shell.is_host();
         let (directory, prefix) = match chosen {
             Some(directory) => (directory.clone(), format!("{directory}/{name}")),
@@ -61,8 +66,8 @@ impl SaveTarget {
             is_on_own_volume: has_own_volume == Some(true),
             can_rename: is_beside_data
                 && has_own_volume == Some(false)
-                && shell.host.outside_files.is_empty()
-                && shell.host.key_entries.is_empty(),
+                && layout.links.is_empty()
+                && layout.kept_entries().is_empty(),
             stamp: stamp.unwrap_or_default(),
             datadir,
             directory,
@@ -73,6 +78,11 @@ impl SaveTarget {
     /// Returns the path of a save with this label, such as `/var/lib/mysql.saved-20261228-083434`.
     pub(crate) fn path(&self, label: &str) -> String {
         format!("{}{label}{}", self.prefix, self.stamp)
+    }
+
+    /// Returns the name of a save that stays next to the original, such as `saved-20261228-083434`.
+    pub(crate) fn suffix(&self) -> String {
+        format!("saved{}", self.stamp)
     }
 
     /// Returns whether the measurements show that the data does not fit. The checks leave a tenth of the space free.

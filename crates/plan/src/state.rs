@@ -15,7 +15,8 @@ use galera_rca_node::supervision::Hold;
 use galera_rca_rules::command::platform::{Platform, Supervisor};
 use galera_rca_text::timestamp::ReportTimestamp;
 
-use crate::host::{FileKind, Host};
+use crate::host::Host;
+use crate::layout::FileKind;
 use crate::shell::Shell;
 
 /// Everything that a plan knows about the cluster. All node names are escaped.
@@ -392,10 +393,8 @@ impl ClusterState {
     /// Returns whether an SST has left `node` with data files but without their redo log, so that no start can succeed.
     /// rsync does that if a node has its redo log outside the data directory.
     pub(crate) fn lacks_redo_log(&self, node: &Node) -> bool {
-        let mut outside_files = self.nodes.iter().flat_map(|other| &other.host).flat_map(|host| &host.outside_files);
-        node.has_unused_rsync_sst
-            && node.runs.failed_starts > 0
-            && outside_files.any(|set| set.kind == FileKind::RedoLog)
+        let mut files = self.nodes.iter().flat_map(|other| &other.host).flat_map(|host| &host.layout.separate_files);
+        node.has_unused_rsync_sst && node.runs.failed_starts > 0 && files.any(|set| set.kind == FileKind::RedoLog)
     }
 
     /// Returns whether all servers with a log have died under Pacemaker, which has begun to compare their positions. It then
@@ -560,6 +559,20 @@ impl Node {
     /// Returns whether its data directory has nothing but the beginning of an SST that did not fit.
     pub(crate) fn has_only_partial_sst(&self) -> bool {
         self.unique.is_none() && self.has_sst_filled_volume() && self.is_volume_too_small()
+    }
+
+    /// Returns whether the files of a node that is out of service have no position, so that it can join only by SST.
+    pub(crate) fn needs_sst(&self) -> bool {
+        let has_no_state = self.lacks_state_file || self.is_new || self.was_emptied_by_sst;
+        // A recovery can still find the position of data whose state file has lost its UUID.
+        has_no_state || (self.has_nil_state_uuid && self.position.at_stop().is_none())
+    }
+
+    /// Returns whether the node will probably join by SST, even if the plan leaves its data in place.
+    pub(crate) fn expects_sst(&self) -> bool {
+        let is_receiving = self.transfer.is_some() || self.last_transfer != LastTransfer::Complete;
+        let has_no_position = self.needs_sst() || self.has_nil_state_uuid || self.has_never_joined;
+        !self.condition.is_member() && (has_no_position || is_receiving || self.has_unused_rsync_sst)
     }
 
     /// Returns whether its rows may differ from those of other nodes in a way that no recent transaction explains.

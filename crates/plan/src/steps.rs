@@ -5,6 +5,7 @@ mod platform;
 mod positions;
 mod repair;
 mod saving;
+mod tables;
 
 use galera_rca_log::parse::event::Gtid;
 use galera_rca_model::cluster::history::Reason;
@@ -16,6 +17,7 @@ use galera_rca_rules::schema::{RemedyKind, Risk};
 use galera_rca_rules::tables::RunbookStage::{self, Confirm, Isolate, Rejoin, Verify};
 use galera_rca_rules::tables::platform::{Manager, Operation};
 
+pub(crate) use self::tables::SstJoiner;
 use super::fault::{Check, DataDifference, RemedyStep};
 use super::state::{
     ClusterState, Condition, EvidenceGap, LastService, LastTransfer, Node, Origin, Position, Suspicion,
@@ -193,7 +195,8 @@ impl Step {
         for branch in &mut self.branches {
             branch.steps = std::mem::take(&mut branch.steps).into_iter().map(|step| step.joining(size)).collect();
         }
-        let is_join = matches!(self.action, Action::Start | Action::Restart | Action::Wait | Action::Verify);
+        let is_join = matches!(self.action, Action::Start | Action::Restart | Action::Wait | Action::Verify)
+            && self.subject != Some(Subject::Tables);
         if let Some(postcondition) = self.postcondition.as_mut().filter(|_| is_join && size > 1) {
             postcondition.forbidden_words = (1..size).map(|smaller| smaller.to_string()).collect();
             self.check = format!("{}, with a cluster size of {size} or more", self.check);
@@ -1586,11 +1589,13 @@ fn rerun_without(names: &[String]) -> String {
 /// The warning for the start of a node without a log. No file shows that a server has run without Galera.
 const SAVE_UNSEEN_DATA: &str = "Its log is missing. If the server has run without Galera, save its data first.";
 
+const KEEP_CLIENTS_AWAY: &str = "Keep clients away from it until you have compared its tables.";
+
 fn describe_sst(donors: Option<&[String]>) -> String {
     match donors {
         None => String::new(),
-        Some([donor]) => format!(" An SST replaces its data. The donor is {donor}."),
-        Some(_) => " An SST replaces its data.".to_owned(),
+        Some([donor]) => format!(" An SST replaces its data. The donor is {donor}. {KEEP_CLIENTS_AWAY}"),
+        Some(_) => format!(" An SST replaces its data. {KEEP_CLIENTS_AWAY}"),
     }
 }
 

@@ -175,6 +175,84 @@ newest_save() {
     [ "$(stat -c %a:%u "${saves[-1]}")" = 700:0 ] && echo "${saves[-1]}"
 }
 
+# The following functions are for the scenarios with other storage layouts.
+
+rejoin() { on "$1" 'systemctl start mariadb'; retry 120 is_whole "$1"; }
+kill_server() { on "$1" 'systemctl kill --signal=KILL mariadb; systemctl stop mariadb'; }
+user_tables() { sql db1 "SELECT CONCAT(table_schema, '.', table_name) FROM information_schema.columns WHERE table_schema IN ('shop', 'archive') AND column_name = 'version'"; }
+
+# set_path HOST OPTION DIRECTORY [VALUE]: creates a directory, and adds an option that names it or has this value.
+set_path() {
+    on "$1" "install -d -o mysql -g mysql $3"
+    printf '[mysqld]\n%s = %s\n' "$2" "${4:-$3}" >>"$lab/$1/root/etc/mysql/mariadb.conf.d/98-layout.cnf"
+}
+
+# relocate HOST OPTION DIRECTORY PATTERN: moves files of a stopped server out of its data directory.
+relocate() { set_path "$1" "$2" "$3"; on "$1" "mv /var/lib/mysql/$4 $3"; }
+
+# add_undo_logs HOST DIRECTORY: stops the server, whose next start creates undo tablespaces. That needs a slow shutdown.
+add_undo_logs() {
+    sql "$1" 'SET GLOBAL innodb_fast_shutdown = 0'
+    stop "$1"
+    on "$1" "mkdir -p $2; find /var/lib/mysql -name 'undo0*' -exec mv -t $2 {} +"
+    set_path "$1" innodb_undo_directory "$2"
+    set_path "$1" innodb_undo_tablespaces "$2" 3
+}
+
+# add_binary_logs HOST DIRECTORY: turns the binary log on, in a directory that has another file with the same stem.
+add_binary_logs() { set_path "$1" log_bin "$2" "$2/db"; on "$1" "touch $2/db.notes"; }
+check_binary_logs() { on "$1" "test -e $2/db.notes && find /var/lib/mysql.saved-* /srv -path '*.saved-*/binlog/db.000001' | grep ."; }
+
+# link_database HOST: stops the server, and replaces the directory of a new database with a symbolic link.
+link_database() {
+    sql "$1" 'CREATE DATABASE archive; CREATE TABLE archive.orders LIKE shop.orders'
+    stop "$1"
+    on "$1" 'mv /var/lib/mysql/archive /srv/archive; ln -s /srv/archive /var/lib/mysql/archive'
+}
+
+create_outside_table() {
+    local host
+    for host in $nodes; do on "$host" 'install -d -o mysql -g mysql /srv/fast'; done
+    sql db3 "CREATE TABLE shop.payments (id BIGINT PRIMARY KEY, version INT) DATA DIRECTORY = '/srv/fast'"
+}
+
+# outvote HOST: gives the host a row of its own in every table, and lets it lose a vote on that row.
+outvote() {
+    local id table
+    id=$(date +%s%N | tee $lab/own-row)
+    for table in $(user_tables); do sql "$1" "SET wsrep_on = OFF; INSERT INTO $table VALUES ($id, 99)"; done
+    write db1 "$id"
+    retry 180 has_status "$1" wsrep_local_state_comment Inconsistent
+}
+
+# read_own_rows HOST CLIENT: fails unless the server on a copy has those rows, and has no file of the live node open.
+read_own_rows() {
+    local table
+    for table in $(user_tables); do
+        as_admin "$1" "$2 -Ne 'SELECT version FROM $table WHERE id = $(<$lab/own-row)'" | grep -x 99 || return
+    done
+    # shellcheck disable=SC2016
+    on "$1" 'pid=$(pgrep -u root -x mariadbd) && for file in $(find -L /proc/$pid/fd -type f -links +0); do
+        find -L /proc/$pid/cwd/ -samefile $file | grep -q . || { ls -l $file; exit 1; }
+    done'
+}
+
+check_equal_rows() {
+    local host tables
+    tables=$(user_tables | paste -sd ,)
+    for host in $nodes; do sql "$host" "SET wsrep_sync_wait = 1; SELECT 1 FROM shop.orders LIMIT 0; CHECKSUM TABLE $tables" >"$lab/$host.sums"; done
+    if grep NULL $lab/db1.sums; then return 1; fi
+    for host in $nodes; do diff $lab/db1.sums "$lab/$host.sums" || return; done
+}
+
+# reset_layout HOST: gives the host the default layout again, by an SST.
+reset_layout() {
+    sql db1 'DROP DATABASE IF EXISTS archive; DROP TABLE IF EXISTS shop.payments'
+    stop "$1"
+    on "$1" 'rm -rf /etc/mysql/mariadb.conf.d/98-layout.cnf /srv/* /var/lib/mysql/* /var/lib/mysql.*'
+    rejoin "$1"
+}
+
 # create_common_layer ROOT PROGRAM: adds the administrator, the host names and the program under test.
 create_common_layer() {
     local host mounted=$lab/common/root

@@ -45,6 +45,13 @@ pub(super) struct Scenario {
     /// A script that must succeed after the repair.
     #[serde(default)]
     verify: String,
+    /// The host from whose journal alone the first plan is made.
+    journal_of: Option<String>,
+    /// Whether that plan must refuse before it changes anything. Otherwise, it must repair the cluster.
+    #[serde(default)]
+    is_refused: bool,
+    /// A script that must succeed while a server runs on a copy of the save. `$client` is the printed client command.
+    read_save: Option<String>,
     /// The hosts that never return.
     #[serde(default)]
     lost: Vec<String>,
@@ -93,6 +100,11 @@ pub(super) struct Operator<'a> {
     next_commands: Option<[String; 2]>,
     /// The highest seqno that a manual bootstrap has printed so far, with its node and its whole position.
     highest: Option<(i64, String, String)>,
+    /// What the last query for the tables of a donor has printed.
+    donor_tables: Option<String>,
+    /// The number of steps that have changed something.
+    changes: usize,
+    has_read_save: bool,
     /// The number of the current plan, from 1.
     pub(super) rounds: usize,
     steps: usize,
@@ -112,6 +124,9 @@ impl<'a> Operator<'a> {
             options: String::new(),
             next_commands: None,
             highest: None,
+            donor_tables: None,
+            changes: 0,
+            has_read_save: false,
             rounds: 0,
             steps: 0,
             commands: 0,
@@ -128,8 +143,18 @@ impl<'a> Operator<'a> {
         self.lab.run(&script, &[]).map_err(|output| format!("the fault could not be injected: {output}"))?;
         while self.rounds < MAX_ROUNDS {
             self.rounds += 1;
-            let plan = self.plan()?.ok_or("the runbook has no steps")?;
-            if self.follow(&plan.steps)? == Progress::PlanAgain {
+            let journal_host = self.scenario.journal_of.as_deref().filter(|_| self.rounds == 1);
+            let plan = match journal_host {
+                Some(host) => self.plan_from_journal(host),
+                None => self.plan(),
+            };
+            let plan = plan?.ok_or("the runbook has no steps")?;
+
+            let progress = self.follow(&plan.steps)?;
+            if self.scenario.read_save.is_some() {
+                self.check_refusal(&progress)?;
+            }
+            if progress == Progress::PlanAgain {
                 continue;
             }
             if let Some(decision) = plan.steps.last().filter(|step| step.action == Action::Decide) {
@@ -145,6 +170,58 @@ impl<'a> Operator<'a> {
                 .map_err(|output| format!("`verify` failed: {output}"));
         }
         Err("the plans keep asking for evidence".to_owned())
+    }
+
+    /// Checks that a plan has either read the save back, or has refused as expected without a change.
+    fn check_refusal(&self, progress: &Progress) -> Result<(), String> {
+        let must_refuse = self.scenario.is_refused && self.rounds == 1;
+        match progress {
+            Progress::PlanAgain if must_refuse && self.changes == 0 => Ok(()),
+            Progress::PlanAgain if must_refuse => Err("the plan has refused after a change".to_owned()),
+            Progress::PlanAgain => Err("the plan has refused".to_owned()),
+            Progress::Continue if must_refuse => Err("the plan has not refused".to_owned()),
+            Progress::Continue if self.has_read_save => Ok(()),
+            Progress::Continue => Err("the plan does not show how to read the save".to_owned()),
+        }
+    }
+
+    /// Returns the plan for the server's journal on `host`, without any other evidence.
+    fn plan_from_journal(&self, host: &str) -> Result<Option<Plan>, String> {
+        let copy = self.directory.join(format!("{}.log", self.scenario.name));
+        let script = r#"on $1 'journalctl --sync; journalctl -u mariadb' | tee "$2" >$desk/$1.log"#;
+        self.lab.run(script, &[host, &copy.to_string_lossy()])?;
+
+        let json =
+            self.lab.run_as_admin("desk", &format!("galera-rca runbook {host}.log --format json 2>/dev/null"))?;
+        let plans: Vec<Plan> = serde_json::from_str(&json).map_err(|error| format!("{error}: {json}"))?;
+        Ok(plans.into_iter().next())
+    }
+
+    /// Runs the printed commands that read a save, with the scenario's script in place of the interactive client.
+    fn read_save(&mut self, step: &Step, script: &str) -> Result<(), String> {
+        let host = step.nodes.first().ok_or("the step has no node")?;
+        for line in step.example.lines().filter(|line| !line.starts_with('#')) {
+            let command = super::lab::as_printed(line);
+            let result = match line.contains(" mariadb --no-defaults ") {
+                true => self.lab.run(&format!("host=$1 client=$2; {script}"), &[host, line]),
+                false => self.lab.run_as_admin(host, &format!("(\n{command}\n)")),
+            };
+            self.note(&format!("{host}$ {command}\n{}", result.as_ref().unwrap_or_else(|output| output)));
+            result.map_err(|_| format!("`{line}` failed on {host}"))?;
+        }
+
+        self.has_read_save = true;
+        Ok(())
+    }
+
+    /// Remembers the tables of a donor, or compares those of a joiner with them.
+    fn compare_tables(&mut self, step: &Step, output: String) -> Result<(), String> {
+        if step.role == NodeRole::Donor {
+            self.donor_tables = Some(output);
+        } else if self.donor_tables.as_ref().is_some_and(|tables| *tables != output) {
+            return Err(format!("on {}, it is not true that {}", step.on, step.check));
+        }
+        Ok(())
     }
 
     /// Answers the decision with which a plan ends. The plan must offer the answer, and must not ask twice.
@@ -219,6 +296,11 @@ impl<'a> Operator<'a> {
             }
             let Err(problem) = self.execute(step) else { continue };
             self.note(&problem);
+            // Without a dump of each side, a person decides by the positions.
+            let is_decision_next = steps.last().is_some_and(|last| last.action == Action::Decide);
+            if is_decision_next && matches!(step.action, Action::Dump | Action::CopyData) {
+                return Ok(Progress::Continue);
+            }
             // The steps of a branch have no branches, and take the default one.
             let Some(fallback) = step.branches.iter().find(|branch| branch.on_failure) else {
                 self.next_commands = None;
@@ -234,7 +316,13 @@ impl<'a> Operator<'a> {
 
     fn execute(&mut self, step: &Step) -> Result<(), String> {
         let step = &self.with_values(step);
+        self.changes += usize::from(step.action.is_change());
         self.provide(step)?;
+        let scenario: &'a Scenario = self.scenario;
+        if let Some(script) = scenario.read_save.as_ref().filter(|_| step.action == Action::Merge) {
+            self.read_save(step, script)?;
+        }
+        let is_about_tables = step.action == Action::Verify && matches!(step.role, NodeRole::Donor | NodeRole::Joiner);
         let runs_once = step.role == NodeRole::Operator;
         for host in step.nodes.iter().take(if runs_once { 1 } else { usize::MAX }) {
             // Each command gets a new shell, as if it were pasted into another terminal.
@@ -251,6 +339,7 @@ impl<'a> Operator<'a> {
                     }
                     Err(_) => return Err(format!("`{command}` failed on {host}")),
                     Ok(output) if step.action == Action::RecoverPosition => self.note_position(host, &output),
+                    Ok(output) if is_about_tables => self.compare_tables(step, output)?,
                     Ok(_) => {}
                 }
             }
@@ -259,7 +348,8 @@ impl<'a> Operator<'a> {
             let deadline = began + if has_fallback { FALLBACK_TIMEOUT } else { POSTCONDITION_TIMEOUT };
             while step.postcondition.as_ref().is_some_and(|postcondition| !self.lab.holds(postcondition, host)) {
                 let is_final = matches!(step.action, Action::Inspect | Action::MoveDataAside | Action::VerifyCopy);
-                if is_final || Instant::now() > deadline || self.has_start_failed(step, host, began) {
+                if is_final || is_about_tables || Instant::now() > deadline || self.has_start_failed(step, host, began)
+                {
                     return Err(format!("on {host}, it is not true that {}", step.check));
                 }
                 thread::sleep(Duration::from_secs(3));

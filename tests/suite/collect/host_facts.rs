@@ -77,6 +77,10 @@ fn host_with_facts() -> Sandbox {
     for file in ["zorgshop/zorgorders.isl", "details/db.opt", "mysql/db.opt", "zorg-bin.000001", "grastate.dat"] {
         sandbox.write(&format!("db1/it's $(touch pwned)/{file}"), GRASTATE);
     }
+    let datadir = "db1/it's $(touch pwned)";
+    sandbox.write(&format!("{datadir}/zorgshop/zorgorders.isl"), "/srv/zorgfast/zorgshop/zorgorders.ibd");
+    sandbox.write(&format!("{datadir}/details/zorgdump.sql"), "rows");
+    std::os::unix::fs::symlink("db.opt", sandbox.path(&format!("{datadir}/details/zorglink.MYD"))).expect("a link");
     let ignored = sandbox.write("db1/conf.d/zorgcluster.conf", IGNORED_OPTIONS);
     sandbox.write("db1/conf.d/zorgcluster.conf.old", "[galera]\nwsrep_node_name = zorgbackup\n");
     let options = fs::read_to_string(sandbox.path("db1/my.cnf")).expect("an option file");
@@ -144,6 +148,9 @@ fn the_facts_reach_the_configuration_of_their_node() {
         ["details", "zorgshop"]
     );
     assert_eq!(values(&facts.linked_tables), ["zorgshop/zorgorders.isl"]);
+    assert_eq!(values(&facts.outside_files), ["/srv/zorgfast/zorgshop/zorgorders.ibd"]);
+    assert_eq!(values(&facts.data_links), ["details/zorglink.MYD"]);
+    assert_eq!(values(&facts.foreign_files), ["details/zorgdump.sql"]);
 }
 
 #[test]

@@ -53,6 +53,8 @@ enum Cell {
     Text(NameKind),
     /// `SCHEMA` or `SCHEMA/TABLE.isl`.
     Object,
+    /// A path of which any part can be the name of a table or a customer. It is masked, because no diagnosis needs it.
+    Private,
     /// An option of the server.
     Argument,
     /// A kernel function. An unusual one is masked and not learned, because rules read the same names in kernel logs.
@@ -68,7 +70,7 @@ impl Redactor {
         self.host_addresses.extend(own.chain(resolved).filter_map(|address| address.parse::<IpAddr>().ok()));
         for (content, cell) in rows(text).flatten() {
             match content {
-                Cell::Fixed | Cell::WaitChannel => {}
+                Cell::Fixed | Cell::Private | Cell::WaitChannel => {}
                 Cell::Names(kind) => cell.split_whitespace().for_each(|name| self.add_name(kind, name)),
                 Cell::Text(kind) => self.learn_from_free_text(kind, cell),
                 Cell::Object => {
@@ -122,6 +124,7 @@ impl Redactor {
         for row in rows(text) {
             let cells = row.into_iter().map(|(content, cell)| match (content, cell.strip_suffix(".isl")) {
                 (Cell::Fixed, _) => cell.to_owned(),
+                (Cell::Private, _) => "***".to_owned(),
                 (Cell::WaitChannel, _) => if consists_of(cell, WAIT_CHANNEL_WORDS) { cell } else { "***" }.to_owned(),
                 (Cell::Names(kind), _) => {
                     Vec::from_iter(cell.split(' ').map(|name| self.redact_name(kind, name))).join(" ")
@@ -169,7 +172,8 @@ fn classify(cells: &[&str], column: usize) -> Cell {
         (RowKind::DataEntry, 1) if cells.get(2) == Some(&"file") || SYSTEM_DIRECTORIES.contains(&cells[1]) => {
             Cell::Fixed
         }
-        (RowKind::DataEntry | RowKind::LinkedTable, 1) => Cell::Object,
+        (RowKind::DataEntry | RowKind::LinkedTable | RowKind::DataLink, 1) => Cell::Object,
+        (RowKind::OutsideFile | RowKind::ForeignFile, _) => Cell::Private,
         (RowKind::WaitChannel, 1) => Cell::WaitChannel,
         (RowKind::Connection, 1 | 6) | (RowKind::UnitProperty, 1) => Cell::Fixed,
         // A cell that is not listed here, such as one of a new fact, is kept only if it is a number or a generic word.

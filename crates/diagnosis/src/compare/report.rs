@@ -12,7 +12,8 @@ use galera_rca_model::ids::LogId;
 use galera_rca_model::state::OperationalState;
 use galera_rca_node::container::Container;
 use galera_rca_plan::ClusterState;
-use galera_rca_plan::host::{Host, usable_directory};
+use galera_rca_plan::host::Host;
+use galera_rca_plan::layout::DataLayout;
 use galera_rca_plan::state::Node as PlannedNode;
 use galera_rca_rules::command::platform::Platform;
 use galera_rca_rules::schema::{CaptureType, RemedyKind, Role, RunOn, Severity, StepTarget};
@@ -107,7 +108,7 @@ impl Comparison {
             let platform = platforms.get(&status.node);
             let host = compared.iter().find(|node| sanitize(&node.name) == status.node).map(|node| Host {
                 platform: platform.cloned().unwrap_or_default(),
-                datadir: usable_directory(node.catalog.value("datadir")),
+                layout: DataLayout::from_catalog(node.catalog),
                 ..Host::default()
             });
             let supervisor = platform.map(|platform| platform.supervisor);

@@ -77,7 +77,9 @@ impl NodeCollector<'_> {
         let (sudo, time_limit) = match question {
             Question::Resolution(_) => (Sudo::Never, Some(limits.lookup)),
             Question::Listeners | Question::Threads => (Sudo::Preferred, None),
-            Question::LinkedTables => (Sudo::Optional, Some(limits.directory_scan)),
+            Question::LinkedTables | Question::OutsideFiles | Question::DataLinks | Question::DataFiles => {
+                (Sudo::Optional, Some(limits.directory_scan))
+            }
             Question::Firewall(_)
             | Question::Path(_)
             | Question::DataEntries

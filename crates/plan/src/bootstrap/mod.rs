@@ -22,6 +22,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::host::{Host, usable_directory};
+use crate::layout::DataLayout;
 use crate::state::Position;
 
 /// A summary of the result of `galera-rca bootstrap`.
@@ -151,12 +152,12 @@ impl ProvenPosition {
 impl BootstrapCandidate {
     /// Returns what the commands for this node depend on.
     fn host(&self) -> Host {
-        Host {
-            platform: self.platform.clone(),
+        let layout = DataLayout {
             datadir: self.datadir.as_deref().and_then(usable_directory),
             state_dir: self.state_dir.as_deref().and_then(usable_directory),
-            ..Host::default()
-        }
+            ..DataLayout::default()
+        };
+        Host { platform: self.platform.clone(), layout, ..Host::default() }
     }
 
     /// Returns the position of the data, if one is known and the server has stopped.

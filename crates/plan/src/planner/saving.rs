@@ -2,9 +2,9 @@
 
 use galera_rca_rules::tables::RunbookStage;
 
-use super::{Planner, Situation, append};
+use super::{Planner, Situation, append, is_trusted};
 use crate::state::{Condition, Node};
-use crate::{Action, Step};
+use crate::{Action, Step, Subject};
 
 /// How a person finds out what each side of a choice has, from the cheapest way to the most expensive one that fits.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -27,6 +27,40 @@ impl Planner<'_> {
         } else {
             Comparison::Dumps
         }
+    }
+
+    /// Checks the unknown layouts of the hosts that will be rebuilt, so that a refusal precedes every change to them. Without
+    /// a primary component, the checks wait until the service is back.
+    pub(super) fn check_layouts(&mut self) {
+        let is_early = self.situation.has_primary_component() && self.steps.platform().is_host();
+        for node in self.select(|node| is_early && !is_trusted(node)) {
+            self.check_layout(&node, RunbookStage::Isolate);
+        }
+    }
+
+    fn check_layout(&mut self, node: &Node, stage: RunbookStage) {
+        let is_check = |step: &Step| step.subject == Some(Subject::Layout) && step.nodes.contains(&node.name);
+        if let Some(check) = self.steps.check_layout(node, stage).filter(|_| !self.planned.iter().any(is_check)) {
+            self.push(check);
+        }
+    }
+
+    /// Prepares the start of a node with trusted data, which may end in an SST. Returns whether its data is cleared.
+    pub(super) fn prepare_for_sst(&mut self, node: &Node) -> bool {
+        if node.condition == Condition::Joining || !is_trusted(node) {
+            return false;
+        }
+
+        // The SST would report success, although the old file of an outside table keeps it from moving the new files.
+        if node.condition == Condition::Down && node.needs_sst() && self.steps.has_outside_tables(node) {
+            self.ensure_stopped(node, RunbookStage::Rejoin);
+            self.push_sequence(self.steps.clear_data(node, true));
+            return true;
+        }
+        for step in self.steps.warn_of_foreign_files(node) {
+            self.push(step);
+        }
+        false
     }
 
     /// Dumps each side of a choice, or else the running nodes whose data the plan replaces.
@@ -73,7 +107,7 @@ impl Planner<'_> {
         for node in self.select(|node| node.unique.is_some() && self.is_blocked_by_shortage(node)) {
             let mut dump = self.steps.dump_before_rebuild(&node);
             for step in dump.iter_mut().filter(|step| step.action == Action::Dump) {
-                step.text.push_str(" If the first command has not returned after two minutes, skip the dump.");
+                step.text.push_str(" If the first command has not returned after two minutes, the dump has failed.");
             }
             self.planned.extend(dump.into_iter().map(|step| Step { stage: RunbookStage::Fix, ..step }));
         }
@@ -129,6 +163,9 @@ impl Planner<'_> {
         }
         for node in nodes {
             self.ensure_stopped(node, RunbookStage::Rejoin);
+        }
+        for node in nodes {
+            self.check_layout(node, RunbookStage::Rejoin);
         }
         let mut sequences: Vec<Vec<Step>> = Vec::new();
         for node in nodes {

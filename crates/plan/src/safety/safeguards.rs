@@ -177,6 +177,8 @@ impl<'a> Simulation<'a> {
     pub(super) fn before_branch(&self, step: &Step) -> Self {
         let mut cluster = self.clone();
         cluster.allow_for_reconnections(step);
+        // Even if `step` itself may be skipped, whoever takes its branch does all steps of that.
+        cluster.optional_steps = 0;
         cluster
     }
 

@@ -1,32 +1,61 @@
-//! Builds the steps that save, compare and delete data.
+//! Builds the steps that save, clear, read and compare the data of a node, all from its [`DataLayout`].
 //!
-//! Each copy or dump follows a check of the free space, has a name of its own, and can be read only by its owner.
+//! Each copy or dump follows a check of the free space, has a name of its own, and can be read only by its owner. Outside
+//! the data directory, only the node's own files are moved, and never their directory.
+
+use std::collections::BTreeSet;
+use std::path::Path;
 
 use galera_rca_model::cluster::history::Reason;
+use galera_rca_rules::command::platform::{chain, with_refusal};
 use galera_rca_rules::schema::{CaptureType, Risk};
-use galera_rca_rules::tables::RunbookStage::{self, Isolate, Rejoin};
+use galera_rca_rules::tables::RunbookStage::{self, Isolate, Rejoin, Verify};
 use galera_rca_rules::tables::platform::Operation;
 use galera_rca_text::fill::CommandValues;
+use galera_rca_text::printable::sanitize;
 use galera_rca_text::quote::shell_word;
 
-use super::{Steps, describe_divergence, role_of};
-use crate::host::{FileKind, FileSet};
+use super::{Steps, describe_divergence, list, role_of};
+use crate::host::usable_directory;
+use crate::layout::{DataLayout, FileKind, FileSet};
 use crate::shell::{DumpScope, Shell, paths};
 use crate::sizes::SaveTarget;
 use crate::state::Node;
-use crate::{Action, NodeRole, Precondition, Step};
+use crate::{Action, NodeRole, Outline, Precondition, Step, Subject};
 
 /// What to do if the copy of data that an SST would replace cannot be made or verified.
 const KEEP_ORIGINAL: &str = "If this fails, delete nothing from the original and do not start the server.";
 
+/// What to do if the data cannot be cleared. The save may then have the only copy of the files that were moved.
+const KEEP_STOPPED: &str = "If this fails, do not start the server, and delete nothing from the save.";
+
+/// What to do if one side of a choice cannot be dumped.
+const DECIDE_WITHOUT_DUMP: &str = "Do not continue, and compare nothing. Decide by the positions and by where the clients \
+                                   wrote, and add `--keep NODE` to the next command. Or remove the cause first.";
+
+/// The part of a save that has the files of the tables with a `DATA DIRECTORY`, as `SCHEMA/TABLE.ibd`.
+const TABLES_PART: &str = "tables";
+
 /// The commands and the paths for saving the data of one node.
-struct Saver<'a> {
+pub(super) struct Saver<'a> {
     node: &'a Node,
-    shell: Shell,
+    pub shell: Shell,
     target: SaveTarget,
+    /// The files that the `.isl` files of any node name, and that those of this node are not known to name. An earlier
+    /// SST can have left them, and the next one fails without an error if they exist.
+    stray_files: Vec<String>,
 }
 
 impl Saver<'_> {
+    fn layout(&self) -> &DataLayout {
+        &self.shell.host.layout
+    }
+
+    /// Returns whether the commands include the files of the tables with a `DATA DIRECTORY`.
+    fn handles_outside_tables(&self) -> bool {
+        self.layout().may_have_outside_tables() && self.shell.supports(Operation::TransferOutsideTables)
+    }
+
     fn step(&self, stage: RunbookStage, action: Action, text: String) -> Step {
         let is_member = self.node.unique.is_none() && self.node.condition.is_member();
         let role = if is_member && stage == Isolate { NodeRole::Member } else { role_of(self.node) };
@@ -40,83 +69,115 @@ impl Saver<'_> {
     }
 
     /// Returns the values for an operation on the data directory.
-    fn data_values(&self, label: &str) -> CommandValues {
+    pub(super) fn data_values(&self, label: &str) -> CommandValues {
         let (save, copy) = (self.target.path(label), self.copy_path(label, "data"));
         paths([("directory", &self.target.datadir), ("save", &save), ("copy", &copy)])
     }
 
-    /// Returns each set of files outside the data directory, with the values for an operation on it.
-    fn outside_files(&self, label: &str) -> Vec<(&FileSet, CommandValues)> {
-        let (all, mut sets) = (&self.shell.host.outside_files, Vec::new());
+    /// Returns each set of files that is not at the top of the data directory, with the path of its part of the save.
+    fn separate_files(&self) -> Vec<(&FileSet, String)> {
+        let (all, mut sets) = (&self.layout().separate_files, Vec::new());
         for (index, set) in all.iter().enumerate() {
             let is_repeated = all[..index].iter().any(|earlier| earlier.kind == set.kind);
             let number = if is_repeated { (index + 1).to_string() } else { String::new() };
-            let copy = self.copy_path(label, &format!("{}{number}", set.kind.label()));
-            sets.push((set, file_values(set, &copy)));
+            sets.push((set, self.copy_path("saved", &format!("{}{number}", set.kind.label()))));
         }
         sets
     }
 
-    /// Returns `for_files` if the platform can select the files of `set` and nothing else there may matter, and
-    /// otherwise `for_directory`.
-    fn operation_on(&self, set: &FileSet, for_files: Operation, for_directory: Operation) -> Operation {
-        let may_have_tables = set.kind == FileKind::StateFile && self.shell.host.may_have_tables_in_state_dir;
-        if self.shell.supports(for_files) && !may_have_tables { for_files } else { for_directory }
+    /// Returns the sets of which the whole directory is archived, because the platform cannot move single files.
+    fn archived_files(&self) -> Vec<(&FileSet, String)> {
+        if self.shell.supports(Operation::MoveFiles) { Vec::new() } else { self.separate_files() }
+    }
+
+    /// Appends an operation on the files of `set`, whose target is `copy`.
+    fn on_files(&self, step: Step, operation: Operation, set: &FileSet, copy: &str) -> Step {
+        let mut values = paths([("directory", &set.directory), ("copy", copy)]);
+        step.then_with(&self.shell, operation, &name_tests(set, &mut values), values)
+    }
+
+    /// Returns the template of a command substitution with the output of `operation`, after a space.
+    fn output_of(&self, operation: Operation) -> String {
+        self.shell.host.platform.templates(operation, "").iter().map(|command| format!(" $({command})")).collect()
     }
 
     /// Checks that the target has room for `copies` times the data. `text` is the first sentence.
     fn check_space(&self, stage: RunbookStage, operation: Operation, text: &str, copies: usize) -> Step {
         let mut values = paths([("target_directory", &self.target.directory), ("directory", &self.target.datadir)]);
-        // `du` counts a file once, however often it is named, unless it is told otherwise.
-        let mut arguments =
-            if copies > 1 { format!("-l{}", " {directory}".repeat(copies)) } else { "{directory}".to_owned() };
-        let has_copy_of_files = operation == Operation::CheckSpace;
-        for (index, set) in self.shell.host.outside_files.iter().enumerate() {
-            if values.values().any(|(path, _)| *path == set.directory) && set.directory != self.target.directory {
-                continue;
-            }
-            if set.kind != FileKind::BinaryLog || (has_copy_of_files && stage != Isolate) {
-                values.insert(format!("other_{index}"), (set.directory.clone(), CaptureType::Path));
-                arguments = format!("{arguments} {{other_{index}}}");
-            }
+        let mut directories = vec![&self.target.datadir];
+        for set in &self.layout().separate_files {
+            // Neither a dump nor the copy from which one is made has the binary logs.
+            let is_saved = set.kind.belongs_to_engine() || stage != Isolate;
+            directories.extend((is_saved && !directories.contains(&&set.directory)).then_some(&set.directory));
         }
+
+        let mut data = "{directory}".to_owned() + &list_arguments("other", &directories[1..], &mut values);
+        if self.handles_outside_tables() {
+            data += &self.output_of(Operation::ListOutsideTables);
+        }
+        // `du` counts a file once, however often it is named, unless it is told otherwise.
+        let arguments = if copies > 1 { format!("-l{}", format!(" {data}").repeat(copies)) } else { data };
+
         let step = self.step(stage, Action::Inspect, format!("{text}{}", self.target.describe_sizes()));
         step.printing(&self.shell, operation, &arguments, values, "enough")
     }
 
-    /// Copies the data directory and the other files.
-    fn copy(&self) -> Step {
-        let (shell, data) = (&self.shell, self.data_values("saved"));
-        let place = if shell.is_host() { self.target.path("saved") } else { self.copy_path("saved", "data") };
-        let mut text = format!("Copy the data to {place}.");
-        let sets = self.outside_files("saved");
-        if !sets.is_empty() {
-            let mut kinds = Vec::from_iter(sets.iter().map(|(set, _)| set.kind.noun()));
-            kinds.dedup();
-            text = format!("{text} That includes these files from outside the data directory: {}.", kinds.join(", "));
+    /// Returns the sentences that say what a save has beyond the databases, and how long to keep it.
+    fn describe_save(&self) -> String {
+        let mut text = String::new();
+        if let Some(files) = self.layout().foreign_files.as_ref().filter(|files| !files.is_empty()) {
+            text = format!(" It includes files that are not the server's, and that an SST deletes: {}.", list(files));
         }
-        text = match self.node.unique {
+        match self.node.unique {
             Some(_) => format!(
-                "{text} Keep the copy. The node may have rows that no other node has: {}.",
+                "{text} Keep the save. The node may have rows that no other node has: {}.",
                 describe_divergence(self.node)
             ),
-            None => format!("{text} Keep the copy until the cluster is verified."),
-        };
-        let mut step = self.step(Rejoin, Action::CopyData, text);
-        step =
-            step.then(shell, Operation::CreateSave, data.clone()).then(shell, Operation::CopyDirectory, data.clone());
-        for (set, values) in sets {
-            step = step.then(shell, self.operation_on(set, Operation::CopyFiles, Operation::CopyDirectory), values);
+            None => format!("{text} Keep the save until you have a new backup of the cluster."),
         }
-        Step { risk: Risk::Low, ..step.then(shell, Operation::CopyRemoteTablespaces, data).chained() }
     }
 
-    /// Returns the name of each part of the copy, and the operation that compares it with the original.
-    fn comparisons(&self) -> Vec<(&'static str, Operation, CommandValues)> {
-        let mut parts = vec![("data directory", Operation::VerifyDirectory, self.data_values("saved"))];
-        for (set, values) in self.outside_files("saved") {
-            let operation = self.operation_on(set, Operation::VerifyFiles, Operation::VerifyDirectory);
-            parts.push((set.kind.noun(), operation, values));
+    /// Returns a sentence after a space that names the files which are not in the data directory, or nothing.
+    fn describe_separate_files(&self, lead_in: &str) -> String {
+        let mut nouns =
+            Vec::from_iter(self.layout().separate_files.iter().map(|set| format!("the {}", set.kind.noun())));
+        nouns.dedup();
+        if self.handles_outside_tables() {
+            let tables = self.layout().outside_tables.iter().flatten();
+            let names = Vec::from_iter(tables.map(|path| sanitize(path.trim_end_matches(".isl")).replace('/', ".")));
+            nouns.push(match names.is_empty() {
+                true => "any tables with a DATA DIRECTORY".to_owned(),
+                false => format!("the files that DATA DIRECTORY names for {}", list(&names)),
+            });
+        }
+        if nouns.is_empty() { String::new() } else { format!(" {lead_in} {}.", nouns.join(", ")) }
+    }
+
+    /// Copies the data directory, and for a container also the other directories.
+    fn copy(&self) -> Step {
+        let (shell, data) = (&self.shell, self.data_values("saved"));
+        let mut text = match shell.is_host() {
+            true => format!("Copy the data to {}.", self.target.path("saved")),
+            false => {
+                let others = self.describe_separate_files("Further archives have");
+                format!("Copy the data to {}.{others}", self.copy_path("saved", "data"))
+            }
+        };
+        text += &self.describe_save();
+
+        let mut step = self.step(Rejoin, Action::CopyData, text);
+        step = step.then(shell, Operation::CreateSave, data.clone()).then(shell, Operation::CopyDirectory, data);
+        for (set, copy) in self.archived_files() {
+            step = step.then(shell, Operation::CopyDirectory, paths([("directory", &set.directory), ("copy", &copy)]));
+        }
+        Step { risk: Risk::Low, ..step.chained() }
+    }
+
+    /// Returns the name of each part of the copy, and the values with which it is compared with the original.
+    fn comparisons(&self) -> Vec<(&'static str, CommandValues)> {
+        let mut parts = vec![("data directory", self.data_values("saved"))];
+        for (set, copy) in self.archived_files() {
+            parts.push((set.kind.noun(), paths([("directory", &set.directory), ("copy", &copy)])));
         }
         parts
     }
@@ -124,9 +185,9 @@ impl Saver<'_> {
     /// Returns one step for each part of the copy, which compares that part with the original.
     fn verify(&self) -> Vec<Step> {
         let mut steps = Vec::new();
-        for (noun, operation, values) in self.comparisons() {
+        for (noun, values) in self.comparisons() {
             let step = self.step(Rejoin, Action::VerifyCopy, format!("Verify the copy of the {noun}."));
-            steps.push(step.printing(&self.shell, operation, "", values, VERIFIED));
+            steps.push(step.printing(&self.shell, Operation::VerifyDirectory, "", values, VERIFIED));
         }
         steps
     }
@@ -137,16 +198,64 @@ impl Saver<'_> {
         step.guarded_by_stop(shell).guarded_by(shell, Operation::RequireUnused, values, "no server may use the data")
     }
 
-    /// Deletes the data of the server if the copy still matches it.
+    /// Appends the commands that move the files outside the data directory into the save, on a host. They precede those for
+    /// the data directory, so that it is empty only if the save is complete.
+    fn moving_separate_files(&self, mut step: Step) -> Step {
+        if !self.shell.supports(Operation::MoveFiles) {
+            return step;
+        }
+        step.text += &self.describe_separate_files("The command also moves these into the save:");
+
+        for (set, copy) in self.separate_files() {
+            step = self.on_files(step, Operation::MoveFiles, set, &copy);
+        }
+        if self.handles_outside_tables() {
+            let values = paths([("directory", &self.target.datadir), ("copy", &self.copy_path("saved", TABLES_PART))]);
+            step = step.then_with(&self.shell, Operation::TransferOutsideTables, "mv -b", values);
+        }
+        self.renaming_outside_tables(step, "")
+    }
+
+    /// Appends the command that renames the stray files, and those that the template `own_files` stands for.
+    fn renaming_outside_tables(&self, mut step: Step, own_files: &str) -> Step {
+        let mut values = CommandValues::from([("suffix".to_owned(), (self.target.suffix(), CaptureType::Word))]);
+        let files = list_arguments("stray", &self.stray_files, &mut values) + own_files;
+        if files.is_empty() || !self.shell.supports(Operation::RenameOutsideTables) {
+            return step;
+        }
+
+        step.text +=
+            " An SST cannot replace the old file of a table with a DATA DIRECTORY, so any that is left is renamed.";
+        step.then_with(&self.shell, Operation::RenameOutsideTables, files.trim_start(), values)
+    }
+
+    /// Deletes the contents of the data directory if the copy still matches it.
     fn delete_saved_data(&self) -> Step {
+        let shell = &self.shell;
         let text =
             "Delete the data, to force an SST. The command refuses if a server uses the data or the copy differs.";
         let mut step = self.step(Rejoin, Action::MoveDataAside, text.to_owned());
-        for (noun, operation, values) in self.comparisons() {
-            step =
-                step.guarded_by(&self.shell, operation, values, &format!("the copy of the {noun} must be identical"));
+        for (noun, values) in self.comparisons() {
+            let condition = format!("the copy of the {noun} must be identical");
+            step = step.guarded_by(shell, Operation::VerifyDirectory, values, &condition);
         }
-        self.deleting(step).chained()
+
+        // A comparison can take hours, so the test for a server comes after it.
+        step = self.moving_separate_files(self.requiring_unused_data(step));
+        // The SST deletes the binary logs together with their index, which may be elsewhere. A start fails if the index
+        // lists a file that is gone.
+        for (set, _) in self.archived_files().into_iter().filter(|(set, _)| set.kind != FileKind::BinaryLog) {
+            step = self.on_files(step, Operation::DeleteFiles, set, "");
+        }
+        self.until_cleared(self.emptying(step, &[]).chained())
+    }
+
+    /// Requires that the data directory is empty and that the save exists. A command that has failed midway can leave
+    /// only one of them true.
+    fn until_cleared(&self, step: Step) -> Step {
+        let mut values = self.data_values("saved");
+        let exceptions = exceptions(&self.layout().kept_entries(), &mut values);
+        step.printing(&self.shell, Operation::VerifyCleared, &exceptions, values, "cleared")
     }
 
     /// Deletes data that is not worth a copy. `reason` is a sentence that says why, and `proof` is the guard that
@@ -166,34 +275,74 @@ impl Saver<'_> {
         for (guard, condition) in [host_guard, Some(first_time), proof].into_iter().flatten() {
             step = step.guarded_by(shell, guard, values.clone(), condition);
         }
-        let step = self.deleting(step).then(shell, Operation::RecordDeletion, values);
-        let step = step.outlined("Clear the data of {nodes} for an SST.");
-        step.chained()
+
+        let (mut step, kept_logs) = self.keeping_binary_logs(self.requiring_unused_data(step));
+        let own_files =
+            if self.handles_outside_tables() { self.output_of(Operation::ListOutsideTables) } else { String::new() };
+        step = self.renaming_outside_tables(step, &own_files);
+        for set in self.layout().separate_files.iter().filter(|set| set.kind != FileKind::BinaryLog) {
+            step = self.on_files(step, Operation::DeleteFiles, set, "");
+        }
+
+        step = self.emptying(step, &kept_logs).then(shell, Operation::RecordDeletion, values);
+        if let Some(files) = self.layout().foreign_files.as_ref().filter(|files| !files.is_empty()) {
+            step.text +=
+                &format!(" It also deletes files that are not the server's, so move those first: {}.", list(files));
+        }
+        step.outlined("Clear the data of {nodes} for an SST.").chained()
     }
 
-    /// Appends the deletion of the data. A comparison can take hours, so the test for a server comes directly before it.
-    fn deleting(&self, step: Step) -> Step {
-        let shell = &self.shell;
-        let mut step = self.requiring_unused_data(step);
-        let (mut exceptions, mut values) = (String::new(), self.data_values("saved"));
-        for (index, pattern) in shell.host.key_entries.iter().enumerate() {
-            values.insert(format!("kept_{index}"), (pattern.clone(), CaptureType::Text));
-            exceptions = format!("{exceptions} ! -name {{kept_{index}}}");
+    /// Appends the commands that protect the binary logs of data that is not saved. They are moved within their own
+    /// directory, unless an SST empties that. Also returns the patterns for those that stay in the data directory.
+    fn keeping_binary_logs(&self, mut step: Step) -> (Step, Vec<String>) {
+        let (shell, layout) = (&self.shell, self.layout());
+        let Some(logs) = layout.binary_logs.first() else { return (step, Vec::new()) };
+        if !shell.supports(Operation::MoveFiles) {
+            step.text += " The binary logs stay, but the SST deletes them, so copy those that you need.";
+            return (step, layout.binary_logs.iter().flat_map(|set| set.patterns.clone()).collect());
         }
-        step = step.then_with(shell, Operation::EmptyDirectory, &exceptions, values);
-        if !exceptions.is_empty() {
+
+        let mut place = format!("{}/{}", logs.directory, self.target.suffix());
+        if layout.is_emptied_by_sst(&logs.directory) {
+            place = self.target.path("binlog");
+            let mut values = paths([("target_directory", &self.target.directory), ("directory", &logs.directory)]);
+            // Without any file, `du` would measure the current directory.
+            let files = format!("/dev/null $(sudo find {{directory}}/ -maxdepth 1 {})", name_tests(logs, &mut values));
+            let guard = shell.commands_with(Operation::CheckSpace, &files, values).concat();
+            step.run.push(with_refusal(&guard, "there must be room for the binary logs"));
+        }
+
+        step.text += &format!(" It moves the binary logs to {place}.");
+        step = step.then(shell, Operation::CreateSave, paths([("directory", &self.target.datadir), ("save", &place)]));
+        for set in &layout.binary_logs {
+            step = self.on_files(step, Operation::MoveFiles, set, &place);
+        }
+        (step, Vec::new())
+    }
+
+    /// Appends the deletion of the contents of the data directory, apart from the entries that must stay and those that
+    /// match the patterns `also_kept`.
+    fn emptying(&self, step: Step, also_kept: &[String]) -> Step {
+        let (shell, layout, mut values) = (&self.shell, self.layout(), self.data_values("saved"));
+        let exceptions = exceptions(&[&layout.kept_entries()[..], also_kept].concat(), &mut values);
+        let mut step = step.then_with(shell, Operation::EmptyDirectory, &exceptions, values);
+
+        if !layout.key_entries.is_empty() {
             step.text.push_str(
                 " The key files stay, because the server needs them. Keep a copy elsewhere: an SST with mariabackup deletes \
                  them unless cpat in the [sst] group matches them.",
             );
         }
-        // The SST deletes the binary logs together with their index, which may be elsewhere. A start fails if the index
-        // lists a file that is gone.
-        for (_, values) in self.outside_files("saved").into_iter().filter(|(set, _)| set.kind != FileKind::BinaryLog) {
-            step = step.then(shell, Operation::DeleteFiles, values);
+        if !layout.links.is_empty() {
+            step.text += &format!(
+                " It removes the symbolic links ({}), and leaves their targets. An SST with mariabackup puts that data into \
+                 the data directory itself.",
+                list(&layout.links)
+            );
         }
+
         // With its old state file, the server would claim the position of the data that it no longer has.
-        if shell.host.datadir.is_none() && shell.host.state_dir.is_some() {
+        if layout.datadir.is_none() && layout.state_dir.is_some() {
             step = step.then(shell, Operation::RemoveStateFile, CommandValues::new());
         }
         Step { risk: Risk::DataLoss, ..step }.requiring(Precondition::DataExpendable)
@@ -201,23 +350,31 @@ impl Saver<'_> {
 
     /// Renames the contents of the data directory, which takes no time at any size.
     fn rename(&self) -> Step {
-        let (shell, values, save) = (&self.shell, self.data_values("saved"), self.target.path("saved"));
-        let advice = match self.node.unique {
-            Some(_) => format!(
-                "Keep that directory. The node may have rows that no other node has: {}.",
-                describe_divergence(self.node)
-            ),
-            None => "Keep that directory until the cluster is verified.".to_owned(),
-        };
-        let mut step =
-            self.step(Rejoin, Action::MoveDataAside, format!("Move the data to {save}, to force an SST. {advice}"));
-        step = self.requiring_unused_data(step);
-        for operation in [Operation::CreateSave, Operation::MoveDirectory, Operation::CopyRemoteTablespaces] {
-            step = step.then(shell, operation, values.clone());
+        let (shell, values) = (&self.shell, self.data_values("saved"));
+        let text = format!("Move the data to {}, to force an SST.{}", self.target.path("saved"), self.describe_save());
+        let mut step = self.requiring_unused_data(self.step(Rejoin, Action::MoveDataAside, text));
+        // A link in the save would lead to files that an SST with rsync can overwrite.
+        step = step.guarded_by(shell, Operation::RequireNoLinks, values.clone(), "the data must have no symbolic link");
+
+        step = self.moving_separate_files(step.then(shell, Operation::CreateSave, values.clone()));
+        step = step.then(shell, Operation::MoveDirectory, values).chained();
+        Step { risk: Risk::DataLoss, ..self.until_cleared(step) }.requiring(Precondition::NodeStopped)
+    }
+
+    /// Lists the directories that an SST empties and that no step has saved, or returns `None` if there is none.
+    fn list_unsaved_directories(&self, includes_datadir: bool) -> Option<Step> {
+        let mut directories = Vec::from_iter(self.layout().engine_directories());
+        directories.extend(self.layout().datadir.as_deref().filter(|_| includes_datadir));
+        if directories.is_empty() || !self.shell.supports(Operation::ListDirectories) {
+            return None;
         }
-        let step = step.chained();
-        let step = Step { risk: Risk::DataLoss, ..step.printing(shell, Operation::VerifyMove, "", values, VERIFIED) };
-        step.requiring(Precondition::NodeStopped)
+
+        let mut values = CommandValues::new();
+        let arguments = list_arguments("listed", &directories, &mut values);
+        let text =
+            "Look for files that are not the server's, such as dumps, and move them elsewhere. An SST deletes them.";
+        let step = self.step(Rejoin, Action::Inspect, text.to_owned());
+        Some(step.then_with(&self.shell, Operation::ListDirectories, arguments.trim_start(), values))
     }
 
     /// Returns the file into which the node is dumped.
@@ -231,46 +388,160 @@ impl Saver<'_> {
         }
     }
 
-    /// Returns the commands that open a client on a copy of the saved data, or none if the save has several parts or is
-    /// an archive.
-    fn read_saved_data(&self) -> Vec<String> {
-        let shell = &self.shell;
-        if !shell.supports(Operation::StartOnCopy)
-            || shell.host.outside_files.iter().any(|set| set.kind.belongs_to_engine())
-        {
-            return Vec::new();
+    /// Returns the commands that start a temporary server on `copy`, which has all files in one directory.
+    fn start_on_copy(&self, copy: &str) -> Vec<String> {
+        let (layout, mut values) = (self.layout(), paths([("copy", copy)]));
+        let mut arguments = if layout.is_known { String::new() } else { self.output_of(Operation::PrintFormatOptions) };
+        for (name, value) in layout.format_arguments.iter().filter(|_| layout.is_known) {
+            values.insert((*name).to_owned(), (value.clone(), CaptureType::Text));
+            arguments += &format!(" --{name}={{{name}}}");
         }
-        let (saved, copy) = (self.copy_path("saved", "data"), self.copy_path("saved", "read"));
-        let values = paths([("directory", &saved), ("copy", &copy), ("target_directory", &self.target.directory)]);
-        let mut lines = vec!["# Continue only if the next command prints 'enough'.".to_owned()];
-        for operation in [Operation::CheckSpace, Operation::CopyDirectory, Operation::StartOnCopy, Operation::QueryCopy]
-        {
-            lines.extend(shell.commands_with(operation, "{directory}", values.clone()));
-        }
-        lines
+
+        let operation = if self.handles_outside_tables() {
+            Operation::StartOnCopyWithOutsideTables
+        } else {
+            Operation::StartOnCopy
+        };
+        self.shell.commands_with(operation, &arguments, values)
     }
 
-    /// Returns the pipeline that prints the binary logs `set` from the time at which the nodes parted, if that is known.
-    fn read_binary_logs(&self, set: &FileSet, steps: Steps<'_>) -> String {
+    /// Returns the commands that open a client on a copy of the save, one on each line.
+    fn read_saved_data(&self) -> String {
+        let (shell, copy) = (&self.shell, self.copy_path("saved", "read"));
+        let mut parts = vec![self.copy_path("saved", "data")];
+        parts.extend(
+            self.separate_files().into_iter().filter(|(set, _)| set.kind.belongs_to_engine()).map(|(_, part)| part),
+        );
+        parts.extend(self.handles_outside_tables().then(|| self.copy_path("saved", TABLES_PART)));
+
+        let mut lines = Vec::new();
+        if shell.is_host() {
+            let values = paths([("save", &self.target.path("saved")), ("target_directory", &self.target.directory)]);
+            lines.push("# Continue only if the next command prints 'enough'.".to_owned());
+            lines.extend(shell.commands_with(Operation::CheckSpace, "{save}", values));
+        }
+
+        let mut copying = shell.commands_with(Operation::CreateReader, "", paths([("copy", &copy)]));
+        for part in parts {
+            copying.extend(shell.commands_with(Operation::CopyToReader, "", paths([("part", &part), ("copy", &copy)])));
+        }
+        lines.push(chain(&copying));
+
+        lines.extend(self.start_on_copy(&copy));
+        lines.extend(shell.commands_with(Operation::QueryCopy, "", paths([("copy", &copy)])));
+        lines.join("\n")
+    }
+
+    /// Returns the binary logs, if they also have the transactions of the other members and the platform can read them.
+    fn complete_binary_logs(&self) -> Option<&FileSet> {
+        let is_readable = self.shell.host.logs_write_sets && self.shell.supports(Operation::ReadBinaryLogs);
+        self.layout().binary_logs.first().filter(|_| is_readable)
+    }
+
+    /// Returns the pipeline that prints the binary logs `set` in `directory`, from the time at which the nodes parted if
+    /// that is known.
+    fn read_binary_logs(&self, set: &FileSet, directory: &str, steps: Steps<'_>) -> String {
         let since = steps.state.parted_at.map(|at| at.format(" --start-datetime='%Y-%m-%d %H:%M:%S'").to_string());
-        self.shell.commands_with(Operation::ReadBinaryLogs, &since.unwrap_or_default(), file_values(set, "")).concat()
+        let mut values = paths([("directory", directory)]);
+        // Since 11.4, each binary log has an .idx file next to it.
+        values.extend(
+            set.patterns.first().map(|logs| ("pattern".to_owned(), (format!("{logs}[0-9]"), CaptureType::Text))),
+        );
+        self.shell.commands_with(Operation::ReadBinaryLogs, &since.unwrap_or_default(), values).concat()
     }
 }
 
 /// What the check of a save prints. A failed check prints the path of the save, so this word must not be part of it.
 const VERIFIED: &str = "verified";
 
-fn file_values(set: &FileSet, copy: &str) -> CommandValues {
-    let mut values = paths([("directory", &set.directory), ("copy", copy)]);
-    // As a path, `ibdata*` would be completed with the data directory.
-    values.insert("pattern".to_owned(), (set.pattern.clone(), CaptureType::Text));
-    values
+/// Returns the template of one argument for each path, each after a space, and adds the paths to `values`.
+fn list_arguments(name: &str, paths: &[impl AsRef<str>], values: &mut CommandValues) -> String {
+    let mut template = String::new();
+    for (index, path) in paths.iter().enumerate() {
+        values.insert(format!("{name}_{index}"), (path.as_ref().to_owned(), CaptureType::Path));
+        template += &format!(" {{{name}_{index}}}");
+    }
+    template
+}
+
+/// Returns the template of the tests of `find` that select the files of `set`, and adds its patterns to `values`.
+fn name_tests(set: &FileSet, values: &mut CommandValues) -> String {
+    let mut tests = Vec::new();
+    for (index, pattern) in set.patterns.iter().enumerate() {
+        // As a path, `ibdata*` would be completed with the data directory.
+        values.insert(format!("pattern_{index}"), (pattern.clone(), CaptureType::Text));
+        tests.push(format!("-name {{pattern_{index}}}"));
+    }
+    if tests.len() > 1 { format!(r"\( {} \)", tests.join(" -o ")) } else { tests.concat() }
+}
+
+/// Returns the template of the tests of `find` that exclude `patterns`, each after a space, and adds those to `values`.
+fn exceptions(patterns: &[String], values: &mut CommandValues) -> String {
+    let mut template = String::new();
+    for (index, pattern) in patterns.iter().enumerate() {
+        values.insert(format!("kept_{index}"), (pattern.clone(), CaptureType::Text));
+        template += &format!(" ! -name {{kept_{index}}}");
+    }
+    template
 }
 
 impl<'a> Steps<'a> {
-    fn saver<'n>(self, node: &'n Node) -> Saver<'n> {
+    pub(super) fn saver<'n>(self, node: &'n Node) -> Saver<'n> {
         let shell = self.shell(&node.name);
-        Saver { node, target: SaveTarget::new(&shell, self.state), shell }
+        let files = BTreeSet::from_iter(self.layouts().flat_map(|layout| &layout.outside_table_files));
+        let is_stray = |file: &&String| {
+            let is_usable =
+                usable_directory(file).is_some() && Path::new(file).extension().is_some_and(|own| own == "ibd");
+            is_usable && !shell.host.layout.outside_table_files.contains(file)
+        };
+        let stray_files = files.into_iter().filter(is_stray).cloned().collect();
+        Saver { node, target: SaveTarget::new(&shell, self.state), stray_files, shell }
+    }
+
+    /// Iterates over the layouts of the nodes that have a log.
+    pub(super) fn layouts(self) -> impl Iterator<Item = &'a DataLayout> {
+        self.state.nodes.iter().flat_map(|node| &node.host).map(|host| &host.layout)
+    }
+
+    /// Returns whether the files of outside tables must be moved before the node can receive a complete SST.
+    pub(crate) fn has_outside_tables(self, node: &Node) -> bool {
+        let saver = self.saver(node);
+        saver.shell.is_host() && (saver.layout().has_outside_tables() || !saver.stray_files.is_empty())
+    }
+
+    /// Checks on the node that it has no data where the plan would not save it. Returns `None` if the evidence shows its
+    /// layout.
+    pub(crate) fn check_layout(self, node: &Node, stage: RunbookStage) -> Option<Step> {
+        let saver = self.saver(node);
+        if saver.layout().is_known {
+            return None;
+        }
+
+        let text = "Check that all data is in the data directory. The evidence does not have the options of this node.";
+        let step = saver.step(stage, Action::Inspect, text.to_owned()).about(Subject::Layout);
+        let step = step.printing(&saver.shell, Operation::CheckLayout, "", saver.data_values("saved"), "complete");
+        let outcome = "Otherwise, do not continue. This plan would not save the files that it lists, and an SST would delete \
+                       them or fail on them. A plan from `galera-rca collect` handles them. If you cannot get one, move them \
+                       into the save by hand.";
+        Some(step.or_else(outcome, vec![self.collect()]))
+    }
+
+    /// Names the files that are not the server's, before a start that may end in an SST and that no save precedes. If
+    /// `collect` has not looked for them, a person does so where an SST is expected.
+    pub(crate) fn warn_of_foreign_files(self, node: &Node) -> Vec<Step> {
+        let (saver, mut steps) = (self.saver(node), Vec::new());
+        let known = saver.layout().foreign_files.as_ref();
+        if let Some(files) = known.filter(|files| !files.is_empty()) {
+            let text = format!(
+                "Move the files that you need out of the data directory of {}, because an SST deletes them: {}.",
+                node.name,
+                list(files)
+            );
+            steps.push(Step { outline: Outline::Text, ..saver.step(Rejoin, Action::Protect, text) });
+        }
+
+        steps.extend(saver.list_unsaved_directories(known.is_none()).filter(|_| node.expects_sst()));
+        steps
     }
 
     pub(crate) fn save_target(self, node: &Node) -> SaveTarget {
@@ -279,26 +550,24 @@ impl<'a> Steps<'a> {
 
     /// Returns whether a plan can read every transaction of the node from its binary logs.
     pub(crate) fn has_binary_logs(self, node: &Node) -> bool {
-        let shell = self.shell(&node.name);
-        shell.host.complete_binary_logs.is_some() && shell.supports(Operation::ReadBinaryLogs)
+        self.saver(node).complete_binary_logs().is_some()
     }
 
     /// Returns whether the node's data can be dumped, if need be from a copy.
     pub(crate) fn can_dump(self, node: &Node) -> bool {
         let Saver { shell, target, .. } = self.saver(node);
-        (node.condition.accepts_connections() || shell.supports(Operation::StartOnCopy)) && !target.rules_out_dump()
+        (node.condition.accepts_connections() || shell.supports(Operation::DumpCopy)) && !target.rules_out_dump()
     }
 
     /// Returns the steps that leave a stopped node without data, so that it receives an SST. Its data is saved first,
     /// unless it is only a part of an SST. With `may_skip_save`, so is data that the cluster has and that does not fit.
     pub(crate) fn clear_data(self, node: &Node, may_skip_save: bool) -> Vec<Step> {
         let saver = self.saver(node);
+        let last_look = saver.list_unsaved_directories(false);
         if node.has_only_partial_sst() {
             let reason = "The failed SST has left only incomplete files, with which no start can succeed.";
-            return vec![saver.delete_unsaved_data(
-                reason,
-                Some((Operation::RequireNoState, "grastate.dat must have no state UUID")),
-            )];
+            let proof = (Operation::RequireNoState, "grastate.dat must have no state UUID");
+            return [saver.delete_unsaved_data(reason, Some(proof))].into_iter().chain(last_look).collect();
         }
         let target = &saver.target;
         let mut text = match target.can_rename {
@@ -313,14 +582,16 @@ impl<'a> Steps<'a> {
         let check = saver.check_space(Rejoin, Operation::CheckSpace, &text, 1);
         let keep_original = |step: Step| step.or_else(KEEP_ORIGINAL, vec![self.collect()]);
         let mut steps = if target.can_rename {
-            vec![saver.rename().or_else("If this fails, do not start the server.", vec![self.collect()])]
+            vec![saver.rename().or_else(KEEP_STOPPED, vec![self.collect()])]
         } else {
             let outcome = format!("{KEEP_ORIGINAL} If the disk is full, delete the incomplete copy.");
             let copy = saver.copy().requiring(Precondition::NodeStopped).or_else(outcome, vec![self.collect()]);
             let verifications = saver.verify().into_iter().map(keep_original);
-            [copy].into_iter().chain(verifications).chain([saver.delete_saved_data()]).collect()
+            let delete = saver.delete_saved_data().or_else(KEEP_STOPPED, vec![self.collect()]);
+            [copy].into_iter().chain(verifications).chain([delete]).collect()
         };
-        let check = if may_skip_save && node.is_expendable() {
+        // Only the options show which files are binary logs, and those are never deleted.
+        let check = if may_skip_save && node.is_expendable() && saver.layout().is_known {
             let outcome = "If it prints nothing, do without a copy, because the cluster has all of this data.";
             // A flag that the evidence already shows is known to be outdated.
             let proof = (!node.is_marked_safe)
@@ -331,6 +602,7 @@ impl<'a> Steps<'a> {
             check.or_else(self.describe_other_target(), vec![self.collect()])
         };
         steps.insert(0, check);
+        steps.extend(last_look);
         steps
     }
 
@@ -369,7 +641,17 @@ impl<'a> Steps<'a> {
         }
         let objects = table.unwrap_or("all databases");
         let text = format!("Dump {objects}, because this node may have the only copy of some rows.");
-        self.dump_running(node, table, text, "A later step saves the whole data directory.")
+        let (check, dump) = self.dump_running(node, table, text, "A later step saves the whole data directory.");
+
+        // A corrupt table would fail the dump of every later plan too, as long as the server runs.
+        let outcome = "If the dump fails, delete its .part file, and do not continue.";
+        if node.is_serving() {
+            let advice =
+                "The next plan does without a dump if you stop this server, which needs another node in service:";
+            return vec![check, dump.or_else(format!("{outcome} {advice}"), vec![self.collect()])];
+        }
+        let instead = vec![self.stop(node, Isolate, ""), self.collect()];
+        vec![check, dump.or_else(format!("{outcome} The next plan saves the files without a dump:"), instead)]
     }
 
     /// Dumps one side of a choice, without changing its data.
@@ -377,10 +659,12 @@ impl<'a> Steps<'a> {
         let consolation = "The next plan saves the data before it replaces any.";
         if node.condition.accepts_connections() {
             let text = "Dump all databases, so that this node's data is saved and can be compared.".to_owned();
-            return self.dump_running(node, None, text, consolation);
+            let (check, dump) = self.dump_running(node, None, text, consolation);
+            let outcome = format!("If the dump fails, delete its .part file. {DECIDE_WITHOUT_DUMP}");
+            return vec![check, dump.or_else(outcome, vec![self.collect()])];
         }
         let saver = self.saver(node);
-        let (shell, mut values) = (&saver.shell, saver.data_values("copy"));
+        let (shell, mut values, data) = (&saver.shell, saver.data_values("copy"), saver.copy_path("copy", "data"));
         let text = format!("Check that {} has room for a copy of the data and its dump.", saver.target.place());
         let check = saver.check_space(Isolate, Operation::CheckSpace, &text, 2);
 
@@ -393,28 +677,31 @@ impl<'a> Steps<'a> {
             values.clone(),
         );
         // A server without option files looks for all of these in its data directory.
-        for set in shell.host.outside_files.iter().filter(|set| set.kind.belongs_to_engine()) {
-            copy = copy.then(shell, Operation::CopyFiles, file_values(set, &saver.copy_path("copy", "data")));
+        for set in saver.layout().separate_files.iter().filter(|set| set.kind.belongs_to_engine()) {
+            copy = saver.on_files(copy, Operation::CopyFiles, set, &data);
         }
-        let outcome =
-            format!("If the disk is full, delete the incomplete copy. After any failure, skip the dump. {consolation}");
-        let copy = Step { risk: Risk::Low, ..copy.chained() }.or_skip(outcome, Vec::new(), 1);
+        if saver.handles_outside_tables() {
+            copy = copy.then_with(shell, Operation::TransferOutsideTables, "cp -a", values.clone());
+        }
+        let outcome = format!("If the copy fails, delete it. {DECIDE_WITHOUT_DUMP}");
+        let copy = Step { risk: Risk::Low, ..copy.chained() }.or_else(outcome, vec![self.collect()]);
 
         let text = "Dump the copy. The commands start a temporary server on it, and stop that server again.".to_owned();
-        let mut dump = saver.step(Isolate, Action::Dump, text).then(shell, Operation::StartOnCopy, values.clone());
+        let mut commands = saver.start_on_copy(&data);
         values.extend(paths([("file", &saver.dump_file())]));
         let (arguments, _) = DumpScope { table: None, is_serving: false }.arguments();
-        dump.run.extend(shell.commands_with(Operation::DumpCopy, &arguments, values));
-        let outcome = "If the dump fails, run the last command and continue. It cannot read encrypted tables.";
-        let dump = Step { risk: Risk::Low, ..dump }.or_else(outcome, Vec::new());
-        vec![
-            check.or_skip(format!("If it prints nothing, do without this dump. {consolation}"), Vec::new(), 2),
-            copy,
-            dump,
-        ]
+        commands.extend(shell.commands_with(Operation::DumpCopy, &arguments, values));
+        let outcome =
+            format!("If the dump fails, as it does for encrypted tables, run the last command. {DECIDE_WITHOUT_DUMP}");
+        let dump =
+            saver.step(Isolate, Action::Dump, text).running(commands, Risk::Low).or_else(outcome, vec![self.collect()]);
+
+        let check = check.or_skip(format!("If it prints nothing, do without this dump. {consolation}"), Vec::new(), 2);
+        self.check_layout(node, Isolate).into_iter().chain([check, copy, dump]).collect()
     }
 
-    fn dump_running(self, node: &Node, table: Option<&str>, text: String, consolation: &str) -> Vec<Step> {
+    /// Returns the check of the free space, and the dump without its branch for a failure.
+    fn dump_running(self, node: &Node, table: Option<&str>, text: String, consolation: &str) -> (Step, Step) {
         let saver = self.saver(node);
         let room = format!("Check that {} has room for a dump.", saver.target.place());
         let check = saver.check_space(Isolate, Operation::CheckSpaceWhileRunning, &room, 1);
@@ -428,9 +715,7 @@ impl<'a> Steps<'a> {
         let commands = allow_queries.into_iter().chain(saver.shell.commands_with(Operation::Dump, &arguments, values));
         let dump =
             saver.step(Isolate, Action::Dump, text).running(commands, Risk::Low).requiring(Precondition::NodeRunning);
-        let outcome =
-            format!("If the dump fails, continue, but first delete its file if the disk is full. {consolation}");
-        vec![check, dump.or_else(outcome, Vec::new())]
+        (check, dump)
     }
 
     /// Shows how the dumps of [`Self::dump_for_comparison`] differ. Returns `None` for fewer than two nodes.
@@ -452,7 +737,8 @@ impl<'a> Steps<'a> {
     /// Shows from its binary logs what one side of a choice has written. This reads no table and writes no file.
     pub(crate) fn compare_binary_logs(self, node: &Node) -> Option<Step> {
         let saver = self.saver(node);
-        let read = saver.read_binary_logs(saver.shell.host.complete_binary_logs.as_ref()?, self);
+        let logs = saver.complete_binary_logs()?;
+        let read = saver.read_binary_logs(logs, &logs.directory, self);
         let (text, filter) = match self.state.parted_at {
             Some(_) => (
                 "Count the rows that this side has changed since the nodes parted. The binary log shows them for each \
@@ -486,22 +772,29 @@ impl<'a> Steps<'a> {
             "Recover the rows that only this node had. If the cluster is missing rows that you need, insert \
                         them on one node."
                 .to_owned();
-        let (mut paste, mut example) = (String::new(), Vec::new());
-        let logs = saver.shell.host.complete_binary_logs.as_ref().filter(|_| self.has_binary_logs(node));
+        let mut paste = String::new();
         if has_dump {
-            text = format!("{text} They are in {}, with one INSERT statement for each row.", saver.dump_file());
-        } else if let Some(logs) = logs {
-            let is_outside = saver.shell.host.outside_files.iter().any(|set| set.kind == logs.kind);
-            let part = if is_outside { logs.kind.label() } else { "data" };
-            let saved = FileSet { directory: saver.copy_path("saved", part), ..logs.clone() };
-            paste = format!("{} | less", saver.read_binary_logs(&saved, self));
-            text.push_str(" This command shows its changes, from the saved binary logs:");
-        } else {
-            let copy = saver.copy_path("saved", "data");
-            text = format!("{text} They are in {copy}. To read them, start a server without Galera on a copy of it.");
-            example = saver.read_saved_data();
+            text += &format!(" They are in {}, with one INSERT statement for each row.", saver.dump_file());
+        } else if let Some(logs) = saver.complete_binary_logs() {
+            let part = saver.separate_files().into_iter().find(|(set, _)| *set == logs).map(|(_, part)| part);
+            let directory = part.unwrap_or_else(|| saver.copy_path("saved", "data"));
+            paste = format!("{} | less", saver.read_binary_logs(logs, &directory, self));
+            text.push_str(" The first command shows its changes, from the saved binary logs.");
         }
-        let step = Step { paste, example: example.join("\n"), ..saver.step(Rejoin, Action::Merge, text) };
+        text.push_str(if paste.is_empty() { " These commands" } else { " The others" });
+        text.push_str(" open a client on a copy of the save, and leave the save unchanged.");
+        if node.lacks_state_file || node.was_emptied_by_sst {
+            text.push_str(" If an earlier plan has cleared this node, the rows are in the save of that plan.");
+        }
+
+        let step = Step { paste, example: saver.read_saved_data(), ..saver.step(Rejoin, Action::Merge, text) };
         step.running(None, Risk::Low).requiring(Precondition::PrimaryComponent)
+    }
+
+    /// Shows how to read the tables that only the save of `node` has.
+    pub(super) fn read_missing_tables(self, node: &Node) -> Step {
+        let saver = self.saver(node);
+        let step = saver.step(Verify, Action::Merge, "Open a client on a copy of the save.".to_owned());
+        Step { example: saver.read_saved_data(), ..step }.running(None, Risk::Low)
     }
 }

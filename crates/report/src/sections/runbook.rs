@@ -206,6 +206,7 @@ impl<'a> Lister<'a> {
             paste.clone_from(&step.paste);
         } else {
             run.push(step.paste.clone());
+            run.extend(step.example.lines().map(str::to_owned));
         }
         // The text of a rule may begin with its node.
         let on = if step.text.starts_with(&format!("On {}, ", step.on)) { String::new() } else { step.on.clone() };

@@ -56,7 +56,7 @@ pub(crate) const PROGRAMS: &[AllowedProgram] = &[
     manual("docker ps", "-a -f: --filter= --no-trunc", "", QUERIES_OTHER_SYSTEM),
     automatic("dpkg", "-l -L -s -S -V", "NAME..."),
     automatic("du", "-a -b -c -h -k -m -s -x -d: --apparent-size --exclude= --max-depth=", "FILE..."),
-    automatic("find", "-H -L !-maxdepth: -mindepth: -name: -printf:", "FILE..."),
+    automatic("find", "-H -L !-maxdepth: -mindepth: -name: -printf: -type:", "FILE..."),
     automatic("findmnt", "-D -l -n -o: -O: -s -t: -T:", "FILE..."),
     automatic("firewall-cmd", "--list-all --list-ports --list-services --state --zone=", ""),
     automatic("free", "-b -g -h -k -m -t -w", ""),

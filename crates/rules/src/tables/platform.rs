@@ -208,23 +208,44 @@ pub enum Operation {
     EmptyDirectory,
     /// Moves those contents to the new `{copy}`, which is on the same file system.
     MoveDirectory,
-    /// Prints `verified` if `{copy}` exists and `{directory}` no longer has a database.
-    VerifyMove,
-    /// Copies the tablespaces that the `.isl` files in `{copy}` point to into `{save}`.
-    CopyRemoteTablespaces,
-    /// Copies the files in `{directory}` whose names match `{pattern}` into `{copy}`.
+    /// Prints `cleared` if `{copy}` exists, and [`Self::EmptyDirectory`] would find nothing to delete.
+    VerifyCleared,
+    /// Prints `complete` if the server keeps all data in `{directory}`, and otherwise the options and tables that differ.
+    CheckLayout,
+    /// Fails if `{directory}` has a symbolic link to a database or a file.
+    RequireNoLinks,
+    /// Lists the contents of the directories `{command}`, for a person.
+    ListDirectories,
+    /// Prints the paths that the `.isl` files in `{directory}` name.
+    ListOutsideTables,
+    /// Applies the program `{command}`, which is `cp` or `mv`, to each of those files and its place in `{copy}`.
+    TransferOutsideTables,
+    /// Appends `{suffix}` to the name of each of the files `{command}` that exists.
+    RenameOutsideTables,
+    /// Copies the files in `{directory}` that pass the tests `{command}` of `find` into `{copy}`.
     CopyFiles,
-    /// Prints `verified` if `{copy}` has identical copies of those files.
-    VerifyFiles,
+    /// Moves those files into `{copy}`.
+    MoveFiles,
     /// Deletes those files.
     DeleteFiles,
-    /// Starts a server on `{copy}` that opens no file outside it.
+    /// Creates the place in which a save is read: the directory `{copy}`, or a container without volumes.
+    CreateReader,
+    /// Copies the part `{part}` of a save into that place.
+    CopyToReader,
+    /// Prints the options of the node that a server needs to open a copy of its files.
+    PrintFormatOptions,
+    /// Starts a server with the options `{command}` on `{copy}`, which must have no `.isl` file.
     StartOnCopy,
+    /// Does the same for a copy that has the file of each outside table next to its `.isl` file.
+    StartOnCopyWithOutsideTables,
     /// Dumps that server into the new `{file}` with the options `{command}`, and stops it.
     DumpCopy,
     /// Opens a client on that server, and stops the server when the client ends.
     QueryCopy,
-    /// Dumps the running server into the new `{file}`, with the options `{command}`.
+    /// Prints `complete` if the running server in `{directory}` has every table of the saved data directory `{copy}`, and
+    /// otherwise the missing ones.
+    CompareSavedTables,
+    /// Dumps the running server into the new `{file}`, with the options `{command}`. A failed dump never has that name.
     Dump,
     /// Prints the binary logs in `{directory}` whose names match `{pattern}`, with the options `{command}`.
     ReadBinaryLogs,

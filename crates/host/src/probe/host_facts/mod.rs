@@ -68,6 +68,9 @@ pub(crate) enum Question {
     OptionEntries,
     DataEntries,
     LinkedTables,
+    OutsideFiles,
+    DataLinks,
+    DataFiles,
     Mounts,
     Fstab,
     LogSpace(String),
@@ -141,8 +144,11 @@ impl FactCommands {
         all.add(Question::DataEntries, &files::list_command(&[&datadir]));
         all.add(
             Question::LinkedTables,
-            &["find", "-H", &datadir, "-maxdepth", "2", "-name", "*.isl", "-printf", r"%P\n"],
+            &["find", "-L", &datadir, "-maxdepth", "2", "-name", "*.isl", "-printf", r"%P\n"],
         );
+        all.add(Question::OutsideFiles, &["grep", "-R", "-h", "--include=*.isl", "^/.*[.]ibd$", &datadir]);
+        all.add(Question::DataLinks, &["find", "-H", &datadir, "-maxdepth", "2", "-type", "l", "-printf", r"%Y:%P\n"]);
+        all.add(Question::DataFiles, &["find", "-H", &datadir, "-maxdepth", "4", "-type", "f", "-printf", r"%P\n"]);
         all
     }
 
@@ -227,6 +233,12 @@ impl FactCommands {
         let unit_files = answer_to(Question::UnitFiles).map_or("", |answer| &answer.output);
         let arguments = unit.zip(output(Question::ManagerEnvironment));
         let unless_empty = |rows: Rows| (!rows.is_empty()).then_some(rows);
+        let data_entries = output(Question::DataEntries).and_then(files::data_entries);
+        // Nothing is recorded of a directory that does not look like a data directory.
+        let in_datadir = |question| answer_to(question).filter(|_| data_entries.is_some());
+        let outside_files = in_datadir(Question::OutsideFiles).and_then(files::outside_files);
+        let data_links = in_datadir(Question::DataLinks).and_then(Answer::if_successful).map(files::links);
+        let foreign_files = in_datadir(Question::DataFiles).and_then(Answer::if_successful).map(files::foreign_files);
         let facts = [
             (RowKind::Address, output(Question::Addresses).map(network::addresses).and_then(unless_empty)),
             (
@@ -241,11 +253,14 @@ impl FactCommands {
             (RowKind::Program, unless_empty(programs)),
             (RowKind::Path, unless_empty(paths)),
             (RowKind::OptionEntry, output(Question::OptionEntries).and_then(files::entries)),
-            (RowKind::DataEntry, output(Question::DataEntries).and_then(files::data_entries)),
+            (RowKind::DataEntry, data_entries),
             (
                 RowKind::LinkedTable,
                 output(Question::LinkedTables).map(|text| text.lines().map(|path| row([path])).collect()),
             ),
+            (RowKind::OutsideFile, outside_files),
+            (RowKind::DataLink, data_links),
+            (RowKind::ForeignFile, foreign_files),
             (
                 RowKind::Mount,
                 output(Question::Mounts).map(|text| resources::mounts(text, &self.datadir)).and_then(unless_empty),

@@ -17,10 +17,11 @@ const USER_SCHEMA: &str = "NOT RLIKE '^(information_schema|performance_schema|my
 /// The variable of a catalog that has the number of user tables and views.
 pub(crate) const TABLE_COUNT: &str = "table_count";
 
-/// The variables that identify a node or show how it replicates.
+/// The variables that identify a node, or show how it replicates and where it keeps its data.
 const NODE_VARIABLES: &str = "datadir event_scheduler hostname log_bin server_id version wsrep_cluster_address \
     wsrep_cluster_name wsrep_gtid_domain_id wsrep_gtid_mode wsrep_mode wsrep_node_address wsrep_node_name wsrep_on \
-    wsrep_replicate_myisam";
+    wsrep_replicate_myisam aria_log_dir_path innodb_data_file_path innodb_data_home_dir innodb_log_group_home_dir \
+    innodb_page_size innodb_undo_directory innodb_undo_tablespaces log_bin_basename log_bin_index lower_case_table_names";
 
 /// The variables of the type VARCHAR that are not in the table of settings, and whose values are known to be no secrets.
 const PUBLIC_TEXT_VARIABLES: [&str; 2] = ["system_time_zone", "time_zone"];
