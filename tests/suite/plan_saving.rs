@@ -262,11 +262,10 @@ fn rows_are_read_only_of_outside_tables_after_rsync() {
     let case = Case::of("rebuild-leaves-the-outside-file");
     assert_eq!(queries(&case), 0);
 
-    // A repair that replaces the method would make the checksums unnecessary.
+    // Without the facts of the donors, the plan does not replace the method.
     let case = case.append(&format!("db3.node/{GALERA_OPTIONS}"), "wsrep_sst_method = rsync");
     case.shell(&["rm case/db[12].node/host-facts.tsv".to_owned()]);
-    let changes_method = case.steps(&[]).iter().any(|step| step.diff().concat().contains("wsrep_sst_method"));
-    assert_eq!(queries(&case), if changes_method { 0 } else { 2 });
+    assert_eq!(queries(&case), 2);
 }
 
 #[test]
