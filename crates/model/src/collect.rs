@@ -38,7 +38,7 @@ use super::copy_on_write::CopyOnWrite;
 use super::event_log;
 use super::history_line::{HistoryLine, is_history_line};
 use super::identity::{self, id};
-use super::log::{Log, LogFileStats, UnexplainedGroup};
+use super::log::{Log, LogFileStats};
 use super::process::{AbsenceSign, EvidenceLine, LinePosition, ServerProcess, SetupRun};
 use super::quorum_log::EventSource;
 use super::template::template;
@@ -52,11 +52,7 @@ use crate::unusual::LineClass;
 /// Maximum number of bytes kept of a matching line.
 const MAX_LINE_BYTES: usize = 2 << 10;
 
-/// Maximum number of distinct templates of unexplained messages per log. Further messages are counted under one
-/// catch-all entry.
-const MAX_TEMPLATES: usize = 300;
-
-/// Maximum number of IST receiver addresses kept per log. A real cluster has only a few.
+/// Number of the latest IST receiver addresses kept per log. A real cluster has only a few.
 const MAX_ADDRESSES: usize = 1_000;
 
 /// The time range of a report, with inclusive bounds.
@@ -456,10 +452,14 @@ impl<'a> Collector<'a> {
                 self.match_event(file, line, &inferred, time, text);
             }
         }
-        if let Event::IstReceiver { address, .. } = event
-            && self.log.advertised_hosts.len() < MAX_ADDRESSES
-        {
-            self.log.advertised_hosts.insert(id::host_of(address).to_owned(), EvidenceLine::new(position, text));
+        if let Event::IstReceiver { address, .. } = event {
+            let hosts = &mut self.log.advertised_hosts;
+            hosts.insert(id::host_of(address).to_owned(), EvidenceLine::new(position, text));
+            if hosts.len() > MAX_ADDRESSES {
+                let place = |evidence: &EvidenceLine| (evidence.position.file, evidence.position.line);
+                let oldest = hosts.values().map(place).min();
+                hosts.retain(|_, evidence| Some(place(evidence)) != oldest);
+            }
         }
     }
 
@@ -607,27 +607,9 @@ impl<'a> Collector<'a> {
     /// Counts an error or warning that no rule or event matched, grouped by message template.
     fn add_unexplained(&mut self, file: usize, line: &HitLine, time: Option<Timestamp>, text: &[u8]) {
         let message = parse_line_prefix(text).map_or(text, |prefix| prefix.message);
-        let mut message_template = template(message);
-        // Messages that the report will hide must not displace those that it shows.
-        let is_after_since = time.zip(self.log.window.since).is_some_and(|(timestamp, since)| timestamp.time >= since);
-        let is_full = self.log.unexplained.len() >= if is_after_since { 2 * MAX_TEMPLATES } else { MAX_TEMPLATES };
-        if is_full && !self.log.unexplained.contains_key(&message_template) {
-            "(other messages)".clone_into(&mut message_template);
-        }
         let level = if line.level == Some(Level::Error) { Level::Error } else { Level::Warning };
-        let text = &text[..text.len().min(MAX_LINE_BYTES)];
-        let new = || UnexplainedGroup {
-            level,
-            count: 0,
-            file,
-            line: line.number,
-            time,
-            last_time: time,
-            text: text.to_vec(),
-        };
-        let group = self.log.unexplained.entry(message_template).or_insert_with(new);
-        group.count += 1;
-        group.last_time = time;
+        let position = LinePosition { file, line: line.number, time };
+        self.log.unexplained.add(level, template(message), position, &text[..text.len().min(MAX_LINE_BYTES)]);
     }
 }
 

@@ -58,5 +58,6 @@ pub mod thresholds;
 pub mod time_zone;
 pub mod transfer_peers;
 mod unanswered_links;
+pub mod unexplained;
 pub mod unusual;
 pub mod versions;

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use chrono::{NaiveDateTime, TimeDelta};
 use galera_rca_log::index::BlockIndex;
 use galera_rca_log::parse::event::{Event, GaleraId};
-use galera_rca_log::parse::line_prefix::{Level, Producer, parse_line_prefix};
+use galera_rca_log::parse::line_prefix::{Producer, parse_line_prefix};
 use galera_rca_log::parse::timestamp::Timestamp;
 use galera_rca_rules::table::MatchId;
 
@@ -26,6 +26,7 @@ use super::recent::RecentLines;
 use super::time_zone::ReportZone;
 use crate::ids::ClusterId;
 use crate::retention::{Omissions, RetentionFactor};
+use crate::unexplained::UnexplainedMessages;
 
 /// The display name of a node whose input is a pipe and does not name it. It is not valid as a host name.
 pub const UNNAMED_NODE: &str = "this node";
@@ -92,20 +93,6 @@ pub struct GoodStart {
     pub facts: LogFacts,
 }
 
-/// The errors or warnings with one message template that no rule or event matched. The position and text are those of
-/// the first occurrence.
-#[derive(Clone, Debug)]
-pub struct UnexplainedGroup {
-    pub level: Level,
-    pub count: u64,
-    pub file: usize,
-    pub line: u64,
-    pub time: Option<Timestamp>,
-    /// The time of the latest message.
-    pub last_time: Option<Timestamp>,
-    pub text: Vec<u8>,
-}
-
 /// The summary of one node's log, which can consist of several files.
 #[derive(Clone, Debug, Default)]
 pub struct Log {
@@ -162,7 +149,7 @@ pub struct Log {
     /// Hosts on which the node asked to receive an IST, each with the line that shows it.
     pub advertised_hosts: BTreeMap<String, EvidenceLine>,
     /// Errors and warnings that nothing matched, keyed by message template.
-    pub unexplained: BTreeMap<String, UnexplainedGroup>,
+    pub unexplained: UnexplainedMessages,
     /// Counts of harmless lines, whose text is not kept.
     pub count_only_hits: BTreeMap<MatchId, u64>,
     /// The events that make up the node's timeline.

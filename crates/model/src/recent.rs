@@ -13,16 +13,13 @@ use crate::unusual::LineClass;
 /// Size of the kept tail, which is a few thousand lines.
 const MAX_TAIL_BYTES: usize = 512 << 10;
 
-/// No lines are kept of a log larger than this, because the copying and memory would be noticeable.
-const MAX_LOG_BYTES: usize = 16 << 20;
-
 /// Maximum number of logs whose last lines are kept. More logs than this are unlikely to be a single cluster.
 pub const MAX_LOGS: usize = 16;
 
 /// The last lines of one log. The default value is disabled and keeps nothing.
 #[derive(Clone, Debug, Default)]
 pub struct RecentLines {
-    /// Whether lines are kept. It is reset when the log grows too large.
+    /// Whether lines are kept.
     pub is_enabled: bool,
     blocks: VecDeque<Arc<BufferedBlock>>,
     /// Number of bytes in `blocks`.
@@ -52,11 +49,11 @@ pub(crate) struct ClassifiedHit {
 impl RecentLines {
     /// Appends the next block and drops blocks that are no longer needed. `file` is the index of its file in the log.
     pub(crate) fn add_block(&mut self, file: usize, block: &Block, hits: Vec<ClassifiedHit>) {
-        self.total_bytes += block.text.len();
-        if !self.is_enabled || self.total_bytes > MAX_LOG_BYTES {
-            *self = Self::default();
+        if !self.is_enabled {
             return;
         }
+
+        self.total_bytes += block.text.len();
         self.buffered_bytes += block.text.len();
         while let Some(oldest) =
             self.blocks.pop_front_if(|oldest| self.buffered_bytes - oldest.text.len() >= MAX_TAIL_BYTES)

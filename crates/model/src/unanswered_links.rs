@@ -9,7 +9,7 @@ use galera_rca_log::parse::event::Event;
 use crate::identity::id::{host_of, is_nil_uuid};
 use crate::process::LinePosition;
 
-/// Limits the memory for a log with very many peers.
+/// Limits the memory for a log with very many peers, such as pods whose addresses change. The oldest link gives way.
 const MAX_LINKS: usize = 64;
 
 /// A timeout recurs every four seconds. In that time, two other peers that are down refuse up to this many connections.
@@ -35,7 +35,10 @@ impl UnansweredLinks {
                 if let Some(link) = self.0.iter_mut().find(|link| link.address == *address) {
                     link.accepted = (*is_connected && is_nil_uuid(peer)).then_some(position);
                     link.later_failures = 0;
-                } else if !is_nil_uuid(peer) && self.0.len() < MAX_LINKS {
+                } else if !is_nil_uuid(peer) {
+                    if self.0.len() == MAX_LINKS {
+                        self.0.remove(0);
+                    }
                     self.0.push(Link { address: address.clone(), accepted: None, later_failures: 0 });
                 }
             }

@@ -10,7 +10,7 @@ use galera_rca_log::parse::event::Event;
 use crate::hash::HashMap;
 use crate::identity::id::looks_like_ip_address;
 
-/// Maximum number of hosts that are tracked. A cluster has only a few proxies.
+/// Maximum number of names, and of addresses, that are tracked. The one that was logged longest ago gives way.
 const MAX_HOSTS: usize = 32;
 
 /// Minimum number of abandoned logins that show a periodic check.
@@ -68,17 +68,17 @@ impl BlockedHostDetector {
     /// Records an abandoned login, and returns whether its host is blocked.
     fn record(&mut self, host: &CompactString, at: NaiveDateTime) -> bool {
         self.line_count += 1;
-        let is_full = self.names.len() + self.addresses.len() >= MAX_HOSTS;
         if !looks_like_ip_address(host) {
-            self.record_name(host, at, is_full);
+            self.record_name(host, at);
             return false;
         }
-        let mut previous_line = 0;
-        if let Some(last_line) = self.addresses.get_mut(host) {
-            previous_line = std::mem::replace(last_line, self.line_count);
-        } else if !is_full {
-            self.addresses.insert(host.clone(), self.line_count);
+
+        let previous_line = self.addresses.insert(host.clone(), self.line_count).unwrap_or(0);
+        if self.addresses.len() > MAX_HOSTS {
+            let oldest_line = self.addresses.values().min().copied();
+            self.addresses.retain(|_, line| Some(*line) != oldest_line);
         }
+
         let mut is_blocked = false;
         for name in self.names.iter_mut().filter(|known| known.count >= MIN_CHECKS) {
             // An address that was logged in turns with the name belongs to another host.
@@ -90,12 +90,17 @@ impl BlockedHostDetector {
         is_blocked
     }
 
-    /// Records an abandoned login under a host name. A new name is ignored if the detector `is_full`.
-    fn record_name(&mut self, host: &CompactString, at: NaiveDateTime, is_full: bool) {
+    /// Records an abandoned login under a host name.
+    fn record_name(&mut self, host: &CompactString, at: NaiveDateTime) {
         if let Some(known) = self.names.iter_mut().find(|known| known.host == *host) {
             (known.previous_line, known.last_line) = (known.last_line, self.line_count);
             (known.count, known.last_at, known.successor) = (known.count.saturating_add(1), at, None);
-        } else if !is_full {
+        } else {
+            if self.names.len() == MAX_HOSTS {
+                // A proxy that is blocked no longer appears under its name, so it must outlast the occasional clients.
+                self.names.sort_by_key(|known| (known.count >= MIN_CHECKS, known.last_line));
+                self.names.remove(0);
+            }
             self.names.push(CheckingHost {
                 host: host.clone(),
                 count: 1,
