@@ -13,7 +13,7 @@ use galera_rca_diagnosis::verify::plan::{CheckMethod, NodeLocations, PlannedChec
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_host::host::LocalHost;
 use galera_rca_host::probe::context::ProbeContext;
-use galera_rca_host::probe::local_node::{NodeHints, find_local_nodes};
+use galera_rca_host::probe::local_node::{LocalNode, NodeHints, find_local_nodes};
 use galera_rca_host::probe::peer::parse_cluster_address;
 use galera_rca_host::probe::run_check::{execute_check, planned_commands};
 use galera_rca_model::facts::LogFact;
@@ -29,7 +29,8 @@ use super::time_spec::parse_wait;
 const AFTER_HELP: &str = "\
 Exit status:
   0  No problems at or above the --fail-on severity, or all were ruled out
-  1  Problems at or above the --fail-on severity
+  1  Problems at or above the --fail-on severity, such as a member that is
+     still out of service after its cause was ruled out
   2  Usage error, unreadable input, or confirmation declined
 
 Examples:
@@ -77,7 +78,7 @@ pub(crate) struct VerifyArgs {
 pub(crate) fn run(options: &VerifyArgs) -> Result<u8> {
     let mut analysis = options.analysis.analyze()?;
     let hints = NodeHints { local_names: options.on.clone(), option_files: options.config.clone() };
-    let context = ProbeContext {
+    let mut context = ProbeContext {
         local_nodes: find_local_nodes(&analysis.scanned.logs, &hints),
         now: Utc::now(),
         timeout: options.timeout,
@@ -113,6 +114,9 @@ pub(crate) fn run(options: &VerifyArgs) -> Result<u8> {
     if has_probes && !options.yes && !terminal::confirm("Run these checks?")? {
         terminal::print_message("no checks were run");
         return Ok(EXIT_ERROR);
+    }
+    if has_probes {
+        context.local_nodes.iter_mut().for_each(LocalNode::read_unit);
     }
     for (PlannedCheck { diagnosis_index, check_index, method }, commands) in &checks {
         let diagnosis = &analysis.document.diagnoses[*diagnosis_index];

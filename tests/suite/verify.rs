@@ -5,8 +5,12 @@
 mod fixture;
 mod trace;
 
+use std::net::TcpListener;
+
 use fixture::VerifyFixture;
 use serde_json::Value;
+
+use crate::support::assert_phrases;
 
 #[test]
 fn unprivileged_claims_are_confirmed_until_their_faults_are_fixed() {
@@ -255,4 +259,83 @@ fn refuted_diagnosis_is_ranked_last() {
     assert_eq!(ranks, (1..=ranks.len()).collect::<Vec<_>>());
     let last = document["diagnoses"].as_array().and_then(|diagnoses| diagnoses.last()).expect("a diagnosis");
     assert_eq!((&last["rule"], last["confidence"].as_f64()), (&"bench".into(), Some(0.01)));
+}
+
+/// Returns the log of a start with the option `innodb_wrong`, which fails in `year`.
+fn start_with_unknown_option(year: u32) -> String {
+    format!(
+        "{year}-01-01  9:00:00 0 [Note] Starting MariaDB 10.11.19-MariaDB source revision 0 as process 200\n\
+         {year}-01-01  9:00:00 0 [Note] WSREP: Loading provider /usr/lib/galera/libgalera_smm.so initial position: 0:-1\n\
+         {year}-01-01  9:00:01 0 [ERROR] /usr/sbin/mariadbd: unknown variable 'innodb_wrong=1'\n\
+         {year}-01-01  9:00:01 0 [ERROR] Aborting\n"
+    )
+}
+
+/// Runs `verify` on `log`, and returns the result for the diagnosis of `rule`.
+fn result_for(fixture: &VerifyFixture, log: &str, rule: &str) -> Value {
+    let document = fixture.run_with_log(log, &["--yes", "--format=json"]).json();
+    let mut diagnoses = document["diagnoses"].as_array().expect("a list").iter();
+    diagnoses.find(|diagnosis| diagnosis["rule"] == rule).expect("the rule")["verified"].clone()
+}
+
+#[test]
+fn a_node_that_is_down_stays_a_failure_after_its_cause_is_ruled_out() {
+    let fixture = VerifyFixture::new();
+    fixture.write_options("");
+    let log = start_with_unknown_option(2024);
+    assert_eq!(result_for(&fixture, &log, "server-variable-unknown")["result"], "refuted");
+
+    let output = fixture.run_with_log(&log, &["--yes", "--brief"]);
+    assert_eq!(output.code, 1);
+    assert_phrases(&output.text(), &["FAILURE", "the cause is gone or unknown", "Ruled out"], &[]);
+}
+
+#[test]
+fn an_option_that_no_file_has_is_ruled_out_only_if_nothing_else_can_pass_it() {
+    // No option file has changed since an error in the future.
+    let log = start_with_unknown_option(2090);
+    for (unit, expected) in [
+        (None, "unclear"),
+        (Some("Environment="), "refuted"),
+        (Some("Environment=MYSQLD_OPTS=--innodb-wrong=1"), "confirmed"),
+        (Some("EnvironmentFiles=/etc/default/mariadb (ignore_errors=yes)"), "unclear"),
+    ] {
+        let fixture = VerifyFixture::new();
+        fixture.write_options("");
+        unit.inspect(|properties| fixture.install_unit(properties));
+        let answer = result_for(&fixture, &log, "server-variable-unknown");
+        assert_eq!(answer["result"], expected, "{unit:?}: {answer}");
+    }
+}
+
+#[test]
+fn peers_are_recognized_by_their_addresses() {
+    let fixture = VerifyFixture::new();
+    let listener = TcpListener::bind("127.0.0.1:0").expect("a free port");
+    let open = listener.local_addr().expect("an address").port();
+    let closed = 1;
+    let log = |peers: &str| {
+        format!(
+            "2024-01-01  9:00:00 0 [Note] WSREP: gcomm: connecting to group 'prod', peer '{peers}'\n\
+             2024-01-01  9:00:01 0 [ERROR] WSREP: everything is wrong\n"
+        )
+    };
+    let (logged_peer, own_address) = (format!("127.0.0.1:{closed}"), format!("wsrep_node_address = 127.0.0.1:{open}"));
+
+    // The claim's argument, the peers of the failed start, the present peers, a further option, and the result.
+    let by_name = format!("localhost:{closed}");
+    let with_open_port = format!("{logged_peer},localhost:{open}");
+    let cases = [
+        (&*logged_peer, &*by_name, &*by_name, "", "confirmed"),
+        (&logged_peer, "192.0.2.1:", "192.0.2.1", "", "confirmed"),
+        (&logged_peer, &by_name, "192.0.2.1", "", "refuted"),
+        ("", &with_open_port, &with_open_port, &own_address, "confirmed"),
+        ("", &with_open_port, &with_open_port, "", "unclear"),
+    ];
+    for (argument, old_peers, peers, option, expected) in cases {
+        fixture.write_claims_rule(&[format!("port-unreachable {argument}").trim_end().to_owned()]);
+        fixture.write_options(&format!("wsrep_cluster_address = gcomm://{peers}\n{option}"));
+        let answer = result_for(&fixture, &log(old_peers), "bench");
+        assert_eq!(answer["result"], expected, "{argument}, {old_peers}, {peers}: {answer}");
+    }
 }

@@ -218,6 +218,20 @@ pub struct UnitArgument {
     pub file: Option<String>,
 }
 
+impl UnitArgument {
+    /// Returns the name of the option with underscores, and its value if it has one.
+    pub fn option(&self) -> (String, Option<&str>) {
+        let option = self.argument.trim_start_matches('-');
+        let (name, value) = option.split_once('=').map_or((option, None), |(name, value)| (name, Some(value)));
+        (name.replace('-', "_"), value)
+    }
+
+    /// Names the place of the argument, as in `MYSQLD_OPTS in /etc/systemd/system/mariadb.service.d/override.conf`.
+    pub fn describe_place(&self) -> String {
+        format!("{} in {}", self.setting, self.file.as_deref().unwrap_or("the environment of systemd"))
+    }
+}
+
 /// Whether a program is in the `PATH` of the user who gathered the facts, or in an `sbin` directory.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Program {
@@ -390,6 +404,25 @@ impl HostFacts {
     /// Returns the first value of a property of the unit, or `None` if it is empty or unknown.
     pub fn unit_property(&self, name: &str) -> Option<&Cited<UnitProperty>> {
         self.unit_properties.as_ref()?.items.iter().find(|item| item.value.name == name)
+    }
+
+    /// Iterates over the arguments of the unit that set a server option, and so override the option files.
+    pub fn unit_options(&self) -> impl DoubleEndedIterator<Item = &UnitArgument> {
+        let arguments = self.unit_arguments.iter().flat_map(|list| &list.items).map(|item| &item.value);
+        arguments.filter(|argument| {
+            let (name, _) = argument.option();
+            !name.starts_with("defaults_") && !matches!(name.as_str(), "basedir" | "wsrep_new_cluster")
+        })
+    }
+
+    /// Returns an `EnvironmentFile` of the unit, whose variables can add arguments that `systemctl show` does not list.
+    /// The packaged unit writes its own files below `/run`, for the bootstrap flag and the start position.
+    pub fn environment_file(&self) -> Option<&str> {
+        let properties = self.unit_properties.iter().flat_map(|list| &list.items).map(|item| &item.value);
+        let mut files = properties.filter(|property| property.name == "EnvironmentFiles");
+        files
+            .find(|file| !(file.value.starts_with("/run/") && file.value.contains("wsrep")))
+            .map(|file| file.value.as_str())
     }
 
     /// Returns the line that shows threads of the server waiting for a frozen file system (`sb_start_write` in Linux).

@@ -236,6 +236,18 @@ impl VerifyFixture {
             .expect("the test owns the file");
     }
 
+    /// Installs a stub `systemctl` that shows a unit with these further properties, one on each line.
+    pub(crate) fn install_unit(&self, properties: &str) {
+        let command =
+            "ExecStart={ path=/usr/sbin/mariadbd ; argv[]=/usr/sbin/mariadbd $MYSQLD_OPTS ; ignore_errors=no }";
+        self.install_stub("systemctl", &format!("Id=mariadb.service\nLoadState=loaded\n{command}\n{properties}"));
+    }
+
+    /// Replaces `my.cnf` with a group that has these lines.
+    pub(crate) fn write_options(&self, lines: &str) {
+        self.write("my.cnf", &format!("[mysqld]\n{lines}\n"));
+    }
+
     /// Installs a stub `mariadb` client that prints its arguments, one per line.
     pub(crate) fn install_echo_client(&self) {
         self.install_stub("mariadb", "");

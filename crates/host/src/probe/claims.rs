@@ -22,7 +22,8 @@ pub(crate) fn probe_claim(probe: &ClaimProbe<'_>, nodes: &[String], covers_all_n
     if let Some(obstacle) = find_obstacle(probe, &local_nodes) {
         return ProbeResult::confirmed(obstacle.cause.trim_end_matches('.'));
     }
-    match probe.claim.claim.kind {
+
+    let result = match probe.claim.claim.kind {
         ClaimKind::Cluster(claim) => probe.check_cluster(claim, &local_nodes, covers_all_nodes),
         ClaimKind::Node(_) if local_nodes.is_empty() => {
             unknown_from_other_host(&format!("{} cannot be checked from this host", probe.claim.claim.name))
@@ -37,6 +38,25 @@ pub(crate) fn probe_claim(probe: &ClaimProbe<'_>, nodes: &[String], covers_all_n
             local_nodes.iter().map(|node| probe.check_connectivity(claim, Some(node))),
             covers_all_nodes,
         ),
+    };
+
+    // Not finding a fault in the option files proves nothing if the server has further options.
+    match local_nodes.iter().find_map(|node| doubt_option_files(probe, node)) {
+        Some(doubt) if result.holds == Some(false) => ProbeResult::unknown(format!("{}, but {doubt}", result.reason)),
+        _ => result,
+    }
+}
+
+/// Returns why the option files of `node` are not enough to refute the claim, as a clause.
+fn doubt_option_files(probe: &ClaimProbe<'_>, node: &LocalNode) -> Option<String> {
+    match probe.claim.claim.kind {
+        ClaimKind::Node(NodeClaim::OptionBad | NodeClaim::OptionSet | NodeClaim::OptionUnknown) => {
+            option::find_other_source(node).or_else(|| option::doubt_removal(node, probe.last_seen))
+        }
+        ClaimKind::Cluster(ClusterClaim::ClusterNameDiffers) | ClaimKind::Network(_) => option::find_other_source(node),
+        ClaimKind::Cluster(_)
+        | ClaimKind::Node(NodeClaim::LimitBelow | NodeClaim::PortTaken | NodeClaim::ProgramMissing) => None,
+        ClaimKind::Node(_) => option::find_other_source(node),
     }
 }
 

@@ -1,8 +1,10 @@
 //! Determines which of the logged nodes run on this host, and loads their current configuration.
 
 use std::net::{IpAddr, UdpSocket};
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf, absolute};
 
+use chrono::{DateTime, Utc};
 use galera_rca_diagnosis::check::node_files::NodeOptionFiles;
 use galera_rca_model::facts::{LogFact, LogFacts};
 use galera_rca_model::identity::address_source;
@@ -11,6 +13,7 @@ use galera_rca_model::log::Log;
 use galera_rca_node::configuration::load;
 use galera_rca_node::configuration::load::OPTION_FILES;
 use galera_rca_node::configuration::provider::ProviderOption;
+use galera_rca_node::host_facts::HostFacts;
 use galera_rca_readiness::NodeConfig;
 
 use super::access::SystemUser;
@@ -166,6 +169,18 @@ impl LocalSettings {
         kolla::is_own(&self.config.configuration).then(kolla::datadir)?
     }
 
+    /// Returns the facts about the server's unit. All are unknown before [`LocalNode::read_unit`].
+    pub(super) fn host(&self) -> &HostFacts {
+        &self.config.host
+    }
+
+    /// Returns whether an option file or an included directory has changed since `time`, according to its ctime.
+    pub(super) fn has_changed_since(&self, time: DateTime<Utc>) -> bool {
+        let configuration = &self.config.configuration;
+        let mut paths = configuration.files.iter().map(|file| &file.path).chain(&configuration.directories);
+        paths.any(|path| Path::new(path).metadata().is_ok_and(|metadata| metadata.ctime() >= time.timestamp()))
+    }
+
     pub(super) fn has_tls(&self) -> bool {
         self.config.has_tls()
     }
@@ -197,6 +212,13 @@ impl LocalNode {
             is_local: true,
             host: super::host_facts::gather_local(config).into(),
         })
+    }
+
+    /// Reads the arguments with which systemd starts the server, because they override the option files.
+    pub fn read_unit(&mut self) {
+        if let Some(settings) = self.settings.as_mut().filter(|settings| settings.volume().is_none()) {
+            settings.config.host = super::host_facts::gather_local_unit().into();
+        }
     }
 
     /// Returns the value of a setting in the node's option files.
@@ -244,7 +266,7 @@ impl LocalNode {
         let configured = self.settings.as_ref().and_then(|settings| settings.get("user"));
         let owner = || {
             let metadata = self.datadir().metadata().ok()?;
-            SystemUser::find(&std::os::unix::fs::MetadataExt::uid(&metadata).to_string())
+            SystemUser::find(&metadata.uid().to_string())
         };
         configured.and_then(SystemUser::find).or_else(owner).or_else(|| SystemUser::find("mysql"))
     }

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use chrono::{DateTime, Utc};
 use galera_rca_model::facts::LogFact;
 use galera_rca_node::configuration::provider::ProviderOption;
 use galera_rca_text::quote::node_argument;
@@ -14,15 +15,42 @@ use super::program::{self, CommandSpec};
 /// Checks the claim that the option is still set and, if `value` is given, still has that value.
 pub(crate) fn check_set(node: &LocalNode, name: &str, value: Option<&str>) -> ProbeResult {
     with_settings(node, |settings| {
+        let is_logged = |current: &str| value.is_none_or(|value| value.trim() == current);
+
+        // The server logs an unknown option as it is written on a command line.
+        let wanted = name.trim_start_matches('-').replace('-', "_");
+        if let Some(passed) = settings.host().unit_options().rfind(|passed| passed.option().0 == wanted) {
+            let reason = format!("{} passes {}", passed.describe_place(), passed.argument);
+            return ProbeResult::decided(is_logged(passed.option().1.unwrap_or_default()), reason);
+        }
+
         let file = settings.file.display();
-        match settings.get(name) {
+        match settings.get(&wanted).or_else(|| settings.get(name)) {
             None => ProbeResult::refuted(format!("{file} does not set {name}")),
-            Some(current) => {
-                let has_value = value.is_none_or(|value| value.trim() == current);
-                ProbeResult::decided(has_value, format!("{file} sets {name} to '{current}'"))
-            }
+            Some(current) => ProbeResult::decided(is_logged(current), format!("{file} sets {name} to '{current}'")),
         }
     })
+}
+
+/// Returns why the option files of a node may not show the options with which its server starts, as a clause.
+pub(crate) fn find_other_source(node: &LocalNode) -> Option<String> {
+    let host = node.settings.as_ref()?.host();
+    if let Some(file) = host.environment_file() {
+        return Some(format!("the unit can pass further options from {file}"));
+    }
+
+    let is_read_by_probes = |name: &str| name.starts_with("wsrep") || name == "datadir";
+    let passed = host.unit_options().find(|passed| is_read_by_probes(&passed.option().0))?;
+    Some(format!("{} overrides {}", passed.describe_place(), passed.option().0))
+}
+
+/// Returns why the absence of an option from the files does not show that it was removed after the server refused it at
+/// `last_seen`, as a clause.
+pub(crate) fn doubt_removal(node: &LocalNode, last_seen: Option<DateTime<Utc>>) -> Option<String> {
+    let settings = node.settings.as_ref()?;
+    let is_unchanged = last_seen.is_some_and(|time| !settings.has_changed_since(time));
+    (is_unchanged && settings.host().unit_arguments.is_none())
+        .then(|| "no option file has changed since the error; check the command line of the server".to_owned())
 }
 
 /// Checks the claim that the provider still refuses the option whose `name` and `value` it has logged. A message

@@ -32,26 +32,63 @@ impl ClaimProbe<'_> {
         }
     }
 
-    /// Returns the address named in the log, or else all addresses in the node's `wsrep_cluster_address`. The error is
-    /// the probe's final result if there is nothing to test.
+    /// Returns the address named in the log, or else those of the other nodes in `wsrep_cluster_address`. The error is the
+    /// probe's final result if there is nothing to test.
     fn peer_addresses(&self, node: Option<&LocalNode>) -> Result<Vec<String>, ProbeResult> {
-        let listed = node.and_then(|node| node.setting_or_fact("wsrep_cluster_address", LogFact::ClusterAddress));
-        let listed: Vec<String> = listed.map(parse_cluster_address).unwrap_or_default();
-        let is_configured = node.is_some_and(|node| node.settings.is_some());
-        match self.logged_argument(0) {
-            Some(address)
-                if is_configured
-                    && !listed.iter().any(|peer| port::split_host_port(peer).0 == port::split_host_port(address).0) =>
-            {
-                Err(ProbeResult::refuted(format!(
-                    "wsrep_cluster_address no longer lists {}",
-                    port::split_host_port(address).0
-                )))
-            }
-            Some(address) => Ok(vec![address.to_owned()]),
-            None if listed.is_empty() => Err(ProbeResult::unknown("the peer addresses are unknown")),
-            None => Ok(listed),
+        if let Some(address) = self.logged_argument(0) {
+            let host = port::split_host_port(address).0;
+            return match node.is_some_and(|node| self.was_removed_from_list(node, host)) {
+                true => Err(ProbeResult::refuted(format!("wsrep_cluster_address no longer lists {host}"))),
+                false => Ok(vec![address.to_owned()]),
+            };
         }
+
+        let listed = node.and_then(|node| node.setting_or_fact("wsrep_cluster_address", LogFact::ClusterAddress));
+        let mut peers = listed.map(parse_cluster_address).unwrap_or_default();
+        peers.retain(|peer| !node.is_some_and(|node| self.is_own_address(node, peer)));
+        if peers.is_empty() { Err(ProbeResult::unknown("the peer addresses are unknown")) } else { Ok(peers) }
+    }
+
+    /// Returns whether the node's last start had `host` in its `wsrep_cluster_address`, and its option files no longer do.
+    /// A member also connects to peers that the list has never had.
+    fn was_removed_from_list(&self, node: &LocalNode, host: &str) -> bool {
+        let lists_host = |list: &str| {
+            let entries = parse_cluster_address(list);
+            entries.iter().any(|entry| self.is_same_host(port::split_host_port(entry).0, host))
+        };
+        let Some((old, new)) = node.facts.get(LogFact::ClusterAddress).zip(node.setting("wsrep_cluster_address"))
+        else {
+            return false;
+        };
+        lists_host(old) && !lists_host(new)
+    }
+
+    /// Returns whether an entry of `wsrep_cluster_address` leads to the group port of `node` itself.
+    fn is_own_address(&self, node: &LocalNode, entry: &str) -> bool {
+        let (host, port) = port::split_host_port(entry);
+        let own = node.setting_or_fact("wsrep_node_address", LogFact::NodeAddress).map(port::split_host_port);
+        if own.is_some_and(|(own_host, own_port)| own_port == port && self.is_same_host(own_host, host)) {
+            return true;
+        }
+
+        // Debian resolves the name of the host to 127.0.1.1. Other loopback addresses may be further nodes on this host.
+        let is_this_host = |ip: &IpAddr| !ip.is_loopback() && local_node::is_local_host(&ip.to_string());
+        let has_own_port = port == own.map_or(port::DEFAULT_GROUP_PORT, |(_, own_port)| own_port);
+        has_own_port && (host == local_node::host_name() || self.resolve(host).iter().any(is_this_host))
+    }
+
+    /// Returns whether two names or addresses are equal, or resolve to a common address.
+    fn is_same_host(&self, first: &str, second: &str) -> bool {
+        if first.eq_ignore_ascii_case(second) {
+            return true;
+        }
+        let addresses = self.resolve(second);
+        self.resolve(first).iter().any(|address| addresses.contains(address))
+    }
+
+    /// Returns the addresses of a host, or none if its name does not resolve.
+    fn resolve(&self, host: &str) -> Vec<IpAddr> {
+        port::resolve_host(host, self.context.timeout).unwrap_or_default()
     }
 
     /// Checks the claim that none of the peers' host names resolves.
@@ -90,8 +127,7 @@ impl ClaimProbe<'_> {
         for address in &addresses {
             let (host, port) = port::split_host_port(address);
             let timeout = self.context.timeout.min(handshake::HANDSHAKE_TIMEOUT);
-            let ips = port::resolve_host(host, self.context.timeout).unwrap_or_default();
-            let Some(report) = handshake_with_any(&ips, port, identity, timeout) else {
+            let Some(report) = handshake_with_any(&self.resolve(host), port, identity, timeout) else {
                 return ProbeResult::unknown(format!("{host} does not resolve"));
             };
             match (report.outcome, report.tls) {
@@ -114,19 +150,15 @@ impl ClaimProbe<'_> {
         ProbeResult::confirmed(details.join(", "))
     }
 
-    /// Checks the claim that `is_fault` is true of every peer's port. The node's own address is skipped unless it is
-    /// the only one.
+    /// Checks the claim that `is_fault` is true of every peer's port. It is refuted only if that is true of none, because
+    /// a partition leaves the peers on the same side reachable.
     fn check_ports(&self, node: Option<&LocalNode>, is_fault: fn(&PortState) -> bool) -> ProbeResult {
         let addresses = match self.peer_addresses(node) {
             Ok(addresses) => addresses,
             Err(result) => return result,
         };
-        let own_address = node.and_then(|node| node.setting_or_fact("wsrep_node_address", LogFact::NodeAddress));
-        let mut details = Vec::new();
-        let mut holds = Some(true);
-        for address in
-            addresses.iter().filter(|peer| addresses.len() == 1 || Some(port::split_host_port(peer).0) != own_address)
-        {
+        let (mut details, mut results) = (Vec::new(), Vec::new());
+        for address in &addresses {
             let (host, port) = port::split_host_port(address);
             let state = port::probe_port(address, self.context.timeout);
             let description = match &state {
@@ -138,12 +170,13 @@ impl ClaimProbe<'_> {
                 PortState::Unreachable(why) | PortState::NotAttempted(why) => format!("is unreachable: {why}"),
             };
             details.push(format!("port {port} on {host} {description}"));
-            holds = match state {
-                PortState::NotAttempted(_) | PortState::OpenOnOtherAddress { .. } => None,
-                state => holds.map(|holds| holds && is_fault(&state)),
-            };
+            let is_decided = !matches!(state, PortState::NotAttempted(_) | PortState::OpenOnOtherAddress { .. });
+            results.push(is_decided.then(|| is_fault(&state)));
         }
-        ProbeResult { holds: holds.filter(|_| !details.is_empty()), reason: details.join(", ") }
+
+        results.dedup();
+        let holds = if let [unanimous] = results[..] { unanimous } else { None };
+        ProbeResult { holds, reason: details.join(", ") }
     }
 }
 

@@ -10,7 +10,7 @@ use super::activation;
 use super::resolver::{ResolveError, resolve};
 
 /// The default port for group communication.
-const DEFAULT_GROUP_PORT: u16 = 4567;
+pub(super) const DEFAULT_GROUP_PORT: u16 = 4567;
 
 /// The result of a connection attempt.
 #[derive(Clone, Debug, PartialEq, Eq)]

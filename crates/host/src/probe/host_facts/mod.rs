@@ -95,6 +95,7 @@ impl Answer {
 }
 
 /// The commands that gather the facts for one server.
+#[derive(Default)]
 pub(crate) struct FactCommands {
     pub(crate) commands: Vec<(Question, Vec<String>)>,
     /// The ports on which the server and its peers listen.
@@ -158,10 +159,7 @@ impl FactCommands {
         for marker in tools().values().filter_map(|tool| tool.marker.as_deref()) {
             self.add(Question::Marker(marker), &["stat", "-L", "-c", files::STAT_FORMAT, marker]);
         }
-        let units = running_unit.map_or(unit::NAMES.to_vec(), |name| vec![name]);
-        self.add(Question::Unit, &[&["systemctl", "show", unit::PROPERTIES], &units[..]].concat());
-        self.add(Question::UnitFiles, &[&["systemctl", "cat"], &units[..]].concat());
-        self.add(Question::ManagerEnvironment, &["systemctl", "show", "--property=Environment"]);
+        self.add_unit_commands(running_unit);
         self.add_mount_commands();
     }
 
@@ -181,6 +179,13 @@ impl FactCommands {
             self.add_program(program);
             self.add(Question::Firewall(tool), &[&[program], arguments].concat());
         }
+    }
+
+    fn add_unit_commands(&mut self, running_unit: Option<&str>) {
+        let units = running_unit.map_or(unit::NAMES.to_vec(), |name| vec![name]);
+        self.add(Question::Unit, &[&["systemctl", "show", unit::PROPERTIES], &units[..]].concat());
+        self.add(Question::UnitFiles, &[&["systemctl", "cat"], &units[..]].concat());
+        self.add(Question::ManagerEnvironment, &["systemctl", "show", "--property=Environment"]);
     }
 
     fn add_mount_commands(&mut self) {
@@ -292,6 +297,17 @@ pub fn gather_local(node: &NodeConfig) -> HostFacts {
     } else {
         facts.add_host_commands(None);
     }
+    answer_locally(&facts)
+}
+
+/// Gathers only the facts about the server's unit on this host.
+pub(super) fn gather_local_unit() -> HostFacts {
+    let mut facts = FactCommands::default();
+    facts.add_unit_commands(None);
+    answer_locally(&facts)
+}
+
+fn answer_locally(facts: &FactCommands) -> HostFacts {
     let answers = thread::scope(|scope| {
         let threads = Vec::from_iter(facts.commands.iter().map(|(_, argv)| scope.spawn(|| run_locally(argv))));
         Vec::from_iter(threads.into_iter().map(|thread| thread.join().ok().flatten().unwrap_or_default()))
