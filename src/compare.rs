@@ -11,7 +11,7 @@ use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
 use galera_rca_bundle::redact::Redactor;
 use galera_rca_diagnosis::compare::table::TableSelector;
-use galera_rca_diagnosis::compare::{CompareOptions, Comparison, Disclosure};
+use galera_rca_diagnosis::compare::{Collection, CompareOptions, Comparison, Disclosure};
 use galera_rca_document::Document;
 use galera_rca_document::printable::printable;
 use galera_rca_host::probe::live::{CatalogText, ServerAddress};
@@ -23,7 +23,7 @@ use galera_rca_node::layout::FileKind;
 use galera_rca_plan::Plan;
 use galera_rca_readiness::NodeConfig;
 use galera_rca_report::{json, runbook};
-use galera_rca_session::read_option_files;
+use galera_rca_session::{read_node_files, read_option_files};
 
 use super::containers::ContainerArgs;
 use super::help;
@@ -211,7 +211,9 @@ pub fn compare_saved_catalogs(
     mut choices: CompareOptions,
 ) -> Result<(Comparison, BTreeMap<String, Container>)> {
     let (mut catalogs, mut containers) = (Vec::new(), BTreeMap::new());
-    for SavedNode { catalog, container, option_files } in read_saved_catalogs(inputs)? {
+    let (nodes, collection) = read_saved_catalogs(inputs)?;
+    choices.collection = collection;
+    for SavedNode { catalog, container, option_files } in nodes {
         containers.extend(container.map(|container| (printable(catalog.node_name().as_bytes()), container)));
         choices.option_files.extend(option_files.map(|files| (catalog.input.clone(), files)));
         catalogs.push(catalog);
@@ -227,7 +229,7 @@ struct SavedNode {
 }
 
 /// Reads the catalogs in files, directories and archives. One that cannot be read stands for a node that did not answer.
-fn read_saved_catalogs(inputs: &[PathBuf]) -> Result<Vec<SavedNode>> {
+fn read_saved_catalogs(inputs: &[PathBuf]) -> Result<(Vec<SavedNode>, Collection)> {
     let (collections, mut paths): (Vec<PathBuf>, Vec<PathBuf>) =
         inputs.iter().cloned().partition(|path| path.is_dir() || is_archive(path));
     let discovered = discover_all(&collections, &[], &first_timestamp_millis, true);
@@ -265,7 +267,7 @@ fn read_saved_catalogs(inputs: &[PathBuf]) -> Result<Vec<SavedNode>> {
             option_files: option_files.remove(&path),
         });
     }
-    Ok(catalogs)
+    Ok((catalogs, Collection::new(&read_node_files(&discovered.node_dirs))))
 }
 
 /// Prints the report, the plan or both, redacted if the user asked for that.
@@ -296,7 +298,6 @@ fn print(
         let redactor = &mut redaction.insert(options.redaction.continue_map(redactor)?).redactor;
         document = redact_document(redactor, original)?;
         plans = redactor.redact_serializable(&plans).context("cannot redact the report")?;
-        document.coverage = original.coverage;
     }
     let mut output = Vec::new();
     if !options.runbook {

@@ -140,9 +140,7 @@ impl RedactableLog {
 /// # Errors
 /// The document cannot be converted for redaction.
 pub(crate) fn redact_document(redactor: &mut Redactor, original: &Document) -> Result<Document> {
-    let mut document = redactor.redact_serializable(original).context("cannot redact the report")?;
-    document.copy_unserialized_from(original);
-    Ok(document)
+    redactor.redact_serializable(original).context("cannot redact the report")
 }
 
 /// Builds a redactor that knows every secret that the reports of these analyses could show.

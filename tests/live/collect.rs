@@ -10,8 +10,9 @@ use std::{env, fs};
 
 use serde_json::{Value, json};
 
+use super::compare::{Writer, start_cluster};
 use crate::support::cluster::tools::run;
-use crate::support::cluster::{TestCluster, TestNode};
+use crate::support::cluster::{ServerRelease, TestCluster, TestNode};
 use crate::support::collected::CollectedArchive;
 use crate::support::prerequisites::require_programs;
 use crate::support::wait::{TIME_LIMIT, TimedChild as _, within};
@@ -58,6 +59,22 @@ fn start_sshd(sandbox: &Sandbox, node: &TestNode) -> Daemon {
     sshd
 }
 
+/// Starts an `sshd` for each node, and writes an `ssh_config` in which the nodes are db1, db2 and so on.
+fn start_ssh_servers(sandbox: &Sandbox, cluster: &TestCluster) -> Vec<Daemon> {
+    let key = sandbox.path("key").display().to_string();
+    run("ssh-keygen", ["-q", "-t", "ed25519", "-N", "", "-f", &key]);
+    let known_hosts = sandbox.write("known", format!("* {}", fs::read_to_string(format!("{key}.pub")).expect("a key")));
+    let mut configuration =
+        format!("Port {SSH_PORT}\nUser rca-admin\nIdentityFile {key}\nUserKnownHostsFile {}\n", known_hosts.display());
+    for (node, number) in cluster.nodes.iter().zip(1..) {
+        configuration += &format!("Host db{number}\nHostName {}\n", node.address);
+        run("chmod", ["755", &node.directory.join("..").display().to_string()]);
+        run("chmod", ["600", &node.log_path().display().to_string()]);
+    }
+    sandbox.write("ssh_config", configuration + "Host db2\nProxyJump db1\n");
+    cluster.nodes.iter().map(|node| start_sshd(sandbox, node)).collect()
+}
+
 /// Runs `collect` with the space-separated arguments in `line`, and returns its output and the archive that it wrote.
 fn run_collect(sandbox: &Sandbox, line: &str) -> (RunOutput, CollectedArchive) {
     let line = format!("collect -F ssh_config -o all.tar.gz --format json {line}");
@@ -84,18 +101,7 @@ fn three_servers_are_collected_through_sshd() {
     cluster.nodes.iter_mut().for_each(|node| node.set_option("wsrep_sst_auth", "sst:hunter22"));
     cluster.start();
     let sandbox = Sandbox::new();
-    let key = sandbox.path("key").display().to_string();
-    run("ssh-keygen", ["-q", "-t", "ed25519", "-N", "", "-f", &key]);
-    let known_hosts = sandbox.write("known", format!("* {}", fs::read_to_string(format!("{key}.pub")).expect("a key")));
-    let mut configuration =
-        format!("Port {SSH_PORT}\nUser rca-admin\nIdentityFile {key}\nUserKnownHostsFile {}\n", known_hosts.display());
-    for (node, number) in cluster.nodes.iter().zip(1..) {
-        configuration += &format!("Host db{number}\nHostName {}\n", node.address);
-        run("chmod", ["755", &node.directory.join("..").display().to_string()]);
-        run("chmod", ["600", &node.log_path().display().to_string()]);
-    }
-    sandbox.write("ssh_config", configuration + "Host db2\nProxyJump db1\n");
-    let mut ssh_servers: Vec<Daemon> = cluster.nodes.iter().map(|node| start_sshd(&sandbox, node)).collect();
+    let mut ssh_servers = start_ssh_servers(&sandbox, &cluster);
 
     // Given only one node, `collect` discovers the others from it.
     let (ran, archive) = run_collect(&sandbox, "db1 --yes");
@@ -171,6 +177,47 @@ fn check_many_tables(sandbox: &Sandbox, node: &TestNode) {
     assert!(comparison["missing_evidence"].to_string().contains("--definitions"), "{comparison:#}");
     assert!(run_collect(sandbox, "db1 --definitions").1.file("db1", "catalog.tsv").contains("column\tmany\tt599\t"));
     node.sql("SET wsrep_on=OFF; DROP DATABASE many");
+}
+
+/// Creates, changes and drops a table, a function and an account.
+const SCHEMA_CHANGES: &str = "CREATE TABLE shop.draft (id INT PRIMARY KEY); DO SLEEP(0.1); \
+    ALTER TABLE shop.draft ADD note TEXT, ADD KEY (note(5)); DO SLEEP(0.1); \
+    CREATE FUNCTION shop.rate() RETURNS INT DETERMINISTIC RETURN 5; CREATE USER guest IDENTIFIED BY 'first'; \
+    GRANT SELECT ON shop.* TO guest; DO SLEEP(0.1); ALTER USER guest IDENTIFIED BY 'second'; DO SLEEP(0.1); \
+    DROP TABLE shop.draft; DROP FUNCTION shop.rate; DROP USER guest; DO SLEEP(0.1);";
+
+#[test]
+#[ignore = "needs root, MariaDB, sshd and sudo"]
+fn only_a_lasting_difference_of_a_busy_cluster_is_a_failure() {
+    check_busy_cluster(3);
+}
+
+#[test]
+#[ignore = "needs root, MariaDB, sshd and sudo, and takes minutes"]
+fn long_running_collections_of_a_busy_cluster_report_no_failure() {
+    check_busy_cluster(20);
+}
+
+/// Collects a healthy cluster `runs` times under writes and DDL, and then once under writes with a table on one node.
+fn check_busy_cluster(runs: usize) {
+    require_programs(&["sshd", "ssh", "sudo"]);
+    let cluster = start_cluster(&ServerRelease::Installed);
+    let sandbox = Sandbox::new();
+    let _ssh_servers = start_ssh_servers(&sandbox, &cluster);
+    let _writer = Writer::start(&cluster.nodes[0]);
+
+    let schema_changes = Writer::repeat(&cluster.nodes[1], SCHEMA_CHANGES);
+    for run in 1..=runs {
+        let (ran, _) = run_collect(&sandbox, "db1 db2 db3");
+        let saw_difference = ran.text().contains("compare-difference-unconfirmed");
+        println!("Run {run}: exit status {}; the catalogs differed: {saw_difference}.", ran.code);
+        assert_eq!(ran.code, 0, "{:#}", ran.json()["diagnoses"]);
+    }
+    drop(schema_changes);
+
+    cluster.nodes[2].sql("SET wsrep_on=OFF; CREATE TABLE shop.stray (id INT PRIMARY KEY)");
+    let (ran, _) = run_collect(&sandbox, "db1 db2 db3");
+    assert_eq!((ran.code, &find_diagnosis(&ran, "compare-definitions-differ")["node"]), (1, &json!("node3")));
 }
 
 /// Writes the data that the mock API server serves: three pods of a StatefulSet with four replicas, the last of which

@@ -39,20 +39,25 @@ const REPAIRABLE_FAULTS: [Fault; 8] = [
 ];
 
 /// A client that writes until this value is dropped.
-struct Writer(Child);
+pub(super) struct Writer(Child);
 
 impl Writer {
     /// Starts a client that inserts, updates and deletes rows of `shop.load`, and toggles one row back and forth.
-    fn start(node: &TestNode) -> Self {
+    pub(super) fn start(node: &TestNode) -> Self {
         const STATEMENTS: &str = "INSERT INTO shop.load (n) VALUES (0); SET @id = LAST_INSERT_ID(); \
             UPDATE shop.load SET n = 1 - n WHERE id = 1; DELETE FROM shop.load WHERE id = @id - 30 AND id > 1; \
             DO SLEEP(0.05);";
+        Self::repeat(node, STATEMENTS)
+    }
+
+    /// Starts a client that runs `statements` again and again, and ignores errors.
+    pub(super) fn repeat(node: &TestNode, statements: &'static str) -> Self {
         let mut command = Command::new("mariadb");
         command.args(["--no-defaults", "--force", "-S", &node.options["socket"]]);
         let spawned = command.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null()).spawn();
         let mut client = spawned.expect("the client starts");
         let mut input = client.stdin.take().expect("a pipe");
-        thread::spawn(move || while writeln!(input, "{STATEMENTS}").is_ok() {});
+        thread::spawn(move || while writeln!(input, "{statements}").is_ok() {});
         Self(client)
     }
 }
@@ -64,7 +69,8 @@ impl Drop for Writer {
     }
 }
 
-fn start_cluster(release: &ServerRelease) -> TestCluster {
+/// Starts three nodes with the database `shop`.
+pub(super) fn start_cluster(release: &ServerRelease) -> TestCluster {
     let mut cluster = TestCluster::with_release(release, 3);
     for node in &mut cluster.nodes {
         // A loaded machine must not split the cluster.

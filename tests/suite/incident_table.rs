@@ -20,7 +20,7 @@ use crate::support::incidents::{
     selected_incidents,
 };
 use crate::support::truth::{self, Expected, FAULT_KINDS, Fault, keyword, outline_of};
-use crate::support::{assert_snapshot, plan_properties, repo_root, screen_properties};
+use crate::support::{assert_snapshot, copies, plan_properties, repo_root, screen_properties};
 
 const HEADER: &str = "incident | verdict | first diagnosis | data | plan";
 const KNOWN_MISSES: &str = "tests/incidents/known_misses.toml";
@@ -45,6 +45,8 @@ struct Findings {
     misses: Vec<String>,
     /// The violated invariants. Unlike a miss, none of them may be recorded.
     violations: Vec<String>,
+    /// How the reports of a serialized or redacted copy differ.
+    changes_in_copies: Vec<String>,
     rows: Vec<String>,
     /// The text of the incident's snapshot.
     reports: String,
@@ -151,6 +153,12 @@ fn plans_and_diagnoses_keep_their_invariants() {
 }
 
 #[test]
+fn serialized_and_redacted_copies_give_the_same_answer() {
+    let changes = Vec::from_iter(results().findings.values().flat_map(|found| found.changes_in_copies.clone()));
+    assert!(changes.is_empty(), "{}", describe_failures(&changes));
+}
+
+#[test]
 fn first_screens_and_the_table_match_their_snapshots() {
     let Results { incidents, findings } = results();
     let (_, mut failures) = check_each(incidents, |incident| {
@@ -193,7 +201,9 @@ fn incidents_have_unique_names_and_name_only_existing_rules() {
 /// Analyzes the evidence of an incident, each variant, and the plan for each node in `keep`.
 fn examine(incident: &Incident) -> Findings {
     let (name, inputs, mut findings) = (incident.name(), incident.inputs(), Findings::default());
-    let document = incident.analyze(&inputs, None);
+    let (document, mut redactor) = incident.request(&inputs, None).document_and_redactor();
+    let changes = copies::violations(&document, &mut redactor);
+    findings.changes_in_copies = changes.iter().map(|change| format!("{name}: {change}")).collect();
     findings.compare(incident, name, &document, incident.truth.faults.as_deref(), &incident.expected);
     findings.definite_states = incident.truth.count_definite_answers(&document);
     let first_screen = render(&document, None);

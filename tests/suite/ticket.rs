@@ -18,13 +18,18 @@ const EXCEPTIONS: &[(&str, &str)] = &[
     ("certificate-name-in-request", "The rule matches the secret in the SST request, which is redacted."),
     ("donor-passed-on-its-gap", NO_STATEMENTS),
     ("statement-fails-again-on-another-node", NO_STATEMENTS),
-    ("definitions-differ-without-an-error", "Only the catalogs show the difference, and they are never shared."),
+    ("definitions-differ-without-an-error", NO_CATALOGS),
+    ("myisam-rows-on-one-node", NO_CATALOGS),
+    ("dump-emptied-the-accounts", NO_CATALOGS),
+    ("root-password-on-one-node", NO_CATALOGS),
     ("recreated-container-is-bootstrapped", NO_PROJECT),
     ("recreated-container-with-backup-logs", NO_PROJECT),
     ("pacemaker-waits-for-a-lost-host", HOST_JOURNAL),
 ];
 
 const _: () = assert!(EXCEPTIONS.len() <= 10, "describe the missing facts in the bundle instead");
+
+const NO_CATALOGS: &str = "Only the catalogs show the difference, and they are never shared.";
 
 const NO_STATEMENTS: &str = "The text of the skipped statement is redacted, so its table cannot be linked to the vote.";
 

@@ -8,6 +8,7 @@ use serde_json::json;
 
 use super::ticket::{assert_nothing_private, unpack};
 use crate::support::analysis::scanner;
+use crate::support::collected::CollectedArchive;
 use crate::support::incidents::incident;
 use crate::support::wait::TimedChild as _;
 use crate::support::{RunOutput, Sandbox, repo_root};
@@ -214,4 +215,28 @@ fn analysis_of_a_bundle_says_if_its_report_has_another_cause() {
         let screen = sandbox.run(&["--brief", "t.zip"]).text();
         assert_eq!(screen.contains("diagnosis.json in this bundle has another cause"), differs, "{screen}");
     }
+}
+
+#[test]
+fn no_comment_of_an_option_file_reaches_a_redacted_output() {
+    let sandbox = Sandbox::new();
+    let archive = CollectedArchive::open(&repo_root().join(incident("later-file-overrides")));
+    for (path, text) in archive.files() {
+        let is_option = |line: &str| path.ends_with(".cnf") && line.contains('=');
+        let comment = |line| if is_option(line) { "  # for Markername Ltd\n" } else { "\n" };
+        sandbox.write(&format!("in/{path}"), String::from_iter(text.lines().flat_map(|line| [line, comment(line)])));
+    }
+    sandbox.write("db1.cnf", "[mysqld]\nwsrep_on = ON\nbinlog_formt = ROW  # for Markername Ltd\n");
+
+    for arguments in [
+        &["analyze", "--redact", "--json", "in"][..],
+        &["analyze", "--redact", "--json", "db1.cnf"],
+        &["runbook", "--redact", "in"],
+        &["report", "-o", "-", "in"],
+    ] {
+        let output = sandbox.run(arguments);
+        assert!(output.code < 2, "{arguments:?}: {}", output.stderr);
+        assert!(!output.text().contains("Markername"), "{arguments:?}");
+    }
+    assert!(sandbox.run(&["check", "--diff", "db1.cnf"]).text().contains("+binlog_format = ROW  # for Markername Ltd"));
 }

@@ -7,6 +7,7 @@ use std::time::SystemTime;
 
 use clap::Parser;
 use galera_rca::{AnalysisArgs, compare_saved_catalogs};
+use galera_rca_bundle::redact::Redactor;
 use galera_rca_diagnosis::compare::CompareOptions;
 use galera_rca_diagnosis::pipeline::AnalysisOptions;
 use galera_rca_document::Document;
@@ -50,6 +51,16 @@ impl Request<'_> {
 
     /// Works like [`Self::document`], with the rules of another scanner.
     pub(crate) fn document_with(&self, scanner: &Scanner) -> Document {
+        self.run(scanner, None)
+    }
+
+    /// Works like [`Self::document`], and also returns a redactor that knows the names of the analysis.
+    pub(crate) fn document_and_redactor(&self) -> (Document, Redactor) {
+        let mut redactor = Redactor::default();
+        (self.run(scanner(), Some(&mut redactor)), redactor)
+    }
+
+    fn run(&self, scanner: &Scanner, redactor: Option<&mut Redactor>) -> Document {
         // The year of a syslog line would otherwise depend on the date of the test run.
         let arguments = self.arguments.iter().map(String::as_str).chain(["--year=2026"]);
         let mut options = CommandLine::try_parse_from(arguments).expect("valid arguments").analysis;
@@ -63,6 +74,9 @@ impl Request<'_> {
         if self.command == DiagnosingCommand::Compare {
             let choices = CompareOptions { keep, ..CompareOptions::default() };
             let (comparison, containers) = compare_saved_catalogs(&options.logs.inputs, choices).expect("catalogs");
+            if let Some(redactor) = redactor {
+                comparison.sensitive_names().iter().for_each(|(kind, name)| redactor.add_name(*kind, name));
+            }
             return comparison.document_with(&AnalysisOptions::default(), &containers);
         }
         let started = SystemTime::now();
@@ -73,6 +87,10 @@ impl Request<'_> {
         let mut scanned = scan.expect("readable inputs");
         assert!(scanned.split_off_other_clusters().is_empty(), "an input was taken for several clusters");
         scanned.choices.keep = keep;
+        if let Some(redactor) = redactor {
+            *redactor = Redactor::from_logs(&scanned.logs, false);
+            redactor.add_discovered_files(&scanned);
+        }
         Document { invocation, ..options.evaluate_quietly(scanned, &scanner.table, started).document }
     }
 }

@@ -8,9 +8,14 @@ use std::path::Path;
 pub(crate) struct CollectedArchive(BTreeMap<String, String>);
 
 impl CollectedArchive {
-    /// Reads a `.tar.gz` archive into memory. Panics if it is unreadable.
+    /// Reads a `.tar.gz` or `.tar.xz` archive into memory. Panics if it is unreadable.
     pub(crate) fn open(path: &Path) -> Self {
-        let mut archive = tar::Archive::new(flate2::read::GzDecoder::new(std::fs::File::open(path).expect("written")));
+        let file = std::fs::File::open(path).expect("written");
+        let decoder: Box<dyn Read> = match path.extension().is_some_and(|extension| extension == "xz") {
+            true => Box::new(liblzma::read::XzDecoder::new(file)),
+            false => Box::new(flate2::read::GzDecoder::new(file)),
+        };
+        let mut archive = tar::Archive::new(decoder);
         let files = archive.entries().expect("an archive").map(|entry| {
             let (mut entry, mut bytes) = (entry.expect("an entry"), Vec::new());
             entry.read_to_end(&mut bytes).expect("whole");
@@ -23,6 +28,11 @@ impl CollectedArchive {
     pub(crate) fn file(&self, node: &str, suffix: &str) -> &str {
         let is_match = |name: &str| name.contains(&format!("{node}.node/")) && name.ends_with(suffix);
         self.0.iter().find(|(name, _)| is_match(name)).map_or("", |(_, text)| text)
+    }
+
+    /// Iterates over the path and the text of each file.
+    pub(crate) fn files(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.0.iter().map(|(name, text)| (name.as_str(), text.as_str()))
     }
 
     /// Panics if any path or line in the archive contains one of `secrets`.

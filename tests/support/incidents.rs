@@ -107,8 +107,13 @@ impl Incident {
     /// Runs the incident's command in this process. `arguments` are relative to its directory. The plan keeps the data of
     /// the node `keep`.
     pub(crate) fn analyze(&self, arguments: &[String], keep: Option<&str>) -> Document {
+        self.request(arguments, keep).document()
+    }
+
+    /// Returns the run that [`Self::analyze`] makes.
+    pub(crate) fn request<'a>(&'a self, arguments: &'a [String], keep: Option<&'a str>) -> Request<'a> {
         // The path stays relative, so that reports do not depend on the location of the repository.
-        Request { command: self.command, directory: Path::new(&self.directory), arguments, keep }.document()
+        Request { command: self.command, directory: Path::new(&self.directory), arguments, keep }
     }
 }
 

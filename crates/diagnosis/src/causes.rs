@@ -333,7 +333,7 @@ fn describe_idle_pacemaker(document: &Document) -> Option<String> {
 /// Names the nodes that have probably died although no line says so, because no event or diagnosis can cite that.
 fn describe_unlogged_deaths(document: &Document) -> Option<String> {
     let silent =
-        document.now.iter().filter(|node| node.missed_loss.is_some() && node.available_state_at_log_end().is_some());
+        document.now.iter().filter(|node| node.missed_loss().is_some() && node.available_state_at_log_end().is_some());
     let names = Vec::from_iter(silent.map(|node| node.node.as_str()));
     (!names.is_empty() && document.has_only_logs()).then(|| {
         format!(
@@ -347,7 +347,7 @@ fn describe_unlogged_deaths(document: &Document) -> Option<String> {
 fn describe_unlogged_starts(document: &Document) -> Option<String> {
     let waiting = document.repairs.state.nodes.iter().filter(|node| node.awaits_primary);
     let mut names = Vec::from_iter(waiting.map(|node| node.name.as_str()));
-    names.retain(|name| document.now.iter().any(|status| status.node == *name && !status.awaits_primary));
+    names.retain(|name| document.now.iter().any(|status| status.node == *name && !status.awaits_primary()));
     (!names.is_empty()).then(|| {
         format!(
             "The server on {} went down and was started again, which its log does not show. It has joined no primary component.",

@@ -1,6 +1,7 @@
 //! Places the open faults on the nodes of the cluster, runs the planner, and writes its plan and FIX into the document.
 
 use galera_rca_document::headline::CheckRef;
+use galera_rca_document::recovery::RecoverySummary;
 use galera_rca_document::{CheckResult, CommandKind, Diagnosis, DiagnosisCheck, Document, Source};
 use galera_rca_plan::fault::{Check, Fault, RemedyStep, Requirement};
 use galera_rca_plan::state::Node;
@@ -92,7 +93,25 @@ fn add_repairs(document: &mut Document, open: OpenFaults, observed: &ClusterStat
         None => outline,
     };
     choose_check(document, &repairs);
+    document.recovery = summarize(&repairs, plan.is_some());
     (document.plan, document.repairs) = (plan, repairs);
+}
+
+/// Returns the conclusions from `repairs` that reports show.
+fn summarize(repairs: &Repairs, has_plan: bool) -> RecoverySummary {
+    let nodes = &repairs.state.nodes;
+
+    // Beside a member with a log, an emptied joiner is only a detail of a failed join.
+    let has_logged_member = nodes.iter().any(|node| node.condition.is_member() && node.host.is_some());
+    let emptied = nodes.iter().filter(|node| node.was_emptied_by_sst && !has_logged_member);
+
+    RecoverySummary {
+        has_plan,
+        has_obstacles: !repairs.obstacles.is_empty(),
+        last_member: repairs.state.last_member.clone(),
+        in_bootstrap_loop: nodes.iter().find(|node| node.is_in_bootstrap_loop).map(|node| node.name.clone()),
+        emptied_by_sst: emptied.map(|node| node.name.clone()).collect(),
+    }
 }
 
 /// Returns whether FIX must start the servers that are down, instead of giving the advice of a warning or of a fault that

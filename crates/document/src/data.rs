@@ -33,12 +33,13 @@ pub struct DataStatement {
     pub evidence: Vec<LogPosition>,
     /// Whether the statement concerns the present state or the latest outage. The first screen shows only these.
     pub is_current: bool,
-    #[serde(skip)]
+    #[serde(default)]
     pub scope: DataScope,
 }
 
-/// The changes that a [`DataStatement`] is about.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+/// The changes that a statement about the data concerns.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
 pub enum DataScope {
     /// Any transactions of the cluster.
     #[default]

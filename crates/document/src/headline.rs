@@ -5,7 +5,7 @@
 
 use galera_rca_model::cluster::arbitrator;
 use galera_rca_model::state::OperationalState;
-use galera_rca_rules::schema::Severity;
+use galera_rca_rules::schema::{Role, Severity};
 use galera_rca_rules::tables::StartupOutcome;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -55,7 +55,7 @@ pub enum VerdictLabel {
     Info,
     #[default]
     Unknown,
-    /// `galera-rca verify` has ruled out the diagnoses.
+    /// `galera-rca verify` has ruled out the diagnoses, and no member is known to be out of service.
     Refuted,
     /// The node will start and join with its option files.
     Ok,
@@ -122,6 +122,8 @@ impl Headline {
                 format!("{count} incidents, and no failure is open. The latest failure: {text}")
             } else if label == VerdictLabel::Recovered && !stopped.is_empty() {
                 format!("{text}; still out of service: {}", join_as_prose(&stopped))
+            } else if label == VerdictLabel::Failure && has_lost_its_cause(document, first) {
+                format!("{text}; the cause is gone or unknown")
             } else {
                 text
             };
@@ -163,7 +165,7 @@ impl Headline {
 impl Document {
     /// Returns whether a node has probably died, because its log ends without the loss of another member.
     pub fn has_unlogged_deaths(&self) -> bool {
-        self.now.iter().any(|node| node.missed_loss.is_some())
+        self.now.iter().any(|node| node.missed_loss().is_some())
     }
 
     /// Returns whether an outage of the whole cluster lasts until the end of the evidence.
@@ -283,8 +285,8 @@ impl StartupForecast {
 fn verdict_label(document: &Document) -> VerdictLabel {
     let first = document.diagnoses.first();
     match document.verdict {
-        _ if first.is_some_and(Diagnosis::is_refuted) => VerdictLabel::Refuted,
         Verdict::Failure => VerdictLabel::Failure,
+        _ if first.is_some_and(Diagnosis::is_refuted) => VerdictLabel::Refuted,
         Verdict::Warning
             if first.is_some_and(|first| first.severity > Severity::Info) && document.has_every_node_left() =>
         {
@@ -297,6 +299,15 @@ fn verdict_label(document: &Document) -> VerdictLabel {
         Verdict::Unknown if has_only_unproven_liveness(document) => VerdictLabel::Info,
         Verdict::Unknown => VerdictLabel::Unknown,
     }
+}
+
+/// Returns whether `galera-rca verify` has ruled out the cause of a failure, and the `first` diagnosis names no other.
+fn has_lost_its_cause(document: &Document, first: &Diagnosis) -> bool {
+    let is_ruled_out = |diagnosis: &Diagnosis| {
+        diagnosis.effect.is_some()
+            && diagnosis.verified.as_ref().is_some_and(|answer| answer.result == CheckResult::Refuted)
+    };
+    is_ruled_out(first) || (first.role == Some(Role::Symptom) && document.diagnoses.iter().any(is_ruled_out))
 }
 
 fn state_check(node: &NodeStatus) -> Option<CheckRef> {

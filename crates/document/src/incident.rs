@@ -139,7 +139,7 @@ pub struct KeyEvent {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub endangers_data: bool,
     /// True if `at` is when a death was noticed, rather than the last sign of life.
-    #[serde(skip)]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_noticed_death: bool,
     /// True if the server died because its whole host went down.
     #[serde(skip)]

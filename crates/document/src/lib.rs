@@ -1,7 +1,8 @@
 //! The result of an analysis as plain data. Every report is rendered from a [`Document`].
 //!
 //! The serialized form is the JSON contract `galera-rca/diagnosis/1`: fields may be added, but never removed or
-//! renamed.
+//! renamed. Renderers read only serialized fields, because a redacted report is rendered from a copy that has passed
+//! through JSON. The exception is [`Document::invocation`], which is no result of the analysis.
 //!
 //! The pipeline of the diagnosis crate decides the ranks and the verdict, and then writes the document. Renderers only
 //! read it. [`outcome`] derives the exit status, [`check`] describes the confirming commands, [`history`]
@@ -162,8 +163,8 @@ pub struct Document {
     /// The inputs and options that suggested commands repeat. Not serialized, so a redacted copy names no input.
     #[serde(skip)]
     pub invocation: invocation::Invocation,
-    /// How complete the input was. Not serialized.
-    #[serde(skip)]
+    /// How complete the input was.
+    #[serde(default)]
     pub coverage: InputCoverage,
     /// The steps that repair the cluster. `None` if there is nothing to repair, if the document describes the past, or
     /// in a redacted copy. Not serialized.
@@ -175,6 +176,12 @@ pub struct Document {
     /// The faults, obstacles and node states from which `plan` was made. Empty if the planner has not run. Not serialized.
     #[serde(skip)]
     pub repairs: Repairs,
+    /// What the planner has concluded besides its steps.
+    #[serde(default)]
+    pub recovery: recovery::RecoverySummary,
+    /// Says which container platform the commands of the headline's diagnosis assume, if only the logs suggest it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub assumption: Option<String>,
     /// The command that will show that the fix has worked. Present only if no check of the cause is left to run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub success_check: Option<SuccessCheck>,
@@ -222,7 +229,7 @@ impl ToolInfo {
 }
 
 /// How complete the input was.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize, JsonSchema)]
 pub struct InputCoverage {
     /// True if at least one input contained data from a database server.
     pub has_server_data: bool,
@@ -422,8 +429,8 @@ pub struct Diagnosis {
     /// The combined result of the checks, set by `galera-rca verify`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub verified: Option<CheckOutcome>,
-    /// The role of the rule, such as cause or symptom. Not serialized, like the fields below.
-    #[serde(skip)]
+    /// The role of the rule, such as cause or symptom. Absent for a check that reports only a risk.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub role: Option<Role>,
     /// The platform that the node at fault runs on.
     #[serde(skip)]
@@ -443,7 +450,7 @@ pub struct Diagnosis {
     #[serde(skip)]
     pub latest: Option<(NaiveDateTime, NaiveDateTime)>,
     /// True if the message only reports that an earlier step failed.
-    #[serde(skip)]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub follows_error: bool,
     /// How the nodes came to differ, if the fault is an inconsistency whose origin is known.
     #[serde(skip)]
@@ -460,7 +467,9 @@ pub struct Diagnosis {
     /// The setting that the files show to have put the data at risk.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cause_in_files: Option<String>,
-    #[serde(skip)]
+    /// The kinds of fault to which the rule belongs, such as `server-death`. Later versions may add further ones.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(with = "Vec<String>")]
     pub tags: Vec<Tag>,
     /// The prerequisite that the fault fails, with the option or file that it concerns.
     #[serde(skip)]
@@ -609,9 +618,8 @@ pub struct Evidence {
     /// What the line proves by its position rather than its content, such as `last line that the server logged`.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub note: String,
-    /// The decisive words to highlight in `text`. They are not redacted, so they must only be searched for in `text`,
-    /// never displayed on their own.
-    #[serde(skip)]
+    /// The decisive words of `text`, which reports highlight. Absent if the whole message is decisive.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub deciding: String,
 }
 
@@ -763,6 +771,8 @@ impl Document {
             plan: None,
             fix: None,
             repairs: Repairs::default(),
+            recovery: recovery::RecoverySummary::default(),
+            assumption: None,
             success_check: None,
         }
     }
@@ -779,20 +789,6 @@ impl Document {
     /// Returns the latest timestamp in any input, or `None` if no input has timestamps.
     pub fn end_time(&self) -> Option<ReportTimestamp> {
         self.inputs.iter().filter_map(|input| input.last_time).max_by_key(|time| time.instant())
-    }
-
-    /// Restores the fields that a redacted copy loses because they are not serialized: the role and the tags of each
-    /// diagnosis, `follows_error`, and the decisive words of each evidence line. `original` must have the same diagnoses in the
-    /// same order.
-    pub fn copy_unserialized_from(&mut self, original: &Self) {
-        for (diagnosis, original) in self.diagnoses.iter_mut().zip(&original.diagnoses) {
-            (diagnosis.role, diagnosis.follows_error) = (original.role, original.follows_error);
-            diagnosis.tags.clone_from(&original.tags);
-        }
-        let lines = self.diagnoses.iter_mut().flat_map(|diagnosis| &mut diagnosis.evidence);
-        for (line, original) in lines.zip(original.diagnoses.iter().flat_map(|diagnosis| &diagnosis.evidence)) {
-            line.deciding.clone_from(&original.deciding);
-        }
     }
 
     /// Returns a sentence that qualifies "no problems found" if the logs are only a short excerpt.

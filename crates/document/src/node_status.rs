@@ -42,20 +42,14 @@ pub struct NodeStatus {
     /// When the state began, as printed in the log. For `unknown`, the time at which the log ends.
     pub since: Option<ReportTimestamp>,
     /// True if the server was already down at `since`, which is when a peer noticed that or when a start failed.
-    #[serde(skip)]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub may_have_begun_earlier: bool,
-    /// For `joining`: true if the server has found only nodes without quorum, or none at all.
-    #[serde(skip)]
-    pub awaits_primary: bool,
-    /// For `joining`: true if the log lacks the timeout of that wait, although the other logs continue past it.
-    #[serde(skip)]
-    pub has_missed_end_of_wait: bool,
-    /// True if Pacemaker keeps starting and stopping the server, so that `state` is only that of one moment.
-    #[serde(skip)]
-    pub is_in_restart_loop: bool,
-    /// For `unknown`: a member whose loss the node would have logged if it were still running.
-    #[serde(skip)]
-    pub missed_loss: Option<String>,
+    /// What the logs add to `state`, if that alone would mislead.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub remark: Option<StateRemark>,
+    /// True for `garbd`, which has no data and no clients.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_arbitrator: bool,
     /// The line that proves `state` or `last_state`, with a short summary as its text.
     pub proof: Option<QuotedLine>,
     /// False if the node is known only from the logs of other nodes.
@@ -88,6 +82,18 @@ pub struct NodeStatus {
     pub run: String,
 }
 
+/// A conclusion from the logs that qualifies the state of a node.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(tag = "kind", rename_all = "kebab-case")]
+pub enum StateRemark {
+    /// The server is starting, and has found only nodes without quorum, or none at all.
+    AwaitsQuorum,
+    /// The log ends during that wait and lacks its timeout, although the other logs continue past it.
+    MissedEndOfWait,
+    /// The log ends without the loss of the member `peer`, which a running server would have logged.
+    MissedLoss { peer: String },
+}
+
 impl NodeStatus {
     /// Creates the status of a node whose own log was read. `proof` is the line that shows `state`.
     pub fn new(node: String, state: OperationalState, proof: Option<QuotedLine>) -> Self {
@@ -101,10 +107,8 @@ impl NodeStatus {
             as_of: since,
             since,
             may_have_begun_earlier: false,
-            awaits_primary: false,
-            has_missed_end_of_wait: false,
-            is_in_restart_loop: false,
-            missed_loss: None,
+            remark: None,
+            is_arbitrator: false,
             proof,
             own_log: true,
             last_state,
@@ -117,6 +121,29 @@ impl NodeStatus {
             unit: None,
             run,
         }
+    }
+
+    /// Returns whether the server was waiting for a primary component at the end of its log.
+    pub fn awaits_primary(&self) -> bool {
+        matches!(self.remark, Some(StateRemark::AwaitsQuorum | StateRemark::MissedEndOfWait))
+    }
+
+    /// Returns whether the log ends during that wait, so that the server is probably down.
+    pub fn has_missed_end_of_wait(&self) -> bool {
+        self.remark == Some(StateRemark::MissedEndOfWait)
+    }
+
+    /// Returns a member whose loss the node would have logged if it were still running.
+    pub fn missed_loss(&self) -> Option<&str> {
+        match &self.remark {
+            Some(StateRemark::MissedLoss { peer }) => Some(peer),
+            _ => None,
+        }
+    }
+
+    /// Returns whether Pacemaker keeps starting and stopping the server, so that `state` is only that of one moment.
+    pub fn is_in_restart_loop(&self) -> bool {
+        self.because == Sign::RestartLoop
     }
 
     /// Returns true if the node's log does not record the end of the process and nothing shows that it is alive.
@@ -155,7 +182,7 @@ impl NodeStatus {
     /// Describes the state, its start time and a qualifier, as in `down since 07:49:14 (crashed)`. The date is included
     /// unless it is that of `end`, the end of the logs.
     pub fn describe(&self, end: Option<ReportTimestamp>) -> String {
-        if self.is_in_restart_loop || self.has_missed_end_of_wait || self.is_member_without_service() {
+        if self.is_in_restart_loop() || self.has_missed_end_of_wait() || self.is_member_without_service() {
             return self.describe_briefly();
         }
         let is_unknown = self.state == OperationalState::Unknown;
@@ -193,10 +220,10 @@ impl NodeStatus {
 
     /// Describes the state without the time.
     pub fn describe_briefly(&self) -> String {
-        if self.is_in_restart_loop {
+        if self.is_in_restart_loop() {
             return "started and stopped by Pacemaker in a loop".to_owned();
         }
-        if self.has_missed_end_of_wait {
+        if self.has_missed_end_of_wait() {
             return "probably down (the log ends during a start)".to_owned();
         }
         match self.because {
@@ -205,7 +232,7 @@ impl NodeStatus {
             _ => {}
         }
         if let Some(last) = self.available_state_at_log_end() {
-            return match &self.missed_loss {
+            return match self.missed_loss() {
                 None if self.because == Sign::SeenByPeer => format!("{} (seen by a peer)", last.display_parts().0),
                 Some(member) => format!("probably down (the log ends without the loss of {member})"),
                 None => format!("{} at the end of the log", last.display_parts().0),
@@ -230,7 +257,7 @@ impl NodeStatus {
     fn state_name(&self) -> &'static str {
         match self.state {
             OperationalState::Killed if self.serves != Answer::No => "probably down",
-            OperationalState::Joining if self.awaits_primary => "waiting for quorum",
+            OperationalState::Joining if self.awaits_primary() => "waiting for quorum",
             state => state.display_parts().0,
         }
     }

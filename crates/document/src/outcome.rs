@@ -6,7 +6,7 @@ use galera_rca_model::state::OperationalState;
 use galera_rca_rules::schema::{Role, Severity};
 
 use super::node_status::Liveness;
-use super::{CheckResult, Diagnosis, Document, Evidence, InputCoverage, InputSummary, Source, Verdict};
+use super::{CheckResult, Diagnosis, Document, Effect, Evidence, InputCoverage, InputSummary, Source, Verdict};
 
 impl InputCoverage {
     /// Returns the outcome for the exit status. Unreadable or incomplete input takes precedence over findings.
@@ -104,9 +104,10 @@ impl Diagnosis {
         self.node.iter()
     }
 
-    /// Returns true if `galera-rca verify` found that the fault is not present now.
+    /// Returns true if `galera-rca verify` found that the fault is not present now. Data that it has put at risk stays so.
     pub fn is_refuted(&self) -> bool {
         self.verified.as_ref().is_some_and(|answer| answer.result == CheckResult::Refuted)
+            && self.effect != Some(Effect::DataAtRisk)
     }
 
     /// Returns whether the files show that the fault will keep its nodes from starting or joining, and how to repair it.

@@ -1,9 +1,31 @@
-//! The origin of an inconsistency. None of it is in the JSON form of a document.
+//! The conclusions of the planner that reports show, and the origin of an inconsistency.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
 
 use crate::data::DataStatement;
 use crate::incident::KeyEvent;
 
-/// What made the nodes differ, for the chain and the answer about the data.
+/// What the planner has concluded about the cluster besides its steps.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+pub struct RecoverySummary {
+    /// True if `galera-rca runbook` prints steps for this evidence.
+    pub has_plan: bool,
+    /// True if the files of some node would keep it from starting or joining.
+    pub has_obstacles: bool,
+    /// The data node that left service last, if it was then the only one in its primary component.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub last_member: Option<String>,
+    /// The node that Pacemaker keeps bootstrapping and stopping. No other node has the writes of those runs.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub in_bootstrap_loop: Option<String>,
+    /// The nodes that an unfinished SST has left without data. Empty while the log of a member shows it in service.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub emptied_by_sst: Vec<String>,
+}
+
+/// What made the nodes differ, for the chain and the answer about the data. It is not serialized.
 #[derive(Clone, Debug, Default)]
 pub struct InconsistencyOrigin {
     /// The events with which the chain begins. Each is the cause of the next, and the last one that of a vote.

@@ -37,6 +37,8 @@ pub struct Catalog {
     pub facts: Vec<Fact>,
     /// Why the server did not answer, or stopped answering.
     pub failure: Option<String>,
+    /// The name that replaces `wsrep_node_name`.
+    name: Option<String>,
     /// For each section that was queried, `Ok` or the server's error message.
     sections: BTreeMap<String, Result<(), String>>,
     /// The latest value of each variable, by lowercase name, as an index into `facts`.
@@ -100,9 +102,16 @@ impl Catalog {
         self.value(name) == "ON"
     }
 
+    /// Gives the node another name than its `wsrep_node_name`.
+    #[must_use]
+    pub fn named(self, name: &str) -> Self {
+        Self { name: Some(name.to_owned()), ..self }
+    }
+
     /// Returns the node's name, or else the name of the input.
     pub fn node_name(&self) -> &str {
-        Some(self.value("wsrep_node_name")).filter(|name| !name.is_empty()).unwrap_or(&self.input)
+        let name = self.name.as_deref().unwrap_or_else(|| self.value("wsrep_node_name"));
+        if name.is_empty() { &self.input } else { name }
     }
 
     /// Returns whether the node replicates its writes and applies those of the primary component.

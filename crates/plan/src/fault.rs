@@ -60,9 +60,11 @@ pub struct DataDifference {
 /// What is known about a fault.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Basis {
-    /// A log line, a file or a comparison shows its cause or a symptom.
+    /// A log line or a file shows its cause or a symptom.
     #[default]
     Finding,
+    /// The members differ. Any of them may have the only good copy, so a person must choose before one is rebuilt.
+    Comparison,
     /// Snapshots of running servers show that commits are blocked.
     Stall,
     /// Only the model shows that a member is out of service.

@@ -1260,7 +1260,7 @@ impl Planner<'_> {
             let is_only_start = |remedy: &RemedyStep| {
                 matches!(remedy.kind, RemedyKind::Investigate | RemedyKind::Start | RemedyKind::Prevention)
             };
-            fault.basis != Basis::Effect
+            !matches!(fault.basis, Basis::Effect | Basis::Comparison)
                 && fault.nodes.contains(&node.name)
                 && !fault.remedies.iter().all(is_only_start)
         });

@@ -59,7 +59,7 @@ impl Repairs {
         for failure in failures {
             // The absence of a node needs no steps of its own beside a cause.
             let is_symptom = failure.basis == Basis::Effect || repairs.concerns_synced_joiner(&failure);
-            if !is_symptom || repairs.faults.is_empty() {
+            if !is_symptom || repairs.faults.iter().all(|fault| fault.basis == Basis::Comparison) {
                 repairs.add(failure);
             }
         }
@@ -171,7 +171,7 @@ impl Repairs {
 
     /// Records what the remedies of a failure say about the nodes: which need a restart, and whose data must go.
     fn apply_remedies(&mut self, fault: &Fault) {
-        let ClusterState { nodes, is_comparison, .. } = &mut self.state;
+        let (nodes, is_comparison) = (&mut self.state.nodes, fault.basis == Basis::Comparison);
         // Which node has other data follows from votes and views, and not from who logged the error.
         let is_divergence_known = nodes.iter().any(|node| node.unique.is_some());
         // A server that has left after an apply error is inconsistent, even if the lines of the vote are missing.
@@ -198,8 +198,8 @@ impl Repairs {
                 let suspicion = match remedy.kind {
                     RemedyKind::Discard if node.is_new || is_divergence_known || has_won_vote => Suspicion::None,
                     RemedyKind::Discard => Suspicion::MayHaveDiverged,
-                    RemedyKind::Rebuild if *is_comparison && has_milder_remedy => Suspicion::MayNeedRebuild,
-                    RemedyKind::Rebuild if *is_comparison => Suspicion::MayHaveDiverged,
+                    RemedyKind::Rebuild if is_comparison && has_milder_remedy => Suspicion::MayNeedRebuild,
+                    RemedyKind::Rebuild if is_comparison => Suspicion::MayHaveDiverged,
                     RemedyKind::Rebuild if has_won_vote => Suspicion::None,
                     RemedyKind::Rebuild if fault.is_inconsistency || has_milder_remedy => Suspicion::MayNeedRebuild,
                     RemedyKind::Rebuild => Suspicion::Damaged,
@@ -222,7 +222,7 @@ fn presume_out_of_service(node: &mut Node) {
 /// Returns whether the start of a node fails and may be repeated.
 fn is_failing_to_start(node: &Node, is_at_fault: bool, failures: &[Fault]) -> bool {
     let failed_starts = node.runs.failed_starts;
-    let mut causes = failures.iter().filter(|fault| fault.basis != Basis::Effect);
+    let mut causes = failures.iter().filter(|fault| !matches!(fault.basis, Basis::Effect | Basis::Comparison));
     match node.condition {
         // A live probe may fall into the pause before the first automatic restart. A start that is requested during
         // that attempt would only wait for it, and it has the old configuration.

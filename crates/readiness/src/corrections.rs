@@ -11,7 +11,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use galera_rca_log::parse::sensitive::secret_kind;
 use galera_rca_node::configuration::load::{Configuration, FileLine, OptionLine};
-use galera_rca_node::configuration::option_file::{OptionFileLine, normalize_option_name, parse_lines};
+use galera_rca_node::configuration::option_file::{
+    OptionFileLine, normalize_option_name, parse_lines, without_comment,
+};
 use galera_rca_rules::schema::Severity;
 use galera_rca_rules::tables::{ConfigCheck, FixPlacement, StartupOutcome, config_check};
 use galera_rca_text::printable::{is_invisible, printable};
@@ -200,7 +202,12 @@ fn apply_fix(
         return None;
     }
     // An inserted line gets the number of the line that it follows, which places it in the diff.
-    let new = parse_option(&text, &options[index])?;
+    let mut new = parse_option(&text, &options[index])?;
+    if let Some(old) = options[index].raw_line.as_deref().filter(|_| replaced.is_some()) {
+        let comment = old[without_comment(old).len()..].trim_end();
+        new.raw_line = Some(format!("{text}{comment}\n"));
+    }
+
     let mut configuration = node.configuration.clone();
     match replaced {
         Some(_) => configuration.options[index] = new,

@@ -58,10 +58,10 @@ pub(crate) fn describe_node_groups(nodes: &[NodeStatus], logs_end: Option<Report
         (
             is_unseen,
             node.displayed_state(),
-            (node.awaits_primary, node.has_missed_end_of_wait),
-            (node.is_in_restart_loop, node.is_member_without_service().then_some(node.because)),
+            (node.awaits_primary(), node.has_missed_end_of_wait()),
+            (node.is_in_restart_loop(), node.is_member_without_service().then_some(node.because)),
             node.state.has_ended().then_some(node.serves),
-            node.missed_loss.is_none(),
+            node.missed_loss().is_none(),
             node.last_state.filter(|_| is_unseen),
         )
     };
@@ -72,7 +72,7 @@ pub(crate) fn describe_node_groups(nodes: &[NodeStatus], logs_end: Option<Report
         group_key(left) == group_key(right) && !(left.state.has_failed() && failed_differently)
     };
     let is_watched =
-        nodes.iter().any(|node| node.own_log && node.displayed_state().is_available() && node.missed_loss.is_none());
+        nodes.iter().any(|node| node.own_log && node.displayed_state().is_available() && node.missed_loss().is_none());
     let mut descriptions = Vec::new();
     for (index, group) in nodes.chunk_by(is_same_group).enumerate() {
         let may_be_outdated =
@@ -125,7 +125,7 @@ pub(crate) fn describe_each_node(document: &Document) -> impl Iterator<Item = St
 pub(crate) fn is_cluster_shut_down(document: &Document) -> bool {
     document.is_cluster_down()
         && !document.now.is_empty()
-        && document.now.iter().all(|node| node.state == OperationalState::Stopped && !node.is_in_restart_loop)
+        && document.now.iter().all(|node| node.state == OperationalState::Stopped && !node.is_in_restart_loop())
 }
 
 /// States when and for how long no node served clients, or returns `None` if that never happened.
@@ -146,12 +146,10 @@ pub(crate) fn describe_outage(document: &Document) -> Option<String> {
             other.number > shown.number && !document.is_open_failure() && document.selected_incident().is_none();
         return is_later.then(|| format!("Later, from {start}, the whole cluster was unavailable for {duration}."));
     }
-    let doubtful = Vec::from_iter(document.now.iter().filter(|node| node.serves != Answer::No && !node.excluded));
-    let doubtful = Vec::from_iter(
-        doubtful.into_iter().filter(|node| document.repairs.state.arbitrators.iter().all(|own| own.name != node.node)),
-    );
+    let may_serve = |node: &&NodeStatus| node.serves != Answer::No && !node.excluded && !node.is_arbitrator;
+    let doubtful = Vec::from_iter(document.now.iter().filter(may_serve));
     let exception = match &doubtful[..] {
-        _ if is_certain || doubtful.iter().any(|node| node.is_in_restart_loop) => String::new(),
+        _ if is_certain || doubtful.iter().any(|node| node.is_in_restart_loop()) => String::new(),
         [] => ", unless another host was bootstrapped".to_owned(),
         [only] if !only.own_log => format!(", unless {} (no log) was bootstrapped", only.node),
         [only] => format!(", unless {} was bootstrapped after its log ends", only.node),
@@ -181,7 +179,7 @@ pub(crate) fn describe_outage(document: &Document) -> Option<String> {
     // No outage begins with a start, so the log of that node has lost the end of the server before it.
     let is_start = |node: &NodeStatus| {
         let is_failed_start = node.startup_failed && node.may_have_begun_earlier && node.since >= Some(from);
-        is_failed_start || ((node.awaits_primary || node.may_have_begun_earlier) && node.since == Some(from))
+        is_failed_start || ((node.awaits_primary() || node.may_have_begun_earlier) && node.since == Some(from))
     };
     Some(match to {
         None if document.now.iter().any(is_start) => {

@@ -196,6 +196,20 @@ pub fn read_catalog(directory: &NodeDir) -> Option<Catalog> {
     Some(Catalog::parse(&path.display().to_string(), &String::from_utf8_lossy(&bytes)))
 }
 
+/// Reads the catalogs and the other small files in the node directories. A file that cannot be read is left out.
+pub fn read_node_files(directories: &[NodeDir]) -> NodeFiles {
+    let mut discovered = Vec::new();
+    for directory in directories {
+        let mut files = DiscoveredFiles::new(directory.root.clone(), directory.name.clone(), None);
+        for path in directory.auxiliary_files() {
+            files.add(&path.display().to_string(), &read_small_file(path).unwrap_or_default());
+        }
+        files.catalog = read_catalog(directory).map(Arc::new);
+        discovered.push(files);
+    }
+    DiscoveredFiles::to_node_files(&discovered, &[])
+}
+
 /// Reads the option files and host facts in a node directory. Returns `None` if they do not configure one Galera node. A
 /// file that cannot be read is left out.
 pub fn read_option_files(directory: &NodeDir) -> Option<NodeConfig> {

@@ -38,7 +38,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 pub use dates::last_date_in_file;
-pub use discovered::{DiscoveredFiles, read_catalog, read_option_files};
+pub use discovered::{DiscoveredFiles, read_catalog, read_node_files, read_option_files};
 use galera_rca_diagnosis::check::node_files::NodeFiles;
 use galera_rca_document::Document;
 use galera_rca_log::decode::{BLOCK_BYTES, DecodeOptions, decode_to_text, first_timestamp_millis};

@@ -293,6 +293,7 @@ impl ScannedInputs {
             other_inputs: self.other_inputs(),
             configurations: &configurations,
             options: &self.options,
+            keep: self.choices.keep.as_deref(),
             detail,
         };
         let (mut document, open) = pipeline::analyze(table, &mut model, &inputs);

@@ -117,28 +117,9 @@ pub fn redact_ticket(mut ticket: Ticket, redactor: &mut Redactor) -> serde_json:
         excerpt.lines.iter().for_each(|line| redactor.learn_from_text(&line.text));
         redactor.end_log();
     }
-    // `Ticket` flattens the document, so the other fields are taken out and the rest is deserialized as a `Document`.
-    let mut json = serde_json::to_value(&ticket)?;
-    json["fix"] = serde_json::to_value(&ticket.document.fix)?;
-    let mut json = redactor.redact_value(json);
-    let redacted_fix = serde_json::from_value(json["fix"].take())?;
-    let (files, excerpts) =
-        (serde_json::from_value(json["files"].take())?, serde_json::from_value(json["excerpts"].take())?);
-    let runbooks = serde_json::from_value(json["runbooks"].take())?;
-    let settings = serde_json::from_value(json["settings"].take())?;
-    let crashes = serde_json::from_value(json["crashes"].take())?;
-    let mut document: Document = serde_json::from_value(json)?;
-    document.copy_unserialized_from(&ticket.document);
-    document.fix = redacted_fix;
-    Ok(Ticket {
-        document,
-        settings,
-        crashes,
-        files,
-        excerpts,
-        runbooks,
-        redaction: RedactionSummary { done: true, replaced: redactor.replacement_counts() },
-    })
+
+    let redacted = redactor.redact_serializable(&ticket)?;
+    Ok(Ticket { redaction: RedactionSummary { done: true, replaced: redactor.replacement_counts() }, ..redacted })
 }
 
 /// Returns whether the raw lines of a file cannot be interpreted in file order, as in an export or a reversed log.

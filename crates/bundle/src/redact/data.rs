@@ -6,6 +6,7 @@ use galera_rca_document::id::short_hash;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_log::parse::sensitive;
 use galera_rca_log::parse::sensitive::NameKind;
+use galera_rca_node::configuration::option_file::without_comment;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
@@ -66,6 +67,9 @@ const FIXED_FIELDS: &[&str] = &[
 /// Fields that hold log lines or parts of them.
 const LOG_LINE_FIELDS: &[&str] = &["text", "template", "error", "detail", "output"];
 
+/// The field that repeats a part of the log line in `text`. Nothing is learned from it, because it can end inside a name.
+const FRAGMENT_FIELD: &str = "deciding";
+
 /// Fields that hold the subjects of certificates.
 const SUBJECT_FIELDS: &[&str] = &["issuer", "untrusted_issuer", "added"];
 
@@ -102,7 +106,7 @@ impl Redactor {
 
     fn learn_from_json(&mut self, key: &str, value: &Value) {
         match value {
-            Value::String(_) if FIXED_FIELDS.contains(&key) => {}
+            Value::String(_) if FIXED_FIELDS.contains(&key) || key == FRAGMENT_FIELD => {}
             Value::String(text) if LOG_LINE_FIELDS.contains(&key) || SUBJECT_FIELDS.contains(&key) => {
                 self.learn_from_single_line(text.as_bytes())
             }
@@ -123,7 +127,7 @@ impl Redactor {
         match value {
             // A timestamp must still deserialize, even if a node is named like its year.
             Value::String(text) if ReportTimestamp::parse(text).is_some() => {}
-            Value::String(text) if LOG_LINE_FIELDS.contains(&key) => *text = self.redact(text),
+            Value::String(text) if LOG_LINE_FIELDS.contains(&key) || key == FRAGMENT_FIELD => *text = self.redact(text),
             Value::String(text) if COMMAND_FIELDS.contains(&key) => {
                 *text = quote_placeholders(&self.redact_report_text(text, true))
             }
@@ -131,9 +135,14 @@ impl Redactor {
             Value::Array(list) => list.iter_mut().for_each(|item| self.redact_json(key, item)),
             Value::Object(fields) => {
                 let layout = ObjectLayout::of(fields, &self.described_inputs);
+                if layout.is_patch {
+                    remove_comments_from_patch(fields);
+                }
                 for (key, value) in fields.iter_mut() {
                     self.redact_json(layout.role_of(key), value);
                 }
+                remove_unmatched_fragment(fields);
+
                 // The id of a diagnosis is a hash of real names and could confirm a guess at them, so it is recomputed
                 // from the redacted fields.
                 if fields.contains_key("rank") && fields.contains_key("id") {
@@ -156,6 +165,7 @@ impl Redactor {
     /// Adds to `remaining` the pseudonyms of the known secrets that still appear in the redacted `value`.
     fn collect_remaining(&self, key: &str, value: &Value, remaining: &mut BTreeSet<String>) {
         match value {
+            Value::String(_) if key == FRAGMENT_FIELD => {}
             Value::String(text) if !FIXED_FIELDS.contains(&key) && ReportTimestamp::parse(text).is_none() => {
                 let origin = if LOG_LINE_FIELDS.contains(&key) { TextOrigin::Log } else { TextOrigin::Report };
                 remaining.extend(self.secrets_in(text, origin));
@@ -170,16 +180,38 @@ impl Redactor {
     }
 }
 
+/// Removes the decisive words of a redacted line unless the line still has them. Without its context, a part of a statement
+/// or of a name may not be recognized.
+fn remove_unmatched_fragment(fields: &mut Map<String, Value>) {
+    let Some(fragment) = fields.get(FRAGMENT_FIELD).and_then(Value::as_str) else { return };
+    let line = fields.get("text").and_then(Value::as_str).unwrap_or_default();
+    if !line.contains(fragment) {
+        fields.remove(FRAGMENT_FIELD);
+    }
+}
+
+/// Removes the comments from the lines of a patch for option files. No other text of a report has them: `patch` needs
+/// the complete line.
+fn remove_comments_from_patch(patch: &mut Map<String, Value>) {
+    for line in patch.get_mut("diff").and_then(Value::as_array_mut).into_iter().flatten() {
+        if let Value::String(text) = line {
+            *text = without_comment(text).to_owned();
+        }
+    }
+}
+
 /// What the ambiguous field names mean in one JSON object.
 #[derive(Clone, Copy)]
 struct ObjectLayout {
     /// In an alternative cause, `check` is a command. In a runbook step, it is a sentence.
     check_is_command: bool,
     text_is_sentence: bool,
-    /// About lost data, `answer` is an enum value. In a check, it is an object with names and log lines.
+    /// About lost data, `answer` and `scope` are enum values. In a check, `answer` is an object with names and log lines.
     answer_is_enum: bool,
     /// In a repair, `change` is an object with paths, names and option lines. Elsewhere it is an enum value.
     change_is_object: bool,
+    /// In a patch, `diff` has the complete lines of option files.
+    is_patch: bool,
 }
 
 impl ObjectLayout {
@@ -191,6 +223,7 @@ impl ObjectLayout {
         Self {
             answer_is_enum: fields.get("answer").is_some_and(Value::is_string),
             change_is_object: fields.get("change").is_some_and(Value::is_object),
+            is_patch: fields.contains_key("diff") && fields.contains_key("undecided"),
             check_is_command: fields.contains_key("cause"),
             text_is_sentence: fields.contains_key("text")
                 && (is_diagnosis_row
@@ -202,7 +235,7 @@ impl ObjectLayout {
     /// Returns the name of an unambiguous field that is redacted like the field `key` of this object.
     fn role_of(self, key: &str) -> &str {
         match key {
-            "answer" if self.answer_is_enum => "kind",
+            "answer" | "scope" if self.answer_is_enum => "kind",
             "change" if self.change_is_object => "repair",
             "check" if self.check_is_command => "run",
             "text" if self.text_is_sentence => "title",

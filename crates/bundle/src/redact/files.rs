@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use galera_rca_diagnosis::compare::Comparison;
 use galera_rca_diagnosis::stall::sample::NodeSample;
 use galera_rca_document::Document;
 use galera_rca_document::printable::printable;
@@ -57,6 +58,9 @@ impl Redactor {
             if !matches!(fact.name.as_str(), "character_set_database" | "collation_database" | "skip_show_database") {
                 self.learn_from_variable(&fact.name, &fact.value);
             }
+        }
+        for (kind, name) in Comparison::of_members(&inputs.node_files, None, 0).sensitive_names() {
+            self.add_name(kind, &name);
         }
         // A statement is replaced as a whole, but a diagnosis names its object.
         for timed in inputs.logs.iter().flat_map(|log| log.event_log.local_changes.iter()) {

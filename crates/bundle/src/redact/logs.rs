@@ -165,7 +165,7 @@ impl Redactor {
             }
         }
         let quotes = log.errors.iter().map(|quote| &quote.text);
-        let unexplained = log.unexplained.values().map(|message| &message.text);
+        let unexplained = log.unexplained.groups().map(|(.., group)| &group.text);
         let last = log.last_line.iter().map(|(_, _, text)| text);
         quotes.chain(unexplained).chain(last).for_each(|text| self.learn_from_single_line(text));
         for user in log.processes.iter().filter_map(|process| process.stopped_by.as_deref()) {

@@ -3,6 +3,7 @@
 use galera_rca_log::parse::sensitive::NameKind;
 use galera_rca_node::catalog::Catalog;
 
+use super::collection::Changes;
 use super::definitions::{Definition, definition, describe_difference};
 use super::finding::{Blame, Citation, Finding, Gap, Node, Reading, describe_values, objects};
 use super::sql::{client_command, identifier};
@@ -28,9 +29,23 @@ pub(super) fn compare(reading: &mut Reading<'_>) {
         let object = if host.is_empty() { user.to_owned() } else { format!("{user}@{host}") };
         let mut finding = describe_difference(reading, &nodes, &facts, &versions, object);
         finding.names.extend([(NameKind::User, user.to_owned()), (NameKind::Host, host.to_owned())]);
+        if have_same_privileges(&versions) {
+            // SET PASSWORD and SET DEFAULT ROLE are replicated, but have no counter of their own.
+            finding.varies_with = Some(Changes::Writes);
+        }
         reading.findings.push(Finding { rule: "compare-accounts-differ", blame, command, ..finding });
     }
 }
+
+/// Returns whether the `versions` of an account differ at most in its password and its options.
+fn have_same_privileges(versions: &[Definition<'_>]) -> bool {
+    let is_privilege = |key: &(&str, &str)| key.0 == "grant" || *key == ("account", "privileges");
+    let mut keys = versions.iter().flat_map(Definition::keys).filter(|key| is_privilege(key));
+    keys.all(|key| versions.iter().all(|version| version.get(key) == versions[0].get(key)))
+}
+
+/// The rule for the nodes that have lost their accounts.
+pub(super) const EMPTIED_RULE: &str = "compare-accounts-emptied";
 
 /// Returns the command that gives all nodes the local version of an account, or drops the account everywhere. Returns
 /// `None` for a role, which has no host, because replacing it would revoke it from its members.
@@ -56,11 +71,19 @@ pub(super) fn find_emptied_accounts(reading: &mut Reading<'_>) -> bool {
     let counts: Vec<String> = nodes.iter().map(|node| node.catalog.of_kind("password").count().to_string()).collect();
     let Some(source) = intact.first().filter(|_| !emptied.is_empty()) else { return false };
     let cite = |(node, count): (&Node<'_>, &String)| node.cite(None, format!("mysql.global_priv has {count} rows"));
+
+    // A node that has read the empty tables, as it does at a restart, refuses every login and has no catalog.
+    let mut blame = Blame { source: source.name.clone(), ..Blame::each(emptied) };
+    blame.nodes.extend_from_slice(&reading.options.collection.refusing_nodes);
+    blame.nodes.sort();
+
     reading.findings.push(Finding {
-        rule: "compare-accounts-emptied",
+        rule: EMPTIED_RULE,
+        is_difference: true,
+        varies_with: Some(Changes::Ddl),
         detail: format!("accounts: {}", describe_values(&nodes, &counts)),
         evidence: nodes.iter().zip(&counts).map(cite).collect(),
-        blame: Blame { source: source.name.clone(), ..Blame::each(emptied) },
+        blame,
         ..Finding::default()
     });
     reading.gaps.push(Gap::new("grants, routines, triggers and events", "the account tables must be restored first"));

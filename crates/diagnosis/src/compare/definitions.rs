@@ -7,6 +7,7 @@ use galera_rca_log::parse::sensitive::NameKind;
 use galera_rca_node::catalog::Catalog;
 
 use super::Disclosure;
+use super::collection::Changes;
 use super::finding::{Blame, Finding, Gap, Node, ObjectFacts, Reading, describe_values, label_versions};
 use super::finding::{object_names, objects};
 use super::sql::{argument, client_command, identifier, is_plain, qualified};
@@ -63,7 +64,12 @@ pub(super) fn describe_difference(
     versions: &[Definition<'_>],
     object: String,
 ) -> Finding {
-    let mut finding = Finding { state: format!("{versions:?}"), ..Finding::default() };
+    let mut finding = Finding {
+        state: format!("{versions:?}"),
+        is_difference: true,
+        varies_with: Some(Changes::Ddl),
+        ..Finding::default()
+    };
     if versions.iter().any(Definition::is_empty) {
         let labels = label_versions(&Vec::from_iter(versions.iter().map(|parts| (!parts.is_empty()).then_some(()))));
         finding.detail = format!("{object} is {}", describe_values(nodes, &labels));
@@ -96,7 +102,7 @@ pub(super) fn describe_difference(
             finding.evidence.push(node.cite(fact.copied(), format!("{label} of {object}: {shown}")));
         }
     }
-    Finding { object, ..finding }
+    Finding { object, varies_with_release: true, ..finding }
 }
 
 /// Compares the definitions of schemas, tables, views and sequences.
@@ -290,6 +296,9 @@ pub(super) fn find_local_rows(reading: &mut Reading<'_>) {
             rule: if are_equal { "compare-local-rows" } else { "compare-local-rows-differ" },
             // Writes change the counts of a replicated table on all nodes, so those must be stable to be a difference.
             state: if is_replicated { counts.join(" ") } else { String::new() },
+            varies_with: (!are_equal).then_some(if is_replicated { Changes::Writes } else { Changes::Ddl }),
+            varies_with_release: false,
+            is_difference: !are_equal,
             detail: format!("{engine}, rows: {}", describe_values(&nodes, &counts)),
             blame: Blame::each(holders),
             command,

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use galera_rca_log::parse::sensitive::NameKind;
 use galera_rca_node::catalog::{Catalog, Fact};
 
+use super::collection::Changes;
 use super::{CompareOptions, Disclosure};
 
 /// A server that answered.
@@ -44,6 +45,12 @@ pub(super) struct Finding {
     pub key: Option<String>,
     /// What the nodes reported. A finding is confirmed if this is the same in every reading.
     pub state: String,
+    /// Whether the nodes have different data, and not only an unsafe definition or setting.
+    pub is_difference: bool,
+    /// The least that the cluster must replicate between the readings of two equal nodes for them to show this finding.
+    pub varies_with: Option<Changes>,
+    /// Whether equal nodes can show this finding if they run different releases.
+    pub varies_with_release: bool,
     /// The difference in a few words.
     pub detail: String,
     pub blame: Blame,

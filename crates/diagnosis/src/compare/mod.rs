@@ -3,8 +3,12 @@
 //! A [`Comparison`] starts from one reading of each node's catalog. A schema change can reach the nodes between two
 //! queries, so the caller passes further readings to [`Comparison::confirm`], which keeps only the findings that do not
 //! change. [`Comparison::compare_rows`] reads through a [`RowSource`], so this module does no IO.
+//!
+//! The catalogs of `collect` are read only once, so [`collection`] confirms their differences instead. The analysis of
+//! an archive gets its findings from [`Comparison::of_members`].
 
 mod accounts;
+mod collection;
 mod definitions;
 mod finding;
 mod replication;
@@ -15,6 +19,7 @@ pub mod table;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+pub use collection::Collection;
 use finding::{Finding, Gap, Node, Reading};
 use galera_rca_log::parse::sensitive::NameKind;
 use galera_rca_node::catalog::Catalog;
@@ -22,6 +27,18 @@ use rows::RowSource;
 use table::TableSelector;
 
 use galera_rca_readiness::NodeConfig;
+
+use crate::check::node_files::NodeFiles;
+
+/// The rules for what the analysis reports by itself, from the settings and the states of the nodes.
+const RULES_OF_OTHER_STAGES: [&str; 6] = [
+    "compare-gtid-positions-differ",
+    "compare-node-outside-cluster",
+    "compare-other-settings-differ",
+    "compare-setting-harmful",
+    "compare-settings-differ",
+    replication::NO_HISTORY_RULE,
+];
 
 /// The number of readings in which a difference between catalogs must be the same. Two are enough for a single schema
 /// change; the others guard against an object that is created and dropped in a loop.
@@ -47,6 +64,10 @@ pub struct CompareOptions {
     pub disclosure: Disclosure,
     /// The option files that were collected with a catalog, by the name of its input.
     pub option_files: BTreeMap<String, NodeConfig>,
+    /// What `collect` has saved around the catalogs.
+    pub collection: Collection,
+    /// The number of data nodes that other evidence shows, including those that are out of service.
+    pub known_nodes: usize,
 }
 
 /// The state and result of comparing a set of nodes.
@@ -68,6 +89,22 @@ impl Comparison {
     pub fn new(catalogs: Vec<Catalog>, options: CompareOptions) -> Self {
         let Reading { findings, gaps, topics, .. } = compare_catalogs(&catalogs, &options);
         Self { options, catalogs, findings, gaps, topics, reading_count: 1, table_count: 0, row_count: 0 }
+    }
+
+    /// Compares the collected catalogs of the members, for the analysis of `files`. `keep` is the node whose version is
+    /// taken to be right, and the cluster has `known_nodes` data nodes.
+    ///
+    /// The findings have names but no definitions, because the report of an analysis may be redacted later.
+    pub fn of_members(files: &NodeFiles, keep: Option<&str>, known_nodes: usize) -> Self {
+        let collection = Collection::new(files);
+        let catalogs = collection::catalogs_of_members(files, &collection);
+        let (keep, disclosure) = (keep.map(str::to_owned), Disclosure::Names);
+        let options = CompareOptions { keep, disclosure, collection, known_nodes, ..CompareOptions::default() };
+
+        let mut comparison = Self::new(catalogs, options);
+        comparison.findings.retain(|finding| !RULES_OF_OTHER_STAGES.contains(&finding.rule));
+        comparison.gaps.clear();
+        comparison
     }
 
     /// Returns whether another reading is needed to confirm the findings.
@@ -201,7 +238,7 @@ fn compare_catalogs<'a>(catalogs: &'a [Catalog], options: &'a CompareOptions) ->
     let member_count = |node: &Node<'_>| {
         node.catalog.value("wsrep_incoming_addresses").split(',').filter(|address| !address.is_empty()).count()
     };
-    let expected = reading.nodes.iter().map(member_count).max().unwrap_or_default().max(2);
+    let expected = reading.nodes.iter().map(member_count).max().unwrap_or_default().max(options.known_nodes).max(2);
     let covered = reading.nodes.len() + silent_count;
     if covered < expected {
         let reason = format!("the comparison covers {covered} of at least {expected} nodes; list every node");
@@ -226,5 +263,6 @@ fn compare_catalogs<'a>(catalogs: &'a [Catalog], options: &'a CompareOptions) ->
         replication::compare_gtid_positions(&mut reading);
         replication::compare_settings(&mut reading);
     }
+    collection::set_aside_unconfirmed(&mut reading);
     reading
 }

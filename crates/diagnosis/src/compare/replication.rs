@@ -8,6 +8,7 @@ use galera_rca_node::catalog::Fact;
 use galera_rca_node::state_file::NIL_STATE_UUID;
 use galera_rca_rules::tables::SettingEffect;
 
+use super::collection::Changes;
 use super::finding::{
     Blame, Citation, Finding, Gap, Node, Reading, check_access, describe_values, object_names, objects,
 };
@@ -121,7 +122,8 @@ pub(super) fn check_events(reading: &mut Reading<'_>, is_whole_cluster: bool) {
         names.extend([(NameKind::User, user.to_owned()), (NameKind::Host, host.to_owned())]);
         let blame = Blame { run_on: vec![runner.name.clone()], ..blamed };
         let (state, command) = (detail.clone(), statement());
-        reading.findings.push(Finding { rule, object, key: None, state, detail, blame, evidence, command, names });
+        let finding = Finding { rule, object, state, detail, blame, evidence, command, names, ..Finding::default() };
+        reading.findings.push(Finding { varies_with: Some(Changes::Ddl), ..finding });
     }
 }
 

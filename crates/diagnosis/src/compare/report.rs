@@ -3,8 +3,10 @@
 use std::collections::BTreeMap;
 
 use galera_rca_document::comparison::{ComparisonScope, Difference, DifferingObject};
+use galera_rca_document::data::{DataAnswer, DataScope, DataStatement};
 use galera_rca_document::node_names::NodeNames;
 use galera_rca_document::node_status::{Liveness, NodeStatus};
+use galera_rca_document::recovery::InconsistencyOrigin;
 use galera_rca_document::{
     Diagnosis, Document, Effect, Evidence, EvidenceRole, InputSummary, MissingEvidence, Source, ToolInfo,
 };
@@ -12,6 +14,7 @@ use galera_rca_model::ids::LogId;
 use galera_rca_model::state::OperationalState;
 use galera_rca_node::container::Container;
 use galera_rca_plan::ClusterState;
+use galera_rca_plan::fault::DataDifference;
 use galera_rca_plan::host::Host;
 use galera_rca_plan::layout::DataLayout;
 use galera_rca_plan::state::Node as PlannedNode;
@@ -20,9 +23,10 @@ use galera_rca_rules::schema::{CaptureType, RemedyKind, Role, RunOn, Severity, S
 use galera_rca_rules::tables::{CompareRule, compare_rules};
 use galera_rca_rules::tag::Tag;
 
+use super::accounts::EMPTIED_RULE;
 use super::finding::{Blame, Finding, Node};
 use super::sql::in_container;
-use super::{Comparison, distinct_nodes};
+use super::{CompareOptions, Comparison, Disclosure, distinct_nodes};
 use crate::diagnose::commands::checks::{CommandTarget, Placeholders};
 use crate::diagnose::matching::finding::{self, FindingText, ObservedFault, Scope};
 use crate::diagnose::text::diagnosis::{DiagnosisTemplate, MAX_EVIDENCE_LINES, build_diagnosis};
@@ -52,20 +56,7 @@ impl Comparison {
         let mut document = Document::empty(ToolInfo::with_rules(compare_rules().len()));
         let described = Vec::from_iter(containers.iter().map(|(node, container)| (node.as_str(), container)));
         let platforms = container_platforms(&[], &described, false);
-        let mut groups: BTreeMap<(&str, &Blame), Vec<&Finding>> = BTreeMap::new();
-        for finding in &self.findings {
-            groups.entry((finding.rule, &finding.blame)).or_default().push(finding);
-        }
-        let mut results = Vec::new();
-        for ((id, blame), findings) in groups {
-            let Some(rule) = compare_rules().iter().find(|rule| rule.id == id) else { continue };
-            let is_unconfirmed = self.reading_count == 1 && self.row_count == 0;
-            let confidence =
-                if is_unconfirmed { rule.confidence.min(MAX_UNCONFIRMED_CONFIDENCE) } else { rule.confidence };
-            let group =
-                FindingGroup { rule, blame, findings, platforms: &platforms, is_kept: self.options.keep.is_some() };
-            results.push(group.into_finding(confidence, &names));
-        }
+        let results = self.to_findings(&platforms);
         for node in &nodes {
             add_node(&mut document, node);
         }
@@ -94,6 +85,28 @@ impl Comparison {
         });
         let state = self.cluster_state(&nodes, &document.now, platforms.clone());
         pipeline::conclude(document, results, options, &state)
+    }
+
+    /// Returns one finding of the pipeline for each rule and each assignment of roles to the nodes. `platforms` has the
+    /// platform of each node that runs in a container or pod.
+    pub(crate) fn to_findings<'a>(&'a self, platforms: &'a BTreeMap<String, Platform>) -> Vec<finding::Finding<'a>> {
+        let mut groups: BTreeMap<(&str, &Blame), Vec<&Finding>> = BTreeMap::new();
+        for finding in &self.findings {
+            groups.entry((finding.rule, &finding.blame)).or_default().push(finding);
+        }
+
+        let names = Vec::from_iter(self.node_names().iter().map(|name| sanitize(name)));
+        let is_collected = self.catalogs.iter().any(|catalog| self.options.collection.has(catalog));
+        let is_unconfirmed = self.reading_count == 1 && self.row_count == 0 && !is_collected;
+        let mut results = Vec::new();
+        for ((id, blame), findings) in groups {
+            let Some(rule) = compare_rules().iter().find(|rule| rule.id == id) else { continue };
+            let confidence =
+                if is_unconfirmed { rule.confidence.min(MAX_UNCONFIRMED_CONFIDENCE) } else { rule.confidence };
+            let group = FindingGroup { rule, blame, findings, platforms, options: &self.options };
+            results.push(group.into_finding(confidence, &names));
+        }
+        results
     }
 
     /// Describes the nodes for the planner. A comparison reads no log, so only `platforms` shows where they run.
@@ -160,8 +173,7 @@ struct FindingGroup<'a> {
     findings: Vec<&'a Finding>,
     /// The platform of each node that runs in a container or pod.
     platforms: &'a BTreeMap<String, Platform>,
-    /// The user has chosen the node whose version is right.
-    is_kept: bool,
+    options: &'a CompareOptions,
 }
 
 impl<'a> FindingGroup<'a> {
@@ -192,6 +204,14 @@ impl<'a> FindingGroup<'a> {
             ..ObservedFault::default()
         };
         let severity = self.rule.severity;
+        let scope = Scope {
+            effect: (severity >= Severity::Error).then_some(Effect::DataAtRisk),
+            is_standing: true,
+            tags: if self.rule.is_result_of_ddl { vec![Tag::Inconsistency] } else { Vec::new() },
+            explains: &self.rule.explains,
+            difference: self.known_difference(),
+            ..Scope::default()
+        };
         finding::Finding {
             source: Source::Compare,
             rule: &self.rule.id,
@@ -199,13 +219,32 @@ impl<'a> FindingGroup<'a> {
             severity,
             precedence: confidence,
             observed,
-            scope: Scope { effect: (severity >= Severity::Error).then_some(Effect::DataAtRisk), ..Scope::default() },
+            scope,
             text: Box::new(self),
         }
     }
 
+    /// Returns which node has the complete data, if the kind of the difference shows that.
+    fn known_difference(&self) -> Option<DataDifference> {
+        let complete = vec![sanitize(&self.blame.source)];
+        (self.rule.id == EMPTIED_RULE).then(|| DataDifference { complete, ..DataDifference::default() })
+    }
+
+    /// Returns the answer about the data if the nodes differ, which their equal positions do not show.
+    fn data_statement(&self) -> Option<DataStatement> {
+        let is_difference = self.findings.iter().any(|finding| finding.is_difference);
+        (is_difference && self.rule.severity >= Severity::Error).then(|| DataStatement {
+            answer: DataAnswer::MayDiffer,
+            nodes: self.blame.nodes.iter().map(|node| sanitize(node)).collect(),
+            text: "Data differs between Synced nodes, and an SST would discard the joiner's version.".to_owned(),
+            evidence: Vec::new(),
+            is_current: true,
+            scope: DataScope::LocalChanges,
+        })
+    }
+
     fn decision(&self) -> &'static str {
-        match (self.is_kept, self.blame.nodes.is_empty()) {
+        match (self.options.keep.is_some(), self.blame.nodes.is_empty()) {
             (true, _) => "The node specified with --keep is treated as authoritative.",
             (false, true) => "There is no majority, so the comparison cannot determine which node is correct.",
             (false, false) => "The other nodes agree, but the majority is not necessarily correct.",
@@ -221,6 +260,9 @@ impl FindingText for FindingGroup<'_> {
         let template =
             DiagnosisTemplate { id, title, category, tags, cause, why, impact, alternatives, verify, remedy, sources };
         let mut diagnosis = build_diagnosis(&template, observed, self);
+        diagnosis.origin =
+            self.data_statement().map(|data| Box::new(InconsistencyOrigin { data: Some(data), events: Vec::new() }));
+
         if let Some(fix) = diagnosis.remedy.iter_mut().find(|step| step.kind == RemedyKind::Fix) {
             let mut commands: Vec<String> = Vec::new();
             for command in self.findings.iter().filter_map(|finding| finding.command.clone()) {
@@ -261,6 +303,9 @@ impl Placeholders for FindingGroup<'_> {
             }
             "detail" => self.findings.first()?.detail.clone(),
             "count" => self.findings.len().to_string(),
+            "statements" if self.options.disclosure == Disclosure::Names => {
+                "`galera-rca compare` prints the definitions and the statements.".to_owned()
+            }
             "decision" => self.decision().to_owned(),
             _ => return None,
         };

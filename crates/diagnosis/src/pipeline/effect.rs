@@ -34,7 +34,7 @@ pub(super) struct ClusterEffects<'a> {
     /// The option files of the nodes, against which repairs are tested.
     pub configurations: &'a [NodeConfig],
     /// All nodes, by their escaped name.
-    nodes: BTreeMap<String, &'a NodeHistory<'a>>,
+    pub nodes: BTreeMap<String, &'a NodeHistory<'a>>,
     /// The members whose absence is a failure, by their escaped name.
     pub failing: BTreeMap<String, &'a NodeHistory<'a>>,
     /// The node that left service last, if it is failing and no node of the main cluster is in service.
@@ -122,7 +122,8 @@ impl<'a> ClusterEffects<'a> {
         let is_confirmed = fault.has_check_result(CheckResult::Confirmed)
             || fault.confirmations.iter().any(|check| check.severity >= Severity::Error);
         let root = &mut fault.root;
-        if root.source != Source::Log {
+        // The catalogs are those of members, and do not explain why one is out of service.
+        if !matches!(root.source, Source::Log | Source::Compare) {
             // A transfer in progress is no failure, unless it is known that it cannot complete.
             let stops_transfer = root
                 .scope

@@ -22,8 +22,6 @@ use crate::verify::verdict::{combined_outcome, confirms_claim};
 
 /// Minimum confidence of a fault that a check has confirmed.
 const CONFIRMED_CONFIDENCE: f64 = 0.99;
-/// Maximum confidence of a fault that its checks have refuted.
-const REFUTED_CONFIDENCE: f64 = 0.01;
 
 /// A root finding with the findings of other sources that belong to it. It becomes one diagnosis.
 pub(super) struct Fault<'a> {
@@ -67,6 +65,12 @@ impl<'a> Fault<'a> {
     /// Returns whether the executed checks have this combined result.
     pub(super) fn has_check_result(&self, result: CheckResult) -> bool {
         self.verified.as_ref().is_some_and(|outcome| outcome.result == result)
+    }
+
+    /// Returns whether `verify` has ruled out the cause, so that the fault explains nothing. Data that is at risk stays so
+    /// whatever has become of the cause.
+    pub(super) fn is_refuted(&self) -> bool {
+        self.has_check_result(CheckResult::Refuted) && self.effect != Some(Effect::DataAtRisk)
     }
 
     /// Returns the confirmation whose cause replaces that of the log rule. An error is preferred to a warning.
@@ -390,12 +394,14 @@ fn explains_refusal(obstacle: &Obstacle, logged: &Finding<'_>, readiness: &Readi
     is_open && is_on_channel && !has_closer_obstacle && logged.nodes().all(is_covered)
 }
 
-/// Returns whether a stall is the cause of an open finding on one of its nodes.
-fn causes(stall: &Finding<'_>, other: &Finding<'_>) -> bool {
-    stall.source == Source::Stall
-        && stall.scope.explains.iter().any(|rule| rule == other.rule)
-        && other.is_open()
-        && stall.observed.observed_by.iter().any(|node| other.nodes().eq([node.as_str()]))
+/// Returns whether a stall, or a difference between the catalogs, is the cause of an open finding on one of its nodes.
+fn causes(cause: &Finding<'_>, other: &Finding<'_>) -> bool {
+    let is_on_its_node = match cause.source {
+        Source::Stall => cause.observed.observed_by.iter().any(|node| other.nodes().eq([node.as_str()])),
+        Source::Compare => other.nodes().all(|node| cause.nodes().any(|own| own == node)),
+        _ => false,
+    };
+    is_on_its_node && other.is_open() && cause.scope.explains.iter().any(|rule| rule == other.rule)
 }
 
 /// Returns whether an open fault in the logs is only about nodes whose start `cause` prevents. A cause that such a node
@@ -418,6 +424,9 @@ fn keeps_out_same_nodes(cause: &Finding<'_>, other: &Finding<'_>) -> bool {
 
 /// Returns whether a finding about the present is only a symptom of an open failure in the logs.
 fn is_symptom_of(symptom: &Finding<'_>, failure: &Finding<'_>) -> bool {
+    if symptom.source == Source::Compare {
+        return failure.source != Source::Compare && failure.is_open_error() && shows_in_catalogs(failure, symptom);
+    }
     if failure.source != Source::Log || !failure.is_open_error() {
         return false;
     }
@@ -432,6 +441,15 @@ fn is_symptom_of(symptom: &Finding<'_>, failure: &Finding<'_>) -> bool {
     }
     let Some((logged, began)) = failure.observed.last_seen.zip(symptom.observed.first_seen) else { return false };
     (began.truncated_to_second() - logged.truncated_to_second()).abs() <= MAX_CAUSE_TO_STALL_GAP
+}
+
+/// Returns whether a finding in the catalogs only shows the result of a `failure` whose origin the logs or the settings have.
+fn shows_in_catalogs(failure: &Finding<'_>, found: &Finding<'_>) -> bool {
+    if found.has_tag(Tag::Inconsistency) {
+        return failure.scope.difference.is_some();
+    }
+    let is_about_replica = found.rule.starts_with("compare-replica-");
+    is_about_replica && failure.scope.resolved_by == Some(ResolvedBy::Replication) && found.nodes().eq(failure.nodes())
 }
 
 /// Gives each fault an id that is derived from its cluster, rule, node and onset time.
@@ -462,10 +480,8 @@ pub(super) fn apply_executed_checks(faults: &mut [Fault<'_>], executed: &BTreeMa
         if checks.iter().any(confirms_claim) {
             observed.resolved = None;
         }
-        match outcome.as_ref().map(|outcome| outcome.result) {
-            Some(CheckResult::Confirmed) => observed.confidence = observed.confidence.max(CONFIRMED_CONFIDENCE),
-            Some(CheckResult::Refuted) => observed.confidence = observed.confidence.min(REFUTED_CONFIDENCE),
-            _ => {}
+        if outcome.as_ref().is_some_and(|outcome| outcome.result == CheckResult::Confirmed) {
+            observed.confidence = observed.confidence.max(CONFIRMED_CONFIDENCE);
         }
         fault.verified = outcome;
     }

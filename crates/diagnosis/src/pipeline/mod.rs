@@ -46,6 +46,7 @@ pub use nodes::NodeEvidence;
 
 use crate::check::NodeConfig;
 use crate::check::node_files::{HostEnv, NodeFiles, UnknownHost};
+use crate::compare::Comparison;
 use crate::diagnose::matching::assemble;
 use crate::diagnose::matching::causality::Causality;
 use crate::diagnose::matching::finding::Finding;
@@ -109,6 +110,8 @@ pub struct AnalysisInputs<'a> {
     /// The option files from which commands take the values that the logs lack.
     pub configurations: &'a [NodeConfig],
     pub options: &'a AnalysisOptions,
+    /// The node whose data the user has chosen to keep.
+    pub keep: Option<&'a str>,
     pub detail: Detail,
 }
 
@@ -116,7 +119,7 @@ impl<'a> AnalysisInputs<'a> {
     /// Returns the inputs of a full analysis in which everything could be read.
     fn new(nodes: &'a NodeEvidence<'a>, options: &'a AnalysisOptions) -> Self {
         let (read, other_inputs, detail) = Default::default();
-        Self { nodes, read, other_inputs, configurations: &nodes.configurations, options, detail }
+        Self { nodes, read, other_inputs, configurations: &nodes.configurations, options, keep: None, detail }
     }
 }
 
@@ -238,7 +241,7 @@ pub(crate) fn conclude(
     document
 }
 
-/// Adds the findings of the checks and stall rules to those of the logs, and writes all of them into `document`.
+/// Adds the findings of the checks, the stall rules and the catalogs to those of the logs, and writes all of them into `document`.
 fn analyze_nodes(
     mut document: Document,
     log_findings: Vec<Finding<'_>>,
@@ -252,20 +255,23 @@ fn analyze_nodes(
         &nodes.samples,
         nodes.files.container_platforms(model.logs(), &nodes.statuses.snapshots),
     );
+    let data_nodes = model.nodes().filter(|node| !node.is_arbitrator).count();
+    let comparison = Comparison::of_members(nodes.files, inputs.keep, data_nodes);
+    let platforms = nodes.files.container_platforms(model.logs(), &nodes.statuses.snapshots);
     let mut findings = log_findings;
     let catalogs = nodes.files.catalogs.iter().map(|(name, catalog)| (name.as_str(), &**catalog));
     let node_settings = settings::of_nodes(&nodes.configurations, catalogs);
     let mut differences = settings::compare(&node_settings);
-    let platforms = nodes.files.container_platforms(model.logs(), &nodes.statuses.snapshots);
     inconsistency::trace(
         &mut findings,
         &mut differences,
-        &inconsistency::Sources { model, nodes: &node_settings, platforms },
+        &inconsistency::Sources { model, nodes: &node_settings, platforms: platforms.clone() },
     );
     let (checked, readiness) =
         nodes.files.check(&nodes.configurations, &differences, &nodes.statuses, model, nodes.host_env, &mut document);
     findings.extend(checked);
     findings.extend(stalls.findings(&mut document));
+    findings.extend(comparison.to_findings(&platforms));
 
     let mut effects = ClusterEffects::new(model, incidents, inputs.read, &options.without);
     effects.is_configuration_check = nodes.files.options.forecasts_startup;
@@ -288,7 +294,12 @@ fn analyze_nodes(
 
 fn with_headline(mut document: Document, model: &ClusterModel<'_>) -> Document {
     service::add_service(model, &mut document);
-    Document { headline: Headline::choose(&document), ..document }
+    document.headline = Headline::choose(&document);
+
+    // Most logs are from hosts, so only the recovery plan mentions that assumption.
+    let platform = document.headline_diagnosis().map(|diagnosis| &diagnosis.platform);
+    document.assumption = platform.filter(|platform| !platform.is_host()).and_then(|platform| platform.assumption());
+    document
 }
 
 fn decide_and_write(

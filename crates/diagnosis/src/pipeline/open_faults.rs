@@ -1,6 +1,6 @@
 //! Decides which faults a plan repairs, before their diagnoses are written, and hands them to the planner.
 
-use galera_rca_document::{CheckResult, Diagnosis, Source};
+use galera_rca_document::{Diagnosis, Source};
 use galera_rca_plan::fault::{self, Basis};
 use galera_rca_readiness::Obstacle;
 use galera_rca_rules::schema::{RemedyKind, ResolvedBy, Risk, Role, Severity};
@@ -62,16 +62,16 @@ pub(super) fn choose_parts(ranked: &[Fault<'_>], obstacles: &[Obstacle]) -> Vec<
     parts
 }
 
+/// Returns whether a fault can be the cause of the symptoms on its nodes.
 fn is_cause(fault: &Fault<'_>) -> bool {
-    fault.root.role == Some(Role::Cause) && !fault.root.observed.follows_error
+    let Finding { role, source, observed, .. } = &fault.root;
+    *role == Some(Role::Cause) && !observed.follows_error && *source != Source::Compare
 }
 
 /// Returns the open faults of at least `min_severity` with their indexes, without those that another one explains.
 fn independent_faults<'f, 'a>(faults: &'f [Fault<'a>], min_severity: Severity) -> Vec<(usize, &'f Fault<'a>)> {
     let mut open = Vec::from_iter(faults.iter().enumerate());
-    open.retain(|(_, fault)| {
-        fault.root.severity >= min_severity && fault.root.is_open() && !fault.has_check_result(CheckResult::Refuted)
-    });
+    open.retain(|(_, fault)| fault.root.severity >= min_severity && fault.root.is_open() && !fault.is_refuted());
     let causes = Vec::from_iter(open.iter().filter(|(_, fault)| is_cause(fault)).map(|(_, fault)| fault.nodes()));
     let has_cause = |node: &str| causes.iter().any(|nodes| nodes.contains(node));
     let unanswered = open.iter().filter(|(_, fault)| fault.root.scope.tags.contains(&Tag::UnansweredStart));
@@ -101,7 +101,8 @@ pub(super) fn describe(fault: &Fault<'_>, rank: usize) -> Option<fault::Fault> {
         basis: match root.source {
             Source::Model => Basis::Effect,
             Source::Stall => Basis::Stall,
-            Source::Log | Source::Check | Source::Status | Source::Compare => Basis::Finding,
+            Source::Compare => Basis::Comparison,
+            Source::Log | Source::Check | Source::Status => Basis::Finding,
         },
         is_corrected: fault.is_corrected,
         is_failure: root.severity >= Severity::Error,

@@ -194,6 +194,11 @@ pub(super) fn rank<'a>(faults: Vec<Fault<'a>>, incidents: &Incidents<'_>) -> Vec
 /// incident, because a member that was already out of service has contributed to the later loss of quorum.
 fn ranked_effect<'f, 'a: 'f>(fault: &Fault<'_>, of_incident: impl Iterator<Item = &'f Fault<'a>>) -> Option<Effect> {
     let symptom = &fault.root;
+    // A difference between members may be months old, so it must not hide why a member or the cluster is down now.
+    if symptom.source == Source::Compare {
+        return fault.effect.min(Some(Effect::ClientsFailing));
+    }
+
     let is_earlier_cause = |other: &&Fault<'_>| {
         let cause = &other.root;
         let is_earlier = cause.observed.began <= symptom.observed.began;
@@ -272,7 +277,7 @@ fn rank_key(fault: &Fault<'_>, effect: Option<Effect>, context: &RankContext<'_,
     let check = if root.source == Source::Check { config_check(root.rule) } else { None };
     let logged_symptoms = root.observed.explains.iter().filter(|symptom| symptom.count > 0).count();
     RankKey {
-        is_refuted: fault.has_check_result(CheckResult::Refuted),
+        is_refuted: fault.is_refuted(),
         urgency,
         effect: Reverse(effect),
         newer_incidents,

@@ -2,7 +2,7 @@
 
 use galera_rca_document::node_status::{Answer, NodeStatus};
 use galera_rca_document::timestamp::ReportTimestamp;
-use galera_rca_document::{CheckResult, Document, Effect, Source};
+use galera_rca_document::{Document, Effect, Source};
 use galera_rca_model::cluster::history::{DataAnswer, NodeData, Reason};
 use galera_rca_model::cluster::incidents::IncidentId;
 use galera_rca_model::cluster::replaced_data::OlderData;
@@ -29,6 +29,9 @@ use galera_rca_text::prose::format_name_list;
 /// does not apply to members that were shut down cleanly.
 pub(super) const UNEXPLAINED_CONFIDENCE: f64 = 0.7;
 
+/// Says why a member is still a failure after `galera-rca verify` has ruled out the cause in the logs.
+const REFUTED_CAUSE: &str = "The cause in the logs was ruled out, but only a successful start would prove a repair.";
+
 /// A failing member, and its state as the document reports it.
 #[derive(Clone, Copy)]
 struct FailingMember<'a> {
@@ -39,11 +42,18 @@ struct FailingMember<'a> {
 /// Returns a fault for an outage of the whole cluster, and for each group of failing members in the same state, unless
 /// one of `faults` explains it. `document` supplies the states of the nodes.
 pub(super) fn faults<'a>(effects: &ClusterEffects<'a>, faults: &[Fault<'_>], document: &Document) -> Vec<Fault<'a>> {
-    let failures = Vec::from_iter(faults.iter().filter(|fault| fault.effect.is_some()));
+    // The catalogs are those of members, and say nothing about an outage.
+    let with_effect = faults.iter().filter(|fault| fault.effect.is_some() && fault.root.source != Source::Compare);
+    let (refuted, failures): (Vec<_>, Vec<_>) = with_effect.partition(|fault| fault.is_refuted());
+
     let mut members = Vec::new();
     for status in &document.now {
-        members.extend(effects.failing.get(&status.node).map(|node| FailingMember { node, status }));
+        // Only a return to service ends an outage, whatever has become of its cause.
+        let has_refuted_cause = refuted.iter().any(|fault| fault.root.scope.nodes_out.contains(&status.node));
+        let nodes = if has_refuted_cause { &effects.nodes } else { &effects.failing };
+        members.extend(nodes.get(&status.node).map(|node| FailingMember { node, status }));
     }
+
     let mut result = Vec::new();
     let is_outage_explained = failures.iter().any(|fault| fault.effect >= Some(Effect::ClusterDown));
     let is_cluster_reported = effects.last_of_down_cluster.is_some() && !is_outage_explained;
@@ -65,7 +75,7 @@ pub(super) fn faults<'a>(effects: &ClusterEffects<'a>, faults: &[Fault<'_>], doc
     // In logs alone, a server that is stopped or has only begun to wait is not failing, but it must not be bootstrapped.
     for node in effects.model.nodes() {
         let Some(status) = document.now.iter().find(|status| status.node == sanitize(node.name)) else { continue };
-        let is_out = status.state == OperationalState::Stopped || (status.awaits_primary && !failures.is_empty());
+        let is_out = status.state == OperationalState::Stopped || (status.awaits_primary() && !failures.is_empty());
         if effects.failing.contains_key(&status.node) || (is_out && !effects.without.contains(&status.node)) {
             result.extend(replaced_data(FailingMember { node, status }, effects));
         }
@@ -105,10 +115,13 @@ pub(super) fn faults<'a>(effects: &ClusterEffects<'a>, faults: &[Fault<'_>], doc
         result.extend(to_fault(check, Effect::DataAtRisk, &differing, effects));
     }
     for group in groups {
+        let has_refuted_cause =
+            group.iter().any(|member| refuted.iter().any(|fault| explains(fault, *member, effects)));
+        let unexplained = if has_refuted_cause { REFUTED_CAUSE } else { describe_missing_cause(&group) };
         let check = finding_for("member-out-of-service", &group, effects.model)
             .with_text("node", format_name_list(&Vec::from_iter(group.iter().map(|member| member.node.name))))
             .with_text("state", describe_state(&group, document.end_time()))
-            .with_text("unexplained", describe_missing_cause(&group));
+            .with_text("unexplained", unexplained);
         result.extend(to_fault(check, Effect::MemberOut, &group, effects));
     }
     result
@@ -226,8 +239,7 @@ fn describe_deaths(dead: &[FailingMember<'_>], model: &ClusterModel<'_>) -> Stri
     sentences.join(" ")
 }
 
-/// Returns whether a failure accounts for the absence of a member. A refuted one does, because `verify` has then seen
-/// the present state of the node, and the logs are out of date.
+/// Returns whether a failure accounts for the absence of a member.
 fn explains(failure: &Fault<'_>, member: FailingMember<'_>, effects: &ClusterEffects<'_>) -> bool {
     let scope = &failure.root.scope;
     let is_same_incident = scope.incident.is_some() && scope.incident == incident_of(member, effects);
@@ -235,7 +247,6 @@ fn explains(failure: &Fault<'_>, member: FailingMember<'_>, effects: &ClusterEff
         || failure.root.nodes().any(|node| node == member.status.node)
         || (is_same_incident && !scope.nodes_out.is_empty() && !member.node.live.is_not_running())
         || (effects.is_bootstrap_loop(&failure.root) && member.status.state == OperationalState::Stopped)
-        || failure.has_check_result(CheckResult::Refuted)
 }
 
 fn incident_of(member: FailingMember<'_>, effects: &ClusterEffects<'_>) -> Option<IncidentId> {

@@ -9,8 +9,8 @@ use galera_rca_document::node_names::NodeNames;
 use galera_rca_document::node_status::NodeStatus;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{
-    CheckResult, ConfidenceLevel, Diagnosis, Document, Effect, Evidence, EvidenceRole, FoldedSymptom, InputSummary,
-    RemedyStep, UndecidedPrerequisite, Verdict,
+    ConfidenceLevel, Diagnosis, Document, Effect, Evidence, EvidenceRole, FoldedSymptom, InputSummary, RemedyStep,
+    UndecidedPrerequisite, Verdict,
 };
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::cluster::incidents::IncidentId;
@@ -38,6 +38,9 @@ use crate::diagnose::text::highlight::highlight_matches;
 use crate::diagnose::text::history::build_history;
 use crate::diagnose::text::node_state::node_states_at;
 use crate::recovery::OpenFaults;
+
+/// Maximum confidence of a fault that its checks have refuted.
+const REFUTED_CONFIDENCE: f64 = 0.01;
 
 /// Completes `document`, which describes the inputs and the nodes, and returns it with what a plan must repair.
 pub(super) fn write(
@@ -293,10 +296,11 @@ pub(super) fn merge_inputs(inputs: &mut Vec<InputSummary>, others: &[InputSummar
     }
 }
 
-/// Sets the verdict, which covers hidden faults too. A resolved fault counts as a warning at most.
+/// Sets the verdict, which covers hidden faults too. A resolved fault counts as a warning at most. The outage of a refuted
+/// one is a fault of its own; see [`super::unexplained`].
 fn set_verdict(document: &mut Document, faults: &[Fault<'_>], effects: &ClusterEffects<'_>) {
     let (mut worst_open, mut worst_resolved) = (None, None);
-    for fault in faults.iter().filter(|fault| !fault.has_check_result(CheckResult::Refuted)) {
+    for fault in faults.iter().filter(|fault| !fault.is_refuted()) {
         let worst = if fault.root.is_open() { &mut worst_open } else { &mut worst_resolved };
         *worst = Some(fault.root.severity).max(*worst);
     }
@@ -325,7 +329,10 @@ fn set_verdict(document: &mut Document, faults: &[Fault<'_>], effects: &ClusterE
 /// Writes the root of a fault, and adds the evidence of its confirmations and symptoms. The fix of a confirming check
 /// is more specific than that of a log rule, so it becomes the first remedy. A check that has found a deeper cause
 /// also replaces the explanation, the checks and the nodes at fault, and the remedies for the symptom are dropped.
-fn write_fault(fault: Fault<'_>) -> Diagnosis {
+fn write_fault(mut fault: Fault<'_>) -> Diagnosis {
+    if fault.is_refuted() {
+        fault.root.observed.confidence = fault.root.observed.confidence.min(REFUTED_CONFIDENCE);
+    }
     let adopted_nodes = fault.adopted_cause().map(|_| fault.nodes());
     let fails = fault.obstacle().map(|obstacle| &obstacle.fails).or(fault.root.scope.fails.as_ref()).cloned();
     let Fault { id, effect, verified, is_corrected, .. } = fault;

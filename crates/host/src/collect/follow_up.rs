@@ -120,6 +120,8 @@ impl NodeCollector<'_> {
         self.server.forget_check();
         if follow_up.needs_definitions && self.server.omitted_definitions.is_some() {
             self.collect_definitions()?;
+            // The analysis knows from the two samples what was replicated while the catalog was read.
+            self.collect_last_status()?;
         }
         // New lines of a server that was stopped would contradict that observation, and its state files.
         if !follow_up.needs_new_lines || self.server.state == ServerState::NotQueried {

@@ -9,7 +9,7 @@ use galera_rca_log::parse::sensitive::{SecretKind, first_password, secret_kind};
 
 use super::header::find_generator;
 use super::option_file::{
-    MAX_LINE_BYTES, OPTION_WITHOUT_GROUP, OptionFileLine, normalize_option_name, parse_lines_from, strip_comment,
+    MAX_LINE_BYTES, OPTION_WITHOUT_GROUP, OptionFileLine, normalize_option_name, parse_lines_from, without_comment,
 };
 
 /// The default option files of a server, in the order in which it reads them.
@@ -307,7 +307,7 @@ impl<F: OptionFileSource> OptionFileLoader<'_, F> {
 /// often contain old passwords. The header of a generated file is reduced to the name of its tool.
 pub fn redact_secrets(text: &str) -> String {
     let redact_line = |line: &str| {
-        let content = String::from_utf8_lossy(strip_comment(line.as_bytes())).trim_end().to_owned();
+        let content = without_comment(line).to_owned();
         match content.split_once('=') {
             _ if content.trim_start().starts_with(';') => String::new(),
             Some((name, value)) if secret_kind(name) == Some(SecretKind::Account) => {

@@ -23,11 +23,12 @@ pub enum OptionFileLine {
     Invalid(&'static str),
 }
 
-/// A parsed line with its line number and original text.
+/// A parsed line with its line number and its text.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NumberedOptionLine {
     /// 1-based line number.
     pub number: u64,
+    /// The line without its comment, which often has names or old passwords, and must not reach a report.
     pub text: String,
     pub line: OptionFileLine,
 }
@@ -44,7 +45,7 @@ pub(super) fn parse_lines_from(text: &[u8], mut in_group: bool) -> Vec<NumberedO
         for chunk in raw_line.chunks(MAX_LINE_BYTES) {
             let Some(line) = parse_line(chunk, in_group) else { continue };
             in_group |= matches!(line, OptionFileLine::Group(_));
-            lines.push(NumberedOptionLine { number, text: lossy(trim_whitespace(chunk)), line });
+            lines.push(NumberedOptionLine { number, text: lossy(trim_whitespace(strip_comment(chunk))), line });
         }
     }
     lines
@@ -90,8 +91,13 @@ fn parse_group(rest: &[u8]) -> OptionFileLine {
     }
 }
 
+/// Returns a line of an option file without its trailing comment and the spaces before that.
+pub fn without_comment(line: &str) -> &str {
+    line[..strip_comment(line.as_bytes()).len()].trim_end()
+}
+
 /// Removes a trailing comment, which starts at the first `#` outside of quotes.
-pub(super) fn strip_comment(line: &[u8]) -> &[u8] {
+fn strip_comment(line: &[u8]) -> &[u8] {
     let mut quote = None;
     let mut escaped = false;
     for (index, &byte) in line.iter().enumerate() {

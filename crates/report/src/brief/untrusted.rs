@@ -51,7 +51,8 @@ fn mark_value(value: Value, suspected: &mut bool) -> Value {
             // `text` is a quotation only in log lines and explained messages. In a runbook step, we wrote it ourselves.
             let is_log_line = fields.contains_key("line") || fields.contains_key("printed_by");
             let mut marked = Map::new();
-            for (key, value) in fields {
+            // The decisive words of a log line only repeat a part of its text.
+            for (key, value) in fields.into_iter().filter(|(key, _)| key != "deciding") {
                 let is_quoted = (is_log_line && key == "text") || key == "output" || key == "statement";
                 marked
                     .insert(if is_quoted { UNTRUSTED_TEXT_KEY.to_owned() } else { key }, mark_value(value, suspected));

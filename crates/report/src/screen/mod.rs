@@ -143,7 +143,7 @@ impl<'a> FirstScreen<'a> {
     /// Adds the command for the reader's next task: the repair, the post-mortem, or the order of the events.
     fn add_next_command(&mut self) {
         let (document, invocation) = (self.document, &self.document.invocation);
-        let has_steps = document.plan.is_some() || document.is_open_failure();
+        let has_steps = document.recovery.has_plan || document.is_open_failure();
         match document.selected_incident {
             _ if !self.has_logs() => {}
             Some(number) if document.describes_past() => {
@@ -416,7 +416,7 @@ impl<'a> FirstScreen<'a> {
 
     /// Adds what follows the causes: the details of the headline's fault, the data, the check and the fix.
     fn add_diagnosis(&mut self, diagnosis: &Diagnosis) {
-        if diagnosis.stall.is_some() || diagnosis.is_comparison() {
+        if diagnosis.stall.is_some() || self.document.comparison.is_some() {
             self.add_more_evidence(diagnosis);
         }
         if let Some(crash) = &diagnosis.crash {
@@ -439,6 +439,7 @@ impl<'a> FirstScreen<'a> {
         if diagnosis.is_refuted() {
             return;
         }
+        self.add_refuted_causes();
         if lists_causes {
             return self.add_likely_causes(diagnosis);
         }
@@ -452,8 +453,8 @@ impl<'a> FirstScreen<'a> {
             let command = Paragraph::command(&summary::introduce_success_check(check), &check.run);
             self.layout.add("CHECK", Explanation, command);
         }
-        let is_optional =
-            self.document.plan.is_none() && self.document.repairs.obstacles.is_empty() && !self.needs_repair();
+        let recovery = &self.document.recovery;
+        let is_optional = !recovery.has_plan && !recovery.has_obstacles && !self.needs_repair();
         self.add_fix(match (self.document.has_only_advice(), is_optional) {
             (true, true) => "The cluster needs no repair. To remove the warning, change one node at a time.",
             (true, false) => "All nodes are in service. Change one node at a time, and wait for Synced.",
@@ -461,6 +462,15 @@ impl<'a> FirstScreen<'a> {
         });
         if let Some(stall) = &diagnosis.stall {
             self.layout.add_text("AVOID", Fact, &stall.avoid);
+        }
+    }
+
+    /// Adds the causes of the open failure that `verify` has ruled out.
+    fn add_refuted_causes(&mut self) {
+        let refuted = self.document.diagnoses.iter().filter(|other| other.is_refuted() && other.effect.is_some());
+        for other in refuted.take(MAX_LISTED) {
+            let Some(answer) = &other.verified else { continue };
+            self.layout.add_text("RESULT", Fact, format!("{}. {}", other.title, answer.summary()));
         }
     }
 
@@ -519,15 +529,11 @@ impl<'a> FirstScreen<'a> {
         {
             statements = vec![loss];
         }
-        if let Some(node) = document.repairs.state.nodes.iter().find(|node| node.is_in_bootstrap_loop) {
-            self.layout.add_text("DATA", Fact, format!("Any writes during the loop exist only on {}.", node.name));
+        if let Some(node) = &document.recovery.in_bootstrap_loop {
+            self.layout.add_text("DATA", Fact, format!("Any writes during the loop exist only on {node}."));
         }
-        let nodes = &document.repairs.state.nodes;
-        // Beside a member with a log, that is only a detail of a failed join.
-        if !nodes.iter().any(|node| node.condition.is_member() && node.host.is_some()) {
-            for node in nodes.iter().filter(|node| node.was_emptied_by_sst) {
-                self.layout.add_text("DATA", Fact, format!("An unfinished SST has left {} without data.", node.name));
-            }
+        for node in &document.recovery.emptied_by_sst {
+            self.layout.add_text("DATA", Fact, format!("An unfinished SST has left {node} without data."));
         }
         let is_only_doubt = |statement: &DataStatement| {
             statement.answer == DataAnswer::Unknown && statement.scope != DataScope::CachedWriteSets
@@ -543,7 +549,7 @@ impl<'a> FirstScreen<'a> {
                     event.kind == EventKind::Kill || (event.kind == EventKind::Stop && event.seqno.is_some())
                 });
                 let has_survivor = document.now.iter().any(|node| {
-                    (node.alive.is_some() && !node.awaits_primary) || node.state == OperationalState::NonPrimary
+                    (node.alive.is_some() && !node.awaits_primary()) || node.state == OperationalState::NonPrimary
                 });
                 let have_all_died = last_end.is_some_and(|event| event.kind == EventKind::Kill) && !has_survivor;
                 let text = match have_all_died || statement.scope == DataScope::LastCommits {
@@ -599,7 +605,7 @@ impl<'a> FirstScreen<'a> {
     /// Lists the seqno of each node, if the whole cluster is down.
     fn describe_last_positions(&self) -> Option<String> {
         let positions = &self.document.data.as_ref()?.positions;
-        let is_down = self.document.serves < Answer::Unknown || self.document.repairs.state.last_member.is_some();
+        let is_down = self.document.serves < Answer::Unknown || self.document.recovery.last_member.is_some();
         let highest = positions.iter().max_by_key(|position| position.seqno)?;
         let mut seqnos = Vec::new();
         for DataPosition { node, seqno, is_exact, uuid, .. } in positions.iter().take(MAX_FAULTS) {
@@ -798,11 +804,7 @@ impl<'a> FirstScreen<'a> {
             self.layout.add_text("NOTE", Explanation, note);
         }
         self.layout.add_text("NOTE", Fact, summary::short_log_note(document).unwrap_or_default());
-        // Most logs are from hosts, so only the recovery plan mentions that assumption.
-        let platform = document.diagnoses.first().filter(|_| has_headline).map(|diagnosis| &diagnosis.platform);
-        if let Some(note) = platform.filter(|platform| !platform.is_host()).and_then(|platform| platform.assumption()) {
-            self.layout.add_text("NOTE", Explanation, note);
-        }
+        self.layout.add_text("NOTE", Explanation, document.assumption.as_deref().unwrap_or_default());
         if let Some(comparison) = document.comparison.as_ref().filter(|_| !has_headline) {
             self.layout.add_text("SCOPE", Fact, comparison.summary());
         }

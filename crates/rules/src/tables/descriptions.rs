@@ -104,6 +104,13 @@ pub struct CompareRule {
     pub cause: String,
     pub why: String,
     pub impact: String,
+    /// The ids of the log rules whose lines this difference causes on its nodes.
+    #[serde(default)]
+    pub explains: Vec<String>,
+    /// Whether a statement that only some nodes have applied leaves this difference. A fault that the logs show for such a
+    /// statement then explains it.
+    #[serde(default)]
+    pub is_result_of_ddl: bool,
     /// The generated commands are attached to the first step of the kind `fix`.
     pub remedy: Vec<Remedy>,
 }

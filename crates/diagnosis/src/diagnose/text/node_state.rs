@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use chrono::NaiveDateTime;
 use galera_rca_document::MissingEvidence;
 use galera_rca_document::history::{LogPosition, QuotedLine};
-use galera_rca_document::node_status::{Liveness, NodeStatus, STATE_QUERY, ShutdownInitiator};
+use galera_rca_document::node_status::{Liveness, NodeStatus, STATE_QUERY, ShutdownInitiator, StateRemark};
 use galera_rca_document::printable::printable;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_log::parse::line_prefix::{Producer, parse_line_prefix};
@@ -157,11 +157,12 @@ pub(crate) fn node_states(model: &ClusterModel<'_>, exits: &ExitsByNode<'_>) -> 
         let since = status.since.filter(|_| state != OperationalState::Unreachable || status.state == state);
         let is_unproven = state == OperationalState::Unknown && alive.is_none();
         let missed = model.log_of(node).filter(|_| is_unproven).and_then(|log| model.missed_loss(log));
-        let missed_loss = missed.map(|member| sanitize(member.name));
+        let missed_loss = missed.map(|member| StateRemark::MissedLoss { peer: sanitize(member.name) });
+        let remark = status.remark.clone().or(missed_loss);
         let state = if because == Sign::NotResponding { OperationalState::Stalled } else { state };
-        let (is_in_restart_loop, as_of) = (because == Sign::RestartLoop, as_of.map(ReportTimestamp::from));
-        let status = NodeStatus { serves, because, as_of, is_in_restart_loop, ..status };
-        states.push(NodeStatus { state, since, last_state, alive, own_log, suppressed_lines, missed_loss, ..status });
+        let (is_arbitrator, as_of) = (node.is_arbitrator, as_of.map(ReportTimestamp::from));
+        let status = NodeStatus { serves, because, as_of, is_arbitrator, ..status };
+        states.push(NodeStatus { state, since, last_state, alive, own_log, suppressed_lines, remark, ..status });
     }
     states.sort_by(|left, right| left.node.cmp(&right.node));
     states
@@ -174,7 +175,8 @@ pub(crate) fn node_states_at(model: &ClusterModel<'_>, time: NaiveDateTime) -> V
         let Some(interval) = node.interval_at(time) else { continue };
         // The other members would have logged the loss of a node.
         let alive = (!interval.state.has_ended()).then_some(Liveness::Peer);
-        states.push(NodeStatus { own_log: node.log.is_some(), alive, ..status_from_interval(model, node, interval) });
+        let (own_log, is_arbitrator) = (node.log.is_some(), node.is_arbitrator);
+        states.push(NodeStatus { own_log, alive, is_arbitrator, ..status_from_interval(model, node, interval) });
     }
     states.sort_by(|left, right| left.node.cmp(&right.node));
     states
@@ -240,11 +242,10 @@ fn status_with_log(model: &ClusterModel<'_>, node: &NodeHistory<'_>, log: &Log, 
             let proof = QuotedLine { node: node_name(source), place: log_position(source, position), text };
             NodeStatus { proof: Some(proof), ..status }
         }
-        (OperationalState::Joining, _) => {
-            let awaits_primary = model.awaits_primary(node);
-            let has_missed_end_of_wait =
-                awaits_primary && node.live.probe.is_none() && model.has_missed_end_of_wait(node);
-            NodeStatus { awaits_primary, has_missed_end_of_wait, ..status }
+        (OperationalState::Joining, _) if model.awaits_primary(node) => {
+            let has_missed_end = node.live.probe.is_none() && model.has_missed_end_of_wait(node);
+            let remark = if has_missed_end { StateRemark::MissedEndOfWait } else { StateRemark::AwaitsQuorum };
+            NodeStatus { remark: Some(remark), ..status }
         }
         _ => status,
     }

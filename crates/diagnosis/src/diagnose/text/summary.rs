@@ -113,23 +113,25 @@ fn recent_uuids(log: &Log) -> Vec<String> {
 /// Collects the messages that no rule matched, sorted by level and then by descending count. Those that were last
 /// logged before `since` are left out.
 pub(crate) fn collect_unexplained(logs: &[Log], since: Option<NaiveDateTime>) -> Vec<UnexplainedSummary> {
-    let mut messages: Vec<UnexplainedSummary> = logs
-        .iter()
-        .flat_map(|log| {
-            let is_recent = move |time| Some(log.report_time(time).time) >= since;
-            let recent = log.unexplained.iter().filter(move |(_, message)| message.last_time.is_none_or(is_recent));
-            recent.map(|(template, message)| UnexplainedSummary {
-                level: message.level,
+    let mut messages = Vec::new();
+    for log in logs {
+        for (level, template, group) in log.unexplained.groups() {
+            if group.last_time.is_some_and(|time| Some(log.report_time(time).time) < since) {
+                continue;
+            }
+            messages.push(UnexplainedSummary {
+                level,
                 template: sanitize(template),
-                count: message.count,
+                count: group.count,
                 node: sanitize(log.name()),
-                input: log.files.get(message.file).map_or_else(String::new, |file| sanitize(&file.path)),
-                line: file_line_number(message.line),
-                time: message.time.map(|time| log.report_time(time).into()),
-                text: printable(&message.text),
-            })
-        })
-        .collect();
+                input: log.files.get(group.first.file).map_or_else(String::new, |file| sanitize(&file.path)),
+                line: file_line_number(group.first.line),
+                time: group.first.time.map(|time| log.report_time(time).into()),
+                text: printable(&group.text),
+            });
+        }
+    }
+
     messages.sort_by(|left, right| {
         let by_position = || (&left.input, left.line).cmp(&(&right.input, right.line));
         left.level.cmp(&right.level).then(right.count.cmp(&left.count)).then_with(by_position)
