@@ -858,33 +858,37 @@ impl<'a> Steps<'a> {
             let text = format!("To keep the data of the nodes other than {}, run it with their logs too.", only.name);
             step = step.unless(text, vec![self.collect()]);
         }
-        let at_risk: Vec<&str> = sides.iter().filter(|node| node.unique.is_some()).map(|node| &*node.name).collect();
         if self.state.is_comparison {
-            let names = list(&at_risk);
+            let names = list(&Vec::from_iter(sides.iter().filter(|node| node.unique.is_some()).map(|node| &node.name)));
             return step.summarized(format!(
                 "Decide whether the data on {names} or on the other nodes is right, and run the comparison again with \
                  --keep NODE."
             ));
         }
-        // A side can have further nodes, whose data is at risk as well.
-        let nodes = self.state.nodes.iter().filter(|node| node.unique.is_some() || at_risk.contains(&&*node.name));
-        let at_risk: Vec<&str> = nodes.map(|node| &*node.name).collect();
         if sides.iter().any(|node| node.reason() == Some(Reason::NoPosition)) {
             return step.summarized(COMPARE_UNVERIFIED_DATA);
         }
         let options = Vec::from_iter(sides.iter().map(|node| format!("`--keep {}`", node_argument(&node.name))));
-        let (warning, options) = (warn_against_starts(&list(&at_risk)), options.join(" or "));
+        let (warning, options) = (warn_against_starts(&list(&self.nodes_at_risk(sides))), options.join(" or "));
         step.summarized(format!("{warning} Back up both sides, and get the runbook with {options}.{otherwise}"))
     }
 
-    /// Adds to a `choice` that the data of `best` is the one to keep, unless a person knows better.
-    pub(crate) fn recommend(self, choice: Step, best: &Node, advantage: Advantage) -> Step {
+    /// Returns the nodes that may have data of their own. One of the `sides` can have further nodes, whose data is at risk
+    /// as well.
+    fn nodes_at_risk(self, sides: &[Node]) -> Vec<String> {
+        let is_at_risk = |name: &str| sides.iter().any(|side| side.name == name && side.unique.is_some());
+        let nodes = self.state.nodes.iter().filter(|node| node.unique.is_some() || is_at_risk(&node.name));
+        nodes.map(|node| node.name.clone()).collect()
+    }
+
+    /// Adds to a `choice` between `sides` that the data of `best` is the one to keep, unless a person knows better.
+    pub(crate) fn recommend(self, choice: Step, sides: &[Node], best: &Node, advantage: Advantage) -> Step {
         /// The winners of a vote go on committing, so the node that they have expelled does not have everything either.
         const LATER_WRITES_ARE_SET_ASIDE: &str =
             "Writes that the others have committed since it left then remain only in their saved data.";
         let (name, option) = (&best.name, format!("`--keep {}`", node_argument(&best.name)));
         let nodes = &self.state.nodes;
-        let at_risk = list(&Vec::from_iter(nodes.iter().filter(|node| node.unique.is_some()).map(|node| &node.name)));
+        let at_risk = list(&self.nodes_at_risk(sides));
         let warning = warn_against_starts(&at_risk);
         let (advice, summary) = match advantage {
             Advantage::HasSkippedChanges if best.is_contested() => (

@@ -47,7 +47,7 @@ impl Planner<'_> {
             let needs_positions = matches!(advantage, Advantage::HasMoreWrites | Advantage::HasNewerData);
             let unknown = self.select(|node| node.may_be_ahead_of(best) && (needs_positions || node.host.is_none()));
             choice = if unknown.is_empty() || self.state.is_comparison {
-                steps.recommend(choice, best, *advantage)
+                steps.recommend(choice, &sides, best, *advantage)
             } else {
                 let recovered = self.recover_positions(&unknown);
                 steps.collect_before_choice(choice, &names(&unknown), &recovered)
