@@ -122,7 +122,7 @@ impl Headline {
                 format!("{count} incidents, and no failure is open. The latest failure: {text}")
             } else if label == VerdictLabel::Recovered && !stopped.is_empty() {
                 format!("{text}; still out of service: {}", join_as_prose(&stopped))
-            } else if label == VerdictLabel::Failure && has_lost_its_cause(document, first) {
+            } else if label == VerdictLabel::Failure && document.has_refuted_cause(first) {
                 format!("{text}; the cause is gone or unknown")
             } else {
                 text
@@ -163,6 +163,15 @@ impl Headline {
 }
 
 impl Document {
+    /// Returns whether `galera-rca verify` has ruled out the cause of a failure, and the `first` diagnosis names no other.
+    pub fn has_refuted_cause(&self, first: &Diagnosis) -> bool {
+        let is_ruled_out = |diagnosis: &Diagnosis| {
+            diagnosis.effect.is_some()
+                && diagnosis.verified.as_ref().is_some_and(|answer| answer.result == CheckResult::Refuted)
+        };
+        is_ruled_out(first) || (first.role == Some(Role::Symptom) && self.diagnoses.iter().any(is_ruled_out))
+    }
+
     /// Returns whether a node has probably died, because its log ends without the loss of another member.
     pub fn has_unlogged_deaths(&self) -> bool {
         self.now.iter().any(|node| node.missed_loss().is_some())
@@ -299,15 +308,6 @@ fn verdict_label(document: &Document) -> VerdictLabel {
         Verdict::Unknown if has_only_unproven_liveness(document) => VerdictLabel::Info,
         Verdict::Unknown => VerdictLabel::Unknown,
     }
-}
-
-/// Returns whether `galera-rca verify` has ruled out the cause of a failure, and the `first` diagnosis names no other.
-fn has_lost_its_cause(document: &Document, first: &Diagnosis) -> bool {
-    let is_ruled_out = |diagnosis: &Diagnosis| {
-        diagnosis.effect.is_some()
-            && diagnosis.verified.as_ref().is_some_and(|answer| answer.result == CheckResult::Refuted)
-    };
-    is_ruled_out(first) || (first.role == Some(Role::Symptom) && document.diagnoses.iter().any(is_ruled_out))
 }
 
 fn state_check(node: &NodeStatus) -> Option<CheckRef> {

@@ -114,9 +114,18 @@ pub(super) fn faults<'a>(effects: &ClusterEffects<'a>, faults: &[Fault<'_>], doc
         let check = finding_for("members-may-differ", &differing, effects.model).with_text("node", names);
         result.extend(to_fault(check, Effect::DataAtRisk, &differing, effects));
     }
+    let is_any_own_log = groups.iter().flatten().any(|member| member.node.log.is_some());
     for group in groups {
         let has_refuted_cause =
             group.iter().any(|member| refuted.iter().any(|fault| explains(fault, *member, effects)));
+        // To a node that was cut off, its peers are unreachable. That is no second failure.
+        let is_only_unreachable = |member: &FailingMember<'_>| {
+            member.node.log.is_none() && member.node.present_state() == Some(OperationalState::Unreachable)
+        };
+        if has_refuted_cause && is_any_own_log && group.iter().all(is_only_unreachable) {
+            continue;
+        }
+
         let unexplained = if has_refuted_cause { REFUTED_CAUSE } else { describe_missing_cause(&group) };
         let check = finding_for("member-out-of-service", &group, effects.model)
             .with_text("node", format_name_list(&Vec::from_iter(group.iter().map(|member| member.node.name))))

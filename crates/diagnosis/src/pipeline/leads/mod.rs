@@ -94,6 +94,8 @@ pub(super) fn add_leads<'a>(
 
     let names = Vec::from_iter(failure.nodes.iter().map(|node| sanitize(node.name)));
     document.headline.text += &match document.headline_diagnosis().filter(|first| is_unproven(document, first)) {
+        // The headline says so already.
+        Some(first) if document.has_refuted_cause(first) => String::new(),
         Some(first) if first.role == Some(Role::Cause) => "; an unrecognized error may be the cause".to_owned(),
         Some(_) => "; the cause is not known".to_owned(),
         None => {
