@@ -100,3 +100,36 @@ fn the_names_in_a_difference_are_redacted() {
         assert_phrases(&output.text(), &["differs on"], &["payroll", "bonuses"]);
     }
 }
+
+#[test]
+fn a_refusal_counts_only_if_another_node_accepts_the_same_login() {
+    const REFUSAL: &str = "cannot query the server's status: ERROR 1045 (28000): Access denied for user 'admin'@'localhost' \
+        (using password: NO)";
+    const SOCKET_LOGIN: Edit<'_> =
+        ("db1.node/catalog", "variable\t\tlogin\t", "variable\t\tlogin_method\t\tsocket\nvariable\t\tlogin\t");
+
+    for (edits, advice, expected) in [
+        (&[SOCKET_LOGIN][..], "", "compare-login-refused-elsewhere"),
+        // root was not tried.
+        (&[SOCKET_LOGIN], "; the user needs database credentials in ~/.my.cnf", ""),
+        // db1 may have accepted a password that only its host has.
+        (&[], "", ""),
+    ] {
+        let sandbox = collection(edits);
+        for node in ["db2.node", "db3.node"] {
+            for file in ["catalog.tsv", "status-1.txt", "status-2.txt", "processlist.txt"] {
+                std::fs::remove_file(sandbox.path(&format!("{node}/{file}"))).expect("a collected file");
+            }
+            sandbox.write(&format!("{node}/not-collected.txt"), format!("{REFUSAL}{advice}\n"));
+        }
+        for command in [DiagnosingCommand::Analyze, DiagnosingCommand::Compare] {
+            assert_eq!(rules(&sandbox, command), expected, "{edits:?}{advice}");
+        }
+    }
+}
+
+#[test]
+fn differences_of_two_kinds_are_two_faults() {
+    let sandbox = collection(&[OTHER_COLLATION, OTHER_PASSWORD]);
+    assert_eq!(document_in(&sandbox.path(""), &[".".to_owned()]).causes.len(), 2);
+}

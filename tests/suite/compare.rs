@@ -143,7 +143,9 @@ fn each_fault_is_blamed_on_its_node() {
         assert_eq!(summary(&document), *expected);
         untested.retain(|id| document.diagnoses.iter().all(|diagnosis| diagnosis.rule != *id));
     }
-    assert_eq!(Vec::from_iter(untested), ["compare-computed-values-differ", "compare-rows-differ"]);
+    // These need rows or a collection, and have tests of their own.
+    let elsewhere = ["compare-computed-values-differ", "compare-difference-unconfirmed", "compare-rows-differ"];
+    assert_eq!(Vec::from_iter(untested), elsewhere);
 }
 
 #[test]

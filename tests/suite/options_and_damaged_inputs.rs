@@ -456,7 +456,7 @@ fn analysis_result(outcome: &RunOutcome) -> Value {
         plans.retain(|plan| !(plan["situation"].is_string() && plan["diagnosis"].is_null()));
     }
     if let Some(object) = value.as_object_mut() {
-        object.retain(|key, _| !["inputs", "files", "excerpts", "refusals"].contains(&key.as_str()));
+        object.retain(|key, _| !["inputs", "coverage", "files", "excerpts", "refusals"].contains(&key.as_str()));
         // The next step of a cluster without a fault is that plan in brief.
         if object.get("headline").is_some_and(|headline| headline["diagnosis"].is_null()) {
             object.remove("fix");

@@ -143,12 +143,14 @@ fn is_same_fault(first: &Diagnosis, other: &Diagnosis) -> bool {
         (Some(own), Some(its)) => own.overlaps(its) && (has_same_node || first.rule == other.rule),
         _ => first.rule == other.rule,
     };
+    // Each rule of the comparison is about other objects.
+    let are_compared = first.source == Source::Compare && other.source == Source::Compare;
     let mentions = |node: &str| first.node.contains(node) || first.peers.iter().any(|peer| peer == node);
     has_same_subject
         || (first.is_symptom() && other.is_symptom() && other.nodes().all(mentions))
         || have_tag(Tag::CopiedIdentity)
         || have_tag(Tag::MissingBootstrap)
-        || (have_tag(Tag::Inconsistency) && has_same_node)
+        || (have_tag(Tag::Inconsistency) && has_same_node && !are_compared)
         || (is_split(first) && is_split(other))
 }
 

@@ -28,6 +28,9 @@ pub const SERVER_STOPPED: &str = "the server is stopped";
 /// Prefix of the line that says that a running server did not answer the status query. The client's error follows it.
 pub const NO_STATUS_PREFIX: &str = "cannot query the server's status: ";
 
+/// Follows the message of a command that was denied, and could not be repeated with `sudo`.
+pub const MISSING_PERMISSION: &str = "; the user needs ";
+
 /// The start of the client's message if nothing listens on the socket (`CR_CONNECTION_ERROR`).
 const CONNECTION_ERROR: &str = "ERROR 2002 ";
 
@@ -76,8 +79,8 @@ impl GapKind {
 #[derive(Clone, Debug)]
 pub struct CollectionGap {
     pub node: String,
-    pub(super) input: String,
-    pub(super) line: u64,
+    pub(crate) input: String,
+    pub(crate) line: u64,
     pub(super) kind: GapKind,
     /// What is missing, and why.
     pub text: String,
@@ -139,6 +142,11 @@ impl CollectionGap {
     pub fn refused_login(&self) -> Option<&str> {
         let start = self.text.find("Access denied for user ").filter(|_| self.text.starts_with(NO_STATUS_PREFIX))?;
         self.text[start..].split(';').next()
+    }
+
+    /// Returns whether the server has refused every login, including that of root through the socket.
+    pub fn has_refused_root(&self) -> bool {
+        self.refused_login().is_some() && !self.text.contains(MISSING_PERMISSION)
     }
 
     /// Returns the observation that the node's server is not running, listening or answering, if that is why it was not queried.

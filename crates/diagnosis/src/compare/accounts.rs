@@ -74,7 +74,7 @@ pub(super) fn find_emptied_accounts(reading: &mut Reading<'_>) -> bool {
 
     // A node that has read the empty tables, as it does at a restart, refuses every login and has no catalog.
     let mut blame = Blame { source: source.name.clone(), ..Blame::each(emptied) };
-    blame.nodes.extend_from_slice(&reading.options.collection.refusing_nodes);
+    blame.nodes.extend(reading.options.collection.refusals.iter().map(|refusal| refusal.node.clone()));
     blame.nodes.sort();
 
     reading.findings.push(Finding {
@@ -92,21 +92,37 @@ pub(super) fn find_emptied_accounts(reading: &mut Reading<'_>) -> bool {
 
 /// Finds the servers that refuse a login that another node accepts.
 pub(super) fn find_refused_logins(reading: &mut Reading<'_>, catalogs: &[Catalog]) {
-    let mut finding = Finding { rule: "compare-login-refused-elsewhere", ..Finding::default() };
+    let mut refusals = Vec::new();
     for catalog in catalogs {
         let Some(error) = &catalog.failure else { continue };
-        let Some(source) = reading.nodes.iter().find(|node| would_accept(node.catalog, error)) else { continue };
-        if finding.evidence.is_empty() {
-            finding.detail = error.chars().take_while(|character| *character != '(').collect::<String>().trim().into();
-            finding.blame.source.clone_from(&source.name);
-        }
+        let source = reading.nodes.iter().find(|node| would_accept(node.catalog, error));
         let node = catalog.node_name().to_owned();
-        finding.blame.nodes.push(node.clone());
-        finding.evidence.push(Citation { node, input: catalog.input.clone(), line: 1, text: error.clone() });
+        let refusal = Citation { node, input: catalog.input.clone(), line: 1, text: error.clone() };
+        let detail = error.split('(').next().unwrap_or_default().trim();
+        refusals.extend(source.map(|source| (source, refusal, detail)));
     }
-    if !finding.evidence.is_empty() {
-        reading.findings.push(finding);
+
+    // In a collection, each host has its own credentials. Only the login of root through the socket is the same on all.
+    let accepts_root = |node: &&Node<'_>| {
+        node.catalog.value("login") == "root@localhost" && node.catalog.value("login_method") == "socket"
+    };
+    let is_explained = reading.findings.iter().any(|finding| finding.rule == EMPTIED_RULE);
+    if let Some(source) = reading.nodes.iter().find(accepts_root).filter(|_| !is_explained) {
+        let collected = reading.options.collection.refusals.iter();
+        refusals.extend(collected.map(|refusal| (source, refusal.clone(), "root, through the socket")));
     }
+
+    let Some((source, _, detail)) = refusals.first() else { return };
+    let evidence = Vec::from_iter(refusals.iter().map(|(_, refusal, _)| refusal.clone()));
+    let nodes = evidence.iter().map(|refusal| refusal.node.clone()).collect();
+    let finding = Finding {
+        rule: "compare-login-refused-elsewhere",
+        detail: (*detail).to_owned(),
+        blame: Blame { nodes, source: source.name.clone(), ..Blame::default() },
+        evidence,
+        ..Finding::default()
+    };
+    reading.findings.push(finding);
 }
 
 /// Returns whether the server of `catalog` would not have refused a login with `error`.

@@ -3,7 +3,7 @@
 //! `collect` reads each node once, without waiting for the others. A difference is therefore confirmed only if nothing
 //! that the cluster has replicated in the meantime can have caused it, and if the nodes do not differ by their releases.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::path::Path;
 
@@ -12,7 +12,7 @@ use galera_rca_node::activity::Activity;
 use galera_rca_node::catalog::Catalog;
 use galera_rca_node::status::{StatusSnapshot, parse_snapshots};
 
-use super::finding::{Blame, Finding, Node, Reading};
+use super::finding::{Blame, Citation, Finding, Node, Reading};
 use crate::check::node_files::NodeFiles;
 
 /// The rule for a difference that may only be due to the moments or the releases at which the nodes were read.
@@ -27,8 +27,8 @@ const DDL_VERBS: [&str; 7] = ["alter", "create", "drop", "grant", "rename", "rev
 pub struct Collection {
     /// When each catalog was read, by the name of its input. A catalog of `compare --save` has no entry.
     periods: BTreeMap<String, ReadingPeriod>,
-    /// The nodes that have no catalog, because their servers have refused every login.
-    pub(super) refusing_nodes: Vec<String>,
+    /// One refusal for each node that has no catalog because its server has refused every login, sorted by node.
+    pub(super) refusals: Vec<Citation>,
 }
 
 /// The period in which the catalog of one node was read.
@@ -57,9 +57,12 @@ impl Collection {
             }
         }
 
-        let refusals = files.gaps.iter().filter(|gap| gap.refused_login().is_some());
-        let refusing_nodes = BTreeSet::from_iter(refusals.map(|gap| gap.node.clone()));
-        Self { periods, refusing_nodes: refusing_nodes.into_iter().collect() }
+        let mut refusals = BTreeMap::new();
+        for gap in files.gaps.iter().filter(|gap| gap.has_refused_root()) {
+            let (node, input, text) = (gap.node.clone(), gap.input.clone(), gap.text.clone());
+            refusals.insert(&gap.node, Citation { node, input, line: gap.line, text });
+        }
+        Self { periods, refusals: refusals.into_values().collect() }
     }
 
     /// Returns whether `collect` has saved `catalog`.

@@ -244,7 +244,6 @@ fn compare_catalogs<'a>(catalogs: &'a [Catalog], options: &'a CompareOptions) ->
         let reason = format!("the comparison covers {covered} of at least {expected} nodes; list every node");
         reading.gaps.push(Gap::new("the other nodes", reason));
     }
-    accounts::find_refused_logins(&mut reading, catalogs);
     replication::find_unreplicated_nodes(&mut reading);
     replication::find_members_without_history(&mut reading);
     if reading.nodes.len() > 1 {
@@ -263,6 +262,7 @@ fn compare_catalogs<'a>(catalogs: &'a [Catalog], options: &'a CompareOptions) ->
         replication::compare_gtid_positions(&mut reading);
         replication::compare_settings(&mut reading);
     }
+    accounts::find_refused_logins(&mut reading, catalogs);
     collection::set_aside_unconfirmed(&mut reading);
     reading
 }

@@ -1,4 +1,4 @@
-//! Turns the findings of a comparison into a document with a plan for the repair.
+//! Turns the result of a comparison into findings of the pipeline, and describes what was compared.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +12,6 @@ use galera_rca_document::{
 };
 use galera_rca_model::ids::LogId;
 use galera_rca_model::state::OperationalState;
-use galera_rca_node::container::Container;
 use galera_rca_plan::ClusterState;
 use galera_rca_plan::fault::DataDifference;
 use galera_rca_plan::host::Host;
@@ -30,8 +29,6 @@ use super::{CompareOptions, Comparison, Disclosure, distinct_nodes};
 use crate::diagnose::commands::checks::{CommandTarget, Placeholders};
 use crate::diagnose::matching::finding::{self, FindingText, ObservedFault, Scope};
 use crate::diagnose::text::diagnosis::{DiagnosisTemplate, MAX_EVIDENCE_LINES, build_diagnosis};
-use crate::pipeline::{self, AnalysisOptions};
-use galera_rca_model::platform::container_platforms;
 use galera_rca_text::fill::fill_text;
 use galera_rca_text::printable::sanitize;
 use galera_rca_text::prose::format_name_list;
@@ -43,20 +40,12 @@ const MAX_COMMANDS: usize = 20;
 const MAX_UNCONFIRMED_CONFIDENCE: f64 = 0.85;
 
 impl Comparison {
-    /// Returns the result as a document. Its verdict is `unknown` if nothing differs but something was not compared.
-    pub fn document(&self) -> Document {
-        self.document_with(&AnalysisOptions::default(), &BTreeMap::new())
-    }
-
-    /// Returns the result like [`Self::document`], without the rules that `options` ignore. `containers` has the
-    /// container or pod of each node that runs in one, by the node's escaped name.
-    pub fn document_with(&self, options: &AnalysisOptions, containers: &BTreeMap<String, Container>) -> Document {
+    /// Returns a document that says what was compared but has no diagnoses yet, and the nodes for the planner.
+    /// `platforms` has the platform of each node that runs in a container or pod.
+    pub(crate) fn describe(&self, platforms: &BTreeMap<String, Platform>) -> (Document, ClusterState) {
         let nodes = distinct_nodes(&self.catalogs);
         let names: Vec<String> = nodes.iter().map(|node| sanitize(&node.name)).collect();
         let mut document = Document::empty(ToolInfo::with_rules(compare_rules().len()));
-        let described = Vec::from_iter(containers.iter().map(|(node, container)| (node.as_str(), container)));
-        let platforms = container_platforms(&[], &described, false);
-        let results = self.to_findings(&platforms);
         for node in &nodes {
             add_node(&mut document, node);
         }
@@ -84,7 +73,7 @@ impl Comparison {
             differences: list_differences(&self.findings),
         });
         let state = self.cluster_state(&nodes, &document.now, platforms.clone());
-        pipeline::conclude(document, results, options, &state)
+        (document, state)
     }
 
     /// Returns one finding of the pipeline for each rule and each assignment of roles to the nodes. `platforms` has the

@@ -10,6 +10,7 @@
 //!
 //! Nothing here does IO or can fail.
 
+mod comparison;
 mod consequences;
 mod effect;
 mod fold;
@@ -226,7 +227,7 @@ fn with_plan(mut document: Document, open: OpenFaults, model: &ClusterModel<'_>)
 
 /// Ranks findings that need no model, and writes them into `document`, which describes their inputs, together with the
 /// plan for the `observed` cluster.
-pub(crate) fn conclude(
+fn conclude(
     document: Document,
     findings: Vec<Finding<'_>>,
     options: &AnalysisOptions,

@@ -7,6 +7,7 @@ use std::io;
 use std::path::Path;
 use std::time::Duration;
 
+use galera_rca_diagnosis::check::gaps::MISSING_PERMISSION;
 use galera_rca_rules::command::check_read_only;
 
 use super::bundle::{CollectOptions, NodeBundle, TimeLimits};
@@ -256,7 +257,7 @@ impl<'a> Connection<'a> {
         if let SudoState::Refused(refusal) = &self.sudo
             && answer.is_denied()
         {
-            answer.message += &format!("; the user needs {permission}{refusal}");
+            answer.message += &format!("{MISSING_PERMISSION}{permission}{refusal}");
         }
     }
 

@@ -134,7 +134,11 @@ impl NodeCollector<'_> {
             return Ok(());
         }
         let sections = [catalog::server_sections(false), vec![catalog::table_count_section()]].concat();
-        let text = catalog::header() + &self.read_catalog_sections(&sections, CATALOG_QUERY_TIMEOUT)?;
+        let mut text = catalog::header() + &self.read_catalog_sections(&sections, CATALOG_QUERY_TIMEOUT)?;
+        let may_have_credentials = self.server.has_client_options && self.server.logs_in_as_root != Some(true);
+        if self.location == ShellLocation::Host && !may_have_credentials {
+            text += &catalog::socket_login();
+        }
         self.bundle.append_text(CATALOG_FILE, &text)?;
         let count = self.server.catalog.insert(Catalog::parse("", &text)).value(catalog::TABLE_COUNT).parse::<u64>();
         let tables = match count {

@@ -280,6 +280,11 @@ pub(crate) fn header() -> String {
     galera_rca_node::catalog::HEADER.to_owned() + &format_row(["variable", "", "digest_key", "", &keyed_digest("")])
 }
 
+/// Returns the line that says that the server has accepted the login through its socket without a password.
+pub(crate) fn socket_login() -> String {
+    format_row(["variable", "", "login_method", "", "socket"])
+}
+
 /// Hashes credentials with a key that exists only in this process. The result shows whether two nodes have the same
 /// password, but cannot be used to test a guess.
 fn keyed_digest(credentials: &str) -> String {
