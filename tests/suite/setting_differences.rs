@@ -136,7 +136,8 @@ fn a_statement_that_failed_on_every_node_is_no_difference() {
     let log = fs::read_to_string(evidence.0.path().join(format!("db3.node/{LOG}"))).expect("a log");
     let errors = String::from_iter(log.split_inclusive('\n').filter(|line| line.contains("on query")));
     let screen = evidence.edit("12", LOG, |text| text + &errors).run(&["--brief"]);
-    assert_phrases(&screen, &[], &["FAILURE", "skipped"]);
+    // The catalogs of this recording do differ, but the statement is not the cause.
+    assert_phrases(&screen, &["compare-definitions-differ"], &["skipped", "faults"]);
 }
 
 #[test]

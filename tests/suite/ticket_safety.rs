@@ -230,7 +230,7 @@ fn no_comment_of_an_option_file_reaches_a_redacted_output() {
 
     for arguments in [
         &["analyze", "--redact", "--json", "in"][..],
-        &["analyze", "--redact", "--json", "db1.cnf"],
+        &["analyze", "--redact", "--json", "in", "db1.cnf"],
         &["runbook", "--redact", "in"],
         &["report", "-o", "-", "in"],
     ] {

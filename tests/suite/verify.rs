@@ -10,7 +10,7 @@ use std::net::TcpListener;
 use fixture::VerifyFixture;
 use serde_json::Value;
 
-use crate::support::assert_phrases;
+use crate::support::{RunOutput, assert_phrases};
 
 #[test]
 fn unprivileged_claims_are_confirmed_until_their_faults_are_fixed() {
@@ -27,13 +27,31 @@ fn assert_claims_are_confirmed_until_fixed(mut fixture: VerifyFixture) {
     for (fixed, expected) in [(false, "confirmed"), (true, "refuted")] {
         fixture.set_fixed(fixed);
         let output = fixture.run(&["--yes", "--format=json"]);
-        let diagnosis = &output.json()["diagnoses"][0];
-        assert_eq!(diagnosis["rule"], "bench", "{}{}", output.text(), output.stderr);
+        let diagnosis = diagnosis_of(&output, "bench");
         for (claim, verify) in fixture.claims().iter().zip(diagnosis["verify"].as_array().expect("checks")) {
             assert_eq!(verify["answer"]["result"], expected, "{claim}: {}", verify["answer"]);
         }
         assert_eq!(diagnosis["verified"]["result"], expected);
-        assert_eq!(output.code, i32::from(!fixed), "a refuted diagnosis does not affect the exit code");
+        assert_eq!(output.code, 1, "the node has not joined, whatever has become of the cause");
+    }
+}
+
+fn diagnosis_of(output: &RunOutput, rule: &str) -> Value {
+    let document = output.json();
+    let found = document["diagnoses"].as_array().into_iter().flatten().find(|diagnosis| diagnosis["rule"] == rule);
+    found.unwrap_or_else(|| panic!("no {rule}: {}{}", output.text(), output.stderr)).clone()
+}
+
+#[test]
+fn a_refuted_fault_of_a_node_in_service_is_no_failure() {
+    let fixture = VerifyFixture::new();
+    let log = "2024-01-01  9:00:00 0 [Note] WSREP: Shifting JOINED -> SYNCED (TO: 5)\n\
+               2024-01-01  9:00:01 0 [ERROR] WSREP: everything is wrong\n";
+    for (condition, code) in [("confirmed_by", 1), ("refuted_by", 0)] {
+        let check = format!("run = \"grep -c wrong {{log}} | head -n1\"\nconfirms = 'x'\n{condition} = '^1$'");
+        fixture.write_rule(&format!("[[match]]\ntext = 'is wrong'\n[[verify]]\n{check}\n"));
+        let output = fixture.run_with_log(log, &["--yes"]);
+        assert_eq!(output.code, code, "{}", output.text());
     }
 }
 
@@ -172,7 +190,7 @@ fn command_output_decides_the_result_and_is_shown() {
     {
         fixture.write_rule(&format!("{rule}{condition}\n"));
         let output = fixture.run(&["--yes", "--format=json"]);
-        let answer = &output.json()["diagnoses"][0]["verify"][0]["answer"];
+        let answer = &diagnosis_of(&output, "bench")["verify"][0]["answer"];
         assert_eq!((&answer["result"], &answer["output"][0]), (&expected.into(), &"1".into()), "{answer}");
     }
 }
@@ -273,9 +291,7 @@ fn start_with_unknown_option(year: u32) -> String {
 
 /// Runs `verify` on `log`, and returns the result for the diagnosis of `rule`.
 fn result_for(fixture: &VerifyFixture, log: &str, rule: &str) -> Value {
-    let document = fixture.run_with_log(log, &["--yes", "--format=json"]).json();
-    let mut diagnoses = document["diagnoses"].as_array().expect("a list").iter();
-    diagnoses.find(|diagnosis| diagnosis["rule"] == rule).expect("the rule")["verified"].clone()
+    diagnosis_of(&fixture.run_with_log(log, &["--yes", "--format=json"]), rule)["verified"].clone()
 }
 
 #[test]
