@@ -1,28 +1,17 @@
 //! `galera-rca bootstrap`: reads state files and logs, and reports which node is safe to bootstrap or what information
-//! is missing to decide that.
+//! is missing to decide that. Its steps are the plan of `galera-rca runbook`.
 
-use std::collections::BTreeSet;
 use std::io::{self, BufWriter, Write};
-use std::os::unix::fs::MetadataExt;
 
-use anyhow::{Result, bail};
+use anyhow::Result;
 use clap::Args;
-use galera_rca_host::probe::file;
-use galera_rca_model::event_log;
-use galera_rca_node::kind::{InputKind, detect_kind};
-use galera_rca_node::state_file::{self, StateFile};
+use galera_rca_plan::OperatorChoices;
 use galera_rca_plan::bootstrap::answer::BootstrapAnswer;
-use galera_rca_plan::bootstrap::decision::BootstrapDecision;
-use galera_rca_plan::bootstrap::evidence::{FileId, NodeStateFile};
 use galera_rca_report::{bootstrap, json};
-use galera_rca_session::{Session, SessionProblem};
 
-use super::logs::{Analysis, InputArgs};
+use super::logs::{Analysis, AnalysisArgs, InputArgs};
 use super::options::{FormatArgs, TextOrJson};
 use super::terminal::{self, TerminalArgs};
-
-/// Name of the file in the data directory in which Galera saves the cluster UUID and the last seqno.
-const GRASTATE_FILE_NAME: &str = "grastate.dat";
 
 const INPUTS_HELP: &str = "State files (grastate.dat) and logs of all nodes";
 
@@ -68,8 +57,9 @@ pub(crate) struct BootstrapArgs {
 /// Runs the command. Returns exit status 0 if a node can be bootstrapped, 1 if none can be recommended, and 2 if an
 /// input could not be read.
 pub(crate) fn run(options: &BootstrapArgs) -> Result<u8> {
-    let (analysis, decision) = analyze(options)?;
-    let advice = advise(&analysis, decision)?;
+    let (analysis, advice) = analyze(options)?;
+    analysis.ensure_one_state_file_per_node()?;
+
     let mut out = BufWriter::new(io::stdout().lock());
     match options.format.selected() {
         TextOrJson::Json => json::write(&mut out, &advice)?,
@@ -79,74 +69,14 @@ pub(crate) fn run(options: &BootstrapArgs) -> Result<u8> {
     Ok(analysis.exit_status(advice.decision.bootstrap.is_none()))
 }
 
-/// Reads and analyzes the state files and the logs, and decides which node can be bootstrapped.
-pub(crate) fn analyze(options: &BootstrapArgs) -> Result<(Analysis, BootstrapDecision)> {
-    let (mut analysis, decision) = options.logs.clone().into_analysis_args().analyze_and_query(
-        event_log::DIAGNOSIS_LIMITS,
-        feed_state_files,
-        |scanned, document, model| {
-            let mut decision = scanned.bootstrap(model, options.size.map(usize::from), &options.without, file_id);
-            decision.refuse_damaged_node(&document.repairs.damaged_nodes());
-            decision
-        },
-    )?;
-    // State files say nothing about cluster health, but they are sufficient input for choosing a node.
-    analysis.document.coverage.has_server_data |= !analysis.scanned.node_files.state_files.is_empty();
+/// Reads and analyzes the state files and the logs, plans the recovery, and decides which node can be bootstrapped.
+pub(crate) fn analyze(options: &BootstrapArgs) -> Result<(Analysis, BootstrapAnswer)> {
+    let arguments = AnalysisArgs { without: options.without.clone(), ..options.logs.clone().into_analysis_args() };
+    let choices = OperatorChoices { size: options.size.map(usize::from), ..OperatorChoices::default() };
+    let (mut analysis, answer) =
+        arguments.plan_and_query(&choices, |scanned, document, model| scanned.bootstrap(document, model))?;
+
     // An unreadable input may be that of the most advanced node, so it is an error even next to usable logs.
     analysis.document.coverage.is_incomplete |= analysis.scanned.problems.iter().any(|problem| problem.is_fatal);
-    Ok((analysis, decision))
-}
-
-/// Adds the steps to the decision.
-///
-/// # Errors
-/// Two state files belong to the same node.
-pub(crate) fn advise(analysis: &Analysis, decision: BootstrapDecision) -> Result<BootstrapAnswer> {
-    let mut nodes = BTreeSet::new();
-    if let Some(duplicate) =
-        analysis.scanned.node_files.state_files.iter().find(|saved| !nodes.insert(&saved.node_name))
-    {
-        bail!(
-            "found two state files for node {}; assign each file to its node with --node NAME=FILE",
-            duplicate.node_name
-        );
-    }
-    let in_service = analysis.document.now.iter().filter(|status| status.displayed_state().is_available());
-    Ok(BootstrapAnswer::new(decision).with_states(&Vec::from_iter(in_service.map(|status| status.node.as_str()))))
-}
-
-/// Feeds the state files among `inputs` to the session and returns the remaining inputs. A data directory stands for
-/// the `grastate.dat` in it.
-fn feed_state_files(inputs: InputArgs, session: &mut Session<'_>) -> Result<InputArgs> {
-    let mut logs = inputs.or_local_log(session)?;
-    let mut fed_paths = BTreeSet::new();
-    for (node, path) in logs.take_inputs() {
-        let path = if path.join(GRASTATE_FILE_NAME).is_file() { path.join(GRASTATE_FILE_NAME) } else { path };
-        let (source, head) = (path.display().to_string(), file::read_head(&path));
-        if detect_kind(&head) == InputKind::SavedState {
-            if fed_paths.insert(path.clone()) {
-                node.iter().for_each(|node| session.set_node_name(&source, node));
-                session.feed(&source, &head);
-            } else if let Some(StateFile::Saved(state)) = state_file::parse(&String::from_utf8_lossy(&head)) {
-                // The same file was given for two nodes, which the advice reports. Feeding it again would be treated as
-                // a continuation of the file, so add the state directly.
-                let name = node.unwrap_or_else(|| state_file::node_name_from_path(&path));
-                session.node_files.state_files.push(NodeStateFile { node_name: name, path: source, state });
-            }
-        } else if path.ends_with(GRASTATE_FILE_NAME) {
-            session.add_problem(SessionProblem::unreadable(
-                &source,
-                "the file is damaged or unreadable; copy it again from the node",
-            ));
-        } else {
-            logs.add(node.as_deref(), path);
-        }
-    }
-    Ok(logs)
-}
-
-/// Returns the device and inode of a file, to detect two paths that refer to the same file.
-fn file_id(path: &str) -> Option<FileId> {
-    let metadata = std::fs::metadata(path).ok()?;
-    Some((metadata.dev(), metadata.ino()))
+    Ok((analysis, answer))
 }

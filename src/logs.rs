@@ -3,8 +3,10 @@
 //!
 //! A problem with one input is printed on standard error and does not prevent the analysis of the others.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, IsTerminal, Read};
 use std::mem::ManuallyDrop;
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
@@ -21,8 +23,10 @@ use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::collect::TimeWindow;
 use galera_rca_model::event_log::{self, EventLimits};
 use galera_rca_model::platform::{PlatformChoice, choose_platform};
-use galera_rca_node::kind::{SNIFF_BYTES, is_snapshot};
+use galera_rca_node::kind::{SNIFF_BYTES, is_snapshot, is_state_file};
+use galera_rca_node::state_file::{self, StateFile};
 use galera_rca_plan::OperatorChoices;
+use galera_rca_plan::bootstrap::evidence::{FileId, NodeStateFile};
 use galera_rca_rules::table::RuleTable;
 use galera_rca_scan::scanner::Scanner;
 use galera_rca_session::{ScannedInputs, Session, SessionProblem, SessionSettings};
@@ -34,6 +38,9 @@ use super::{help, local_log, terminal, threads, time_spec};
 
 /// Inputs up to this total size are scanned on one thread, because starting a second one takes longer.
 const MAX_SINGLE_THREAD_BYTES: u64 = 256 << 10;
+
+/// Name of the file in the data directory in which Galera saves the cluster UUID and the last seqno.
+const GRASTATE_FILE_NAME: &str = "grastate.dat";
 
 /// The options that select the logs to read.
 #[derive(Clone, Debug, Default, Args)]
@@ -190,7 +197,7 @@ impl InputArgs {
     /// Removes the inputs that satisfy `predicate` and feeds them to the session, which detects their kind. This is for
     /// inputs that may not be logs. Read errors are recorded in the session.
     pub fn feed_matching(&mut self, session: &mut Session<'_>, predicate: impl Fn(&Path) -> bool) {
-        let mut fed_sources = std::collections::BTreeSet::new();
+        let mut fed_sources = BTreeSet::new();
         for (node, path) in self.take_inputs() {
             let source = path.display().to_string();
             if !predicate(&path) {
@@ -208,6 +215,40 @@ impl InputArgs {
                 };
                 if let Err(error) = result {
                     session.add_problem(SessionProblem::unreadable(&source, &format!("cannot be read: {error}")));
+                }
+            }
+        }
+    }
+
+    /// Removes the state files from the inputs, and feeds them to the session. Those in a directory or archive are found
+    /// together with its logs.
+    fn feed_state_files(&mut self, session: &mut Session<'_>) {
+        let mut fed = BTreeMap::new();
+        for (node, path) in self.take_inputs() {
+            let (source, head) = (path.display().to_string(), file::read_head(&path));
+            if !is_state_file(&head) {
+                if path.ends_with(GRASTATE_FILE_NAME) {
+                    let reason = "the file is damaged or unreadable; copy it again from the node";
+                    session.add_problem(SessionProblem::unreadable(&source, reason));
+                } else {
+                    self.add(node.as_deref(), path);
+                }
+                continue;
+            }
+
+            let node_name = node.unwrap_or_else(|| state_file::node_name_from_path(&path));
+            match fed.insert(path, node_name.clone()) {
+                None => {
+                    session.set_node_name(&source, &node_name);
+                    session.feed(&source, &head);
+                }
+                Some(earlier) if earlier == node_name => {}
+                // The same file was given for two nodes, which prevents a bootstrap. The session would treat it as a
+                // continuation of the file, so the state is added directly.
+                Some(_) => {
+                    if let Some(StateFile::Saved(state)) = state_file::parse(&String::from_utf8_lossy(&head)) {
+                        session.node_files.state_files.push(NodeStateFile { node_name, path: source, state });
+                    }
                 }
             }
         }
@@ -242,6 +283,7 @@ impl InputArgs {
 
     /// Reads all inputs into the session. A slow read shows a progress bar if standard error is a terminal.
     pub fn read_into(mut self, session: &mut Session<'_>) {
+        self.feed_state_files(session);
         self.feed_matching(session, |path| is_snapshot(&file::read_head(path)));
         threads::request(self.threads);
         let threads = if self.threads.is_none() && self.is_small() { 1 } else { threads::count() };
@@ -284,11 +326,8 @@ impl AnalysisArgs {
         query: impl FnOnce(&ScannedInputs, &Document, &ClusterModel<'_>) -> T,
     ) -> Result<(Analysis, T)> {
         let started = SystemTime::now();
-        let (mut scanned, table) = self.scan_inputs(limits, feed_non_logs)?;
-        self.add_options_and_probes(&mut scanned, started);
-        let (document, result) =
-            scanned.analyze(&table, &LocalHost, Detail::Full, |document, model| query(&scanned, document, model));
-        let analysis = self.to_analysis(document, scanned);
+        let (scanned, table) = self.scan_inputs(limits, feed_non_logs)?;
+        let (analysis, result) = self.evaluate_and_query(scanned, &table, started, query);
         analysis.ensure_incident_exists()?;
         analysis.print_notes();
         Ok((analysis, result))
@@ -300,16 +339,28 @@ impl AnalysisArgs {
     /// # Errors
     /// The inputs cannot be read, or a choice names a node that they do not show.
     pub fn analyze_for_plan(&self, choices: &OperatorChoices) -> Result<Analysis> {
+        let (analysis, validity) =
+            self.plan_and_query(choices, |scanned, _, model| check_choices(choices, model, scanned))?;
+        validity.map(|()| analysis)
+    }
+
+    /// Like [`Self::analyze_for_plan`], but does not check the names in `choices`, and also returns what `query` derives
+    /// from the model of the analysis.
+    pub fn plan_and_query<T>(
+        &self,
+        choices: &OperatorChoices,
+        query: impl FnOnce(&ScannedInputs, &Document, &ClusterModel<'_>) -> T,
+    ) -> Result<(Analysis, T)> {
         let started = SystemTime::now();
         let whole_logs = Self { since: None, until: None, ..self.clone() };
         let (mut scanned, table) = whole_logs.scan_inputs(event_log::DIAGNOSIS_LIMITS, InputArgs::or_local_log)?;
         scanned.choices.clone_from(choices);
-        whole_logs.add_options_and_probes(&mut scanned, started);
-        let check = |_: &Document, model: &ClusterModel<'_>| check_choices(choices, model, &scanned);
-        let (document, validity) = scanned.analyze(&table, &LocalHost, Detail::Full, check);
-        let analysis = self.to_analysis(document, scanned);
+
+        let (mut analysis, result) = self.evaluate_and_query(scanned, &table, started, query);
+        // State files say nothing about cluster health, but they are sufficient input for a plan.
+        analysis.document.coverage.has_server_data |= !analysis.scanned.node_files.state_files.is_empty();
         analysis.print_notes();
-        validity.map(|()| analysis)
+        Ok((analysis, result))
     }
 
     /// Like [`Self::analyze`], but returns a separate analysis for each cluster if an input has lines of several.
@@ -394,14 +445,23 @@ impl AnalysisArgs {
 
     /// Builds the report for scanned inputs without printing anything. `started` is when reading began, which is used
     /// to detect logs that are still growing.
-    pub fn evaluate_quietly(&self, mut scanned: ScannedInputs, table: &RuleTable, started: SystemTime) -> Analysis {
-        self.add_options_and_probes(&mut scanned, started);
-        let document = scanned.document(table, &LocalHost);
-        self.to_analysis(document, scanned)
+    pub fn evaluate_quietly(&self, scanned: ScannedInputs, table: &RuleTable, started: SystemTime) -> Analysis {
+        self.evaluate_and_query(scanned, table, started, |_, _, _| ()).0
     }
 
-    fn to_analysis(&self, document: Document, scanned: ScannedInputs) -> Analysis {
-        Analysis { document: Document { invocation: self.invocation(), ..document }, scanned }
+    /// Like [`Self::evaluate_quietly`], and also returns what `query` derives from the model of the analysis.
+    pub fn evaluate_and_query<T>(
+        &self,
+        mut scanned: ScannedInputs,
+        table: &RuleTable,
+        started: SystemTime,
+        query: impl FnOnce(&ScannedInputs, &Document, &ClusterModel<'_>) -> T,
+    ) -> (Analysis, T) {
+        self.add_options_and_probes(&mut scanned, started);
+        let (document, result) =
+            scanned.analyze(table, &LocalHost, Detail::Full, |document, model| query(&scanned, document, model));
+
+        (Analysis { document: Document { invocation: self.invocation(), ..document }, scanned }, result)
     }
 
     fn add_options_and_probes(&self, scanned: &mut ScannedInputs, started: SystemTime) {
@@ -409,6 +469,7 @@ impl AnalysisArgs {
             choose_platform(&mut scanned.logs, &Vec::from_iter(scanned.node_files.containers()), platform.into());
         }
         scanned.node_files.observations.extend(liveness::probe_servers(&scanned.logs, started));
+        scanned.file_ids = file_ids(scanned);
         scanned.options = AnalysisOptions {
             min_severity: Some(self.min_severity.into()),
             without: self.without.clone(),
@@ -451,6 +512,12 @@ impl Analysis {
         }
     }
 
+    /// Fails if two state files belong to the same node, because one of them is then probably that of another node.
+    pub(crate) fn ensure_one_state_file_per_node(&self) -> Result<()> {
+        let Some(node) = self.scanned.node_with_several_state_files() else { return Ok(()) };
+        bail!("found two state files for node {}; assign each file to its node with --node NAME=FILE", sanitize(node))
+    }
+
     /// Warns if no line falls within the time window, or if diagnoses were ignored.
     fn print_notes(&self) {
         if self.scanned.is_outside_window {
@@ -484,15 +551,34 @@ fn total_bytes(sources: &[LogSource]) -> Option<u64> {
     files.map(|file| file.metadata().ok().map(|metadata| metadata.len())).sum()
 }
 
+/// Returns the device and inode of each log and state file that is a file on this host, keyed by its path.
+fn file_ids(scanned: &ScannedInputs) -> BTreeMap<String, FileId> {
+    let logs = scanned.logs.iter().flat_map(|log| &log.files).map(|file| &file.path);
+    let state_files = scanned.node_files.state_files.iter().map(|saved| &saved.path);
+
+    let mut ids = BTreeMap::new();
+    for path in logs.chain(state_files) {
+        if let Ok(metadata) = std::fs::metadata(path) {
+            ids.insert(path.clone(), (metadata.dev(), metadata.ino()));
+        }
+    }
+    ids
+}
+
 /// Rejects a misspelled node name, which would silently produce a plan that keeps other data.
 fn check_choices(choices: &OperatorChoices, model: &ClusterModel<'_>, scanned: &ScannedInputs) -> Result<()> {
-    let mut known = Vec::from_iter(model.present_states().map(|(node, _)| sanitize(node.name)));
-    known.sort();
+    let mut known = BTreeSet::from_iter(model.present_states().map(|(node, _)| sanitize(node.name)));
+    known.extend(scanned.node_files.state_files.iter().map(|saved| sanitize(&saved.node_name)));
+    let known = Vec::from_iter(known);
+
     let lost_hosts = Vec::from_iter(scanned.node_files.unreachable_hosts().into_iter().map(sanitize));
+    // State files do not name the other members, so only `--size` shows that one is missing.
+    let has_unnamed_member = choices.size > Some(known.len());
     for name in choices.keep.iter().chain(&choices.without) {
-        let is_lost_host = choices.without.contains(name) && lost_hosts.contains(name);
-        ensure!(is_lost_host || known.contains(name), "unknown node '{name}'; the logs show {}", known.join(", "));
+        let is_lost = choices.without.contains(name) && (has_unnamed_member || lost_hosts.contains(name));
+        ensure!(is_lost || known.contains(name), "unknown node '{name}'; the logs show {}", known.join(", "));
     }
+
     let Some(keep) = &choices.keep else { return Ok(()) };
     for node in model.nodes().filter(|node| sanitize(node.name) == *keep) {
         let has_cluster_data = !node.is_arbitrator && model.log_of(node).is_none_or(|log| log.is_member());

@@ -16,7 +16,7 @@ use super::options::{Format, FormatArgs};
 use super::secrets::{Redaction, RedactionArgs, build_redactor};
 use super::terminal::{self, EXIT_OK, TerminalArgs};
 
-const INPUTS_HELP: &str = "Logs to analyze, or the name of a procedure";
+const INPUTS_HELP: &str = "Logs and state files to analyze, or the name of a procedure";
 
 const AFTER_HELP: &str = "\
 Exit status:
@@ -26,6 +26,7 @@ Exit status:
 Examples:
   galera-rca runbook node1.log node2.log node3.log
   galera-rca runbook --keep node1 cluster.tar.gz
+  galera-rca runbook --size 3 db1/grastate.dat db2/grastate.dat db3/grastate.dat
   galera-rca runbook --list
   galera-rca runbook rotate-ca";
 
@@ -135,6 +136,7 @@ fn run_on_logs(options: &RunbookArgs) -> Result<u8> {
         }
         result => result?,
     };
+    analysis.ensure_one_state_file_per_node()?;
     let mut plans = Vec::from_iter(analysis.document.plan.clone());
     let mut redaction = options
         .redaction

@@ -226,11 +226,13 @@ impl ToolRunner<'_> {
 
     fn bootstrap(&mut self) -> Result<(Vec<Value>, Value)> {
         let options: bootstrap::BootstrapArgs = self.call.parse_options(self.call.inputs()?)?;
-        let (analysis, decision) = bootstrap::analyze(&options)?;
+        let (analysis, mut advice) = bootstrap::analyze(&options)?;
         self.collect_secrets(from_ref(&analysis))?;
         // `without` may name a node that appeared only in an earlier call, and the result may repeat that name.
         self.redactor.iter_mut().for_each(|redactor| options.without.iter().for_each(|node| redactor.add_node(node)));
-        let advice = bootstrap::advise(&analysis, decision)?;
+        analysis.ensure_one_state_file_per_node()?;
+        // `steps` has the steps if a node is named. Otherwise the tool `runbook` has them, on pages of their own.
+        advice.plan = None;
         let mut complete = remove_empty_fields(json!(advice));
         complete["bootstrap"] = json!(advice.decision.bootstrap);
         Ok(paginate_with_original(complete, if advice.steps.is_empty() { "refusals" } else { "steps" }))

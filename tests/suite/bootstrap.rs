@@ -5,20 +5,18 @@ mod data_answers;
 mod logged_positions;
 
 use std::collections::BTreeSet;
-use std::sync::LazyLock;
 
+use galera_rca_diagnosis::pipeline::Detail;
 use galera_rca_model::cluster::ClusterModel;
-use galera_rca_model::collect::{Collector, TimeWindow};
-use galera_rca_model::compare::compare;
-use galera_rca_model::log::{Log, LogFileStats};
 use galera_rca_node::state_file::SavedState;
-use galera_rca_plan::bootstrap::answer::BootstrapAnswer;
 use galera_rca_plan::bootstrap::decision::{BootstrapDecision, decide};
-use galera_rca_plan::bootstrap::evidence::{BootstrapInputs, NodeStateFile, gather_evidence as gathered};
+use galera_rca_plan::bootstrap::evidence::NodeStateFile;
 use galera_rca_plan::bootstrap::{BootstrapCandidate, BootstrapEvidence, ProvenPosition};
-use galera_rca_scan::scanner::Scanner;
+use galera_rca_session::Session;
 use proptest::prelude::*;
 
+use crate::support::analysis::scanner;
+use crate::support::incidents::incident;
 use crate::support::simulator::{CLUSTER_UUID, ClusterAction, SimulatedCluster, SimulatedGrastate};
 use crate::support::{RunOutput, Sandbox, read_sample};
 
@@ -77,6 +75,7 @@ fn partial_and_tampered_evidence_is_refused() {
         assert_eq!((ran.code, document["bootstrap"].is_null()), (1, true), "{reason}: {}", ran.text());
         assert!(document["refusals"].to_string().contains(reason), "{reason}: {}", document["refusals"]);
         assert_eq!(document["steps"], serde_json::json!([]), "no command after a refusal");
+        assert!(!has_bootstrap_step(&document["plan"]), "{reason}: {}", document["plan"]);
     };
     assert_refused([(20, 0), (22, 1), (18, 0)], &ALL_NODES[..2], "covers only 2");
     assert_refused([(20, 0), (-1, 0), (18, 0)], &ALL_NODES, "node2 may still be running");
@@ -181,6 +180,9 @@ fn concurrent_and_sequential_split_brain_are_detected() {
         let decided = [&arguments[..], &["--without".to_owned(), "db3".to_owned()]].concat();
         let ran = run_bootstrap(&sandbox, &decided);
         assert!(ran.code == 0 && ran.json()["bootstrap"] != "db3", "{}", ran.text());
+        let decided = [&arguments[..], &["--without=db1".to_owned(), "--without=db2".to_owned()]].concat();
+        let ran = run_bootstrap(&sandbox, &decided);
+        assert!(ran.code == 0 && ran.json()["bootstrap"] == "db3", "{}", ran.text());
     }
 }
 
@@ -377,10 +379,8 @@ proptest! {
             let index: usize = name.trim_start_matches("node").parse().expect("a number");
             let chosen = &cluster[index];
             prop_assert!(cluster.iter().all(|node| !node.running && node.seqno <= chosen.seqno && node.has_main_history == chosen.has_main_history));
-            prop_assert!(!BootstrapAnswer::new(decision.clone()).steps.is_empty());
         } else {
             prop_assert!(!decision.refusals.is_empty(), "a refusal says why");
-            prop_assert!(BootstrapAnswer::new(decision.clone()).steps.is_empty());
         }
     }
 }
@@ -428,23 +428,6 @@ fn supplied_files_strategy() -> impl Strategy<Value = SuppliedFiles> {
     ]
 }
 
-static SCANNER: LazyLock<Scanner> =
-    LazyLock::new(|| Scanner::new(galera_rca_builtin::rule_table(&[]).expect("built-in rules")).expect("a search"));
-
-/// Scans logs, given as `(path, node name, text)`, the same way as the program.
-fn scan_logs(texts: &[(String, Option<String>, String)]) -> Vec<Log> {
-    let read = |(path, node_name, text): &(String, Option<String>, String)| {
-        let file = LogFileStats { path: path.clone(), ..LogFileStats::default() };
-        let stem = path.trim_end_matches(".log").to_owned();
-        let log = Log { stem, assigned_name: node_name.clone(), files: vec![file], ..Log::default() };
-        let mut collector = Collector::new(&SCANNER.table, TimeWindow::default(), log);
-        collector.add_block(0, &mut SCANNER.scan_text(text.clone().into_bytes()));
-        collector
-    };
-    let collectors: Vec<_> = texts.iter().map(read).collect();
-    compare(collectors)
-}
-
 /// Returns the bootstrap answer for the simulated cluster when `inputs` are supplied, and the log texts for failure
 /// messages.
 fn decide_from_files(world: &mut SimulatedCluster, inputs: &[SuppliedFiles]) -> (BootstrapDecision, String) {
@@ -476,11 +459,22 @@ fn decide_from_files(world: &mut SimulatedCluster, inputs: &[SuppliedFiles]) -> 
             saved.push(NodeStateFile { path: format!("{name}/grastate.dat"), node_name: name, state });
         }
     }
-    let logs = scan_logs(&texts);
-    let node_files =
-        BootstrapInputs { state_files: saved, cluster_size: Some(inputs.len()), ..BootstrapInputs::default() };
-    let log_dump = texts.into_iter().map(|(path, _, text)| format!("==> {path} <==\n{text}")).collect();
-    (decide(gathered(&ClusterModel::new(&SCANNER.table, &logs, &[]), &node_files)), log_dump)
+
+    let mut session = Session::new(scanner());
+    for (path, node, text) in &texts {
+        node.iter().for_each(|node| session.set_node_name(path, node));
+        session.begin_log(path, path.trim_end_matches(".log"));
+        session.feed(path, text.as_bytes());
+    }
+    session.node_files.state_files = saved;
+    let mut scanned = session.finish();
+    scanned.choices.size = Some(inputs.len());
+
+    let query = |document: &_, model: &ClusterModel<'_>| scanned.bootstrap(document, model);
+    let (_, answer) = scanned.analyze(&scanner().table, scanned.host_env(), Detail::Full, query);
+    assert_eq!(answer.decision.bootstrap.is_none(), answer.steps.is_empty());
+
+    (answer.decision, texts.into_iter().map(|(path, _, text)| format!("==> {path} <==\n{text}")).collect())
 }
 
 proptest! {
@@ -517,7 +511,6 @@ proptest! {
         let inputs: Vec<SuppliedFiles> = (0..size).map(detectable_input).collect();
         let (decision, logs) = decide_from_files(&mut world, &inputs);
         prop_assert_eq!(decision.bootstrap.is_none(), !decision.refusals.is_empty(), "a refusal says why");
-        prop_assert_eq!(decision.bootstrap.is_none(), BootstrapAnswer::new(decision.clone()).steps.is_empty());
         let Some(name) = &decision.bootstrap else { return Ok(()) };
         let chosen = (0..size).find(|&index| SimulatedCluster::name(index) == *name).expect("one of them");
         for (index, input) in inputs.iter().enumerate() {
@@ -589,4 +582,40 @@ fn possibly_running_node_is_not_reported_as_shut_down() {
         ran.code == 1 && text.contains("node2 may still be running") && !text.contains("all nodes shut down"),
         "{text}"
     );
+}
+
+#[test]
+fn runbook_plans_from_bare_state_files_what_bootstrap_shows() {
+    let sandbox = data_directories([(20, 0), (22, 1), (18, 0)]);
+    let files = ["node1/grastate.dat", "node2/grastate.dat", "node3/grastate.dat"];
+    let runbook = |arguments: &[&str]| sandbox.run(&[&["runbook", "--format=json", "--size=3"], arguments].concat());
+
+    let (ran, answer) = (runbook(&files), run_with_size_3(&sandbox, &files).json());
+    assert_eq!((ran.code, &answer["bootstrap"]), (0, &"node2".into()), "{}", ran.stderr);
+    assert_eq!((&answer["plan"], &answer["steps"]), (&ran.json()[0], &ran.json()[0]["steps"]));
+    assert!(answer["plan"]["positions"][1].to_string().contains(&format!("node2: {CLUSTER_UUID}:22")), "{answer}");
+
+    let without_third = runbook(&[files[0], files[1], "--without=node3"]).json();
+    assert!(has_bootstrap_step(&without_third[0]), "{without_third}");
+    assert!(without_third[0]["positions"][2].to_string().contains("node3: excluded"), "{without_third}");
+
+    let twice = runbook(&["--node=a=node1/grastate.dat", "--node=a=node2/grastate.dat", files[2]]);
+    assert!(twice.code == 2 && twice.stderr.contains("two state files for node a"), "{}", twice.stderr);
+    let one_file = runbook(&["--node=a=node1/grastate.dat", "--node=b=node1/grastate.dat", files[1]]).json();
+    assert!(!has_bootstrap_step(&one_file[0]), "{one_file}");
+}
+
+fn has_bootstrap_step(plan: &serde_json::Value) -> bool {
+    plan["steps"].as_array().expect("a plan").iter().any(|step| step["action"] == "bootstrap")
+}
+
+#[test]
+fn a_decision_in_the_plan_withdraws_the_node() {
+    let logs = incident("restored-last-member-in-logs");
+    let ran = Sandbox::new().run_at_root(&["bootstrap", "--format=json", &logs]);
+    let plans = Sandbox::new().run_at_root(&["runbook", "--format=json", &logs]).json();
+
+    assert_eq!((ran.code, ran.json()["bootstrap"].is_null()), (1, true), "{}", ran.text());
+    assert!(ran.json()["refusals"].to_string().contains("must decide"), "{}", ran.text());
+    assert_eq!(ran.json()["plan"], plans[0]);
 }

@@ -20,7 +20,7 @@ use crate::support::incidents::{
     selected_incidents,
 };
 use crate::support::truth::{self, Expected, FAULT_KINDS, Fault, keyword, outline_of};
-use crate::support::{assert_snapshot, copies, plan_properties, repo_root, screen_properties};
+use crate::support::{agreement, assert_snapshot, copies, plan_properties, repo_root, screen_properties};
 
 const HEADER: &str = "incident | verdict | first diagnosis | data | plan";
 const KNOWN_MISSES: &str = "tests/incidents/known_misses.toml";
@@ -47,6 +47,8 @@ struct Findings {
     violations: Vec<String>,
     /// How the reports of a serialized or redacted copy differ.
     changes_in_copies: Vec<String>,
+    /// How the answers of the other commands and formats differ from the first screen and the runbook.
+    disagreements: Vec<String>,
     rows: Vec<String>,
     /// The text of the incident's snapshot.
     reports: String,
@@ -159,6 +161,12 @@ fn serialized_and_redacted_copies_give_the_same_answer() {
 }
 
 #[test]
+fn other_commands_agree_with_the_first_screen_and_the_runbook() {
+    let disagreements = Vec::from_iter(results().findings.values().flat_map(|found| found.disagreements.clone()));
+    assert!(disagreements.is_empty(), "{}", describe_failures(&disagreements));
+}
+
+#[test]
 fn first_screens_and_the_table_match_their_snapshots() {
     let Results { incidents, findings } = results();
     let (_, mut failures) = check_each(incidents, |incident| {
@@ -201,7 +209,9 @@ fn incidents_have_unique_names_and_name_only_existing_rules() {
 /// Analyzes the evidence of an incident, each variant, and the plan for each node in `keep`.
 fn examine(incident: &Incident) -> Findings {
     let (name, inputs, mut findings) = (incident.name(), incident.inputs(), Findings::default());
-    let (document, mut redactor) = incident.request(&inputs, None).document_and_redactor();
+    let (document, mut redactor, disagreements) = incident.request(&inputs, None).examine(agreement::violations);
+    let disagreements = disagreements.iter().flatten().filter(|_| incident.command == DiagnosingCommand::Analyze);
+    findings.disagreements = disagreements.map(|problem| format!("{name}: {problem}")).collect();
     let changes = copies::violations(&document, &mut redactor);
     findings.changes_in_copies = changes.iter().map(|change| format!("{name}: {change}")).collect();
     findings.compare(incident, name, &document, incident.truth.faults.as_deref(), &incident.expected);

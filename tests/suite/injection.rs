@@ -6,7 +6,6 @@ use std::sync::LazyLock;
 
 use galera_rca_diagnosis::pipeline::Detail;
 use galera_rca_model::cluster::ClusterModel;
-use galera_rca_plan::bootstrap::answer::BootstrapAnswer;
 use galera_rca_scan::scanner::Scanner;
 use galera_rca_session::Session;
 use proptest::prelude::*;
@@ -98,9 +97,9 @@ fn printed_commands(logs: &[(String, String)]) -> Vec<(String, bool)> {
         session.feed(name, text.as_bytes());
     }
     let inputs = session.finish();
-    let decide = |_: &_, model: &ClusterModel<'_>| inputs.bootstrap(model, None, &[], |_| None);
-    let (document, decision) = inputs.analyze(&SCANNER.table, inputs.host_env(), Detail::Full, decide);
-    let outputs = json!([document.plan, document, BootstrapAnswer::new(decision)]);
+    let decide = |document: &_, model: &ClusterModel<'_>| inputs.bootstrap(document, model);
+    let (document, answer) = inputs.analyze(&SCANNER.table, inputs.host_env(), Detail::Full, decide);
+    let outputs = json!([document.plan, document, answer]);
     let mut found = Vec::new();
     collect_commands(&outputs, false, &mut found);
     found

@@ -19,6 +19,7 @@ mod collect;
 mod collected_catalogs;
 mod command_line;
 mod command_reference;
+mod commands_agree;
 mod compare;
 mod completions;
 mod container_faults;

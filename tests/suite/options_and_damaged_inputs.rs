@@ -457,6 +457,9 @@ fn analysis_result(outcome: &RunOutcome) -> Value {
     }
     if let Some(object) = value.as_object_mut() {
         object.retain(|key, _| !["inputs", "coverage", "files", "excerpts", "refusals"].contains(&key.as_str()));
+        if object.get("plan").is_some_and(|plan| plan["diagnosis"].is_null()) {
+            object.remove("plan");
+        }
         // The next step of a cluster without a fault is that plan in brief.
         if object.get("headline").is_some_and(|headline| headline["diagnosis"].is_null()) {
             object.remove("fix");

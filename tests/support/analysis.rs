@@ -12,8 +12,10 @@ use galera_rca_diagnosis::compare::CompareOptions;
 use galera_rca_diagnosis::pipeline::AnalysisOptions;
 use galera_rca_document::Document;
 use galera_rca_document::invocation::Invocation;
+use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::event_log::DIAGNOSIS_LIMITS;
 use galera_rca_scan::scanner::Scanner;
+use galera_rca_session::ScannedInputs;
 
 use super::incidents::DiagnosingCommand;
 
@@ -51,16 +53,26 @@ impl Request<'_> {
 
     /// Works like [`Self::document`], with the rules of another scanner.
     pub(crate) fn document_with(&self, scanner: &Scanner) -> Document {
-        self.run(scanner, None)
+        self.run(scanner, None, |_, _, _| ()).0
     }
 
-    /// Works like [`Self::document`], and also returns a redactor that knows the names of the analysis.
-    pub(crate) fn document_and_redactor(&self) -> (Document, Redactor) {
+    /// Works like [`Self::document`], and also returns a redactor that knows the names of the analysis, and what `query`
+    /// derives from that analysis. `compare` has no model, so there is no such result for it.
+    pub(crate) fn examine<T>(
+        &self,
+        query: impl FnOnce(&ScannedInputs, &Document, &ClusterModel<'_>) -> T,
+    ) -> (Document, Redactor, Option<T>) {
         let mut redactor = Redactor::default();
-        (self.run(scanner(), Some(&mut redactor)), redactor)
+        let (document, result) = self.run(scanner(), Some(&mut redactor), query);
+        (document, redactor, result)
     }
 
-    fn run(&self, scanner: &Scanner, redactor: Option<&mut Redactor>) -> Document {
+    fn run<T>(
+        &self,
+        scanner: &Scanner,
+        redactor: Option<&mut Redactor>,
+        query: impl FnOnce(&ScannedInputs, &Document, &ClusterModel<'_>) -> T,
+    ) -> (Document, Option<T>) {
         // The year of a syslog line would otherwise depend on the date of the test run.
         let arguments = self.arguments.iter().map(String::as_str).chain(["--year=2026"]);
         let mut options = CommandLine::try_parse_from(arguments).expect("valid arguments").analysis;
@@ -77,7 +89,7 @@ impl Request<'_> {
             if let Some(redactor) = redactor {
                 comparison.sensitive_names().iter().for_each(|(kind, name)| redactor.add_name(*kind, name));
             }
-            return comparison.document_with(&AnalysisOptions::default(), &containers);
+            return (comparison.document_with(&AnalysisOptions::default(), &containers), None);
         }
         let started = SystemTime::now();
         let scan = options.scan(scanner, DIAGNOSIS_LIMITS, |logs, session| {
@@ -91,7 +103,8 @@ impl Request<'_> {
             *redactor = Redactor::from_logs(&scanned.logs, false);
             redactor.add_discovered_files(&scanned);
         }
-        Document { invocation, ..options.evaluate_quietly(scanned, &scanner.table, started).document }
+        let (analysis, result) = options.evaluate_and_query(scanned, &scanner.table, started, query);
+        (Document { invocation, ..analysis.document }, Some(result))
     }
 }
 

@@ -3,6 +3,7 @@
 
 #![cfg_attr(not(target_os = "linux"), allow(dead_code, reason = "some helpers serve only Linux tests"))]
 
+pub(crate) mod agreement;
 pub(crate) mod analysis;
 pub(crate) mod browser;
 pub(crate) mod chaos;

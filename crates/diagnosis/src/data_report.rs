@@ -3,6 +3,7 @@
 mod crashes;
 
 use chrono::TimeDelta;
+use galera_rca_document::Document;
 use galera_rca_document::data::{DataPosition, DataReport, DataScope, DataStatement};
 use galera_rca_document::history::LogPosition;
 use galera_rca_document::incident::Incident;
@@ -11,11 +12,13 @@ use galera_rca_model::cluster::history::crashes::TotalCrash;
 use galera_rca_model::cluster::history::{
     BootstrapPoint, DataAnswer, DataHistory, Divergence, Doubt, Formation, Loss, LossCause, NodeData, Reason, Writes,
 };
+use galera_rca_model::cluster::replaced_data::has_transactions_of_last_member;
 use galera_rca_model::cluster::{ClusterModel, Moment};
 use galera_rca_model::facts::LogFact;
 use galera_rca_model::ids::ClusterId;
 use galera_rca_model::state::OperationalState;
 use galera_rca_model::thresholds::CLOCK_SKEW;
+use galera_rca_plan::ClusterState;
 
 use crate::diagnose::text::history::log_position;
 use galera_rca_model::platform::detect_platform;
@@ -62,6 +65,58 @@ pub(crate) fn data_report(model: &ClusterModel<'_>, incidents: &mut [Incident]) 
     statements.extend(harmful);
     statements.sort_by_key(|statement| (!statement.is_current, statement.answer));
     Some(DataReport { answer: history.answer(), statements, positions })
+}
+
+/// Corrects the statement that a stopped cluster has lost nothing, if the plan cannot use the most advanced node because
+/// its files are damaged. `state` has the results of the diagnoses, which the history of the data does not read.
+pub(crate) fn account_for_damaged_files(document: &mut Document, state: &ClusterState) {
+    let Some(report) = document.data.as_mut().filter(|report| report.answer == DataAnswer::NoneLost) else { return };
+    if state.nodes.iter().any(|node| node.condition.accepts_connections()) {
+        return;
+    }
+
+    let most_advanced = |is_damaged| {
+        let nodes = state.nodes.iter().rev().filter(|node| node.is_damaged() == is_damaged);
+        nodes.filter_map(|node| Some((node.name.as_str(), node.seqno()?))).max_by_key(|(_, seqno)| *seqno)
+    };
+    let (Some((damaged, last_seqno)), usable) = (most_advanced(true), most_advanced(false)) else { return };
+
+    let is_last_member = state.last_member.as_deref() == Some(damaged);
+    let has_copy =
+        |seqno| seqno >= last_seqno || (is_last_member && has_transactions_of_last_member(Some(seqno), last_seqno));
+    let (answer, nodes, text) = match usable {
+        Some((_, seqno)) if seqno > last_seqno => return,
+        Some((name, seqno)) if has_copy(seqno) => {
+            (DataAnswer::NoneLost, Vec::new(), format!("{name} (seqno {seqno}) has all transactions."))
+        }
+        _ => {
+            let text = format!(
+                "the files of {damaged} (seqno {last_seqno}) are damaged, and no other node is known to have all of its transactions."
+            );
+            (DataAnswer::MayBeLost, vec![damaged.to_owned()], text)
+        }
+    };
+
+    let text = format!("{}: {text}", label_of(answer));
+    let statement =
+        DataStatement { answer, nodes, text, evidence: Vec::new(), is_current: true, scope: DataScope::Transactions };
+    for incident in document.incidents.iter_mut().filter(|incident| incident.is_open && answer != DataAnswer::NoneLost)
+    {
+        incident.data = Some(statement.clone());
+    }
+    (report.answer, report.statements) = (answer, vec![statement]);
+}
+
+/// Returns the words with which a statement begins.
+fn label_of(answer: DataAnswer) -> &'static str {
+    match answer {
+        DataAnswer::AboutToBeLost => "Data is about to be lost",
+        DataAnswer::MayDiffer => "Data may differ",
+        DataAnswer::Lost => "Data was lost",
+        DataAnswer::MayBeLost => "Data may have been lost",
+        DataAnswer::Unknown => "Unknown",
+        DataAnswer::NoneLost => "None lost",
+    }
 }
 
 struct ReportWriter<'r> {
@@ -389,18 +444,10 @@ impl ReportWriter<'_> {
         lines: impl Iterator<Item = Moment>,
         is_current: bool,
     ) -> DataStatement {
-        let label = match answer {
-            DataAnswer::AboutToBeLost => "Data is about to be lost",
-            DataAnswer::MayDiffer => "Data may differ",
-            DataAnswer::Lost => "Data was lost",
-            DataAnswer::MayBeLost => "Data may have been lost",
-            DataAnswer::Unknown => "Unknown",
-            DataAnswer::NoneLost => "None lost",
-        };
         DataStatement {
             answer,
             nodes: nodes.iter().copied().map(sanitize).collect(),
-            text: sanitize(&format!("{label}: {text}")),
+            text: sanitize(&format!("{}: {text}", label_of(answer))),
             evidence: lines.map(|line| self.locate(line)).collect(),
             is_current,
             scope: DataScope::Transactions,

@@ -1,16 +1,21 @@
 //! Places the open faults on the nodes of the cluster, runs the planner, and writes its plan and FIX into the document.
 
+use std::collections::BTreeMap;
+
 use galera_rca_document::headline::CheckRef;
 use galera_rca_document::recovery::RecoverySummary;
 use galera_rca_document::{CheckResult, CommandKind, Diagnosis, DiagnosisCheck, Document, Source};
+use galera_rca_plan::bootstrap::answer::objection_of_plan;
 use galera_rca_plan::fault::{Check, Fault, RemedyStep, Requirement};
 use galera_rca_plan::state::Node;
-use galera_rca_plan::{ClusterState, FixOutline, Repairs, plan, success_check};
+use galera_rca_plan::{Action, ClusterState, FixOutline, Repairs, plan, success_check};
 use galera_rca_readiness::Obstacle;
 use galera_rca_rules::schema::{CheckSubject, RemedyKind, Risk, RunOn, Severity};
+use galera_rca_rules::tables::StartupOutcome;
 use galera_rca_rules::tag::Tag;
 
 use crate::causes::add_causes;
+use crate::data_report::account_for_damaged_files;
 
 /// Limits the diagnoses that get a FIX of their own, because each takes time in proportion to the number of nodes.
 const MAX_DIAGNOSES_WITH_FIX: usize = 20;
@@ -27,13 +32,43 @@ pub struct OpenFaults {
     pub(crate) unsafe_to_restart: Vec<String>,
     /// The read-only steps that belong to no fault, such as those for the leads.
     pub(crate) inspections: Vec<RemedyStep>,
+    /// The nodes that the uncorrected failures in the logs keep out of service, by the rank of the failure.
+    pub(crate) nodes_kept_out: BTreeMap<usize, Vec<String>>,
+    /// Whether there is a failure that the other commands report too, and not only an error in the files of `check`.
+    pub(crate) is_cluster_failure: bool,
 }
 
 /// Plans the repair of the `open` faults in the `observed` cluster, and adds the result and the list of causes to a
 /// document that has its diagnoses and headline.
-pub fn add_plan(document: &mut Document, open: OpenFaults, observed: &ClusterState) {
+pub fn add_plan(document: &mut Document, mut open: OpenFaults, observed: &ClusterState) {
+    let nodes_kept_out = std::mem::take(&mut open.nodes_kept_out);
     add_repairs(document, open, observed);
     add_causes(document);
+    qualify_forecasts(document, &nodes_kept_out);
+}
+
+/// Withdraws the good forecast of each node that one of the causes keeps out, although its files do not show that.
+fn qualify_forecasts(document: &mut Document, nodes_kept_out: &BTreeMap<usize, Vec<String>>) {
+    let ranks = document.causes.iter().flat_map(|cause| cause.diagnosis.iter().chain(&cause.further_diagnoses));
+
+    for forecast in document.startup.iter_mut().filter(|forecast| forecast.outcome == StartupOutcome::Joins) {
+        // A node for which the plan only waits is joining, whatever has kept it out before.
+        let mut own_steps =
+            document.plan.iter().flat_map(|plan| &plan.steps).filter(|step| step.nodes.contains(&forecast.node));
+        if own_steps.clone().any(|step| step.action == Action::Wait) && !own_steps.any(|step| step.action.is_change()) {
+            continue;
+        }
+
+        let keeps_out = |rank: &&usize| nodes_kept_out.get(rank).is_some_and(|nodes| nodes.contains(&forecast.node));
+        let Some(cause) = ranks.clone().find(keeps_out).and_then(|rank| document.diagnoses.get(rank - 1)) else {
+            continue;
+        };
+
+        let (node, rule) = (&forecast.node, &cause.rule);
+        forecast.summary =
+            format!("{node} may not join: its files show no obstacle, but the logs show a fault ({rule})");
+        (forecast.outcome, forecast.rule) = (StartupOutcome::MayNotJoin, Some(rule.clone()));
+    }
 }
 
 fn add_repairs(document: &mut Document, open: OpenFaults, observed: &ClusterState) {
@@ -41,7 +76,7 @@ fn add_repairs(document: &mut Document, open: OpenFaults, observed: &ClusterStat
         document.fix = document.headline_diagnosis().map(prevention_fix);
         return;
     }
-    let OpenFaults { all, planned, obstacles, unsafe_to_restart, inspections } = open;
+    let OpenFaults { all, planned, obstacles, unsafe_to_restart, inspections, .. } = open;
     let mut faults = Vec::new();
     for fault in planned {
         // Only the diagnosis knows which of its checks the inputs have answered.
@@ -58,12 +93,13 @@ fn add_repairs(document: &mut Document, open: OpenFaults, observed: &ClusterStat
         // The failures that `--min-severity` hides are ranked after the last diagnosis.
         plan.diagnosis.take_if(|rank| *rank > document.diagnoses.len());
     }
-    let damaged = repairs.damaged_nodes();
     if let Some(advice) = &mut document.bootstrap
-        && let Some(name) = advice.node.take_if(|name| damaged.contains(name))
+        && let Some(name) = &advice.node
+        && let Some(refusal) = objection_of_plan(name, plan.as_ref(), &repairs.damaged_nodes())
     {
-        advice.reasons = vec![format!("{name} is the most advanced node, but its files are damaged")];
+        (advice.node, advice.reasons) = (None, vec![refusal.doubt]);
     }
+    account_for_damaged_files(document, &repairs.state);
     let outline = plan.as_ref().and_then(FixOutline::of_plan);
     let fix_for = |diagnosis: &Diagnosis| {
         if diagnosis.is_resolved() {

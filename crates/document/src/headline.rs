@@ -82,16 +82,24 @@ pub enum CheckRef {
 }
 
 impl Headline {
-    /// Chooses the headline of a ranked document whose verdict is set.
-    ///
-    /// The first of these that exists is taken: the worst startup forecast, a node state that is newer than all faults,
-    /// the first diagnosis unless it is only informational, the selected incident, the result of a comparison, a node state that no fault
-    /// explains, a server without Galera, and the reason why nothing was found.
+    /// Chooses the headline of a ranked document whose verdict is set: the worst startup forecast, or else the result of
+    /// [`Self::without_forecast`].
     pub fn choose(document: &Document) -> Self {
-        let plain = |label, text| Self { label, text, ..Self::default() };
-        if let Some(forecast) = document.startup_headlines().first() {
-            return plain(forecast.label(document.verdict), forecast.summary.clone());
+        match document.startup_headlines().first() {
+            Some(worst) => {
+                Self { label: worst.label(document.verdict), text: worst.summary.clone(), ..Self::default() }
+            }
+            None => Self::without_forecast(document),
         }
+    }
+
+    /// Chooses the headline that is about the cluster. During a failure, `check` begins with it too.
+    ///
+    /// The first of these that exists is taken: a node state that is newer than all faults, the first diagnosis unless it
+    /// is only informational, the selected incident, the result of a comparison, a node state that no fault explains, a
+    /// server without Galera, and the reason why nothing was found.
+    pub fn without_forecast(document: &Document) -> Self {
+        let plain = |label, text| Self { label, text, ..Self::default() };
         let label = verdict_label(document);
         if let Some(node) = node_down_after_faults(document).or_else(|| node_absent_beside_advice(document)) {
             let label =

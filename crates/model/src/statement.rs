@@ -81,6 +81,15 @@ impl Statement {
         Some(statement)
     }
 
+    /// Takes the table from the statement's `error` if the statement does not show it, as in a redacted log.
+    pub fn with_table_of_error(mut self, error: &str) -> Self {
+        let name = error.strip_prefix("Can't create table `").and_then(|rest| rest.split_once("` (errno: "));
+        if self.object.is_none() {
+            self.object = name.map(|(name, _)| name.replace('`', ""));
+        }
+        self
+    }
+
     /// Returns what the statement changes.
     pub fn subject(&self) -> Subject {
         match (self.verb, self.noun) {

@@ -37,7 +37,7 @@ pub fn detect_kind(head: &[u8]) -> InputKind {
     if text.starts_with(crate::host_facts::HEADER) {
         // These lines can resemble variables, and mean something only in a node directory.
         InputKind::Log
-    } else if ["# GALERA saved state", "my_uuid:"].iter().any(|start| text.trim_start().starts_with(start)) {
+    } else if is_state_file(head) {
         InputKind::SavedState
     } else if is_description(head) || (text.lines().any(|line| line.starts_with("-----BEGIN ")) && !is_log(head)) {
         InputKind::Pem
@@ -50,6 +50,11 @@ pub fn detect_kind(head: &[u8]) -> InputKind {
     } else {
         InputKind::Log
     }
+}
+
+/// Returns whether `head` is the start of a `grastate.dat` or a `gvwstate.dat`.
+pub fn is_state_file(head: &[u8]) -> bool {
+    [&b"# GALERA saved state"[..], b"my_uuid:"].iter().any(|start| head.trim_ascii_start().starts_with(start))
 }
 
 /// Returns whether `head` contains a line with a log prefix, or is the start of a log aggregator's export.

@@ -276,7 +276,12 @@ fn describe(step: &Step, nodes: &[&String], questions: &[(String, Question)]) ->
     };
     // In a typed change, the name of a node can only be part of a value.
     let is_prose = matches!(step.change(), None | Some(Change::Manual { .. }));
-    if nodes.iter().all(|node| is_prose && mentions(text, node)) { text.clone() } else { format!("On {place}: {text}") }
+    let has_place = step.begins_with_place() && *text == step.text && step.nodes.len() == nodes.len();
+    if has_place || nodes.iter().all(|node| is_prose && mentions(text, node)) {
+        text.clone()
+    } else {
+        format!("On {place}: {text}")
+    }
 }
 
 /// A read-only command whose output shows that the cluster has been repaired.

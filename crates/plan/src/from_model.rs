@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use chrono::NaiveDateTime;
 use galera_rca_log::parse::vocabulary::TransferOutcome;
-use galera_rca_model::cluster::history::{DataHistory, Reason};
+use galera_rca_model::cluster::history::{DataHistory, NodeData, Reason};
 use galera_rca_model::cluster::last_view::LastView;
 use galera_rca_model::cluster::present::PresentState;
 use galera_rca_model::cluster::retries::RetriedTransfer;
@@ -68,6 +68,10 @@ impl ClusterState {
         }
         state.add_platforms(model);
         state.add_nodes(model, sources, &unique);
+        if let Some(decision) = sources.decision {
+            state.add_state_files(model, decision);
+            state.keep_only_remaining_side(model, decision);
+        }
         state.add_crash_loops(model);
         state.recovery_blockers = model.blocked_recovery().map(|blocked| {
             blocked.outsiders.iter().copied().filter(|_| blocked.are_outsiders_behind).map(sanitize).collect()
@@ -82,6 +86,8 @@ impl ClusterState {
         state.add_gaps(model, sources);
         if let Some(decision) = sources.decision {
             let advice = decision.summary();
+            state.positions = decision.describe_positions();
+            state.has_unseen_members |= decision.may_lack_nodes && model.nodes().next().is_none();
             state.may_have_split = decision.may_have_split;
             state.last_member = model.last_member(ClusterId::MAIN).map(|node| sanitize(node.name));
             state.bootstrap_doubts = if advice.node.is_none() { advice.reasons } else { Vec::new() };
@@ -94,6 +100,57 @@ impl ClusterState {
             state.choices.keep = None;
         }
         state
+    }
+
+    /// Adds what only the state files show: the nodes that no log mentions, the positions of those without a log, and
+    /// that all servers have stopped since their logs ended. The nodes of the model must have been added.
+    fn add_state_files(&mut self, model: &ClusterModel<'_>, decision: &BootstrapDecision) {
+        let have_all_stopped = decision.nodes.iter().all(|candidate| candidate.stopped.is_some());
+
+        for candidate in &decision.nodes {
+            let mut saved = model.saved_positions().iter().filter(|saved| saved.node == candidate.name);
+            let Some(saved) = saved.next() else { continue };
+
+            let name = sanitize(&candidate.name);
+            let is_in_model = model.nodes().any(|node| sanitize(node.name) == name);
+            if !is_in_model && self.nodes.iter().all(|node| node.name != name) {
+                self.nodes.push(Node { name: name.clone(), condition: Condition::Unreachable, ..Node::default() });
+            }
+            let Some(node) = self.nodes.iter_mut().find(|node| node.name == name) else { continue };
+
+            // Beside a server that may still run, the file may be an old copy.
+            let is_stop_proven = candidate.has_final_position() && (have_all_stopped || !is_in_model);
+            if is_stop_proven && !node.is_observed && !node.awaits_primary {
+                node.condition = Condition::Down;
+            }
+            if node.host.is_none() && (is_stop_proven || !is_in_model) {
+                node.host = Some(candidate.host());
+                node.position = candidate.stopped_position().unwrap_or_default();
+                node.is_marked_safe = saved.is_marked_safe;
+                node.has_saved_seqno = saved.gtid.seqno >= 0;
+                node.has_nil_state_uuid = candidate.has_nil_state_uuid;
+            }
+        }
+
+        self.nodes.sort_by(|left, right| left.name.cmp(&right.name));
+    }
+
+    /// Keeps the data of the node to bootstrap if the operator has given up the other side of a split brain. That is the
+    /// same choice as `--keep`.
+    fn keep_only_remaining_side(&mut self, model: &ClusterModel<'_>, decision: &BootstrapDecision) {
+        let chosen = self.nodes.iter().find(|node| Some(&node.name) == decision.bootstrap.as_ref());
+        let Some(chosen) = chosen.filter(|_| self.choices.keep.is_none()) else { return };
+        let [(_, history)] = model.data_histories() else { return };
+
+        let is_on_other_side = |data: &&NodeData| data.divergence().is_some() != chosen.unique.is_some();
+        let other_side = Vec::from_iter(history.nodes.iter().filter(is_on_other_side));
+        let is_given_up = !other_side.is_empty()
+            && other_side.iter().all(|data| self.choices.without.contains(&sanitize(&data.name)));
+
+        // Among several nodes of the main side, a fault may still call for a decision.
+        if is_given_up && (chosen.unique.is_some() || self.nodes.len() == 1) {
+            (self.choices.keep, self.keep_basis) = (Some(chosen.name.clone()), KeepBasis::Chosen);
+        }
     }
 
     /// Records what the evidence does not cover. The nodes must have been added.
@@ -302,6 +359,7 @@ fn unique_data(model: &ClusterModel<'_>, groups: &[RelatedNodes<'_>]) -> BTreeMa
                 continue;
             }
             let (origin, side) = (Origin::History { reason, is_likely }, Side::History(data.side));
+            tracing::debug!("plan: {} may have unique data ({reason:?}, {side:?})", sanitize(name));
             let table = data.table.as_deref().map(sanitize);
             unique.insert(sanitize(name), UniqueData { origin, is_contested: data.is_contested, side, table });
         }

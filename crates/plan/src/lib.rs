@@ -63,6 +63,9 @@ pub struct Plan {
     pub title: String,
     /// The state of the nodes on which the plan is based.
     pub situation: String,
+    /// The position of each node's data, and what is given up with each excluded node. Empty while a node is serving.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub positions: Vec<String>,
     /// The steps in brief, as the first screen shows it under FIX.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fix: Option<String>,
@@ -97,6 +100,17 @@ pub struct Plan {
 }
 
 impl Plan {
+    /// Returns the node that the steps bootstrap, unless a decision or a request for evidence comes first.
+    pub fn bootstrapped_node(&self) -> Option<&str> {
+        let is_decisive = |step: &&Step| matches!(step.action, Action::Bootstrap | Action::Decide | Action::Collect);
+        let step = self.steps.iter().find(is_decisive)?;
+
+        match &step.nodes[..] {
+            [node] if step.action == Action::Bootstrap => Some(node),
+            _ => None,
+        }
+    }
+
     /// Returns whether `continuation` is a manual bootstrap. Reports print only that kind, and end at a decision on data.
     fn has_manual_bootstrap(&self) -> bool {
         self.steps.iter().any(|step| step.offers_continuation && step.recommended.is_none())
@@ -227,6 +241,11 @@ impl Step {
             }
             _ => "Continue when",
         }
+    }
+
+    /// Returns whether `text` begins with the place of the step, so that no report may put that in front of it again.
+    pub fn begins_with_place(&self) -> bool {
+        self.text.starts_with(&format!("On {}, ", self.on))
     }
 
     /// Iterates over the branches that are specific to this step.

@@ -19,6 +19,7 @@ use galera_rca_rules::schema::{RemedyKind, Risk};
 use galera_rca_rules::tables::RunbookStage;
 use galera_rca_text::prose::capitalized;
 
+use super::bootstrap::NO_NODE_TO_BOOTSTRAP;
 use super::fault::{Basis, Check, Fault, RemedyStep, Requirement};
 use super::safety::must_stop_arbitrator;
 use super::state::{
@@ -203,6 +204,7 @@ fn draft_plan(repairs: &Repairs) -> Option<Plan> {
         diagnosis: headline.map(|fault| fault.rank),
         title: headline.map_or(title, |fault| &fault.title).to_owned(),
         situation: describe_nodes(&state.nodes),
+        positions: state.positions.clone(),
         fix: None,
         evidence_end: state.evidence_end,
         assumption: planner.steps.describe_assumption(),
@@ -1096,10 +1098,8 @@ impl Planner<'_> {
             return self
                 .ask_for_source(&format!("{} is the most advanced node, but its data may be wrong.", chosen.name));
         }
-        // The seqno after that of the chosen node is the view in which it has left.
-        let had_newer_data = |node: &&Node| {
-            node.name != chosen.name && node.seqno_before_restore > chosen.seqno().map(|own| own.saturating_add(1))
-        };
+        let had_newer_data =
+            |node: &&Node| node.name != chosen.name && node.is_replaced_data_on(&chosen) == Some(false);
         if let Some(restored) = state.nodes.iter().find(had_newer_data).filter(|_| state.choices.keep.is_none()) {
             self.push(steps.choose_without_older_data(restored, Some(&chosen)));
             return Break(());
@@ -1139,7 +1139,7 @@ impl Planner<'_> {
         let as_sentence = |doubt: &String| format!("{}.", capitalized(doubt.trim_end_matches('.')));
         let doubts = Vec::from_iter(self.state.bootstrap_doubts.iter().map(as_sentence));
         if !doubts.is_empty() {
-            self.obstacles.push(format!("No node can be bootstrapped yet. {}", doubts.join(" ")));
+            self.obstacles.push(format!("{NO_NODE_TO_BOOTSTRAP} {}", doubts.join(" ")));
         }
         // Another recovery would report the same position again.
         let has_older_data = |node: &Node| matches!(node.position, Position::OlderThanLog(_));

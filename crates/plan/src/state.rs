@@ -7,6 +7,7 @@ use galera_rca_log::parse::event::Gtid;
 use galera_rca_model::cluster::history::{Reason, SideId};
 use galera_rca_model::cluster::last_view::LastView;
 use galera_rca_model::cluster::live::UnitState;
+use galera_rca_model::cluster::replaced_data::has_transactions_of_last_member;
 use galera_rca_model::cluster::runs::{LastRun, ServerRuns};
 use galera_rca_model::cluster::sizes::TransferSizes;
 use galera_rca_model::platform::is_stateful_set_pod;
@@ -32,6 +33,8 @@ pub struct ClusterState {
     pub bootstrap: Option<String>,
     /// The reasons why the positions do not prove such a node.
     pub bootstrap_doubts: Vec<String>,
+    /// The value of [`crate::Plan::positions`].
+    pub positions: Vec<String>,
     /// The data node that left service last, if it was then the only one in its primary component.
     pub last_member: Option<String>,
     /// Whether one of those reasons is that the inputs may not cover all nodes.
@@ -525,6 +528,12 @@ impl Node {
         // The peers also log a departure when they reject a joiner for being ahead.
         let was_left_behind = self.was_dropped() && self.reason() != Some(Reason::AheadOfBootstrap);
         self.name != other.name && !(is_known || has_left_before || was_left_behind || self.is_new)
+    }
+
+    /// Returns whether `other` has all transactions that this node had before its files were replaced. Returns `None`
+    /// unless they were replaced after a shutdown.
+    pub(crate) fn is_replaced_data_on(&self, other: &Self) -> Option<bool> {
+        Some(has_transactions_of_last_member(other.seqno(), self.seqno_before_restore?))
     }
 
     /// Returns whether the node is out of the cluster, and no input is from it.

@@ -1015,9 +1015,15 @@ impl<'a> Steps<'a> {
     /// Ends a plan because the data of `node` is older than its log, which no further recovery changes.
     pub(crate) fn choose_without_older_data(self, node: &Node, best: Option<&Node>) -> Step {
         let (name, argument) = (&node.name, node_argument(&node.name));
+        let question = match best.filter(|best| node.is_replaced_data_on(best) == Some(true)) {
+            Some(Node { name: best, .. }) => {
+                format!("{best} has its later transactions. Decide whether to continue with the data of {best}.")
+            }
+            None => "Decide whether to continue without its later transactions.".to_owned(),
+        };
         let text = format!(
             "Do not bootstrap {name}. Its data is older than its log indicates, for example after a restore from a \
-             snapshot. Decide whether to continue without its later transactions."
+             snapshot. {question}"
         );
         let mut step = Step::new(Rejoin, Action::Decide, text);
         if let Some(Node { name: best, .. }) = best {

@@ -4,35 +4,36 @@ use std::io::{self, Write};
 
 use anstyle::AnsiColor;
 use galera_rca_document::printable::printable;
-use galera_rca_plan::bootstrap::BootstrapCandidate;
+use galera_rca_plan::Plan;
 use galera_rca_plan::bootstrap::answer::BootstrapAnswer;
 use galera_rca_plan::bootstrap::excluded::ExcludedNode;
+use galera_rca_plan::bootstrap::{BootstrapCandidate, NO_NODE_TO_BOOTSTRAP};
 use galera_rca_text::prose::format_name_list;
 
-use super::sections::runbook::StepList;
-use super::text::RiskWarnings;
 use super::text::{TextOptions, TextWriter};
 
 /// Writes the node to bootstrap from, or the evidence that is missing to choose one, followed by each node's position
-/// and the commands to run next.
+/// and the recovery plan.
 ///
 /// # Errors
 /// Returns an error if writing to `out` fails.
 pub fn write(out: &mut dyn Write, answer: &BootstrapAnswer, options: TextOptions) -> io::Result<()> {
-    let BootstrapAnswer { decision: answer, appear_running, compare, steps } = answer;
+    let BootstrapAnswer { decision: answer, appear_running, plan, .. } = answer;
     let mut page = TextWriter { out, options };
     match &answer.bootstrap {
         Some(name) => {
             page.write_headline(AnsiColor::Green.on_default().bold(), "BOOTSTRAP", &escape(name))?;
         }
         None => {
-            let headline = if appear_running.is_empty() {
-                "Do not bootstrap any node based on these files"
-            } else {
-                "The cluster appears to be running, so do not bootstrap any node"
+            let headline = match plan.as_ref().and_then(Plan::bootstrapped_node) {
+                _ if !appear_running.is_empty() => {
+                    "The cluster appears to be running, so do not bootstrap any node".to_owned()
+                }
+                Some(name) => format!("Do not bootstrap {name} before the earlier steps of the runbook below"),
+                None => "Do not bootstrap any node based on these files".to_owned(),
             };
             // Scripts match the first word of the output, which is `BOOTSTRAP` or `NONE`.
-            page.write_headline(AnsiColor::Red.on_default().bold(), "NONE YET", headline)?;
+            page.write_headline(AnsiColor::Red.on_default().bold(), "NONE YET", &headline)?;
             if !appear_running.is_empty() {
                 page.write_field("STATUS", &describe_running(appear_running))?;
             }
@@ -53,8 +54,13 @@ pub fn write(out: &mut dyn Write, answer: &BootstrapAnswer, options: TextOptions
     for (index, node) in answer.nodes.iter().enumerate() {
         page.write_field(if index == 0 { "EVIDENCE" } else { "" }, &escape(&describe_node(node)))?;
     }
-    page.write_steps("COMPARE", &StepList::new(compare, &[]), RiskWarnings::DataLoss)?;
-    page.write_steps("STEPS", &StepList::new(steps, &[]), RiskWarnings::DataLoss)
+
+    let Some(plan) = plan else { return Ok(()) };
+    // The lines above have the positions and the refusals already.
+    let mut plan = Plan { positions: Vec::new(), ..plan.clone() };
+    plan.obstacles.retain(|obstacle| !obstacle.starts_with(NO_NODE_TO_BOOTSTRAP));
+    writeln!(out)?;
+    super::runbook::write_text(out, Some(&plan), options)
 }
 
 fn describe_running(nodes: &[String]) -> String {
@@ -82,11 +88,7 @@ fn describe_excluded(node: &ExcludedNode) -> String {
         (None, Some(seqno)) => format!("position unknown, but it reached seqno {seqno}"),
         (None, None) => "position unknown".to_owned(),
     };
-    let loss = match node.ahead_by {
-        Some(count) => format!("it is AHEAD of the node to bootstrap by {count}, and those transactions will be lost"),
-        None => "any transactions that only this node has will be lost".to_owned(),
-    };
-    format!("{}: {position}; {loss}", node.name)
+    format!("{}: {position}; {}", node.name, node.describe_loss())
 }
 
 /// Escapes control and invisible characters in untrusted text.

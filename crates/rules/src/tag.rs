@@ -83,6 +83,8 @@ pub enum Tag {
     NotCollected,
     /// A change to all nodes, such as a CA rotation, has been made on only some of them.
     UnfinishedChange,
+    /// As a cause, it reports that garbd has no configuration. As a symptom, it reports that the service of garbd failed.
+    ArbitratorSetup,
 }
 
 impl Tag {

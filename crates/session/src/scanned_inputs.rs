@@ -30,11 +30,11 @@ use galera_rca_model::log::{Log, LogFileStats};
 use galera_rca_model::mixed::find_conflicting_identities;
 use galera_rca_model::platform::assign_platforms;
 use galera_rca_model::recent::MAX_LOGS;
-use galera_rca_plan::bootstrap::BootstrapAdvice;
-use galera_rca_plan::bootstrap::BootstrapEvidence;
+use galera_rca_plan::bootstrap::answer::BootstrapAnswer;
 use galera_rca_plan::bootstrap::decision::{BootstrapDecision, decide};
 use galera_rca_plan::bootstrap::evidence::{self, FileId, NodeStateFile, gather_evidence};
 use galera_rca_plan::bootstrap::excluded::excluded_nodes;
+use galera_rca_plan::bootstrap::{BootstrapAdvice, BootstrapEvidence, Refusal};
 use galera_rca_plan::from_model::Sources;
 use galera_rca_plan::{ClusterState, FixOutline, OperatorChoices};
 use galera_rca_readiness::NodeConfig;
@@ -96,6 +96,8 @@ pub struct ScannedInputs {
     pub options: AnalysisOptions,
     /// The decisions for the recovery plan. The nodes that are left out are taken from `options`.
     pub choices: OperatorChoices,
+    /// The device and inode of each log and state file, keyed by its path. They show that two paths are one file.
+    pub file_ids: BTreeMap<String, FileId>,
     /// The name and the content of the only log input, if it is short and does not look like a database log.
     pub short_text: Option<(String, Vec<u8>)>,
     pub(super) texts: TextFiles,
@@ -308,15 +310,17 @@ impl ScannedInputs {
         (document, result)
     }
 
-    /// Describes the state files that were discovered next to the logs, and the problems of all inputs.
+    /// Describes the state files, and the problems of all inputs.
     fn other_inputs(&self) -> Vec<InputSummary> {
         let mut inputs = Vec::new();
-        for saved in self.discovered_state_files() {
+        for saved in &self.node_files.state_files {
+            let discovered_lines: u64 = self.discovered.iter().map(|files| files.line_count(&saved.path)).sum();
+            let named_lines = memchr::memchr_iter(b'\n', self.texts.content(&saved.path)).count() as u64;
             inputs.push(InputSummary {
                 name: printable(saved.path.as_bytes()),
                 node: printable(saved.node_name.as_bytes()),
                 format: "state file".to_owned(),
-                lines: self.discovered.iter().map(|directory| directory.line_count(&saved.path)).sum(),
+                lines: discovered_lines.max(named_lines),
                 ..InputSummary::default()
             });
         }
@@ -326,10 +330,6 @@ impl ScannedInputs {
             inputs.push(InputSummary { name, problems, ..InputSummary::default() });
         }
         inputs
-    }
-
-    fn discovered_state_files(&self) -> &[NodeStateFile] {
-        if self.discovered.is_empty() { &[] } else { &self.node_files.state_files }
     }
 
     /// Returns the state of the cluster for a recovery plan. `model` is the one that [`Self::analyze`] passes to its
@@ -342,9 +342,7 @@ impl ScannedInputs {
         };
         // Comparing the positions in all logs is expensive, and pointless while a node is serving.
         let may_be_down = !model.present_states().any(is_serving) && self.logs.len() <= MAX_LOGS;
-        let decision = may_be_down.then(|| {
-            self.decide_bootstrap(model, choices.size, without, |_| None, BootstrapEvidence::assume_outsiders_stopped)
-        });
+        let decision = may_be_down.then(|| self.decide_bootstrap(model, BootstrapEvidence::assume_outsiders_stopped));
         let sources = Sources {
             configurations,
             unreachable_hosts: self.node_files.unreachable_hosts(),
@@ -364,48 +362,43 @@ impl ScannedInputs {
             || last_times.any(|last| last.is_none_or(|last| (until - last.time).num_days() < 2))
     }
 
-    /// Determines which node is safe to bootstrap. `model` is the one that [`Self::analyze`] passes to its query.
-    ///
-    /// `size` is the number of nodes in the cluster, if known, and `without` names the nodes to leave out. `file_id`
-    /// detects two paths that refer to the same file.
-    pub fn bootstrap(
-        &self,
-        model: &ClusterModel<'_>,
-        size: Option<usize>,
-        without: &[String],
-        file_id: impl Fn(&str) -> Option<FileId>,
-    ) -> BootstrapDecision {
-        self.decide_bootstrap(model, size, without, file_id, |_| {})
+    /// Presents the plan of `document` as the answer of `galera-rca bootstrap`. `document` and `model` are those that
+    /// [`Self::analyze`] passes to its query.
+    pub fn bootstrap(&self, document: &Document, model: &ClusterModel<'_>) -> BootstrapAnswer {
+        let decision = self.decide_bootstrap(model, |_| {});
+        let in_service = document.now.iter().filter(|status| status.displayed_state().is_available());
+
+        BootstrapAnswer::new(decision, document.plan.clone(), &document.repairs.damaged_nodes())
+            .with_states(&Vec::from_iter(in_service.map(|status| status.node.as_str())))
     }
 
-    /// Decides like [`Self::bootstrap`], after `assume` has added to the evidence.
-    fn decide_bootstrap(
-        &self,
-        model: &ClusterModel<'_>,
-        size: Option<usize>,
-        without: &[String],
-        file_id: impl Fn(&str) -> Option<FileId>,
-        assume: fn(&mut BootstrapEvidence),
-    ) -> BootstrapDecision {
-        let (logs, saved) = (&self.logs, self.node_files.state_files.clone());
-        let paths = logs
-            .iter()
-            .flat_map(|log| &log.files)
-            .map(|file| &file.path)
-            .chain(saved.iter().map(|state_file| &state_file.path));
-        let files = paths.filter_map(|path| Some((path.clone(), file_id(path)?))).collect();
+    /// Returns the name of a node to which several state files are attributed, if there is one.
+    pub fn node_with_several_state_files(&self) -> Option<&str> {
+        let mut seen = BTreeSet::new();
+        self.node_files.state_files.iter().map(|saved| saved.node_name.as_str()).find(|name| !seen.insert(*name))
+    }
+
+    /// Determines which node has the complete history, after `assume` has added to the evidence.
+    fn decide_bootstrap(&self, model: &ClusterModel<'_>, assume: fn(&mut BootstrapEvidence)) -> BootstrapDecision {
+        let without = &self.options.without;
+        let largest_saved_view = self.node_files.saved_views.iter().map(|(_, view)| view.members.len()).max();
         let inputs = evidence::BootstrapInputs {
-            state_files: saved,
-            cluster_size: size.max(self.node_files.saved_views.iter().map(|(_, view)| view.members.len()).max()),
+            state_files: self.node_files.state_files.clone(),
+            cluster_size: self.choices.size.max(largest_saved_view),
             excluded_nodes: without,
-            file_ids: files,
+            file_ids: self.file_ids.clone(),
             containers: &Vec::from_iter(self.node_files.containers()),
         };
+
         let mut evidence = gather_evidence(model, &inputs);
         assume(&mut evidence);
         let mut decision = decide(evidence);
         for problem in self.problems.iter().filter(|problem| problem.is_fatal) {
             decision.refuse_for_incomplete_input(&problem.text);
+        }
+        if let Some(name) = self.node_with_several_state_files() {
+            let doubt = format!("there are two state files for {name}");
+            decision.refuse(Refusal::new(doubt, "the node of each file, with --node NAME=FILE"));
         }
         for refusal in self.node_files.bootstrap_refusals(without) {
             decision.refuse(refusal);
@@ -415,13 +408,13 @@ impl ScannedInputs {
         decision
     }
 
-    /// Returns bootstrap advice if state files were discovered next to the logs, and either the cluster appears to be
+    /// Returns bootstrap advice if there are state files, and either the cluster appears to be
     /// down or a node to bootstrap was determined.
     fn bootstrap_advice(&self, model: &ClusterModel<'_>, verdict: Verdict) -> Option<BootstrapAdvice> {
-        if self.discovered_state_files().is_empty() {
+        if self.node_files.state_files.is_empty() {
             return None;
         }
-        let decision = self.bootstrap(model, None, &self.options.without, |_| None);
+        let decision = self.decide_bootstrap(model, |_| {});
         let is_cluster_down = verdict == Verdict::Failure && self.node_files.primary_statuses().next().is_none();
         (is_cluster_down || decision.bootstrap.is_some()).then(|| decision.summary())
     }

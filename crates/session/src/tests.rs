@@ -83,11 +83,11 @@ fn status_output_is_analyzed() {
 
 /// Returns the node to bootstrap in a cluster declared to have two nodes, none of which is excluded.
 fn node_to_bootstrap(session: &mut Session<'_>) -> Option<String> {
-    let cluster_size = Some(2);
-    let no_file_id = |_: &str| None;
-    let inputs = session.snapshot();
-    let decide = |_: &_, model: &ClusterModel<'_>| inputs.bootstrap(model, cluster_size, &[], no_file_id);
-    inputs.analyze(&session.scanner.table, inputs.host_env(), Detail::Brief, decide).1.bootstrap
+    let mut inputs = session.snapshot();
+    inputs.choices.size = Some(2);
+
+    let answer = |document: &_, model: &ClusterModel<'_>| inputs.bootstrap(document, model);
+    inputs.analyze(&session.scanner.table, inputs.host_env(), Detail::Full, answer).1.decision.bootstrap
 }
 
 #[test]

@@ -7,10 +7,13 @@ use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::cluster::history::crashes::Durability;
 use galera_rca_model::cluster::history::{DataAnswer, DataHistory, NodeData, Reason, SavedPosition, Standing, Writes};
 use galera_rca_model::cluster::live::{LiveFact, LiveObservation};
-use galera_rca_model::log::Log;
+use galera_rca_model::collect::{Collector, TimeWindow};
+use galera_rca_model::compare::compare;
+use galera_rca_model::log::{Log, LogFileStats};
 use proptest::prelude::*;
 
-use super::{scan_logs, timed_action_strategy};
+use super::timed_action_strategy;
+use crate::support::analysis::scanner;
 use crate::support::incidents::{incident, plain_logs};
 use crate::support::simulator::ClusterAction::{
     Bootstrap, ForcePrimary, Isolate, Kill, KillAll, Start, StartWithoutPosition, Stop, Write,
@@ -50,7 +53,7 @@ fn histories_with(
         });
     }
     let logs = scan_logs(&texts);
-    let mut model = ClusterModel::new(&super::SCANNER.table, &logs, &saved);
+    let mut model = ClusterModel::new(&scanner().table, &logs, &saved);
     model.observe(&observations);
     model.data_histories().iter().map(|(_, history)| history.clone()).collect()
 }
@@ -73,7 +76,7 @@ fn logs_of_incident(name: &str) -> Vec<Log> {
 #[test]
 fn data_node_that_is_left_with_the_arbitrator_is_the_last_member() {
     let logs = logs_of_incident("only-the-arbitrator-is-left");
-    let model = ClusterModel::new(&super::SCANNER.table, &logs, &[]);
+    let model = ClusterModel::new(&scanner().table, &logs, &[]);
     let last_members = model.nodes().filter(|node| !node.is_arbitrator && model.was_last_member(node));
     assert_eq!(Vec::from_iter(last_members.map(|node| node.name)), ["fra1"]);
 }
@@ -81,7 +84,7 @@ fn data_node_that_is_left_with_the_arbitrator_is_the_last_member() {
 #[test]
 fn backup_client_is_not_a_member_without_a_history() {
     let logs = logs_of_incident("backup-on-a-healthy-cluster");
-    let model = ClusterModel::new(&super::SCANNER.table, &logs, &[]);
+    let model = ClusterModel::new(&scanner().table, &logs, &[]);
     assert_eq!(logs[0].largest_primary_view(), Some(model.nodes().count() + 1));
     assert!(model.shows_cluster_outages(logs[0].cluster));
 }
@@ -284,4 +287,18 @@ proptest! {
             prop_assert_eq!(history.answer(), DataAnswer::NoneLost, "{:#?}", history);
         }
     }
+}
+
+/// Scans logs, given as `(path, node name, text)`, the same way as the program.
+fn scan_logs(texts: &[(String, Option<String>, String)]) -> Vec<Log> {
+    let read = |(path, node_name, text): &(String, Option<String>, String)| {
+        let file = LogFileStats { path: path.clone(), ..LogFileStats::default() };
+        let stem = path.trim_end_matches(".log").to_owned();
+        let log = Log { stem, assigned_name: node_name.clone(), files: vec![file], ..Log::default() };
+        let mut collector = Collector::new(&scanner().table, TimeWindow::default(), log);
+        collector.add_block(0, &mut scanner().scan_text(text.clone().into_bytes()));
+        collector
+    };
+    let collectors: Vec<_> = texts.iter().map(read).collect();
+    compare(collectors)
 }

@@ -41,6 +41,11 @@ impl Redactor {
                 }
             }
         }
+        // A state file that the user has named may be all that shows the name of its node.
+        for saved in &inputs.node_files.state_files {
+            self.add_node(&saved.node_name);
+            self.add_path(&saved.path);
+        }
         // The key is not among the files, and those of an option file that the user has named were not discovered.
         for node in inputs.node_files.configured_nodes(&inputs.logs) {
             for settings in tls_settings(&node) {

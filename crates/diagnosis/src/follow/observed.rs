@@ -153,7 +153,8 @@ impl<'a> Observer<'a> {
         diagnoses.sort_by_key(|found| found.rank);
         let open = Vec::from_iter(diagnoses.iter().copied().filter(|found| !found.is_resolved()));
         let lead = open.iter().copied().min_by_key(|found| std::cmp::Reverse(self.level_of(found)));
-        let root = incident.and_then(|incident| self.document.root_cause_of(incident));
+        let root = open.iter().copied().find(|found| self.is_headline_of_failure(found));
+        let root = root.or_else(|| self.document.root_cause_of(incident?));
         let root = root.or(lead).or(diagnoses.first().copied());
         let out = incident.map(|incident| self.nodes_out(incident)).unwrap_or_default();
         let impact = self.impact(incident, &open, &out);
@@ -213,6 +214,11 @@ impl<'a> Observer<'a> {
             status,
             details,
         }
+    }
+
+    /// Returns whether the first screen reports an open failure with this diagnosis.
+    fn is_headline_of_failure(&self, diagnosis: &Diagnosis) -> bool {
+        self.document.is_open_failure() && self.document.headline.diagnosis == Some(diagnosis.rank)
     }
 
     /// Returns the level of a diagnosis while it is open.
@@ -432,6 +438,12 @@ impl<'a> Observer<'a> {
             severity: found.severity,
         };
         let text = |field: fn(&Diagnosis) -> &String| root.map(field).cloned().unwrap_or_default();
+        // During a failure, the title and the cause are those of the first screen.
+        let headline = root.filter(|root| self.is_headline_of_failure(root));
+        let summarized = incident.filter(|_| headline.is_none());
+        let on_screen =
+            headline.and_then(|root| self.document.causes.iter().find(|cause| cause.diagnosis == Some(root.rank)));
+        let cause = on_screen.map(|cause| cause.statement.clone()).or_else(|| summarized?.cause.clone());
         let incident_nodes = || incident.iter().flat_map(|incident| incident.nodes.clone()).collect();
         IncidentStatus {
             number: 0,
@@ -445,8 +457,8 @@ impl<'a> Observer<'a> {
             effect,
             nodes_out,
             cluster: root.and_then(|root| root.cluster.clone()).or(Some(cluster)).filter(|name| !name.is_empty()),
-            title: incident.map_or_else(|| text(|root| &root.title), |incident| incident.title.clone()),
-            cause: incident.and_then(|incident| incident.cause.clone()).unwrap_or_else(|| text(|root| &root.cause)),
+            title: summarized.map_or_else(|| text(|root| &root.title), |incident| incident.title.clone()),
+            cause: cause.unwrap_or_else(|| text(|root| &root.cause)),
             diagnosis_id: text(|root| &root.id),
             rule: text(|root| &root.rule),
             category: text(|root| &root.category),
@@ -472,6 +484,7 @@ impl<'a> Observer<'a> {
         let is_headline = lead.is_some_and(|lead| self.document.headline.diagnosis == Some(lead.rank));
         let check = if is_headline { self.document.next_check() } else { lead.and_then(Diagnosis::next_check) };
         let fix = match lead {
+            Some(_) if is_headline && level == Level::Failure => self.document.fix.as_ref(),
             Some(lead) if level == Level::Failure || status.effect != Impact::ClusterDown => lead.fix.as_ref(),
             _ => self.next_step.filter(|_| status.effect >= Impact::NodeOut),
         };

@@ -26,7 +26,8 @@ pub(super) struct ClusterEffects<'a> {
     pub model: &'a ClusterModel<'a>,
     pub incidents: &'a Incidents<'a>,
     pub read: ReadSummary,
-    /// The user asks whether the configuration is right, so an error in it is a failure even on a serving node.
+    /// The user asks whether the configuration is right. Unless the cluster has a failure, an error in it is then one even
+    /// on a serving node.
     pub is_configuration_check: bool,
     /// The user asks that before the first bootstrap, when it is normal that no node is in service.
     pub is_preflight: bool,
@@ -80,8 +81,32 @@ impl<'a> ClusterEffects<'a> {
         }
     }
 
-    /// Sets the effect of each open fault, and adjusts its severity to match.
-    pub(super) fn assess(&self, faults: &mut [Fault<'_>]) {
+    /// Sets the effect of each open fault, and adjusts its severity to match. Returns whether the cluster has a failure,
+    /// as opposed to files that only `check` reports as one.
+    pub(super) fn assess(&self, faults: &mut [Fault<'_>]) -> bool {
+        let mut errors_in_files = Vec::new();
+        for (index, fault) in faults.iter().enumerate() {
+            if self.is_configuration_check && fault.root.source == Source::Check && fault.root.is_open_error() {
+                errors_in_files.push((index, fault.root.severity));
+            }
+        }
+
+        self.assess_by_state(faults);
+        let has_failure = !self.failing.is_empty() || faults.iter().any(|fault| fault.effect.is_some());
+        let is_cluster_failure = has_failure && !self.nodes.is_empty() && !self.is_preflight;
+
+        for (index, severity) in errors_in_files.into_iter().filter(|_| !is_cluster_failure) {
+            let fault = &mut faults[index];
+            // An error on a node that was removed on purpose has become a note.
+            if fault.effect.is_none() && fault.root.severity == Severity::Warning {
+                (fault.effect, fault.root.severity) = (Some(Effect::ClientsFailing), severity);
+            }
+        }
+        is_cluster_failure
+    }
+
+    /// Sets the effect and the severity of each open fault from the state of the nodes.
+    fn assess_by_state(&self, faults: &mut [Fault<'_>]) {
         let mut explained = BTreeSet::new();
         for fault in faults.iter_mut().filter(|fault| fault.root.is_open_error()) {
             self.assess_error(fault);
@@ -186,9 +211,7 @@ impl<'a> ClusterEffects<'a> {
             // The other members relay the messages of two that refuse each other.
             Source::Log if self.has_rejoined_despite_refusal(finding) => true,
             Source::Log => !is_confirmed && (self.has_stopped_recurring(finding) || self.is_contradicted(finding)),
-            Source::Check => {
-                !self.is_configuration_check && self.are_in_service(finding) && !self.keeps_sides_apart(finding)
-            }
+            Source::Check => self.are_in_service(finding) && !self.keeps_sides_apart(finding),
             Source::Status | Source::Stall | Source::Compare | Source::Model => false,
         };
         (!is_harmless).then_some(Effect::ClientsFailing)

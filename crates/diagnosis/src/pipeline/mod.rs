@@ -26,7 +26,7 @@ mod tests;
 mod unexplained;
 mod write;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use chrono::NaiveDateTime;
 use effect::ClusterEffects;
@@ -41,8 +41,9 @@ use galera_rca_model::log::Log;
 use galera_rca_plan::from_model::Sources;
 use galera_rca_plan::{ClusterState, OperatorChoices};
 use galera_rca_readiness::Readiness;
-use galera_rca_rules::schema::Severity;
+use galera_rca_rules::schema::{Role, Severity};
 use galera_rca_rules::table::RuleTable;
+use galera_rca_rules::tag::Tag;
 pub use nodes::NodeEvidence;
 
 use crate::check::NodeConfig;
@@ -52,7 +53,7 @@ use crate::diagnose::matching::assemble;
 use crate::diagnose::matching::causality::Causality;
 use crate::diagnose::matching::finding::Finding;
 use crate::diagnose::matching::folding;
-use crate::diagnose::matching::rule_match::{LogTopology, evaluate_rules};
+use crate::diagnose::matching::rule_match::{LogTopology, RuleMatch, evaluate_rules};
 use crate::diagnose::text::coverage;
 use crate::diagnose::text::node_state;
 use crate::diagnose::text::summary;
@@ -141,6 +142,7 @@ pub fn analyze<'a>(
             let is_installation = process.is_some_and(|process| model.is_part_of_installation(found.log, process));
             !is_installation && !inputs.nodes.is_own_refused_login(table, model, found)
         });
+        remove_unused_arbitrators(&mut matches, table, model);
         matches
     };
     let mut rule_matches = evaluate(model);
@@ -148,10 +150,11 @@ pub fn analyze<'a>(
     let exits = node_state::collect_exit_evidence(table, model, &rule_matches);
     node_state::record_exits(model, &exits);
     model.observe(&inputs.nodes.observations);
+    let has_new_recoveries = model.observe_recoveries();
     // To its peers, a killed container looks like a network partition. Only its own state shows the difference.
     let has_new_deaths = losses_by_death.is_some_and(|count| count < model.count_quorum_losses_by_death());
     let has_new_weights = model.nodes().any(|node| node.live.configured_weight.is_some_and(|weight| weight != 1));
-    if has_new_deaths || (has_new_weights && !model.quorum_losses().is_empty()) {
+    if has_new_deaths || has_new_recoveries || (has_new_weights && !model.quorum_losses().is_empty()) {
         model.derive_events_again(table);
         rule_matches = evaluate(model);
     }
@@ -176,11 +179,25 @@ pub fn analyze<'a>(
     write::merge_inputs(&mut document.inputs, &inputs.other_inputs);
     write::write_details(&mut document, table, model, inputs);
     since::hide_history(&mut document, read);
-    let mut document = with_headline(document, model);
+    let mut document = with_headline(document, &open, model);
     if inputs.detail != Detail::Brief {
         leads::add_leads(&mut document, &mut open, table, model, inputs.nodes);
     }
     (document, open)
+}
+
+/// Removes the failed starts of a garbd that has no configuration and is in no view, on the host of a server. Debian's
+/// package enables that service when it is installed. It is no member, and its failure is not one of the server.
+fn remove_unused_arbitrators(matches: &mut Vec<RuleMatch>, table: &RuleTable, model: &ClusterModel<'_>) {
+    let role_in_setup = |found: &RuleMatch| {
+        let rule = &table.rule(found.rule)?.rule;
+        rule.has_tag(Tag::ArbitratorSetup).then_some(rule.role)
+    };
+    let unconfigured = matches.iter().filter(|found| role_in_setup(found) == Some(Role::Cause));
+    let mut unused = BTreeSet::from_iter(unconfigured.map(|found| found.log));
+    unused.retain(|log| model.is_server_of_cluster_without_arbitrator(*log));
+
+    matches.retain(|found| !unused.contains(&found.log) || role_in_setup(found).is_none());
 }
 
 /// Chooses the outage of the cluster from the requested time range, and adds the states at the end of that range.
@@ -216,7 +233,8 @@ pub fn analyze_node_files(files: &NodeFiles, host_env: &dyn HostEnv, options: &A
     document.now = node_state::node_states(&model, &BTreeMap::new());
     let inputs = AnalysisInputs::new(&nodes, options);
     let (document, open) = analyze_nodes(document, Vec::new(), &model, &model.incidents(), &inputs);
-    with_plan(with_headline(document, &model), open, &model)
+    let document = with_headline(document, &open, &model);
+    with_plan(document, open, &model)
 }
 
 /// Adds the plan that follows from the model alone, without a choice of the node to bootstrap.
@@ -237,7 +255,7 @@ fn conclude(
     let incidents = model.incidents();
     let effects = ClusterEffects::new(&model, &incidents, ReadSummary::default(), &options.without);
     let (document, open) = decide_and_write(document, findings, &Readiness::default(), &effects, options);
-    let mut document = with_headline(document, &model);
+    let mut document = with_headline(document, &open, &model);
     add_plan(&mut document, open, observed);
     document
 }
@@ -293,9 +311,10 @@ fn analyze_nodes(
     (document, open)
 }
 
-fn with_headline(mut document: Document, model: &ClusterModel<'_>) -> Document {
+fn with_headline(mut document: Document, open: &OpenFaults, model: &ClusterModel<'_>) -> Document {
     service::add_service(model, &mut document);
-    document.headline = Headline::choose(&document);
+    document.headline =
+        if open.is_cluster_failure { Headline::without_forecast(&document) } else { Headline::choose(&document) };
 
     // Most logs are from hosts, so only the recovery plan mentions that assumption.
     let platform = document.headline_diagnosis().map(|diagnosis| &diagnosis.platform);
@@ -313,10 +332,11 @@ fn decide_and_write(
     let mut faults = fold::fold(findings, readiness, effects.read.until);
     fold::assign_ids(&mut faults, &document.cluster);
     fold::apply_executed_checks(&mut faults, &options.executed_checks);
-    effects.assess(&mut faults);
+    let is_cluster_failure = effects.assess(&mut faults);
     let has_states = document.coverage.has_server_data || effects.read.is_outside_window;
     let mut unexplained = if has_states { unexplained::faults(effects, &faults, &document) } else { Vec::new() };
     fold::assign_ids(&mut unexplained, &document.cluster);
     faults.extend(unexplained);
-    write::write(document, faults, readiness, effects, options)
+    let (document, open) = write::write(document, faults, readiness, effects, options);
+    (document, OpenFaults { is_cluster_failure, ..open })
 }

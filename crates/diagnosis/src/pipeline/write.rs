@@ -19,7 +19,6 @@ use galera_rca_readiness::repair::Change;
 use galera_rca_readiness::{MissingFact, NodeConfig, Readiness, Requirement};
 use galera_rca_rules::schema::{RemedyKind, Risk, Severity};
 use galera_rca_rules::table::RuleTable;
-use galera_rca_rules::tables::StartupOutcome;
 use galera_rca_rules::tag::Tag;
 use galera_rca_text::prose::format_name_list;
 
@@ -36,6 +35,7 @@ use crate::diagnose::commands::runnable::make_commands_runnable;
 use crate::diagnose::matching::finding::Finding;
 use crate::diagnose::text::highlight::highlight_matches;
 use crate::diagnose::text::history::build_history;
+use crate::diagnose::text::history::view::quorum_losses;
 use crate::diagnose::text::node_state::node_states_at;
 use crate::recovery::OpenFaults;
 
@@ -56,12 +56,11 @@ pub(super) fn write(
     if document.startup.iter().any(|forecast| forecast.rule.as_deref().is_some_and(is_ignored)) {
         document.startup.clear();
     }
-    qualify_forecasts(&mut document, &faults);
     let mut listed = incidents::list(effects, &faults);
     since::hide_faults(&mut document, &mut listed, &mut faults, effects);
     if let Some(index) = listed.iter().position(|incident| Some(incident.number) == options.incident) {
+        faults.retain(|fault| incidents::incident_of(fault, &listed) == Some(listed[index].id));
         let selected = listed.swap_remove(index);
-        faults.retain(|fault| fault.root.scope.incident == Some(selected.id));
         restrict_to_incident(&mut document, &selected, effects.model);
         listed = vec![selected];
     }
@@ -103,7 +102,10 @@ pub(super) fn write(
     let parts = open_faults::choose_parts(&ranked, &open.obstacles);
     let mut ranks_by_incident: BTreeMap<IncidentId, Vec<usize>> = BTreeMap::new();
     for ((fault, part), rank) in ranked.into_iter().zip(parts).zip(1..) {
-        let incident = fault.root.scope.incident.filter(|_| fault.root.severity >= Severity::Warning);
+        let incident = incidents::incident_of(&fault, &listed).filter(|_| fault.root.severity >= Severity::Warning);
+        if fault.effect.is_some() && fault.root.source == Source::Log && !fault.is_corrected {
+            open.nodes_kept_out.insert(rank, fault.root.scope.nodes_out.clone());
+        }
         let to_repair = open_faults::describe(&fault, rank);
         let mut diagnosis = write_fault(fault);
         replace_refuted_repairs(&mut diagnosis, effects.configurations);
@@ -153,20 +155,6 @@ fn replace_refuted_repairs(diagnosis: &mut Diagnosis, configurations: &[NodeConf
     }
 }
 
-/// Withdraws the good forecast of each node that a fault in the logs keeps out, although the files do not show it.
-fn qualify_forecasts(document: &mut Document, faults: &[Fault<'_>]) {
-    for forecast in document.startup.iter_mut().filter(|forecast| forecast.outcome == StartupOutcome::Joins) {
-        let keeps_out = |fault: &&Fault<'_>| {
-            let is_open = fault.effect.is_some() && fault.root.source == Source::Log && !fault.is_corrected;
-            is_open && fault.root.scope.nodes_out.contains(&forecast.node)
-        };
-        let Some(rule) = faults.iter().find(keeps_out).map(|fault| fault.root.rule) else { continue };
-        forecast.summary =
-            format!("{} may not join: its files show no obstacle, but the logs show a fault ({rule})", forecast.node);
-        (forecast.outcome, forecast.rule) = (StartupOutcome::MayNotJoin, Some(rule.to_owned()));
-    }
-}
-
 /// Removes what lies outside an incident. If it is over, the nodes get the states that they had at its end.
 fn restrict_to_incident(document: &mut Document, incident: &ListedIncident<'_>, model: &ClusterModel<'_>) {
     document.selected_incident = Some(incident.number);
@@ -196,6 +184,7 @@ pub(super) fn write_details(
     }
     document.history = build_history(model);
     complete_incidents(document, table, model);
+    incidents::keep_downtime(model, &mut document.incidents);
     match document.incidents.first().filter(|_| document.selected_incident.is_some()) {
         Some(selected) if selected.is_open => document.history.restrict(selected.from, None),
         Some(selected) => {
@@ -260,6 +249,10 @@ fn explain_split_brains(document: &mut Document) {
 
 /// Writes the details of [`Detail::Recent`].
 fn write_recent_details(document: &mut Document, table: &RuleTable, model: &ClusterModel<'_>) {
+    if document.verdict == Verdict::Failure {
+        // CAUSE is written from them.
+        document.history.quorum_losses = quorum_losses(model);
+    }
     if !document.incidents.is_empty() {
         complete_incidents(document, table, model);
     }

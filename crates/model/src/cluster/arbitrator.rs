@@ -48,6 +48,14 @@ impl<'a> ClusterModel<'a> {
         self.node(cluster, name).map_or_else(|| is_arbitrator(name, None), |node| node.is_arbitrator)
     }
 
+    /// Returns whether a log shows a server, and no log shows an arbitrator in its cluster.
+    pub fn is_server_of_cluster_without_arbitrator(&self, id: LogId) -> bool {
+        let log = &self.logs[id];
+        let has_server = log.processes.iter().any(|process| process.start_seen) || log.identity.own_name().is_some();
+
+        has_server && self.nodes_of(log.cluster).all(|node| !node.is_arbitrator)
+    }
+
     /// Returns the names of the peers in the last view up to `line`, if that server process has one and they are all
     /// arbitrators. Otherwise the result is empty.
     pub fn only_arbitrators_reached(&self, line: Moment) -> Vec<&'a str> {

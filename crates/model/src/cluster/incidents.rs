@@ -18,6 +18,11 @@ use crate::thresholds::{CLOCK_SKEW, EARLY_SYMPTOM, INCIDENT_GAP, SAME_EVENT_WIND
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct IncidentId(usize);
 
+impl IncidentId {
+    /// Stands for an open failure that only the status or the files of the nodes show. [`Incidents`] does not have it.
+    pub const UNLOGGED: Self = Self(usize::MAX);
+}
+
 /// A period in which a cluster was not whole, or in which its nodes logged faults without an outage.
 #[derive(Clone, Copy, Debug)]
 pub struct Incident {

@@ -6,6 +6,7 @@
 //! evidence that loses is kept in [`LiveEvidence::conflict`], so that reports can show it.
 
 use galera_rca_log::parse::timestamp::Timestamp;
+use galera_rca_log::parse::vocabulary::ProcessEnding;
 use galera_rca_node::container::{Container, ContainerState};
 use galera_rca_node::storage::Storage;
 use galera_rca_node::supervision::{Hold, PacemakerNode, Supervision};
@@ -422,6 +423,29 @@ impl<'a> ClusterModel<'a> {
         let process = log.processes.last().filter(|last| last.is_running() && last.is_followed_by_boot());
         let boot = process.and_then(|process| log.cluster_time(process.absence.as_ref()?.line.position.time));
         !log.is_reversed() && !current.state.has_ended() && current.start.at < boot
+    }
+
+    /// Records that a server is gone if the output of `--wsrep-recover` follows its log in a file of its own, because a
+    /// recovery needs a stopped server. Any other evidence of its end is more exact, and must have been added. Returns
+    /// whether a state has changed.
+    pub fn observe_recoveries(&mut self) -> bool {
+        let has_changes = self.nodes().any(|node| self.precedes_recovery(node));
+        self.mark_down(Self::precedes_recovery);
+        has_changes
+    }
+
+    /// Returns whether the server of a node may still run according to its log, which ends before a separate recovery.
+    fn precedes_recovery(&self, node: &NodeHistory<'_>) -> bool {
+        let Some((log, current)) = self.log_of(node).zip(node.current()) else { return false };
+        let may_run = !current.state.has_ended() || current.state == OperationalState::Unreachable;
+        if !may_run || node.live.present.is_some() || log.is_only_recovery() || log.end_time().is_none() {
+            return false;
+        }
+
+        self.logs.iter().filter(|other| other.cluster == node.cluster && other.name() == node.name).any(|other| {
+            let has_recovered = other.processes.last().is_some_and(|last| last.ending == ProcessEnding::Recovery);
+            has_recovered && other.is_only_recovery() && other.end_time() >= log.end_time()
+        })
     }
 
     /// Records that the selected servers are gone. As with a process list, it is not known since when.

@@ -133,7 +133,8 @@ impl<'a> ClusterModel<'a> {
         let first = sightings.first()?;
         let kind = match first.event {
             Event::StatementSkipped { error, database, query, code } => {
-                LocalChangeKind::Skipped { statement: Statement::parse(query, database)?, error, code: *code }
+                let statement = Statement::parse(query, database)?.with_table_of_error(error);
+                LocalChangeKind::Skipped { statement, error, code: *code }
             }
             Event::TablespaceImported { table } => LocalChangeKind::Imported { table },
             _ => return None,

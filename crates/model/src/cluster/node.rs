@@ -223,6 +223,14 @@ impl<'a> NodeHistory<'a> {
         &rest[..end.map_or(rest.len(), |end| end + 1)]
     }
 
+    /// Returns whether an outage of this node is only one successful start, before which no log shows the node.
+    pub fn is_first_start(&self, outage: &Outage) -> bool {
+        let is_start = |state: OperationalState| state == OperationalState::Joining || state.is_available();
+        let mut states = self.intervals_of(outage).iter().map(|interval| interval.state);
+
+        outage.not_before.is_none() && outage.end.is_some() && states.all(is_start)
+    }
+
     /// Returns whether the times of the states go backward, because a clock was set back.
     pub fn has_clock_step(&self) -> bool {
         goes_backward(&self.intervals)

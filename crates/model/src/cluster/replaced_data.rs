@@ -23,6 +23,12 @@ pub struct OlderData {
     pub seqno: Option<i64>,
 }
 
+/// Returns whether data at `seqno` has all transactions of a last member that was shut down at `last_seqno`. The seqno
+/// that follows the departure of a member is the view without it, and no transaction.
+pub fn has_transactions_of_last_member(seqno: Option<i64>, last_seqno: i64) -> bool {
+    seqno >= Some(last_seqno.saturating_sub(1))
+}
+
 impl ClusterModel<'_> {
     /// Returns the proof that the data of a node has been replaced by an older copy since it was last a member.
     pub fn older_data(&self, node: &NodeHistory<'_>) -> Option<OlderData> {
@@ -52,9 +58,9 @@ impl ClusterModel<'_> {
         let nodes = self.data_nodes_of(history.cluster).filter(|_| !history.is_running);
         let mut last_members = nodes.filter(|node| self.was_last_data_node(node.log.as_slice()));
         let (name, older) = last_members.find_map(|node| Some((node.name, self.older_data(node)?)))?;
-        // The last seqno may only be the view in which the other member has left.
-        let last_transaction = Some(older.shutdown.gtid.seqno.saturating_sub(1));
-        let has_copy = history.nodes.iter().any(|other| other.name != name && other.exact_seqno() >= last_transaction);
+        let mut others = history.nodes.iter().filter(|other| other.name != name);
+        let has_copy =
+            others.any(|other| has_transactions_of_last_member(other.exact_seqno(), older.shutdown.gtid.seqno));
         (!has_copy).then(|| (name.to_owned(), older.shutdown))
     }
 

@@ -1,16 +1,16 @@
-//! Adds the planner's steps to the decision of `galera-rca bootstrap`.
+//! Presents the recovery plan as the answer of `galera-rca bootstrap`.
 
-use galera_rca_model::cluster::history::Reason;
 use galera_rca_rules::tables::RunbookStage;
 use galera_rca_text::printable::printable;
+use galera_rca_text::quote::node_argument;
 use schemars::JsonSchema;
 use serde::Serialize;
 
+use super::Refusal;
 use super::decision::BootstrapDecision;
-use crate::state::{ClusterState, Condition, Node, Origin, Position, Side, UniqueData};
-use crate::{Action, Repairs, Step, plan};
+use crate::{Action, Plan, Step};
 
-/// The node to bootstrap and the steps to follow, or the reasons why no node is safe to bootstrap.
+/// The node to bootstrap or the reasons why no node is safe to bootstrap, with the recovery plan.
 #[derive(Clone, Debug, Serialize, JsonSchema)]
 pub struct BootstrapAnswer {
     #[serde(flatten)]
@@ -18,25 +18,37 @@ pub struct BootstrapAnswer {
     /// The nodes that were in service when their logs ended, with no evidence that they have stopped since.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub appear_running: Vec<String>,
-    /// Steps for saving and comparing the data of the sides of a split brain, before any of it is discarded.
+    /// The steps of `plan` that save and compare the data of the sides of a split brain, before any of it is discarded.
     pub compare: Vec<Step>,
-    /// Steps for restarting the cluster, in order. Empty if no node can be recommended.
+    /// The steps of `plan`, in order. Empty if no node can be recommended.
     pub steps: Vec<Step>,
+    /// The plan that `galera-rca runbook` prints for the same inputs. Absent if there is nothing to repair.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub plan: Option<Plan>,
 }
 
 impl BootstrapAnswer {
-    /// Plans the steps that follow from a decision.
-    pub fn new(decision: BootstrapDecision) -> Self {
-        let state = stopped_cluster(&decision);
-        let mut steps = plan(&state, &Repairs::none(&state)).map(|plan| plan.steps).unwrap_or_default();
-        if decision.bootstrap.is_some() {
-            return Self { decision, appear_running: Vec::new(), compare: Vec::new(), steps };
+    /// Combines a decision with the plan for the same inputs. The node of the decision is named only if the plan
+    /// bootstraps it without a decision of a person. `damaged` are the nodes whose servers cannot start with their files.
+    pub fn new(mut decision: BootstrapDecision, plan: Option<Plan>, damaged: &[String]) -> Self {
+        let chosen = decision.bootstrap.as_ref().map(|name| printable(name.as_bytes()));
+        if let Some(refusal) = chosen.and_then(|name| objection_of_plan(&name, plan.as_ref(), damaged)) {
+            decision.refuse(refusal);
         }
-        // The refusals say how to continue.
-        steps.retain(|step| {
-            step.stage == RunbookStage::Isolate && step.action != Action::Protect || step.action == Action::Compare
-        });
-        Self { decision, appear_running: Vec::new(), compare: steps, steps: Vec::new() }
+
+        let planned = plan.as_ref().map_or(&[][..], |plan| &plan.steps);
+        let (mut compare, mut steps) = (Vec::new(), Vec::new());
+        if decision.bootstrap.is_some() {
+            steps = planned.to_vec();
+        } else if !decision.sides.is_empty() {
+            let prepares_choice = |step: &&Step| {
+                (step.stage == RunbookStage::Isolate && step.action != Action::Protect)
+                    || step.action == Action::Compare
+            };
+            compare.extend(planned.iter().filter(prepares_choice).cloned());
+        }
+
+        Self { decision, appear_running: Vec::new(), compare, steps, plan }
     }
 
     /// Adds the nodes that appear to be running. `in_service` has the escaped names of those whose last state is available.
@@ -51,25 +63,30 @@ impl BootstrapAnswer {
     }
 }
 
-/// Describes the cluster as `bootstrap` sees it: all data nodes are down, and an arbitrator may still be running.
-fn stopped_cluster(decision: &BootstrapDecision) -> ClusterState {
-    let escape = |name: &String| printable(name.as_bytes());
-    let mut nodes = Vec::new();
-    for candidate in &decision.nodes {
-        let side = decision.sides.iter().position(|side| side.nodes.contains(&candidate.name));
-        let origin = Origin::History { reason: Reason::OtherComponent, is_likely: true };
-        let unproven = candidate.position.as_ref().map(|position| Position::Current(position.seqno));
-        nodes.push(Node {
-            name: escape(&candidate.name),
-            condition: Condition::Down,
-            unique: side.map(|side| UniqueData::contested(origin, Side::Group(side))),
-            position: candidate.stopped_position().or(unproven).unwrap_or_default(),
-            is_marked_safe: candidate.marked_safe == Some(true),
-            has_nil_state_uuid: candidate.has_nil_state_uuid,
-            host: Some(candidate.host()),
-            ..Node::default()
-        });
+/// Returns why the most advanced node, whose escaped name is `name`, must not be recommended. Returns `None` if `plan`
+/// bootstraps it without a decision of a person. `damaged` are the nodes whose servers cannot start with their files.
+pub fn objection_of_plan(name: &str, plan: Option<&Plan>, damaged: &[String]) -> Option<Refusal> {
+    if damaged.iter().any(|node| node == name) {
+        let ask = format!(
+            "a node with usable data, by excluding this one with --without {}. If there is none, restore a backup with \
+             galera-rca runbook restore-cluster",
+            node_argument(name)
+        );
+        return Some(Refusal::new(format!("{name} is the most advanced node, but its files are damaged"), ask));
     }
-    let arbitrators = decision.arbitrators.iter().map(|name| Node { name: escape(name), ..Node::default() }).collect();
-    ClusterState { nodes, arbitrators, bootstrap: decision.bootstrap.as_ref().map(escape), ..ClusterState::default() }
+
+    let Some(plan) = plan else {
+        let doubt = format!("{name} has the highest known position, but the logs show no outage");
+        return Some(Refusal::new(doubt, "fresh copies of the logs and state files of all nodes"));
+    };
+    if plan.bootstrapped_node() == Some(name) {
+        return None;
+    }
+
+    let (reason, ask) = match plan.steps.last().map(|step| step.action) {
+        Some(Action::Decide) => ("a person must decide which data to keep", "the decision that the plan asks for"),
+        Some(Action::Collect) => ("the recovery plan needs more evidence", "the evidence that the plan asks for"),
+        _ => ("the recovery plan restores the cluster in another way", "new evidence if the steps of the plan fail"),
+    };
+    Some(Refusal::new(format!("{name} has the highest known position, but {reason}"), ask))
 }

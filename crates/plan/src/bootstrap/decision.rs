@@ -15,6 +15,7 @@ use serde::Serialize;
 use super::excluded::ExcludedNode;
 use super::{BootstrapAdvice, BootstrapCandidate, BootstrapEvidence, ProvenPosition, Refusal, SplitSide};
 use crate::shell::Shell;
+use crate::state::Position;
 use galera_rca_text::quote::node_argument;
 
 /// Schema identifier of the JSON output of the `bootstrap` command.
@@ -39,9 +40,6 @@ pub struct BootstrapDecision {
     /// The sides of a split brain, each with the seqnos that it has written since the split. Empty if all nodes share
     /// one history.
     pub sides: Vec<SplitSide>,
-    /// The names of the arbitrators. Not serialized.
-    #[serde(skip)]
-    pub arbitrators: Vec<String>,
     /// Whether the inputs may not cover all nodes. Not serialized.
     #[serde(skip)]
     pub may_lack_nodes: bool,
@@ -58,23 +56,36 @@ impl BootstrapDecision {
         self.refuse(Refusal::new(doubt, "the complete file, or omit it. The missing part may show later writes"));
     }
 
-    /// Withdraws the recommendation if it is one of the `damaged` nodes, whose servers cannot start with their files.
-    pub fn refuse_damaged_node(&mut self, damaged: &[String]) {
-        let escaped = self.bootstrap.as_ref().map(|name| printable(name.as_bytes()));
-        if let Some(name) = escaped.filter(|name| damaged.contains(name)) {
-            let ask = format!(
-                "a node with usable data, by excluding this one with --without {}. If there is none, restore a backup with \
-                 galera-rca runbook restore-cluster",
-                node_argument(&name)
-            );
-            self.refuse(Refusal::new(format!("{name} is the most advanced node, but its files are damaged"), ask));
-        }
-    }
-
     /// Adds a refusal and withdraws the recommended node.
     pub fn refuse(&mut self, refusal: Refusal) {
         self.refusals.push(refusal);
         self.bootstrap = None;
+    }
+
+    /// Lists the position of each node and of each excluded node, escaped for display. The list is empty if no position
+    /// is proven and no node is excluded.
+    pub(crate) fn describe_positions(&self) -> Vec<String> {
+        let mut lines = Vec::new();
+        for node in &self.nodes {
+            let position = match (node.stopped_position(), node.at_least) {
+                (Some(Position::Saved(gtid)), _) => format!("{}:{}, saved at a shutdown", gtid.uuid, gtid.seqno),
+                (Some(Position::Recovered(gtid)), _) => format!("{}:{}, recovered", gtid.uuid, gtid.seqno),
+                (_, Some(seqno @ 0..)) => format!("not proven; it had reached seqno {seqno}"),
+                _ => "not proven".to_owned(),
+            };
+            lines.push(format!("{}: {position}", node.name));
+        }
+        if !self.nodes.iter().any(BootstrapCandidate::has_final_position) {
+            lines.clear();
+        }
+
+        for node in &self.excluded {
+            let seqno = node.position.as_ref().map(|position| position.seqno).or(node.at_least);
+            let seqno = seqno.map(|seqno| format!(" at seqno {seqno}")).unwrap_or_default();
+            lines.push(format!("{}: excluded{seqno}; {}", node.name, node.describe_loss()));
+        }
+
+        lines.iter().map(|line| printable(line.as_bytes())).collect()
     }
 
     /// Returns the short form that diagnoses include: the node and the reasons, escaped for display.
@@ -113,7 +124,7 @@ pub fn decide(evidence: BootstrapEvidence) -> BootstrapDecision {
         refusals.push(copy.refusal.clone());
     }
     let best = best.filter(|_| refusals.is_empty()).cloned();
-    let BootstrapEvidence { nodes, sides, arbitrators, .. } = evidence;
+    let BootstrapEvidence { nodes, sides, .. } = evidence;
     BootstrapDecision {
         schema: SCHEMA,
         bootstrap: best.map(|node| node.name),
@@ -121,7 +132,6 @@ pub fn decide(evidence: BootstrapEvidence) -> BootstrapDecision {
         nodes,
         excluded: Vec::new(),
         sides,
-        arbitrators: arbitrators.into_iter().collect(),
         may_lack_nodes,
         may_have_split,
     }
@@ -140,7 +150,7 @@ fn split_brain_refusal(evidence: &BootstrapEvidence) -> Option<Refusal> {
                 descriptions.join("; ")
             ),
             format!(
-                "a decision on which side to keep. Compare the data as shown below and save the rows that exist \
+                "a decision on which side to keep. Compare the data as the plan shows, and save the rows that exist \
                  only on the other sides. Then exclude those nodes, for example with {}",
                 without.join(" ")
             ),

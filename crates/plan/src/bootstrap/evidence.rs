@@ -250,7 +250,6 @@ pub fn gather_evidence(model: &ClusterModel<'_>, inputs: &BootstrapInputs<'_>) -
             .or_else(|| configured_pod_count(logs, inputs.containers))
             // Without any view of a running cluster, a node that only the others' addresses name may be the newest.
             .or_else(|| logs.iter().filter_map(Log::configured_member_count).max().filter(|count| *count > 1)),
-        arbitrators,
         duplicates: copies,
         sides: sides.into_iter().map(Into::into).collect(),
         divergence_refusals,

@@ -23,6 +23,18 @@ pub struct ExcludedNode {
     pub ahead_by: Option<i64>,
 }
 
+impl ExcludedNode {
+    /// Says in a clause what is lost by a bootstrap without the node.
+    pub fn describe_loss(&self) -> String {
+        match self.ahead_by {
+            Some(count) => {
+                format!("it is AHEAD of the node to bootstrap by {count}, and those transactions will be lost")
+            }
+            None => "any transactions that only this node has will be lost".to_owned(),
+        }
+    }
+}
+
 /// Returns each node of `inputs.excluded_nodes` with its position, sorted by name. `chosen` is the position of the node to
 /// bootstrap, if there is one.
 pub fn excluded_nodes(

@@ -25,6 +25,9 @@ use crate::host::{Host, usable_directory};
 use crate::layout::DataLayout;
 use crate::state::Position;
 
+/// The sentence that precedes the refusals where a plan lists them as an obstacle.
+pub const NO_NODE_TO_BOOTSTRAP: &str = "No node can be bootstrapped yet.";
+
 /// A summary of the result of `galera-rca bootstrap`.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct BootstrapAdvice {
@@ -55,8 +58,6 @@ pub struct BootstrapEvidence {
     pub cluster_size: Option<usize>,
     /// Members that need no evidence: arbitrators, which hold no data, and nodes that the user excluded.
     pub exempt_members: BTreeSet<String>,
-    /// Names of the arbitrators. One that is still running may keep the old primary component alive.
-    pub arbitrators: BTreeSet<String>,
     /// Inputs that were ignored because they may be copies of another node's inputs.
     pub duplicates: Vec<DuplicateInput>,
     /// The sides of a split brain. Empty if all nodes share one history.
@@ -151,7 +152,7 @@ impl ProvenPosition {
 
 impl BootstrapCandidate {
     /// Returns what the commands for this node depend on.
-    fn host(&self) -> Host {
+    pub(crate) fn host(&self) -> Host {
         let layout = DataLayout {
             datadir: self.datadir.as_deref().and_then(usable_directory),
             state_dir: self.state_dir.as_deref().and_then(usable_directory),
@@ -169,6 +170,11 @@ impl BootstrapCandidate {
             Some(_) if Some(position.seqno) < self.at_least => Position::OlderThanLog(position.seqno),
             Some(_) => Position::Current(position.seqno),
         })
+    }
+
+    /// Returns whether the server is proven to have stopped at a known position.
+    pub(crate) fn has_final_position(&self) -> bool {
+        self.stopped_position().is_some_and(|position| position.at_stop().is_some())
     }
 
     /// Builds a candidate from the `grastate.dat` at `path`.

@@ -14,6 +14,10 @@ const MAX_PAGE_BYTES: usize = 3600;
 /// Keys whose values are commands. A truncated command may do something different, so they are kept whole or omitted.
 const COMMAND_KEYS: [&str; 6] = ["run", "lines", "lookup_command", "check", "paste", "diff"];
 
+/// Keys of the answers on the first screen. A part of the causes or of the steps would be another answer, so they stay
+/// complete while there is anything else to shorten.
+const ANSWER_KEYS: [&str; 6] = ["headline", "now", "service", "causes", "data", "fix"];
+
 /// Keys of the lists that are truncated last, because they hold the caveats of a diagnosis or are already paginated.
 const HIGH_PRIORITY_LISTS: [&str; 11] = [
     "story",
@@ -30,7 +34,7 @@ const HIGH_PRIORITY_LISTS: [&str; 11] = [
 ];
 
 /// Keys of the lists that are truncated first: they get half the entries of an ordinary list.
-const LOW_PRIORITY_LISTS: [&str; 5] = ["explains", "harmless", "settled", "before", "after"];
+const LOW_PRIORITY_LISTS: [&str; 6] = ["items", "explains", "harmless", "settled", "before", "after"];
 
 /// The size limits for one attempt at fitting an answer into the budget.
 #[derive(Clone, Copy)]
@@ -62,12 +66,38 @@ const TRUNCATION_STEPS: [(usize, usize, usize); 10] = [
 /// A truncated string ends in `…`. A truncated list `NAME` gets a sibling field `NAME_left_out` with the number of
 /// omitted entries. Returns a JSON error object if even the strictest limits are not enough.
 pub fn truncate_to_budget(answer: &Value) -> String {
-    let mut candidates = TRUNCATION_STEPS.iter().map(|&(max_text_bytes, max_list_entries, max_priority_entries)| {
-        truncate("", answer, TruncationLimits { max_text_bytes, max_list_entries, max_priority_entries }).to_string()
-    });
-    candidates
-        .find(|line| line.len() < MAX_ANSWER_BYTES)
-        .unwrap_or_else(|| r#"{"error":"the answer is too long"}"#.to_owned())
+    for keeps_answers in [true, false] {
+        for (max_text_bytes, max_list_entries, max_priority_entries) in TRUNCATION_STEPS {
+            let mut fitted =
+                truncate("", answer, TruncationLimits { max_text_bytes, max_list_entries, max_priority_entries });
+            if keeps_answers {
+                restore_answers(&mut fitted, answer);
+            }
+
+            let line = fitted.to_string();
+            if line.len() < MAX_ANSWER_BYTES {
+                return line;
+            }
+        }
+    }
+
+    r#"{"error":"the answer is too long"}"#.to_owned()
+}
+
+/// Gives the [`ANSWER_KEYS`] of `fitted` the values that they have in `complete`. Of an object, only the text is restored,
+/// because its other fields repeat that.
+fn restore_answers(fitted: &mut Value, complete: &Value) {
+    let Some(fields) = fitted.as_object_mut() else { return };
+
+    for key in ANSWER_KEYS {
+        let (Some(value), Some(original)) = (fields.get_mut(key), complete.get(key)) else { continue };
+        if !original.is_object() {
+            value.clone_from(original);
+            fields.remove(&format!("{key}_left_out"));
+        } else if let Some((text, original)) = value.get_mut("text").zip(original.get("text")) {
+            text.clone_from(original);
+        }
+    }
 }
 
 /// Splits the list in the field `key` into pages and returns one copy of `answer` per page. Always returns at least one

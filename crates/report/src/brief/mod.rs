@@ -13,17 +13,22 @@ use galera_rca_document::data::DataPosition;
 use galera_rca_document::incident::select_events;
 use galera_rca_document::{CheckResult, Diagnosis, Document, Source, UnexplainedSummary, Verdict};
 use galera_rca_log::parse::line_prefix::Level;
-use galera_rca_rules::schema::Role;
+use galera_rca_plan::FixOutline;
+use galera_rca_rules::schema::{Risk, Role};
 use serde_json::{Value, json};
 
 use super::incidents::wording;
-use super::summary;
+use super::sections::{Block, Item};
+use super::{screen, summary};
 
 /// The identifier and version of this JSON format.
 pub const SCHEMA: &str = "galera-rca/brief/1";
 
 /// Limits the events of the story, which must leave room for the diagnosis.
 const MAX_STORY_EVENTS: usize = 8;
+
+/// Limits the statements about the data.
+const MAX_DATA_STATEMENTS: usize = 2;
 
 /// Writes the brief for the top-ranked diagnosis as one line of at most `budget::MAX_ANSWER_BYTES` bytes.
 ///
@@ -41,6 +46,7 @@ pub fn brief(document: &Document, index: usize) -> Value {
     let others = others.filter(|other| !is_hint(document, other));
     let other_json = |other: &Diagnosis| json!({ "rank": other.rank, "severity": other.severity, "over": other.is_resolved(), "title": other.title });
     let error_json = |unexplained: &UnexplainedSummary| json!({ "input": summary::short_file_name(document, &unexplained.input), "line": unexplained.line, "count": unexplained.count, "text": unexplained.text });
+    let screen = if index == 0 { screen::blocks(document) } else { Vec::new() };
     json!({
         "schema": SCHEMA,
         "cluster": document.cluster.label.as_ref().or(document.cluster.name.as_ref()),
@@ -49,11 +55,12 @@ pub fn brief(document: &Document, index: usize) -> Value {
         "now": summary::summarize_nodes(&document.now, document.end_time()),
         "cluster_outage": summary::describe_outage(document),
         "service": document.service,
+        "causes": causes(&screen),
         "leads": document.leads,
         "story": story(document, selected),
         "positions": Vec::from_iter(document.data.iter().flat_map(|data| &data.positions).map(DataPosition::brief)),
-        "fix": document.fix.as_ref().filter(|_| index == 0),
-        "data": Vec::from_iter(document.data.iter().flat_map(|data| data.current()).take(2).map(|statement| &statement.text)),
+        "fix": fix(document, &screen),
+        "data": data_statements(document, &screen),
         "logs_end": document.end_time(),
         "next": document.node_to_check().map(|node| json!({ "on": node.node, "run": node.run })),
         "bootstrap": document.bootstrap,
@@ -65,6 +72,67 @@ pub fn brief(document: &Document, index: usize) -> Value {
         "unproven": unproven_statements(document, selected),
         "missing": missing_inputs(document),
     })
+}
+
+/// Iterates over the content of the first screen under `label`.
+fn items_under<'b, 'd>(screen: &'b [Block<'d>], label: &'b str) -> impl Iterator<Item = &'b Item<'d>> {
+    screen.iter().flat_map(move |block| match block {
+        Block::Field(own, items) if own == label => items.as_slice(),
+        _ => &[],
+    })
+}
+
+/// Returns the entries of CAUSE on the first screen. The quoted lines and the leads have fields of their own.
+fn causes(screen: &[Block<'_>]) -> Vec<String> {
+    let mut causes: Vec<String> = Vec::new();
+
+    for item in items_under(screen, "CAUSE") {
+        match (item, causes.last_mut()) {
+            (Item::Text(text), _) if text == summary::LEADS_HEADING => break,
+            (Item::Text(text), Some(cause)) => {
+                let separator = if cause.ends_with('.') { " " } else { ". " };
+                cause.extend([separator, text]);
+            }
+            (Item::Text(text) | Item::Step(_, text, _), _) => causes.push(text.clone()),
+            _ => {}
+        }
+    }
+    causes
+}
+
+/// Returns FIX of the first screen. That is the outline of the plan, unless the screen has advice in its place or no FIX.
+fn fix(document: &Document, screen: &[Block<'_>]) -> Option<FixOutline> {
+    let mut sentences = Vec::new();
+    for item in items_under(screen, "FIX") {
+        if let Item::Text(text) | Item::Step(_, text, _) = item {
+            sentences.push(text.as_str());
+        }
+    }
+    let shown = Some(sentences.join(" ")).filter(|text| !text.is_empty())?;
+
+    match &document.fix {
+        Some(outline) if outline.items.first().is_some_and(|first| shown.contains(&first.text)) => {
+            Some(outline.clone())
+        }
+        _ => Some(FixOutline::advice(shown, Risk::None, Vec::new())),
+    }
+}
+
+/// Returns DATA of the first screen, followed by the current statements that the screen has shortened or left out.
+fn data_statements(document: &Document, screen: &[Block<'_>]) -> Vec<String> {
+    let mut statements = Vec::new();
+    for item in items_under(screen, "DATA") {
+        if let Item::Text(text) = item {
+            statements.push(text.clone());
+        }
+    }
+
+    for statement in document.data.iter().flat_map(|data| data.current()).take(MAX_DATA_STATEMENTS) {
+        if !statements.contains(&statement.text) {
+            statements.push(statement.text.clone());
+        }
+    }
+    statements
 }
 
 /// Returns whether a diagnosis is advice on the configuration beside a fault in the logs. Such advice gets no page of its

@@ -167,10 +167,10 @@ impl<'a> FirstScreen<'a> {
         self.layout.add("MORE", Fact, paragraphs);
     }
 
-    /// Adds whether the other nodes of a `check` will start, and what that forecast covers.
+    /// Adds whether the nodes of a `check` will start, and what that forecast covers.
     fn add_forecasts(&mut self) {
         let forecasts = self.document.startup_headlines();
-        for other in forecasts.iter().skip(1) {
+        for other in forecasts.iter().filter(|forecast| forecast.summary != self.document.headline.text) {
             self.layout.add_text(other.label(self.document.verdict).as_str(), Fact, &other.summary);
         }
         for scope in BTreeSet::from_iter(forecasts.iter().map(|forecast| &forecast.scope)) {
@@ -708,9 +708,11 @@ impl<'a> FirstScreen<'a> {
         // A node is only advised if the state files show that the servers stopped, even though a log may end earlier.
         let state = |node: &NodeStatus| if advice.node.is_some() { node.state } else { node.displayed_state() };
         let mut items = self.document.fix.iter().flat_map(|fix| &fix.items);
-        let is_in_fix = items.any(|item| {
-            matches!(item.action, Action::Bootstrap | Action::Start | Action::Wait) || item.recommended.is_some()
-        });
+        // State files alone give no node a state, and the screen then has no FIX.
+        let is_in_fix = !self.document.now.is_empty()
+            && items.any(|item| {
+                matches!(item.action, Action::Bootstrap | Action::Start | Action::Wait) || item.recommended.is_some()
+            });
         if is_in_fix || self.document.now.iter().any(|node| state(node).is_available()) {
             return;
         }

@@ -208,8 +208,7 @@ impl<'a> Lister<'a> {
             run.push(step.paste.clone());
             run.extend(step.example.lines().map(str::to_owned));
         }
-        // The text of a rule may begin with its node.
-        let on = if step.text.starts_with(&format!("On {}, ", step.on)) { String::new() } else { step.on.clone() };
+        let on = if step.begins_with_place() { String::new() } else { step.on.clone() };
         let branches = step.own_branches().map(|branch| self.branch(branch)).collect();
         ListedStep {
             diff,
@@ -295,6 +294,7 @@ pub(crate) fn plan_blocks(plan: &Plan) -> Vec<Block<'_>> {
     let steps = StepList::new(&plan.steps, &plan.continuation);
     let mut blocks = vec![
         text_field("STATUS", Some(&describe_situation(plan))),
+        field("POSITIONS", plan.positions.iter().cloned().map(Item::Entry)),
         field("NOTE", plan.assumption.iter().chain(&plan.workplace).cloned().map(Item::Text)),
         field("MISSING", plan.obstacles.iter().cloned().map(Item::Text)),
         steps.outline(),
@@ -309,7 +309,7 @@ pub(crate) fn plan_blocks(plan: &Plan) -> Vec<Block<'_>> {
 
 /// Describes a repair that the next plan will make.
 fn postponed_items(step: &Step) -> [Item<'static>; 2] {
-    let on = if step.on.is_empty() { String::new() } else { format!("On {}: ", step.on) };
+    let on = if step.on.is_empty() || step.begins_with_place() { String::new() } else { format!("On {}: ", step.on) };
     let diff = step.diff().join("\n");
     [Item::Entry(format!("{on}{}", step.text)), Item::Command(if diff.is_empty() { step.paste.clone() } else { diff })]
 }

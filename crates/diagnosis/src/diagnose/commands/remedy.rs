@@ -47,6 +47,20 @@ pub(crate) fn build_remedy(remedy: &Remedy, values: &dyn Placeholders) -> Remedy
     }
 }
 
+/// Returns `remedy` for a fault that several nodes have at once. `{node}` stands for only one of them, so its text no
+/// longer has that placeholder, and the step names the nodes on which it is done.
+pub(crate) fn for_several_nodes(remedy: &Remedy) -> Remedy {
+    let is_on_faulty_nodes = remedy.on.as_ref().is_none_or(|targets| targets == &[StepTarget::Node]);
+    if !is_on_faulty_nodes {
+        return remedy.clone();
+    }
+
+    let step = remedy.step.replace("--keep {node}", "--keep NODE").replace(". {node}", ". Each affected node");
+    let step = step.strip_prefix("{node}").map_or_else(|| step.clone(), |rest| format!("Each affected node{rest}"));
+
+    Remedy { step: step.replace("{node}", "each affected node"), ..remedy.clone() }
+}
+
 /// Returns the command that lists the option files with `option`. It prints no values, because they can be passwords.
 fn list_files_with(option: &str) -> String {
     // An option file may write the name with hyphens.

@@ -17,6 +17,7 @@ use galera_rca_rules::schema::{Blame, CaptureType, Maturity, Rule, Severity};
 use super::finding::{Finding, FindingText, ObservedFault, Scope};
 use super::rule_match::RuleMatch;
 use crate::diagnose::commands::checks::{Placeholders, build_checks};
+use crate::diagnose::commands::remedy::for_several_nodes;
 use crate::diagnose::text::crash;
 use crate::diagnose::text::diagnosis::{DiagnosisTemplate, MAX_EVIDENCE_LINES, build_diagnosis};
 use crate::diagnose::text::quorum::{QuorumAnswers, RuleLines};
@@ -209,6 +210,8 @@ impl LogText<'_> {
         let Rule { id, title, area: category, alternatives, verify, remedy, sources, diagnosis: texts, .. } = self.rule;
         let (cause, why, impact) = (&texts.cause, &texts.why, &texts.impact);
         let tags = &Vec::from_iter(self.rule.known_tags());
+        let shared = (!self.others.is_empty()).then(|| Vec::from_iter(remedy.iter().map(for_several_nodes)));
+        let remedy = shared.as_ref().unwrap_or(remedy);
         let template =
             DiagnosisTemplate { id, title, category, tags, cause, why, impact, alternatives, verify, remedy, sources };
         let mut diagnosis = build_diagnosis(&template, observed, &self.values);

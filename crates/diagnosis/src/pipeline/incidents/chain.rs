@@ -91,6 +91,11 @@ fn find_incident(incidents: &[Incident], cluster: ClusterId, event: &ChainEvent<
     let instant = |time: Option<ReportTimestamp>| time.map(ReportTimestamp::instant);
     let has_begun = |from| instant(from) <= at.map(|at| at + CLOCK_SKEW);
     let has_not_ended = |to| at <= instant(to).map(|to| to + TimeDelta::seconds(1));
+    // A failure that no log shows comes last, and has neither a start nor events.
+    let incidents = match incidents.split_last() {
+        Some((last, logged)) if last.is_open && last.from.is_none() && last.outages.is_empty() => logged,
+        _ => incidents,
+    };
     let begun = &incidents[..incidents.partition_point(|incident| has_begun(incident.from))];
     let candidates = begun.iter().enumerate();
     let candidates =

@@ -22,6 +22,7 @@ use galera_rca_rules::schema::Severity;
 use galera_rca_rules::table::RuleTable;
 use galera_rca_rules::tag::Tag;
 
+use super::Detail;
 use super::effect::ClusterEffects;
 use super::fold::Fault;
 use galera_rca_text::printable::sanitize;
@@ -36,6 +37,8 @@ pub(super) struct ListedIncident<'a> {
     pub from: Option<NaiveDateTime>,
     pub to: Option<NaiveDateTime>,
     cluster: ClusterId,
+    /// Whether the failures that no log shows belong to it.
+    has_unlogged_failures: bool,
     /// The highest severity among its faults.
     severity: Option<Severity>,
     /// The outages in the order of their start.
@@ -49,7 +52,7 @@ pub(super) fn list<'a>(effects: &ClusterEffects<'a>, faults: &[Fault<'_>]) -> Ve
         let known = effects.incidents.get(id);
         let (number, severity, outages) = Default::default();
         let (from, to, is_open, cluster) = (known.from, known.to, known.is_open, known.cluster);
-        ListedIncident { id, number, is_open, from, to, cluster, severity, outages }
+        ListedIncident { id, number, is_open, from, to, cluster, has_unlogged_failures: false, severity, outages }
     };
     let mut by_id: BTreeMap<IncidentId, ListedIncident<'a>> = BTreeMap::new();
     for node in effects.model.nodes() {
@@ -75,8 +78,10 @@ pub(super) fn list<'a>(effects: &ClusterEffects<'a>, faults: &[Fault<'_>]) -> Ve
     }
     let mut listed = Vec::from_iter(by_id.into_values());
     listed.retain(|incident| incident.severity.is_some() || incident.has_reportable_outage(effects));
+    listed.retain(|incident| !incident.is_only_first_start(faults));
     listed.sort_by_key(|incident| (incident.from, incident.to));
     listed.dedup_by(|later, earlier| earlier.absorb(later));
+    add_unlogged_failures(&mut listed, effects, faults);
     for (incident, number) in listed.iter_mut().zip(1..) {
         incident.number = number;
         incident.outages.sort_by_key(|(_, outage)| outage.start.at);
@@ -84,7 +89,71 @@ pub(super) fn list<'a>(effects: &ClusterEffects<'a>, faults: &[Fault<'_>]) -> Ve
     listed
 }
 
+/// Adds the failures that only the status or the files of the nodes show, unless an open failure is listed already. They
+/// belong to the open incident, or else form one without a start. `follow` tracks them from one poll to the next instead.
+fn add_unlogged_failures(listed: &mut Vec<ListedIncident<'_>>, effects: &ClusterEffects<'_>, faults: &[Fault<'_>]) {
+    let is_listed = listed.iter().any(|incident| incident.is_open && incident.severity >= Some(Severity::Error));
+    let severity = faults.iter().filter(|fault| is_unlogged_failure(fault)).map(|fault| fault.root.severity).max();
+    if is_listed || severity.is_none() || effects.detail != Detail::Full || effects.model.logs().is_empty() {
+        return;
+    }
+
+    match listed.iter_mut().rfind(|incident| incident.is_open && incident.cluster == ClusterId::MAIN) {
+        Some(open) => (open.has_unlogged_failures, open.severity) = (true, severity),
+        None => listed.push(ListedIncident {
+            id: IncidentId::UNLOGGED,
+            number: 0,
+            is_open: true,
+            from: None,
+            to: None,
+            cluster: ClusterId::MAIN,
+            has_unlogged_failures: true,
+            severity,
+            outages: Vec::new(),
+        }),
+    }
+}
+
+fn is_unlogged_failure(fault: &Fault<'_>) -> bool {
+    fault.effect.is_some() && fault.root.scope.incident.is_none()
+}
+
+/// Returns the id of the incident among `listed` to which a fault belongs.
+pub(super) fn incident_of(fault: &Fault<'_>, listed: &[ListedIncident<'_>]) -> Option<IncidentId> {
+    if !is_unlogged_failure(fault) {
+        return fault.root.scope.incident;
+    }
+
+    listed.iter().rfind(|incident| incident.has_unlogged_failures).map(|incident| incident.id)
+}
+
+/// Makes the outages of each incident those that count as downtime: a first start is none, and a death counts from the
+/// last sign of life. The chains and the answers about the data need the outages of the model, and must be complete.
+pub(super) fn keep_downtime(model: &ClusterModel<'_>, incidents: &mut [Incident]) {
+    let nodes = BTreeMap::from_iter(model.nodes().map(|node| ((node.cluster, sanitize(node.name)), node)));
+
+    for incident in incidents {
+        incident.outages.retain_mut(|written| {
+            let Some(node) = nodes.get(&(incident.cluster, written.node.clone())) else { return true };
+            let Some(outage) = node.outages.get(written.index) else { return true };
+            written.from = model.earliest_start(node, outage).map(Into::into);
+            !node.is_first_start(outage)
+        });
+        incident.nodes.retain(|name| incident.outages.iter().any(|outage| outage.node == *name));
+    }
+}
+
 impl ListedIncident<'_> {
+    /// Returns whether nodes have only started for the first time, with warnings that are resolved.
+    fn is_only_first_start(&self, faults: &[Fault<'_>]) -> bool {
+        let is_open = |fault: &Fault<'_>| fault.root.scope.incident == Some(self.id) && fault.root.is_open();
+
+        !self.outages.is_empty()
+            && self.outages.iter().all(|(node, outage)| node.is_first_start(outage))
+            && self.severity < Some(Severity::Error)
+            && !faults.iter().any(is_open)
+    }
+
     /// Takes over the outages of a later incident that has no fault of its own, and that began before a fault of this one
     /// was resolved. Returns whether it did.
     fn absorb(&mut self, later: &mut Self) -> bool {

@@ -1,4 +1,4 @@
-//! Computes the totals over all incidents: availability, gaps in the evidence, SSTs and recurring causes.
+//! Adds up the listed incidents: availability, gaps in the evidence, SSTs and recurring causes.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -11,11 +11,13 @@ use galera_rca_model::cluster::{ClusterModel, NodeHistory};
 use galera_rca_model::ids::ClusterId;
 use galera_rca_rules::table::RuleTable;
 
-use super::cluster_outages;
 use crate::diagnose::text::history::node_name;
 use crate::pipeline::ReadSummary;
 use galera_rca_text::printable::sanitize;
 use galera_rca_text::prose::format_name_list;
+
+/// The start of an outage in cluster time, and its end if it has one.
+type Downtime = (NaiveDateTime, Option<NaiveDateTime>);
 
 /// A period in cluster time.
 #[derive(Clone, Copy)]
@@ -33,8 +35,14 @@ pub(in crate::pipeline) fn totals(
 ) -> Option<IncidentTotals> {
     let logs = model.logs().iter().filter(|log| log.cluster == ClusterId::MAIN);
     let start = logs.filter_map(|log| log.cluster_time(log.files.iter().find_map(|file| file.first_time))).min()?;
-    let blocked = blocked_periods(document);
-    let end = model.end_time().max(blocked.iter().filter_map(|(_, end)| *end).max())?;
+    let incidents = || document.incidents.iter().filter(|incident| incident.cluster == ClusterId::MAIN);
+    let without_service =
+        incidents().flat_map(|incident| incident.cluster_outages.iter().chain(&incident.blocked_commits));
+    let without_service = Vec::from_iter(without_service.map(|period| downtime(period.from, period.to)));
+    // Only a collection may show an outage that began after the last line.
+    let last_outage = incidents().flat_map(|incident| &incident.outages).filter_map(|outage| outage.from).max();
+    let end = model.end_time().max(without_service.iter().filter_map(|(_, end)| *end).max())?;
+    let end = last_outage.map_or(end, |from| end.max(from.instant()));
     let covered = Period { from: start.max(read.since.unwrap_or(start)), to: end.min(read.until.unwrap_or(end)) };
     if covered.to < covered.from {
         return None;
@@ -47,16 +55,21 @@ pub(in crate::pipeline) fn totals(
     let (mut nodes, mut ssts) = (Vec::new(), 0);
     for node in model.nodes_of(ClusterId::MAIN) {
         ssts += node.ssts.iter().filter_map(|sst| sst.at).filter(|at| (covered.from..=covered.to).contains(at)).count();
-        let period = |outage| Some((model.earliest_start(node, outage)?, outage.end.and_then(|end| end.at)));
-        let outages = node.outages.iter().filter_map(period);
-        if let Some(availability) = first_service(node).and_then(|since| availability(retained, since, outages)) {
-            nodes.push(NodeAvailability { node: sanitize(node.name), availability });
+
+        let name = sanitize(node.name);
+        let own = incidents().flat_map(|incident| &incident.outages).filter(|outage| outage.node == name);
+        let outages = Vec::from_iter(own.filter_map(|outage| Some(downtime(outage.from?, outage.to))));
+        if let Some(availability) =
+            availability(retained, first_service(node), &outages).filter(|_| !node.has_clock_step())
+        {
+            nodes.push(NodeAvailability { node: name, availability });
         }
     }
+
     Some(IncidentTotals {
         from: covered.from.into(),
         to: covered.to.into(),
-        cluster: cluster_availability(model, retained, blocked),
+        cluster: cluster_availability(model, retained, without_service),
         nodes,
         gaps: describe_gaps(model, forgotten_until.filter(|until| *until > covered.from)),
         ssts,
@@ -64,32 +77,23 @@ pub(in crate::pipeline) fn totals(
     })
 }
 
-/// Returns when a node was first seen in service, or `None` if it never was or if its clock was set back.
+fn downtime(from: ReportTimestamp, to: Option<ReportTimestamp>) -> Downtime {
+    (from.instant(), to.map(ReportTimestamp::instant))
+}
+
+/// Returns when a node was first seen in service, or `None` if it never was.
 fn first_service(node: &NodeHistory<'_>) -> Option<NaiveDateTime> {
-    let first = node.intervals.iter().find(|interval| interval.state.is_available())?;
-    first.start.at.filter(|_| !node.has_clock_step())
+    node.intervals.iter().find(|interval| interval.state.is_available())?.start.at
 }
 
-/// Returns the periods in which a fault blocked the commits of the whole cluster, although its nodes were Synced.
-fn blocked_periods(document: &Document) -> Vec<(NaiveDateTime, Option<NaiveDateTime>)> {
-    let periods = document.incidents.iter().flat_map(|incident| &incident.blocked_commits);
-    periods.map(|period| (period.from.instant(), period.to.map(ReportTimestamp::instant))).collect()
-}
-
-fn cluster_availability(
-    model: &ClusterModel<'_>,
-    period: Period,
-    mut outages: Vec<(NaiveDateTime, Option<NaiveDateTime>)>,
-) -> Option<Availability> {
+/// Adds up the periods in which no node served clients, or a fault blocked the commits of all nodes.
+fn cluster_availability(model: &ClusterModel<'_>, period: Period, mut outages: Vec<Downtime>) -> Option<Availability> {
     if !model.shows_cluster_outages(ClusterId::MAIN)
         || model.data_nodes_of(ClusterId::MAIN).any(|node| node.log.is_none())
     {
         return None;
     }
-    let since = model.data_nodes_of(ClusterId::MAIN).filter_map(first_service).min()?;
-    outages.extend(
-        cluster_outages(model).iter().map(|outage| (outage.from.instant(), outage.to.map(ReportTimestamp::instant))),
-    );
+    let since = model.data_nodes_of(ClusterId::MAIN).filter_map(first_service).min();
     outages.sort();
     // Commits may still have been blocked when the nodes went down.
     outages.dedup_by(|(start, end), (_, earlier_end)| {
@@ -99,15 +103,13 @@ fn cluster_availability(
         }
         overlaps
     });
-    availability(period, since, outages.into_iter())
+    availability(period, since, &outages)
 }
 
-/// Adds up the parts of `outages` that lie in `period` and after `since`. An outage has its start and its end, if any.
-fn availability(
-    period: Period,
-    since: NaiveDateTime,
-    outages: impl Iterator<Item = (NaiveDateTime, Option<NaiveDateTime>)>,
-) -> Option<Availability> {
+/// Adds up the parts of `outages` that lie in `period`. The time before `in_service_since` and before the first outage
+/// does not count as available. Returns `None` if no time is left.
+fn availability(period: Period, in_service_since: Option<NaiveDateTime>, outages: &[Downtime]) -> Option<Availability> {
+    let since = outages.iter().map(|(start, _)| *start).chain(in_service_since).min()?;
     let from = period.from.max(since);
     let mut result = Availability {
         covered_seconds: (period.to - from).num_seconds(),
@@ -115,10 +117,10 @@ fn availability(
         outages: 0,
         down_since: None,
     };
-    for (start, end) in outages {
+    for &(start, end) in outages {
         let is_open = end.is_none();
         let (start, end) = (start.max(from), end.unwrap_or(period.to).min(period.to));
-        if start < end || (is_open && start == end) {
+        if start <= end {
             result.down_seconds += (end - start).num_seconds();
             result.outages += 1;
             result.down_since = is_open.then_some(start.into());

@@ -1,5 +1,6 @@
 //! Finds SQL statements anywhere in a log line by their syntax, and tracks statements that continue over several lines.
 
+use std::ops::Range;
 use std::sync::LazyLock;
 
 use aho_corasick::AhoCorasick;
@@ -73,7 +74,8 @@ pub(crate) fn find_statement(line: &[u8]) -> Option<SensitiveSpan> {
     if !VERB_PREFILTER.is_match(line) {
         return None;
     }
-    let opening = STATEMENT_START.captures(line)?.name("sql")?;
+    let mut openings = STATEMENT_START.captures_iter(line).filter_map(|found| found.name("sql"));
+    let opening = openings.find(|opening| !is_refused_creation(line, opening.range()))?;
     let start = opening.start();
     // A match that ends the line and directly follows a word is probably English, as in `Cannot delete from parent`.
     let ends_with_word = |before: &[u8]| before.trim_ascii_end().last().is_some_and(u8::is_ascii_alphanumeric);
@@ -87,6 +89,12 @@ pub(crate) fn find_statement(line: &[u8]) -> Option<SensitiveSpan> {
     let unclosed_quote = quote.filter(|quote| line.get(suffix_start) != Some(quote));
     let text = unclosed_quote.and_then(|quote| text.strip_suffix(&[quote])).unwrap_or(text);
     Some(SensitiveSpan { start, end: start + text.len(), kind: SpanKind::Sql })
+}
+
+/// Returns whether the range is a part of error 1005, ``Can't create table `shop`.`stock` (errno: 28 "…")``
+/// (`sql/share/errmsg-utf8.txt`), which only resembles a statement.
+fn is_refused_creation(line: &[u8], range: Range<usize>) -> bool {
+    line[..range.start].ends_with(b"Can't ") && line[range.end..].starts_with(b"errno: ")
 }
 
 /// Returns the end of the statement `span`, which is the end of the line if the span ends inside a string literal.
@@ -278,6 +286,7 @@ mod tests {
             ("ran insert into shop.orders (a) values (1)", "insert into shop.orders (a) values (1)"),
             ("CHANGE MASTER TO MASTER_USER='x'", "CHANGE MASTER TO MASTER_USER='x'"),
             ("delete from t", "delete from t"),
+            ("Can't create table `a`.`b` (errno: 28) in CREATE TABLE b (c INT)", "CREATE TABLE b (c INT)"),
         ] {
             assert_eq!(statement_in(line).as_deref(), Some(expected), "{line}");
         }
