@@ -213,7 +213,10 @@ fn diverged_nodes_are_compared_before_either_is_discarded() {
     }
     let rows = |name: &str| {
         let node = cluster.nodes.iter().find(|node| node.name == name).expect("a node");
-        let file = format!("{}.copy/{name}-dump.sql", node.data_dir().display());
+        // The name of the copy ends with the time of the plan.
+        let beside_data = fs::read_dir(node.data_dir().join("..")).expect("a folder");
+        let mut paths = beside_data.map(|entry| entry.expect("an entry").path().display().to_string());
+        let file = format!("{}/{name}-dump.sql", paths.find(|path| path.contains(".copy-")).expect("a copy"));
         let dump = fs::read_to_string(&file).unwrap_or_else(|error| panic!("{file}: {error}\n{answer:#}"));
         dump.lines().filter(|line| line.starts_with("INSERT INTO `orders`")).map(str::to_owned).collect::<Vec<_>>()
     };

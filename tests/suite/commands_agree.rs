@@ -16,9 +16,14 @@ fn list(value: &Value) -> &[Value] {
 
 #[test]
 fn check_reports_a_failure_of_the_cluster_as_the_first_screen_does() {
-    for name in ["no-inodes-then-a-vote", "firewalld-closes-the-client-port", "option-file-pushed-to-all-members"] {
+    for name in [
+        "no-inodes-then-a-vote",
+        "firewalld-closes-the-client-port",
+        "option-file-pushed-to-all-members",
+        "log-volume-of-the-donors-is-full",
+    ] {
         let (analyzed, checked) = (run_json("analyze", name), run_json("check", name));
-        for field in ["verdict", "headline", "now", "causes", "fix"] {
+        for field in ["verdict", "headline", "now", "causes", "leads", "fix"] {
             assert_eq!(checked[field], analyzed[field], "{field} of {name}");
         }
     }

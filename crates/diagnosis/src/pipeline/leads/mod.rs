@@ -70,7 +70,8 @@ pub(super) fn add_leads<'a>(
     if document.headline_diagnosis().is_none() {
         document.leads = lines::of_unknown_errors(document);
     }
-    if document.verdict != Verdict::Failure || document.describes_past() || !document.startup.is_empty() {
+    let is_only_forecast = !document.startup.is_empty() && !open.is_cluster_failure;
+    if document.verdict != Verdict::Failure || document.describes_past() || is_only_forecast {
         return;
     }
     let unusual = UnusualLines::new(table, model.logs());
