@@ -262,8 +262,11 @@ fn rows_are_read_only_of_outside_tables_after_rsync() {
     let case = Case::of("rebuild-leaves-the-outside-file");
     assert_eq!(queries(&case), 0);
 
-    // Without the facts of the donors, the plan does not replace the method.
     let case = case.append(&format!("db3.node/{GALERA_OPTIONS}"), "wsrep_sst_method = rsync");
+    assert_eq!(queries(&case), 0, "the plan replaces the method");
+
+    // Without socat, the plan has only advice, and no edit that is certain to replace the method.
+    let case = case.edit("db3.node/host-facts.tsv", |facts| facts.replace("socat\tinstalled", "socat\tmissing"));
     case.shell(&["rm case/db[12].node/host-facts.tsv".to_owned()]);
     assert_eq!(queries(&case), 2);
 }

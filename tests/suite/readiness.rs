@@ -2,6 +2,7 @@
 
 mod bundle;
 mod donor;
+mod incomplete_sst;
 mod installation;
 mod tls;
 

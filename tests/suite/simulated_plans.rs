@@ -303,6 +303,54 @@ fn arbitrator_that_may_have_returned_unseen_is_stopped_before_a_bootstrap() {
     run_with_arbitrator(&[1; 2], &actions, Evidence::Rotated { node: 0, actions: 7 });
 }
 
+/// Follows the plans for data nodes with these weights, whose hosts die with their servers.
+fn run_without_arbitrator(weights: &[u8], actions: &[ClusterAction], evidence: Evidence) {
+    let history =
+        History { weights: weights.to_vec(), has_arbitrator: false, are_hosts_up: false, actions: actions.to_vec() };
+    run_without_harm(vec![(history, evidence)]);
+}
+
+#[test]
+fn node_that_waits_for_its_saved_view_does_not_join_a_node_that_had_left_earlier() {
+    use ClusterAction::{AttemptStart, Bootstrap, KillAll, Stop};
+    let actions = vec![Stop(1), KillAll(0, 0), AttemptStart(1), AttemptStart(0), Bootstrap(1)];
+    let history = History { weights: vec![1; 2], has_arbitrator: true, are_hosts_up: true, actions };
+    run_without_harm(vec![(history, Evidence::Missing { node: 1 })]);
+}
+
+#[test]
+fn node_without_a_log_that_a_bootstrap_has_left_behind_may_have_its_own_writes() {
+    use ClusterAction::{AttemptStart, Bootstrap, Kill, KillAll, Stop};
+    let actions = [KillAll(0, 0), Bootstrap(0), AttemptStart(1), Bootstrap(2), KillAll(2, 0), Kill(1)];
+    run_with_arbitrator(&[1, 1, 5, 1], &actions, Evidence::Missing { node: 2 });
+    let actions = [Kill(0), Stop(3), KillAll(1, 0), AttemptStart(3), Bootstrap(1), Bootstrap(2)];
+    run_without_arbitrator(&[1; 4], &actions, Evidence::Missing { node: 2 });
+}
+
+#[test]
+fn node_that_may_have_continued_with_the_arbitrator_does_not_restore_an_older_view() {
+    use ClusterAction::{AttemptStart, Isolate, KillAll};
+    let actions = [Isolate(1), KillAll(0, 0), AttemptStart(ARBITRATOR)];
+    run_with_arbitrator(&[1; 2], &actions, Evidence::Rotated { node: 0, actions: 1 });
+}
+
+#[test]
+fn no_side_is_recommended_over_a_node_that_has_been_on_both() {
+    use ClusterAction::{AttemptStart, Bootstrap, Kill, Stop};
+    let actions = vec![Stop(1), Kill(0), Bootstrap(1), AttemptStart(0), Kill(0)];
+    let history = History { weights: vec![1, 5, 1], has_arbitrator: false, are_hosts_up: true, actions };
+    run_without_harm(vec![(history, Evidence::Missing { node: 0 })]);
+}
+
+#[test]
+fn arbitrator_that_a_bootstrap_has_left_behind_is_stopped_before_nodes_reconnect() {
+    use ClusterAction::{AttemptStart, Bootstrap, Isolate, Kill, Stop};
+    let actions = [Kill(1), Kill(2), Kill(3), Stop(0), Bootstrap(0), AttemptStart(2), Isolate(2)];
+    for evidence in [Evidence::AllLogs, Evidence::CopiedEarly { node: 1, actions: 4 }] {
+        run_with_arbitrator(&[1; 4], &actions, evidence);
+    }
+}
+
 #[test]
 #[ignore = "takes several minutes, and runs nightly"]
 fn long_running_plans_for_longer_histories_do_no_harm() {

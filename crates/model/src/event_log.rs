@@ -52,6 +52,10 @@ const MAX_DEDUP_LOOKBACK: usize = 32;
 /// failing migration can log thousands.
 const MAX_LOCAL_CHANGES: usize = 300;
 
+/// Number of different objects that are kept of the consecutive lines in which a backup skips them. A filter can match
+/// thousands, and each is logged several times.
+pub const MAX_SKIPPED_OBJECTS: usize = 4;
+
 /// Number of the latest clock anchors kept per log.
 const MAX_ANCHORS: usize = 2_000;
 
@@ -175,6 +179,7 @@ impl EventLog {
     ) {
         let storage = storage_of(event);
         if storage == Storage::None
+            || self.is_redundant_skip(event)
             || (storage == Storage::Connections
                 && (limits.connection_events == 0 || self.merge_repeat(event, position.time)))
         {
@@ -202,6 +207,18 @@ impl EventLog {
             }
             Storage::None => {}
         }
+    }
+
+    /// Returns whether `event` is about a skipped object, and the latest events have that object or enough others.
+    fn is_redundant_skip(&self, event: &Event) -> bool {
+        let Event::BackupSkipped { object, .. } = event else { return false };
+        for (count, earlier) in (1..).zip(self.events.iter().rev()) {
+            let Event::BackupSkipped { object: known, .. } = &earlier.event else { break };
+            if known == object || count >= MAX_SKIPPED_OBJECTS {
+                return true;
+            }
+        }
+        false
     }
 
     /// Removes the events and anchors in `omissions`, and counts failed transfer requests under the next one.

@@ -26,13 +26,17 @@ pub struct Fault {
     pub is_inconsistency: bool,
     /// Whether its nodes lack space, inodes, file descriptors or memory.
     pub is_shortage: bool,
+    /// What it says about a later start of its nodes.
+    pub recurrence: Recurrence,
     /// The nodes at fault or, unless `are_nodes_known`, those that observed the fault.
     pub nodes: Vec<String>,
     pub are_nodes_known: bool,
     /// The nodes whose logs show the fault.
     pub observed_by: Vec<String>,
-    /// The cluster time of its last line.
+    /// The cluster time of its last line, or of the last line of a consequence.
     pub last_seen: Option<NaiveDateTime>,
+    /// The same without the consequences. A donor can notice the death of a joiner after that has been started again.
+    pub last_own_line: Option<NaiveDateTime>,
     /// The commands that confirm it, best first.
     pub checks: Vec<Check>,
     pub remedies: Vec<RemedyStep>,
@@ -51,10 +55,24 @@ pub struct DataDifference {
     pub complete: Vec<String>,
     /// The nodes whose rows may be wrong, which only an SST repairs.
     pub outdated: Vec<String>,
+    /// The nodes that an SST has left without some tables, or with old files of them. They are among `outdated`.
+    pub incomplete: Vec<String>,
     /// The nodes that may have committed rows in many tables that no other node has.
     pub with_local_rows: Vec<String>,
     /// The database or table whose rows a person should compare in the end. `None` if only definitions may differ.
     pub rows_to_compare: Option<String>,
+}
+
+/// Whether a fault that has ended one start will end the next one too.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Recurrence {
+    /// It may have been an accident, such as the loss of a donor.
+    #[default]
+    Possible,
+    /// Every start fails until a setting, a file or a host is corrected.
+    Certain,
+    /// A supervisor has ended the start because of its duration. A stop cannot achieve more than that limit would.
+    Timeout,
 }
 
 /// What is known about a fault.
@@ -294,6 +312,16 @@ impl Fault {
     pub(crate) fn edits_options_of(&self, node: &String) -> bool {
         let mut repairs = self.remedies.iter().filter_map(|remedy| remedy.repair.as_ref());
         repairs.any(|repair| matches!(repair.change, Change::SetOption(_)) && repair.nodes.contains(node))
+    }
+
+    /// Returns whether its fix changes options or TLS files on `node`, which a start in progress has already read.
+    pub(crate) fn needs_new_start_of(&self, node: &String) -> bool {
+        let is_read_at_start = |fix: &RemedyStep| match &fix.repair {
+            Some(repair) => repair.takes_effect != TakesEffect::AtOnce,
+            None => self.changes_tls_files || (fix.then.is_some() && (fix.option.is_some() || fix.edits_options)),
+        };
+        let mut fixes = self.remedies.iter().filter(|remedy| remedy.kind == RemedyKind::Fix);
+        fixes.any(|fix| fix.nodes.contains(node) && is_read_at_start(fix))
     }
 
     /// Returns whether a repair of the fault changes a TLS file that the server on `node` must then load.

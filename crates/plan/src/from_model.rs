@@ -7,7 +7,6 @@ use galera_rca_log::parse::vocabulary::TransferOutcome;
 use galera_rca_model::cluster::history::{DataHistory, NodeData, Reason};
 use galera_rca_model::cluster::last_view::LastView;
 use galera_rca_model::cluster::present::PresentState;
-use galera_rca_model::cluster::retries::RetriedTransfer;
 use galera_rca_model::cluster::runs::LastRun;
 use galera_rca_model::cluster::separate::RelatedNodes;
 use galera_rca_model::cluster::transfers::{StateTransfer, TransferFacts};
@@ -256,8 +255,7 @@ impl ClusterState {
         let is_synced = |node: &NodeHistory<'_>| node.present_state() == Some(OperationalState::Synced);
         let transfers = if model.nodes().all(is_synced) { Vec::new() } else { model.transfers() };
         let has_serving_node = states.iter().any(|(_, present)| present.state.is_available());
-        let reader =
-            NodeReader { model, sources, transfers: &transfers, retries: model.retried_transfers(), has_serving_node };
+        let reader = NodeReader { model, sources, transfers: &transfers, has_serving_node };
         for &(history, present) in &states {
             let name = sanitize(history.name);
             let is_member = history.is_arbitrator || model.log_of(history).is_none_or(Log::is_member);
@@ -372,7 +370,6 @@ struct NodeReader<'r> {
     model: &'r ClusterModel<'r>,
     sources: &'r Sources<'r>,
     transfers: &'r [StateTransfer<'r>],
-    retries: Vec<RetriedTransfer<'r>>,
     has_serving_node: bool,
 }
 
@@ -381,7 +378,13 @@ impl NodeReader<'_> {
         let mut node = Node {
             name: sanitize(history.name),
             unique,
-            last_transfer: self.last_transfer(history.name),
+            last_transfer: self.last_transfer(history),
+            donor: self
+                .transfers
+                .iter()
+                .rfind(|own| own.joiner == history.name)
+                .and_then(|own| own.donor)
+                .map(sanitize),
             last_view: if self.has_serving_node { LastView::default() } else { self.model.last_view_of(history) },
             is_in_bootstrap_loop: self.model.is_in_bootstrap_loop(history),
             is_host_unreachable: self.sources.unreachable_hosts.contains(&history.name),
@@ -472,6 +475,10 @@ impl NodeReader<'_> {
         if is_unproven && node.is_host_unreachable && !has_observer {
             node.condition = Condition::Unreachable;
         }
+        // Nobody logs the departure of a member that a bootstrap has left behind.
+        if is_unproven && node.host.is_none() {
+            node.last_view = self.model.last_view_of(history);
+        }
         if !node.condition.is_member() && !node.has_current_evidence() {
             node.departure_seqno = self.model.departure_seqno(history);
         }
@@ -521,12 +528,13 @@ impl NodeReader<'_> {
         }
     }
 
-    fn last_transfer(&self, joiner: &str) -> LastTransfer {
-        if let Some(retry) = self.retries.iter().find(|retry| retry.joiner.name == joiner) {
-            return LastTransfer::Retry { first_requested_at: retry.failed.requested_at };
-        }
-        match self.transfers.iter().rfind(|transfer| transfer.joiner == joiner) {
+    fn last_transfer(&self, joiner: &NodeHistory<'_>) -> LastTransfer {
+        match self.transfers.iter().rfind(|transfer| transfer.joiner == joiner.name) {
             Some(transfer) if transfer.donor.is_none() => LastTransfer::WithoutDonor,
+            Some(transfer) if self.model.is_running_transfer(joiner, transfer) => LastTransfer::Running {
+                requested_at: transfer.requested_at,
+                has_outlasted_failures: self.model.has_outlasted_failed_starts(joiner),
+            },
             Some(transfer) if !is_complete(transfer) => LastTransfer::Unfinished,
             _ => LastTransfer::Complete,
         }

@@ -20,7 +20,7 @@ use galera_rca_rules::tables::RunbookStage;
 use galera_rca_text::prose::capitalized;
 
 use super::bootstrap::NO_NODE_TO_BOOTSTRAP;
-use super::fault::{Basis, Check, Fault, RemedyStep, Requirement};
+use super::fault::{Basis, Check, Fault, Recurrence, RemedyStep, Requirement};
 use super::safety::must_stop_arbitrator;
 use super::state::{
     ClusterState, Condition, KeepBasis, LastService, LastTransfer, Node, Origin, Position, Side, Suspicion, UniqueData,
@@ -137,6 +137,7 @@ fn draft_plan(repairs: &Repairs) -> Option<Plan> {
         fixes_after_saving: Vec::new(),
         arbitrator_fixes: Vec::new(),
         offline_fixes: Vec::new(),
+        fixes_after_failed_transfer: Vec::new(),
         investigations: Vec::new(),
         obstacles: Vec::new(),
     };
@@ -476,6 +477,8 @@ struct Planner<'a> {
     arbitrator_fixes: Vec<Step>,
     /// The fixes for which a member must be stopped, each on one node. They wait until the other nodes have rejoined.
     offline_fixes: Vec<Step>,
+    /// The fixes for which a joiner must be stopped, each on one node. They are made only if its running transfer fails.
+    fixes_after_failed_transfer: Vec<Step>,
     /// The searches for a cause that no start depends on. They wait until the service is back.
     investigations: Vec<Step>,
     obstacles: Vec<String>,
@@ -502,7 +505,9 @@ impl Planner<'_> {
     /// Appends a step unless it is already planned, and records its effect on the nodes.
     fn record(&mut self, step: Step) {
         // The later steps start them again.
-        for arbitrator in self.arbitrators.clone().iter().filter(|node| must_stop_arbitrator(&step, node.condition)) {
+        let has_member = self.nodes.iter().any(|node| node.condition.is_member());
+        let must_stop = |node: &&Node| must_stop_arbitrator(&step, node, node.condition, has_member);
+        for arbitrator in self.arbitrators.clone().iter().filter(must_stop) {
             self.record(self.steps.stop_arbitrator(arbitrator));
         }
         for node in self.nodes.iter_mut().chain(&mut self.arbitrators).filter(|node| step.nodes.contains(&node.name)) {
@@ -842,7 +847,9 @@ impl Planner<'_> {
         if self.situation == Situation::Undecided && !state.is_comparison {
             // The correction of a setting starts no server, and is needed whichever data is kept.
             for fault in self.faults.iter().filter(|fault| fault.difference.is_some()) {
-                self.fixes_of(fault).into_iter().for_each(|fix| self.push(fix));
+                let fixes =
+                    self.fixes_of(fault).into_iter().filter(|fix| fix.precondition != Precondition::NodeStopped);
+                fixes.for_each(|fix| self.push(fix));
             }
             return;
         }
@@ -856,7 +863,7 @@ impl Planner<'_> {
                 // garbd has no cluster to join before the bootstrap.
                 if repairs_arbitrator && self.situation == Situation::Stopped {
                     self.arbitrator_fixes.push(Step { stage: RunbookStage::Rejoin, ..fix });
-                } else if self.endangers_unique_data(fix.risk, &fix.nodes) {
+                } else if self.endangers_unique_data(fix.risk, &fix.nodes) || self.changes_files_to_save(&fix) {
                     self.fixes_after_saving.push(Step { stage: RunbookStage::Rejoin, ..fix });
                 } else if fix.precondition == Precondition::NodeStopped {
                     self.push_offline_fix(fix);
@@ -900,6 +907,11 @@ impl Planner<'_> {
                     self.offline_fixes
                         .push(Step { stage: RunbookStage::Rejoin, ..fix.clone() }.on(fix.role, &[node.name]));
                 }
+                Condition::Joining if node.has_running_transfer() && is_trusted(&node) => {
+                    remaining.retain(|name| *name != node.name);
+                    self.fixes_after_failed_transfer
+                        .push(Step { stage: RunbookStage::Rejoin, ..fix.clone() }.on(fix.role, &[node.name]));
+                }
                 Condition::Unknown => {}
                 Condition::Down => self.ensure_stopped(&node, RunbookStage::Fix),
                 Condition::Joining => self.push(self.steps.stop_starting(&node, RunbookStage::Fix, "")),
@@ -926,6 +938,14 @@ impl Planner<'_> {
             append(&mut resets, self.steps.reset_desync(node));
         }
         resets
+    }
+
+    /// Returns whether a fix changes the files of nodes that lack tables, and whose data the plan saves as it is.
+    fn changes_files_to_save(&self, fix: &Step) -> bool {
+        let is_rebuilt = |name: &String| {
+            self.nodes.iter().any(|node| node.name == *name && node.needs.lacks_tables && !is_trusted(node))
+        };
+        fix.precondition == Precondition::NodeStopped && !fix.nodes.is_empty() && fix.nodes.iter().all(is_rebuilt)
     }
 
     fn endangers_unique_data(&self, risk: Risk, names: &[String]) -> bool {
@@ -1335,6 +1355,7 @@ impl Planner<'_> {
         }
         for node in joiners {
             self.examine_if_unexplained(node);
+            self.stop_unseen_start(node);
             if self.prepare_for_sst(node) {
                 self.push_join(steps.start(node, Some(&self.known_donors())));
                 continue;
@@ -1346,14 +1367,7 @@ impl Planner<'_> {
             }
             let step = match node.condition {
                 _ if !is_trusted(node) => steps.start(node, Some(&self.known_donors())),
-                Condition::Joining
-                    if node.needs.restart || self.faults.iter().any(|fault| fault.edits_options_of(&node.name)) =>
-                {
-                    steps
-                        .wait_for_join(node)
-                        .or_else("If the server has exited, or its transfer has failed:", vec![steps.restart(node)])
-                }
-                Condition::Joining => steps.wait_for_join(node),
+                Condition::Joining => self.wait_for_start(node),
                 Condition::NonPrimary if !node.needs.restart => steps
                     .wait(node, "Wait for the node to reconnect to the primary component.")
                     .outlined("Wait for {nodes} to join, or restart after a minute.")
@@ -1368,6 +1382,33 @@ impl Planner<'_> {
                 _ => steps.start(node, None),
             };
             self.push_join(step);
+        }
+    }
+
+    /// Returns the wait for a start in progress. If a repair asks for a start, another one follows in case this one fails.
+    fn wait_for_start(&mut self, node: &Node) -> Step {
+        let (steps, name) = (self.steps, &node.name);
+        let fixes = Vec::from_iter(self.fixes_after_failed_transfer.extract_if(.., |fix| fix.nodes.contains(name)));
+        let asks_for_start = |fault: &Fault| {
+            fault.edits_options_of(name) || (fault.recurrence == Recurrence::Timeout && fault.nodes.contains(name))
+        };
+        if fixes.is_empty() && !node.needs.restart && !self.faults.iter().any(asks_for_start) {
+            return steps.wait_for_join(node);
+        }
+
+        // The supervisor may already have begun another start, for which a start command would only wait.
+        let mut retry = vec![steps.stop_or_kill(node, RunbookStage::Rejoin, "")];
+        retry.extend(fixes);
+        retry.push(steps.start(node, None));
+        steps.wait_for_join(node).or_else("If the server has exited, or its transfer has failed:", retry)
+    }
+
+    /// Stops a server that may still be starting unseen, if it has read files that the plan has changed since.
+    fn stop_unseen_start(&mut self, node: &Node) {
+        let may_be_starting = node.condition == Condition::Unreachable && node.host.is_none() && !node.is_observed;
+        if may_be_starting && self.faults.iter().any(|fault| fault.needs_new_start_of(&node.name)) {
+            let reason = ", because a start that is still running does not read the corrected files";
+            self.push(self.steps.stop_or_kill(node, RunbookStage::Rejoin, reason));
         }
     }
 
@@ -1518,7 +1559,7 @@ impl Planner<'_> {
         if let Some(difference) = differences.next() {
             let complete = self.select(|node| difference.complete.contains(&node.name));
             if !complete.is_empty() && complete.iter().all(|node| self.has_planned(Action::MoveDataAside, node)) {
-                self.planned.push(Steps::repeat_skipped_changes(&difference.complete));
+                self.planned.push(Steps::repeat_skipped_changes(difference));
             }
             self.planned.push(Steps::compare_nodes(difference));
         }

@@ -1,11 +1,11 @@
 //! Selects the faults that a plan addresses, and derives what they demand of each node.
 
-use chrono::SubsecRound;
+use chrono::{NaiveDateTime, SubsecRound};
 use galera_rca_readiness::Obstacle;
 use galera_rca_rules::schema::{FollowUp, RemedyKind, Risk};
 
 use crate::NodeRole;
-use crate::fault::{Basis, DataDifference, Fault, RemedyStep, Start};
+use crate::fault::{Basis, DataDifference, Fault, Recurrence, RemedyStep, Start};
 use crate::state::{ClusterState, Condition, KeepBasis, LastService, LastTransfer, Node, Suspicion};
 
 /// The input of the planner: the faults to repair, and the cluster as they qualify it.
@@ -92,6 +92,10 @@ impl Repairs {
                     && remedy.nodes.contains(kept)
             };
             fault.remedies.retain(|remedy| !asks_for_choice(remedy));
+            // The plan itself keeps the clients away from a node that lacks tables.
+            if fault.difference.as_ref().is_some_and(|difference| !difference.incomplete.is_empty()) {
+                fault.remedies.retain(|remedy| remedy.kind != RemedyKind::Protect);
+            }
         }
         // The files of the hosts show which setting, if any, has caused the second bootstrap, so no guess is needed.
         let is_second_bootstrap = self.state.choices.keep.is_some()
@@ -103,7 +107,7 @@ impl Repairs {
         let known_nodes = if fault.are_nodes_known { &fault.nodes[..] } else { &[] };
         for remedy in fault.remedies.iter_mut().filter(|remedy| remedy.kind != RemedyKind::Prevention) {
             if let Some(then) = &remedy.then
-                && self.schedule_start(then, remedy, known_nodes)
+                && self.schedule_start(then, remedy, known_nodes, fault.recurrence)
             {
                 remedy.step.clone_from(&then.fix_text);
             }
@@ -128,7 +132,13 @@ impl Repairs {
 
     /// Marks the nodes that must be started after a remedy. Returns false if the plan will have no step for that,
     /// because they are unknown or are arbitrators.
-    fn schedule_start(&mut self, then: &Start, remedy: &RemedyStep, nodes_at_fault: &[String]) -> bool {
+    fn schedule_start(
+        &mut self,
+        then: &Start,
+        remedy: &RemedyStep,
+        nodes_at_fault: &[String],
+        recurrence: Recurrence,
+    ) -> bool {
         let nodes = &mut self.state.nodes;
         let names: Vec<String> = match (then.action, remedy.role) {
             (FollowUp::RollingRestart, _) => nodes.iter().map(|node| node.name.clone()).collect(),
@@ -144,7 +154,8 @@ impl Repairs {
         let completes_fix = remedy.kind == RemedyKind::Fix;
         let mut is_planned = false;
         for node in nodes.iter_mut().filter(|node| names.contains(&node.name)) {
-            node.needs.restart = true;
+            // A start in progress may still finish in time.
+            node.needs.restart |= recurrence != Recurrence::Timeout || node.condition != Condition::Joining;
             if completes_fix && is_restart {
                 node.needs.has_pending_change = true;
             } else if completes_fix {
@@ -165,6 +176,34 @@ impl Repairs {
             node.needs.has_local_rows |= difference.with_local_rows.contains(&node.name);
             if has_complete_member && node.condition.is_member() && difference.outdated.contains(&node.name) {
                 node.needs.data = Suspicion::MayHaveDiverged;
+            }
+        }
+        if !difference.incomplete.is_empty() && !difference.complete.is_empty() {
+            self.apply_omission(difference);
+        }
+    }
+
+    /// Keeps the nodes that lack tables from becoming the source of the data, and those that have them from losing them.
+    fn apply_omission(&mut self, DataDifference { complete, incomplete, .. }: &DataDifference) {
+        let nodes = &mut self.state.nodes;
+        let may_serve = |node: &Node| node.condition.is_member() || node.condition == Condition::Unknown;
+        let is_served_by = |names: &[String]| nodes.iter().any(|node| may_serve(node) && names.contains(&node.name));
+        let (has_complete_member, has_incomplete_member) = (is_served_by(complete), is_served_by(incomplete));
+
+        for node in nodes {
+            if incomplete.contains(&node.name) {
+                node.needs.lacks_tables = true;
+                let suspicion = match node.condition {
+                    _ if node.unique.is_some() || node.has_running_transfer() => Suspicion::None,
+                    _ if may_serve(node) && has_complete_member => Suspicion::MayHaveDiverged,
+                    _ if has_incomplete_member && !has_complete_member => Suspicion::None,
+                    _ => Suspicion::Damaged,
+                };
+                node.needs.data = node.needs.data.max(suspicion);
+            } else if complete.contains(&node.name) && has_incomplete_member && !has_complete_member {
+                // Its next start can end in an SST from a node without those tables.
+                node.needs.data = Suspicion::MayHaveDiverged;
+                node.unique.iter_mut().for_each(|unique| unique.is_contested = true);
             }
         }
     }
@@ -219,10 +258,15 @@ fn presume_out_of_service(node: &mut Node) {
     }
 }
 
-/// Returns whether the start of a node fails and may be repeated.
+/// Returns whether the start of a node fails and may be repeated. The time that a start has taken is never a reason.
 fn is_failing_to_start(node: &Node, is_at_fault: bool, failures: &[Fault]) -> bool {
     let failed_starts = node.runs.failed_starts;
     let mut causes = failures.iter().filter(|fault| !matches!(fault.basis, Basis::Effect | Basis::Comparison));
+    let is_of_this_start = |fault: &Fault| {
+        let is_related = fault.nodes.contains(&node.name) || fault.observed_by.contains(&node.name);
+        is_related && node.runs.started_at.is_some_and(|start| fault.last_seen >= Some(start.trunc_subsecs(0)))
+    };
+
     match node.condition {
         // A live probe may fall into the pause before the first automatic restart. A start that is requested during
         // that attempt would only wait for it, and it has the old configuration.
@@ -239,24 +283,37 @@ fn is_failing_to_start(node: &Node, is_at_fault: bool, failures: &[Fault]) -> bo
         {
             true
         }
-        // What took the node out of service before its first transfer says nothing about the second.
-        Condition::Joining if let LastTransfer::Retry { first_requested_at } = node.last_transfer => {
-            causes.any(|fault| fault.last_seen >= first_requested_at)
+        Condition::Joining if node.has_running_transfer() => causes.any(|fault| ends_transfer(fault, node)),
+        Condition::Joining if failed_starts >= 2 => {
+            causes.any(|fault| fault.recurrence != Recurrence::Timeout || is_of_this_start(fault))
         }
-        Condition::Joining if failed_starts >= 2 => causes.next().is_some(),
         // A rotated log has lost the start line of this server, which still waits with the settings that it had then.
         Condition::Joining if node.awaits_primary && node.runs.started_at.is_none() => causes.any(|fault| {
             fault.replaces_tls_files_of(&node.name)
                 || fault.remedies.iter().any(|remedy| remedy.then.is_some() && remedy.nodes.contains(&node.name))
         }),
-        // A joiner keeps asking for a donor until one is free.
-        Condition::Joining if node.last_transfer != LastTransfer::WithoutDonor => {
-            let Some(start) = node.runs.started_at else { return false };
-            causes.any(|fault| {
-                let is_related = fault.nodes.contains(&node.name) || fault.observed_by.contains(&node.name);
-                is_related && fault.last_seen >= Some(start.trunc_subsecs(0))
-            })
+        // A joiner keeps asking for a donor until one is free, but only with the options that it has read at its start.
+        Condition::Joining if node.last_transfer == LastTransfer::WithoutDonor => {
+            causes.any(|fault| is_of_this_start(fault) && fault.needs_new_start_of(&node.name))
         }
+        Condition::Joining => causes.any(is_of_this_start),
         _ => false,
     }
+}
+
+/// Returns whether a fault shows that the running transfer to `joiner` will fail. That takes a line about this attempt, or
+/// an earlier failure that is certain to recur and that this attempt has not got past.
+fn ends_transfer(fault: &Fault, joiner: &Node) -> bool {
+    let LastTransfer::Running { requested_at, has_outlasted_failures } = joiner.last_transfer else { return false };
+    let is_logged_by = |name: &String, since: Option<NaiveDateTime>| {
+        fault.observed_by.contains(name)
+            && since.is_some_and(|since| fault.last_own_line >= Some(since.trunc_subsecs(0)))
+    };
+
+    let is_logged_by_donor = joiner.donor.as_ref().is_some_and(|donor| is_logged_by(donor, requested_at));
+    let will_recur =
+        fault.recurrence == Recurrence::Certain && joiner.runs.failed_starts >= 2 && !has_outlasted_failures;
+    is_logged_by(&joiner.name, joiner.runs.started_at)
+        || (is_logged_by_donor && (fault.nodes.contains(&joiner.name) || fault.recurrence == Recurrence::Certain))
+        || will_recur
 }

@@ -156,13 +156,16 @@ pub struct Node {
     pub awaits_primary: bool,
     /// It awaits a primary component, although it is connected to all listed hosts.
     pub has_met_all: bool,
-    /// Its relation to the last primary view. It has its default value while a node is serving.
+    /// Its relation to the last primary view. While a node is serving, it has its default value unless only the old
+    /// lines of its peers show the state of this one.
     pub last_view: LastView,
     /// Whether its log ends in service, but lacks the loss of a member that has died.
     pub has_missed_death: bool,
     /// Whether it stays in service, and its quorum may depend on peers that keep crashing.
     pub depends_on_crashed_peers: bool,
     pub last_transfer: LastTransfer,
+    /// The donor of that transfer.
+    pub donor: Option<String>,
     /// Whether its server ended while it was a member and has not been started since, so that it still has the view
     /// that pc.recovery needs.
     pub has_saved_view: bool,
@@ -284,8 +287,13 @@ pub enum LastTransfer {
     Complete,
     /// It did not complete, so the donor may still be working on it.
     Unfinished,
-    /// It is in progress after exactly one failed transfer, which was requested at this cluster time.
-    Retry { first_requested_at: Option<NaiveDateTime> },
+    /// It is in progress.
+    Running {
+        /// The cluster time of its request.
+        requested_at: Option<NaiveDateTime>,
+        /// Earlier starts have failed, and this one has already run longer than each of them.
+        has_outlasted_failures: bool,
+    },
     /// The node has not been given a donor.
     WithoutDonor,
 }
@@ -302,6 +310,8 @@ pub struct Needs {
     pub has_pending_change: bool,
     /// It may have rows in any table that no other node has.
     pub has_local_rows: bool,
+    /// An SST has left it without tables that another node has, so its data is never recommended.
+    pub lacks_tables: bool,
 }
 
 /// What a fault says about the data of a node, from the mildest statement to the gravest.
@@ -440,7 +450,8 @@ impl ClusterState {
     pub(crate) fn describe_unseen_cluster_risk(&self) -> Option<String> {
         // Nodes that had left earlier can be Primary only after a bootstrap from their older data.
         let is_candidate = |node: &Node| {
-            !node.has_left_earlier() && !matches!(node.condition, Condition::Down | Condition::NonPrimary)
+            let has_no_quorum = matches!(node.condition, Condition::Down | Condition::NonPrimary) || node.is_waiting();
+            !node.has_left_earlier() && !has_no_quorum
         };
         let has_candidate = self.has_unseen_members || self.nodes.len() <= 1 || self.nodes.iter().any(is_candidate);
         let later_node = self.nodes.iter().find(|node| !has_candidate && !node.has_left_earlier());
@@ -525,8 +536,10 @@ impl Node {
         let is_known = self.condition.is_member() || !matches!(self.position, Position::Unknown | Position::AtLeast(_));
         let has_left_before =
             self.unique.is_none() && self.departure_seqno.is_some_and(|own| Some(own) <= other.seqno());
-        // The peers also log a departure when they reject a joiner for being ahead.
-        let was_left_behind = self.was_dropped() && self.reason() != Some(Reason::AheadOfBootstrap);
+        // The peers also log a departure when they reject a joiner for being ahead. A departure from the cluster says
+        // nothing about a node that is outside its history.
+        let was_left_behind =
+            self.was_dropped() && self.reason() != Some(Reason::AheadOfBootstrap) && other.unique.is_none();
         self.name != other.name && !(is_known || has_left_before || was_left_behind || self.is_new)
     }
 
@@ -541,6 +554,20 @@ impl Node {
         matches!(self.condition, Condition::Unreachable | Condition::Down | Condition::NonPrimary)
             && self.host.is_none()
             && self.supervisor.is_none()
+    }
+
+    /// Returns whether the tables that an SST has left out are all that sets its data apart. A dump would then show nothing
+    /// new, and would fail at a table without a file.
+    pub(crate) fn differs_by_omission(&self) -> bool {
+        let has_no_own_writes = |unique: &UniqueData| {
+            matches!(unique.origin, Origin::Fault | Origin::History { reason: Reason::LostVote { .. }, .. })
+        };
+        self.needs.lacks_tables && self.unique.as_ref().is_some_and(has_no_own_writes)
+    }
+
+    /// Returns whether it is receiving a state transfer.
+    pub(crate) fn has_running_transfer(&self) -> bool {
+        self.condition == Condition::Joining && matches!(self.last_transfer, LastTransfer::Running { .. })
     }
 
     /// Returns whether a fault says that its files are corrupt.

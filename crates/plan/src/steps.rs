@@ -839,7 +839,9 @@ impl<'a> Steps<'a> {
             let position = seqno.map(|seqno| format!(" (seqno {seqno})")).unwrap_or_default();
             let (name, argument) = (&node.name, node_argument(&node.name));
             let mut text = format!("Use `--keep {argument}` to keep the data on {name}{position}.");
-            if node.unique.is_some() {
+            if node.needs.lacks_tables {
+                text = format!("{text} Note that an SST has left it without some tables.");
+            } else if node.unique.is_some() {
                 text = format!("{text} Note that {}.", describe_divergence(node));
             }
             step = step.unless(text, Vec::new());
@@ -1332,8 +1334,8 @@ impl<'a> Steps<'a> {
     /// Makes FIX say what follows if a `wait` for the quorum fails.
     pub(crate) fn mention_full_stop(wait: Step, has_bootstrap: bool) -> Step {
         let summary = format!(
-            "Wait until {} is Primary. If no node is after two minutes, stop all servers, and bootstrap the one with the \
-             highest seqno{}.",
+            "Wait until {} is Primary. If no node is after two minutes, and none is in crash recovery, stop all servers and \
+             bootstrap the highest seqno{}.",
             wait.on,
             refer_to_bootstrap(has_bootstrap)
         );
@@ -1387,13 +1389,20 @@ impl<'a> Steps<'a> {
     }
 
     /// Asks for the changes that only the `rebuilt` nodes had. No comparison of the members shows them any more.
-    pub(crate) fn repeat_skipped_changes(rebuilt: &[String]) -> Step {
-        let text = format!(
-            "All members now lack the skipped statements, whose result is in the saved data of {}. Dump the affected \
-             tables, and repeat the statements on one node. Leave out any that would remove later writes, such as TRUNCATE \
-             or DROP.",
-            list(rebuilt)
-        );
+    pub(crate) fn repeat_skipped_changes(difference: &DataDifference) -> Step {
+        let rebuilt = list(&difference.complete);
+        let text = if difference.incomplete.is_empty() {
+            format!(
+                "All members now lack the skipped statements, whose result is in the saved data of {rebuilt}. Dump the \
+                 affected tables, and repeat the statements on one node. Leave out any that would remove later writes, such \
+                 as TRUNCATE or DROP."
+            )
+        } else {
+            format!(
+                "All members now lack the tables that the SST had left out. Dump them from the saved data of {rebuilt}, \
+                 and load them on one node."
+            )
+        };
         Step { outline: Outline::Text, risk: Risk::DataLoss, ..Step::new(Verify, Action::Protect, text) }
     }
 
@@ -1455,8 +1464,11 @@ impl<'a> Steps<'a> {
         let progress =
             node.transfer.as_ref().and_then(describe_progress).filter(|_| node.condition == Condition::Joining);
         let text = "Wait for the node to join. Do not interrupt a state transfer.";
-        if node.condition == Condition::Joining && node.last_transfer == LastTransfer::Unfinished && !node.is_collected
-        {
+        let may_be_blocked = matches!(
+            node.last_transfer,
+            LastTransfer::Unfinished | LastTransfer::Running { has_outlasted_failures: false, .. }
+        );
+        if node.condition == Condition::Joining && may_be_blocked && !node.is_collected {
             let stall = "If its data directory does not grow, open TCP ports 4444 and 4568 for the donor.";
             return self.wait(node, &format!("{text} {stall}")).outlined(
                 "Wait for {nodes} to join. Do not interrupt a state transfer. If no data arrives, open ports 4444 and 4568.",

@@ -18,7 +18,7 @@ use crate::last_start::changed_options;
 use crate::node_config::collected_path;
 use crate::repair::{Change, Repair};
 use crate::tls::{TlsPurpose, TrustTable};
-use crate::{CheckFinding, NodeConfig, cluster, configuration, joining};
+use crate::{CheckFinding, NodeConfig, backup_filter, cluster, configuration, joining};
 
 /// A prerequisite, which may be narrowed to one option or one aspect of a file.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -282,6 +282,7 @@ impl Readiness {
     pub fn of_option_files(configurations: &[NodeConfig]) -> Self {
         let mut findings = cluster::findings(configurations, &[], None);
         findings.extend(configurations.iter().flat_map(|node| configuration::findings(node, Default::default())));
+        findings.extend(backup_filter::findings(configurations));
         add_exact_changes(&mut findings, configurations);
         Self::evaluate(&mut findings, configurations, TrustTable::default(), &ClusterModel::without_logs())
     }

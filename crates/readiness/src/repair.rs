@@ -87,6 +87,9 @@ pub enum Change {
     ReloadTls,
     /// An edit that sets `socket.dynamic`, so that the node can join `peers`, which do not use TLS yet.
     AcceptPlaintext { edit: OptionEdit, peers: String },
+    /// An edit that removes a filter of the backup program, which an SST would apply too. A person passes it to the
+    /// backup job instead.
+    MoveFilterToBackupJob { edit: OptionEdit },
     /// A person follows the text of the step, which may ask for a value or a decision.
     Manual {
         #[serde(skip)]
@@ -186,7 +189,9 @@ impl Change {
     /// Returns the option file that the change edits, if it names one.
     pub fn option_file(&self) -> Option<&str> {
         match self {
-            Self::SetOption(edit) | Self::AcceptPlaintext { edit, .. } => Some(&edit.file),
+            Self::SetOption(edit) | Self::AcceptPlaintext { edit, .. } | Self::MoveFilterToBackupJob { edit } => {
+                Some(&edit.file)
+            }
             Self::ChooseValue { file, .. }
             | Self::RenameGroup { file, .. }
             | Self::AddGroupHeader { file }
@@ -199,6 +204,7 @@ impl Change {
     pub fn move_to_kolla_host(&mut self) {
         if let Self::SetOption(OptionEdit { file, .. })
         | Self::AcceptPlaintext { edit: OptionEdit { file, .. }, .. }
+        | Self::MoveFilterToBackupJob { edit: OptionEdit { file, .. } }
         | Self::ChooseValue { file, .. }
         | Self::RenameGroup { file, .. }
         | Self::AddGroupHeader { file } = self
@@ -301,6 +307,12 @@ impl Change {
             Self::AcceptPlaintext { edit, peers } => format!(
                 "Add socket.dynamic=true to wsrep_provider_options in {}, if you accept plaintext connections until TLS is enabled on {peers}.",
                 edit.file
+            ),
+            Self::MoveFilterToBackupJob { edit } => format!(
+                "Remove `{}` from {}:{}, and pass the filter on the command line of your backup job instead.",
+                collapse_spaces(&edit.old),
+                edit.file,
+                edit.line.unwrap_or_default()
             ),
             Self::Manual { text, .. } => text.clone(),
         }

@@ -81,7 +81,7 @@ fn match_prefilter(entry: &Match, frequencies: &NgramFrequencies) -> Result<Pref
     if !entry.texts.is_empty() && entry.text.is_some() {
         return Err(MatchError::BothTextAndTexts);
     }
-    match (texts.peek().is_none(), &entry.regex, &entry.event) {
+    match (texts.peek().is_none(), &entry.line_regex(), &entry.event) {
         (false, None, None) => match texts.find(|text| text.len() < literal::MIN_LITERAL_BYTES) {
             Some(short) => Err(MatchError::TextTooShort { text: short.clone() }),
             None => Ok(Prefilter { exact: true, ..Prefilter::default() }),

@@ -294,6 +294,9 @@ pub struct Match {
     /// A regular expression that may match anywhere in the line.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub regex: Option<String>,
+    /// The line prefix that `regex` must directly follow, in any of the forms in which it is logged.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub prefix: Option<MessagePrefix>,
     /// The kind of a typed event.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub event: Option<String>,
@@ -319,6 +322,31 @@ impl Match {
     pub fn literals(&self) -> impl Iterator<Item = &String> {
         self.text.iter().chain(&self.texts)
     }
+
+    /// Returns the regular expression that is run on a line: `regex`, preceded by the forms of `prefix`.
+    pub fn line_regex(&self) -> Option<String> {
+        let regex = self.regex.as_ref()?;
+        let level = match self.prefix {
+            None => return Some(regex.clone()),
+            Some(MessagePrefix::Sst) => r"\w+",
+            Some(MessagePrefix::SstError) => "ERROR",
+        };
+
+        let in_error_log = format!(r"WSREP_SST: \[{level}\]|\[{level}\] \[MY-\d+\] \[WSREP-SST\]");
+        let in_syslog = r"wsrep-sst-(?:joiner|donor)(?:\[\d+\])?:";
+        Some(format!("(?:{in_error_log}|{in_syslog}) +(?:{regex})"))
+    }
+}
+
+/// The beginning of a message of an SST script. In the error log, it is `WSREP_SST: [LEVEL]`. With Debian's option files,
+/// the mariabackup script logs to syslog instead, where a line has only a tag such as `-wsrep-sst-joiner`, and no level.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum MessagePrefix {
+    /// A message of any level.
+    Sst,
+    /// An error, or any message in syslog.
+    SstError,
 }
 
 /// The type of a captured value, which determines how it may be inserted into a command.

@@ -249,7 +249,8 @@ impl RuleTable {
         let first = self.signatures.len();
         let (matches, prefilters) = (rule.rule.matches.clone(), rule.prefilters.clone());
         for (entry, Prefilter { mut literals, exact, second_literal }) in matches.into_iter().zip(prefilters) {
-            let Match { text, texts, regex, event, fields, errno, level: levels, source: _ } = entry;
+            let regex = entry.line_regex();
+            let Match { text, texts, regex: _, prefix: _, event, fields, errno, level: levels, source: _ } = entry;
             let matcher = match (regex, event) {
                 (Some(regex), _) => SignatureMatcher::Regex(Box::new(RuleRegex::new(&regex).requiring(second_literal))),
                 (None, Some(kind)) => {

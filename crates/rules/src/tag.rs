@@ -31,6 +31,10 @@ pub enum Tag {
     Membership,
     /// It reports that the data or the definitions of the nodes differ.
     Inconsistency,
+    /// It reports a table that an SST has not copied.
+    IncompleteSst,
+    /// It reports that a supervisor has ended a start because of its duration, which says nothing about the next start.
+    StartTimeout,
     /// It reports a crash, whose cause is in the server's code unless the rule has a fix.
     Crash,
     /// It is about TLS, so a fix without a restart may replace files that the server must then load.

@@ -402,6 +402,7 @@ impl<'a> Operator<'a> {
             Some(
                 Change::SetOption(_)
                 | Change::AcceptPlaintext { .. }
+                | Change::MoveFilterToBackupJob { .. }
                 | Change::RenameGroup { .. }
                 | Change::AddGroupHeader { .. }
                 | Change::RenameFile { .. }

@@ -68,12 +68,15 @@ impl Redactor {
             self.add_name(kind, &name);
         }
         // A statement is replaced as a whole, but a diagnosis names its object.
-        for timed in inputs.logs.iter().flat_map(|log| log.event_log.local_changes.iter()) {
+        let event_logs = inputs.logs.iter().map(|log| &log.event_log);
+        for timed in event_logs.flat_map(|own| own.local_changes.iter().chain(own.events.iter())) {
             let object = match &timed.event {
                 Event::StatementSkipped { query, database, .. } => {
                     Statement::parse(query, database).and_then(|own| own.object)
                 }
-                Event::TablespaceImported { table } => Some(table.to_string()),
+                Event::TablespaceImported { table } | Event::BackupSkipped { object: table, .. } => {
+                    Some(table.to_string())
+                }
                 _ => None,
             };
             for (name, kind) in

@@ -47,7 +47,7 @@ use galera_rca_plan::bootstrap::evidence::NodeStateFile;
 use galera_rca_readiness::configuration::{self, GcacheTargets};
 use galera_rca_readiness::corrections::build_patch;
 use galera_rca_readiness::tls::{self, CollectedTls, TlsEvidence, TlsFile, TlsFileSet, ValidityWindow};
-use galera_rca_readiness::{Readiness, cluster, joining, volumes, with_hidden_obstacles};
+use galera_rca_readiness::{Readiness, backup_filter, cluster, joining, volumes, with_hidden_obstacles};
 
 /// Access to the host files and programs that a configuration refers to. Implementations only return bytes and facts,
 /// which keeps I/O out of the analysis.
@@ -162,6 +162,7 @@ impl NodeFiles {
         let mut findings = with_hidden_obstacles(nodes, |nodes| {
             let mut findings = Vec::from_iter(nodes.iter().flat_map(|node| configuration::findings(node, targets)));
             findings.extend(cluster::findings(nodes, &of_members, model.last_cluster_name()));
+            findings.extend(backup_filter::findings(nodes));
             joining::add_findings(&mut findings, nodes, &self.sst_accounts(nodes), model);
             findings
         });

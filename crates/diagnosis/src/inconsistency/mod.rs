@@ -4,6 +4,7 @@
 //! [`trace`] combines them into one finding. A setting is named as the cause only if it tells the two sides apart, and if
 //! the error names it or `rules/tables/settings.toml` links the two. Other differences are only candidates.
 
+mod incomplete_sst;
 mod text;
 
 use std::cmp::Reverse;
@@ -85,6 +86,8 @@ enum Proof {
 /// Replaces the open findings about an inconsistency with one that has its origin. The settings that it names as the
 /// cause are removed from `differences`.
 pub(crate) fn trace<'a>(findings: &mut Vec<Finding<'a>>, differences: &mut Vec<Difference>, sources: &Sources<'_>) {
+    incomplete_sst::trace(findings, sources);
+
     let has_open_fault = findings.iter().any(|finding| finding.is_open() && finding.severity >= Severity::Warning);
     if !has_open_fault && differences.is_empty() && sources.nodes.is_empty() {
         return;

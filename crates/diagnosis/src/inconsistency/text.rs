@@ -376,6 +376,7 @@ fn difference(trace: &Trace<'_>) -> DataDifference {
     DataDifference {
         complete,
         outdated: if may_have_wrong_rows(trace) && trace.is_failure() { lacking } else { Vec::new() },
+        incomplete: Vec::new(),
         with_local_rows: local_rows(trace).map(|(nodes, _)| escape(&nodes)).unwrap_or_default(),
         rows_to_compare: filtered.or(table).map(sanitize),
     }

@@ -1,7 +1,7 @@
 //! Decides which faults a plan repairs, before their diagnoses are written, and hands them to the planner.
 
 use galera_rca_document::{Diagnosis, Source};
-use galera_rca_plan::fault::{self, Basis};
+use galera_rca_plan::fault::{self, Basis, Recurrence};
 use galera_rca_readiness::Obstacle;
 use galera_rca_rules::schema::{RemedyKind, ResolvedBy, Risk, Role, Severity};
 use galera_rca_rules::tables::{TakesEffect, procedures_against};
@@ -105,14 +105,31 @@ pub(super) fn describe(fault: &Fault<'_>, rank: usize) -> Option<fault::Fault> {
             Source::Log | Source::Check | Source::Status => Basis::Finding,
         },
         is_corrected: fault.is_corrected,
+        recurrence: recurrence(fault),
         is_failure: root.severity >= Severity::Error,
         nodes: fault.nodes().iter().map(str::to_owned).collect(),
         are_nodes_known: root.observed.node.is_some() || fault.adopted_cause().is_some(),
         observed_by: root.observed.observed_by.clone(),
         last_seen: root.observed.latest.map(|(_, end)| end),
+        last_own_line: root.scope.last_own_line,
         difference: root.scope.difference.clone(),
         ..fault::Fault::default()
     })
+}
+
+fn recurrence(fault: &Fault<'_>) -> Recurrence {
+    let root = &fault.root;
+    let lasts = root.scope.resolved_by == Some(ResolvedBy::Setting)
+        || root.scope.fails.is_some()
+        || root.has_tag(Tag::Shortage)
+        || fault.obstacle().is_some_and(|obstacle| obstacle.is_certain);
+    if root.has_tag(Tag::StartTimeout) {
+        Recurrence::Timeout
+    } else if lasts && !fault.is_corrected {
+        Recurrence::Certain
+    } else {
+        Recurrence::Possible
+    }
 }
 
 /// Adds a fault to `open`, with the title and the remedies that were `written` for it. Faults must be added in rank order.

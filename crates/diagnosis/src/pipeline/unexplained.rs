@@ -196,11 +196,21 @@ fn describe_retry(retry: &RetriedTransfer<'_>, joiner: &[FailingMember<'_>], mod
     if let Some(restart) = retry.restart.report_time(model.logs()) {
         check = check.with_text("restart", ReportTimestamp::from(restart).format_time());
     }
-    if let Some(error) = model.first_transfer_error(&retry.failed, &TransferFacts::new(&retry.failed)) {
+    if retry.failed.len() > 1 {
+        check = check.with_text("times", format!("{} times", retry.failed.len()));
+    }
+
+    let first = retry.failed.first();
+    if let Some(error) = first.and_then(|first| model.first_transfer_error(first, &TransferFacts::new(first))) {
         check = check.with_text("error", String::from_utf8_lossy(message_of(&error.line.text)));
     }
     let progress = model.transfer_sizes(retry.joiner).as_ref().and_then(describe_progress);
-    check.with_text("progress", progress.as_deref().unwrap_or("The logs do not show how far that transfer is."))
+    let progress = progress.as_deref().unwrap_or("The logs do not show how far that transfer is.");
+    if retry.has_outlasted_failures {
+        return check
+            .with_text("progress", format!("This start has already run longer than each failed one. {progress}"));
+    }
+    check.with_text("progress", progress)
 }
 
 /// Returns a log line without its timestamp and level.

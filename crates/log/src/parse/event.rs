@@ -863,6 +863,19 @@ events! {
     "sst-step" => SstStep {
         step: JoinerStep,
     },
+    /// `Skipping ./shop/sessions.ibd.`, `Skipping db: ./crm` (`extra/mariabackup`), on a donor whose backup has a filter.
+    "backup-skipped" => BackupSkipped {
+        /// The table as `schema.table`, or the schema, spelled as in the file name.
+        object: CompactString,
+        message: CompactString,
+    },
+    /// `Error: Move file ./shop/a.ibd to /srv/shop/a.ibd failed: Destination file exists`, `Can not create directory
+    /// /srv/shop: Permission denied` (`extra/mariabackup/backup_copy.cc`), on a joiner that moves its backup into place.
+    "move-failed" => MoveFailed {
+        /// The file that is in the way, if that is the reason.
+        existing_file: Option<CompactString>,
+        message: CompactString,
+    },
     /// `IST first seqno 14 not found from cache, falling back to SST` (`galera/src/replicator_str.cpp`).
     "ist-first-missing" => IstFirstMissing { seqno: i64 },
 

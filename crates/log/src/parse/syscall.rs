@@ -88,7 +88,8 @@ fn identify_caller(before: &str) -> Option<SyscallReporter> {
 /// Such an errno is unreliable: the exit code of an SST script is printed as if it were an errno, and a statement can
 /// contain any text.
 fn mentions_transfer_or_query(before: &str) -> bool {
-    let before = before.strip_prefix("WSREP_SST").unwrap_or(before).to_ascii_lowercase();
+    let script_message = before.strip_prefix("WSREP_SST").or_else(|| Some(before.split_once("wsrep-sst-")?.1));
+    let before = script_message.unwrap_or(before).to_ascii_lowercase();
     before.split(|c: char| !c.is_ascii_alphabetic()).any(|word| ["sst", "transfer", "sql", "query"].contains(&word))
 }
 

@@ -326,16 +326,46 @@ pub(crate) fn backup_request(message: &[u8]) -> Option<Event> {
 /// Reads the progress of the joiner's SST script: `Proceeding with SST` and `Preparing the backup at …`
 /// (`scripts/wsrep_sst_mariabackup.sh`).
 pub(crate) fn sst_step(message: &[u8]) -> Option<Event> {
-    let first_line = run_parser(rest_of_line, message)?;
-    let step = first_line.strip_prefix(b"WSREP_SST: [INFO] ").unwrap_or(first_line);
-    let step = if step.starts_with(b"Proceeding with SST") {
+    let step = if message.starts_with(b"Proceeding with SST") {
         JoinerStep::Receiving
-    } else if step.starts_with(b"Preparing the backup at ") {
+    } else if message.starts_with(b"Preparing the backup at ") {
         JoinerStep::Preparing
     } else {
         return None;
     };
     Some(Event::SstStep { step })
+}
+
+/// Reads `Skipping ./shop/sessions.ibd.` and `Skipping db: ./crm` (`extra/mariabackup`). Every backup skips temporary
+/// tables and directories such as `lost+found`, whose names have characters that the server would have encoded.
+pub(crate) fn backup_skipped(message: &[u8]) -> Option<Event> {
+    let message = lossy_text(run_parser(rest_of_line, message)?);
+    let is_name = |name: &str| {
+        !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'_' | b'@'))
+    };
+
+    let object = if let Some(directory) = message.strip_prefix("Skipping db: ") {
+        directory.rsplit('/').next().filter(|schema| is_name(schema))?.into()
+    } else {
+        let (schema, file) = message.strip_prefix("Skipping ./")?.split_once('/')?;
+        let table = file.split(['.', '#']).next().filter(|_| !file.starts_with("db.opt"))?;
+        (is_name(schema) && is_name(table)).then(|| format!("{schema}.{table}"))?.into()
+    };
+    Some(Event::BackupSkipped { object, message })
+}
+
+/// Reads the errors that end `mariadb-backup --move-back` (`extra/mariabackup/backup_copy.cc`).
+pub(crate) fn move_failed(message: &[u8]) -> Option<Event> {
+    const ERRORS: [&str; 4] =
+        ["Error: Move file ", "Can not move file ", "Can not create directory ", "Error: copy_file() failed"];
+    let message = lossy_text(run_parser(rest_of_line, message)?);
+    if !ERRORS.iter().any(|start| message.starts_with(start)) {
+        return None;
+    }
+
+    let paths = message.strip_suffix(" failed: Destination file exists").and_then(|paths| paths.split_once(" to "));
+    let existing_file = paths.map(|(_, target)| target.replace("//", "/").into());
+    Some(Event::MoveFailed { existing_file, message })
 }
 
 /// Reads `IST first seqno 14 not found from cache, falling back to SST` (`galera/src/replicator_str.cpp`).

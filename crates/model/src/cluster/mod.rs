@@ -34,6 +34,7 @@ pub mod lost_tails;
 mod member_names;
 mod moment;
 mod node;
+pub mod omissions;
 pub mod operations;
 mod own_log;
 mod peers;

@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, HashMap};
 use chrono::{NaiveDateTime, TimeDelta};
 use galera_rca_log::block::file_line_number;
 use galera_rca_log::parse::event::{Event, Gtid};
+use galera_rca_log::parse::line_prefix::{Producer, parse_line_prefix};
 use galera_rca_log::parse::vocabulary::{ScriptStep, SstMethod, TransferKind, TransferOutcome, TransferRole};
 
 use super::{ClusterModel, LoggedEvent};
@@ -110,7 +111,8 @@ impl<'a> ClusterModel<'a> {
         // Servers log whole seconds and scripts log fractions. Within one second, a script's error precedes that of its
         // server.
         let earliest = errors.into_iter().min_by_key(|(at, error)| {
-            let is_from_server = !error.line.text.starts_with(b"WSREP_SST");
+            let producer = parse_line_prefix(&error.line.text).map(|prefix| prefix.producer);
+            let is_from_server = producer != Some(Producer::SstScript);
             (
                 at.and_utc().timestamp(),
                 is_from_server,
@@ -214,6 +216,8 @@ fn is_transfer_event(event: &Event) -> bool {
             | Event::SstScriptFailed { .. }
             | Event::SstReceived { .. }
             | Event::SstStep { .. }
+            | Event::BackupSkipped { .. }
+            | Event::MoveFailed { .. }
             | Event::IstReceiving { .. }
             | Event::IstReceived { .. }
             | Event::NeverReceives
@@ -247,7 +251,17 @@ fn is_progress_of(logs: &[Log], transfer: &StateTransfer<'_>, log: LogId, timed:
     let event_log = &logs[log];
     let is_joiner = event_log.belongs_to(transfer.joiner);
     let is_donor = transfer.donor.is_some_and(|donor| event_log.belongs_to(donor));
+    // The backup program logs the same lines in a later transfer or backup, in which the node has another role.
+    let has_logged_end = || {
+        let mut own = transfer.events.iter().filter(|(known, _)| *known == log);
+        own.any(|(_, earlier)| {
+            matches!(earlier.event, Event::SstReceived { .. } | Event::TransferResult { by: TransferRole::Joiner, .. })
+        })
+    };
+
     match &timed.event {
+        Event::BackupSkipped { .. } => is_donor && !has_logged_end(),
+        Event::MoveFailed { .. } => is_joiner && !has_logged_end(),
         Event::SstRun { role, .. } => *role == TransferRole::Donor && is_donor,
         Event::SstStage { role: TransferRole::Joiner, step, .. } => is_joiner && *step == ScriptStep::Completed,
         Event::SstStage { .. } | Event::SstSent { .. } | Event::IstSending { .. } => is_donor,
@@ -298,6 +312,7 @@ pub struct TransferFacts<'a> {
     sst_received: bool,
     ist_received: bool,
     joiner_complete: bool,
+    is_joiner_script_complete: bool,
     joiner_left: bool,
     failed: bool,
     /// The exit code and side of the first SST script that failed.
@@ -332,6 +347,7 @@ impl<'a> TransferFacts<'a> {
             }
             Event::SstStage { method, transfer, step, role } => {
                 self.method = Some(method);
+                self.is_joiner_script_complete |= (role, step) == (&TransferRole::Joiner, &ScriptStep::Completed);
                 // The joiner's script starts before it is known whether the transfer will be an SST or an IST.
                 if *role == TransferRole::Donor || *step == ScriptStep::Completed {
                     self.reported_kind = Some(*transfer);
@@ -372,6 +388,11 @@ impl<'a> TransferFacts<'a> {
             (None, None) if self.method.is_some() && self.sst_received => TransferKind::Sst,
             (None, None) => TransferKind::Unknown,
         }
+    }
+
+    /// Returns whether the joiner has got everything that the donor sent, even if its server has failed afterward.
+    pub fn has_arrived(&self) -> bool {
+        self.joiner_complete || (self.is_joiner_script_complete && self.script_exit.is_none())
     }
 
     /// Returns how the transfer, from which these facts come, ended.

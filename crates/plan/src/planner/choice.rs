@@ -14,7 +14,9 @@ impl Planner<'_> {
     pub(super) fn sides(&self) -> Vec<Node> {
         let is_candidate =
             |node: &Node| node.is_contested() || (is_trusted(node) && node.condition != Condition::Unknown);
-        let preference = |node: &Node| (node.condition.is_member(), node.condition.accepts_connections(), node.seqno());
+        let preference = |node: &Node| {
+            (!node.needs.lacks_tables, node.condition.is_member(), node.condition.accepts_connections(), node.seqno())
+        };
         let mut sides: Vec<Node> = Vec::new();
         for node in self.select(is_candidate) {
             match sides.iter_mut().find(|known| known.side() == node.side()) {
@@ -38,7 +40,8 @@ impl Planner<'_> {
             obstacle.push_str(" If you already know, as after a restore, skip the steps that dump and compare data.");
         }
         self.obstacles.push(obstacle);
-        let (mut choice, best) = (steps.choose_data(&sides), self.best_side(&sides));
+        let mut choice = steps.choose_data(&sides);
+        let best = self.best_side(&sides).filter(|(best, _)| !best.needs.lacks_tables);
         // Such a node serves no clients, and would rejoin by itself if the network recovered in the meantime.
         self.stop_diverged_nodes(RunbookStage::Rejoin, |condition| condition == Condition::NonPrimary);
         compare.into_iter().for_each(|step| self.push(step));

@@ -135,9 +135,14 @@ impl Planner<'_> {
         for node in self.select(must_stop) {
             self.push(steps.stop(&node, Rejoin, ", so that it cannot restore its own, older view"));
         }
-        // Several nodes without logs may have continued together, and would then be ahead of the view that they restore.
-        let is_unseen = |node: &Node| node.host.is_none() && node.condition != Condition::Down;
-        let may_be_ahead = absent.iter().filter(|node| is_unseen(node)).count() > 1;
+        // Several members without logs may have continued together, and would then be ahead of the view that they restore.
+        let is_unseen = |node: &Node| {
+            let has_empty_log = node.runs.started_at.is_none() && node.seqno().is_none() && !node.is_collected;
+            (node.host.is_none() || has_empty_log) && node.condition != Condition::Down
+        };
+        let lost_arbitrators =
+            self.arbitrators.iter().filter(|node| node.last_view == LastView::Member && is_absent(node));
+        let may_be_ahead = absent.iter().copied().chain(lost_arbitrators).filter(|node| is_unseen(node)).count() > 1;
         for node in absent.iter().filter(|node| !(may_be_ahead && is_unseen(node))) {
             self.push(steps.start_for_quorum(node));
         }
@@ -161,7 +166,9 @@ impl Planner<'_> {
                 wait.or_else(text, vec![steps.collect()])
             }
             None => {
-                let wait = self.or_full_stop(wait, "If no node is Primary after two minutes");
+                let condition =
+                    "If no node is Primary after two minutes, and no log shows a crash recovery in progress";
+                let wait = self.or_full_stop(wait, condition);
                 let may_have_lost_uuid = |node: &&Node| node.host.is_none() || node.runs.failed_starts > 0;
                 // garbd keeps its UUID only if it can write to its working directory.
                 let lacks_arbitrator =

@@ -67,7 +67,9 @@ impl Planner<'_> {
     pub(super) fn dump_nodes(&mut self) {
         let steps = self.steps;
         if self.situation != Situation::Undecided {
-            let running = self.select(|node| node.unique.is_some() && node.condition.accepts_connections());
+            let running = self.select(|node| {
+                node.unique.is_some() && node.condition.accepts_connections() && !node.differs_by_omission()
+            });
             for (index, node) in running.iter().enumerate() {
                 if !running[..index].iter().any(|earlier| earlier.runs_with(node)) && !self.is_blocked_by_shortage(node)
                 {
@@ -137,6 +139,11 @@ impl Planner<'_> {
 
     /// Returns the sides that can be read without stopping a node whose data is not in doubt.
     fn sides_to_compare(&self) -> Vec<Node> {
+        let contested = self.select(Node::is_contested);
+        if !contested.is_empty() && contested.iter().all(Node::differs_by_omission) {
+            return Vec::new();
+        }
+
         let mut sides = self.sides();
         sides.retain(|node| {
             node.unique.is_some() || node.condition == Condition::Down || node.condition.accepts_connections()

@@ -7,6 +7,7 @@
 //! - Before a stop, a check shows that the server is not Primary, or that another one is.
 //! - Before a node can join a primary component, a check shows that it has not been in another one.
 //! - Before a bootstrap or `pc.bootstrap`, checks show that no other server is Primary, and arbitrators that may be are stopped.
+//! - Before nodes without quorum reconnect, an arbitrator that a bootstrap has left behind is stopped.
 //! - After members have loaded other TLS files, a running arbitrator gets and loads them too, before the next join.
 
 use galera_rca_model::cluster::last_view::LastView;
@@ -48,7 +49,8 @@ impl Doubts {
             Condition::Joining | Condition::NonPrimary | Condition::Detached => Service::NotPrimary,
             Condition::PresumedMember | Condition::Unreachable | Condition::Unknown => Service::Unproven,
         };
-        let has_unknown_past = !node.has_current_evidence() && !node.condition.is_member();
+        let is_in_last_view = node.condition.is_member() && !(node.host.is_none() && node.has_left_earlier());
+        let has_unknown_past = !node.has_current_evidence() && !is_in_last_view;
         // The log of a last member says that it is marked.
         let may_have_run_alone = has_unknown_past && node.last_service != LastService::LastMember;
         Self { service, may_have_run_alone, may_have_moved: has_unknown_past }
@@ -257,7 +259,7 @@ impl<'a> Simulation<'a> {
             _ if forms_primary_component(step) => !is_target && self.state.kept_node().is_none(),
             Action::Start | Action::Restart if is_target => true,
             // It may be the primary component that the others are meant to join.
-            _ if node.condition == Condition::Unknown => false,
+            _ if node.condition == Condition::Unknown && !node.node.has_left_earlier() => false,
             // One check for all nodes makes a shorter plan. A host without a log may be gone, so its check comes last.
             Action::Start | Action::Restart if node.node.host.is_some() => self.has_outside_target(step),
             Action::Start => is_running(node) && step.precondition == Precondition::NoPrimaryComponent,
@@ -278,6 +280,8 @@ impl<'a> Simulation<'a> {
             |other: &SimulatedNode<'_>| matches!(other.condition, Condition::NonPrimary | Condition::Joining);
         let joins = match step.action {
             Action::Start | Action::Restart | Action::Wait => self.has_outside_target(step),
+            // Any repair may remove what has kept this node apart from the members.
+            Action::Fix if node.condition == Condition::Unknown => self.members().next().is_some(),
             _ => can_reconnect(step) && self.nodes.iter().any(is_waiting),
         };
         // A member of the last view may be the primary component that the others are meant to join.
@@ -348,7 +352,11 @@ impl<'a> Simulation<'a> {
         match (step.action, arbitrator.condition) {
             // It is in the component that is made primary.
             (Action::ForcePrimary, Condition::Member) if self.members().next().is_some() => None,
-            (_, condition) if must_stop_arbitrator(step, condition) => Some(Safeguard::StopArbitrator(arbitrator.node)),
+            (_, condition)
+                if must_stop_arbitrator(step, arbitrator.node, condition, self.members().next().is_some()) =>
+            {
+                Some(Safeguard::StopArbitrator(arbitrator.node))
+            }
             (_, Condition::Down) => None,
             _ if !(needs_quorum && arbitrator.has_old_files) => None,
             _ if arbitrator.has_checked_files && step.nodes.contains(&arbitrator.node.name) => None,
@@ -424,10 +432,21 @@ impl<'a> Simulation<'a> {
     }
 }
 
-/// Returns whether an arbitrator in this condition is stopped before `step`, because it may be in another primary component.
-pub(crate) fn must_stop_arbitrator(step: &Step, condition: Condition) -> bool {
-    let becomes_member = step.action == Action::ForcePrimary && condition == Condition::NonPrimary;
-    forms_primary_component(step) && condition != Condition::Down && !becomes_member
+/// Returns whether an arbitrator that is now in `condition` is stopped before `step`, because it may be in another primary
+/// component. `has_member` says whether a data node is in one.
+pub(crate) fn must_stop_arbitrator(step: &Step, arbitrator: &Node, condition: Condition, has_member: bool) -> bool {
+    if forms_primary_component(step) {
+        let becomes_member = step.action == Action::ForcePrimary && condition == Condition::NonPrimary;
+        return condition != Condition::Down && !becomes_member;
+    }
+
+    // It stays Primary when the last data node shuts down. Nodes without quorum that reach it later abort, because they
+    // are ahead of it.
+    let was_left_behind = arbitrator.last_view == LastView::LeftEarlier
+        && !arbitrator.was_dropped()
+        && matches!(condition, Condition::Unknown | Condition::PresumedMember);
+    let awaits_quorum = can_reconnect(step) || matches!(step.action, Action::Start | Action::Restart | Action::Wait);
+    was_left_behind && awaits_quorum && !has_member && !step.nodes.contains(&arbitrator.name)
 }
 
 /// Returns whether a step forms a primary component, or marks the node for that.

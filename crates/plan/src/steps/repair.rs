@@ -120,7 +120,7 @@ impl Steps<'_> {
                 let example = shell.commands_with(Operation::ListLargestFiles, "", values.clone()).join("\n");
                 Step { example, ..step }.printing(&shell, Operation::VerifyFreeSpace, "", values, "free")
             }
-            Change::SetOption(edit) => editing(step, &shell, edit),
+            Change::SetOption(edit) | Change::MoveFilterToBackupJob { edit } => editing(step, &shell, edit),
             Change::AcceptPlaintext { edit, peers } => {
                 let alternative = format!(
                     "Then finish with `galera-rca runbook enable-tls`. If plaintext is not acceptable, enable TLS on {peers} \

@@ -29,7 +29,7 @@ pub(super) fn findings(member: &Member<'_>, members: &[Member<'_>]) -> Vec<Check
     let mut findings = check_programs(member, &joiners);
     findings.extend(check_account(member, &joiners, members));
     findings.extend(check_ipv6_listener(member));
-    findings.extend(check_files_outside_datadir(member, members));
+    findings.extend(check_files_outside_datadir(member, members).or_else(|| check_linked_tables(member, members)));
     findings.extend(check_stalled_connection(member, members));
     findings
 }
@@ -124,6 +124,25 @@ fn check_files_outside_datadir(joiner: &Member<'_>, members: &[Member<'_>]) -> O
         server.get("innodb_log_group_home_dir").filter(|setting| datadir.join(&setting.value) != datadir && !is_proven)
     })?;
     Some(finding.with_settings([redo_log]).with_text("what", format!("the redo log in {}", redo_log.value)))
+}
+
+/// Warns of a table with a `DATA DIRECTORY` on any member, if the next SST to `joiner` would use rsync.
+fn check_linked_tables(joiner: &Member<'_>, members: &[Member<'_>]) -> Option<CheckFinding> {
+    let config = joiner.config;
+    if !sst_method(config).is_rsync() {
+        return None;
+    }
+    let table = members.iter().find_map(|member| member.config.host.linked_tables.as_ref()?.items.first())?;
+
+    // The edit alone would make the next SST fail on a host that lacks a program.
+    let lacks_program = |member: &Member<'_>| {
+        let is_missing = |name| member.config.host.program(name).is_some_and(|item| !item.value.is_installed);
+        is_missing("socat") || (is_missing("mariadb-backup") && is_missing("mariabackup"))
+    };
+    let change = Change::set_option(config, "wsrep_sst_method", "wsrep_sst_method = mariabackup")
+        .filter(|_| !members.iter().any(lacks_program));
+    let finding = CheckFinding { change, ..joiner.finding("rsync-would-omit-table") };
+    Some(finding.with_line(&table.line).with_text("table", table.value.trim_end_matches(".isl").replace('/', ".")))
 }
 
 /// Reports a transfer whose connection is open, while none of its full-size packets arrives.

@@ -163,6 +163,8 @@ fn transfer_label(event: &Event, endpoints: &TransferEndpoints, is_bypassed: boo
         Event::IstReceived { position } => format!("IST received {}", position.seqno),
         Event::NeverReceives => "will never receive state".to_owned(),
         Event::SstStep { step } => format!("{step} the SST"),
+        Event::BackupSkipped { object, .. } => format!("backup SKIPPED {object}"),
+        Event::MoveFailed { .. } => "moving the backup FAILED".to_owned(),
         Event::IstFailed { error } => format!("IST FAILED: {error}"),
         Event::IstFirstMissing { seqno } => format!("IST impossible: {seqno} not in gcache"),
         _ => return None,

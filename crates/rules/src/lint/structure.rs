@@ -71,6 +71,9 @@ fn is_kebab_case(word: &str) -> bool {
 /// Lints the event or regex of one match. The loader has already rejected matches without exactly one pattern, and
 /// regexes without a required literal.
 fn check_match(context: &mut RuleLintContext<'_>, index: usize, entry: &Match) {
+    if entry.prefix.is_some() && entry.regex.is_none() {
+        context.report(&format!("match.{index}.prefix"), "", "only a regex can have a 'prefix'");
+    }
     if let Some(kind) = &entry.event {
         check_event(context, &format!("match.{index}"), kind, entry.fields.iter());
         return;
@@ -80,6 +83,9 @@ fn check_match(context: &mut RuleLintContext<'_>, index: usize, entry: &Match) {
     }
     let Some(regex) = &entry.regex else { return };
     let key_path = format!("match.{index}.regex");
+    if regex.contains("WSREP_SST") {
+        context.report(&key_path, "WSREP_SST", "a line in syslog lacks this text; use the key 'prefix' instead");
+    }
     if let Err(error) = compile(regex) {
         context.report(&key_path, "", &format!("invalid regex: {error}"));
     }

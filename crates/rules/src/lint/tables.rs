@@ -114,7 +114,9 @@ fn check_config_checks<'a>(output: &mut FileDiagnostics, checks: &'a [ConfigChec
             output.report(&key_path("id"), "", &format!("'{}' is defined twice", check.id));
         }
         check_exists(output, &key_path("category"), "area", &check.category, &names.areas);
-        for rule in check.explains.iter().chain(&check.symptoms) {
+        // A diagnosis that combines several logs has the text and the id of a check.
+        let logged = check.explains.iter().filter(|id| crate::tables::config_check(id).is_none());
+        for rule in logged.chain(&check.symptoms) {
             check_exists(output, &key_path("explains"), "rule", rule, &names.rules);
         }
         check_prerequisite(output, &key_path("fails"), check.fails.as_deref());

@@ -1,5 +1,6 @@
 //! Tests rules against their own examples and counterexamples, and finds rules that match each other's examples.
 
+use galera_rca_log::parse::line_prefix::parse_line_prefix;
 use galera_rca_rules::lint::{LintDiagnostic, LintSource};
 use galera_rca_rules::schema::{Example, Role, Rule};
 use galera_rca_rules::table::{CompiledRule, MatchId, RuleTable};
@@ -16,7 +17,8 @@ pub struct RuleTestResults {
 }
 
 /// Tests the rules with these `ids`, or all rules if `ids` is empty. A rule must match its examples with the stated
-/// captures, and must match neither its counterexamples nor the examples of the rules in its `unlike` list.
+/// captures, and must match neither its counterexamples nor the examples of the rules in its `unlike` list. Lines of an
+/// SST script are also tested as they appear in syslog.
 pub(crate) fn test_examples(runner: &RuleTestRunner, ids: &[String]) -> RuleTestResults {
     let mut results = RuleTestResults::default();
     let table = runner.table();
@@ -34,18 +36,17 @@ pub(crate) fn test_examples(runner: &RuleTestRunner, ids: &[String]) -> RuleTest
             ));
         }
         for (index, counter) in compiled.rule.counter_examples.iter().enumerate() {
-            let hit = runner.run(&counter.log).matched_ids().contains(&match_id);
             let key_path = format!("counter_example.{index}.log");
-            results.record(
-                hit.then(|| source.diagnostic(&key_path, "", &format!("counter example {} matches", index + 1))),
-            );
+            let problem = |form: LogForm| format!("counter example {} matches{}", index + 1, form.label);
+            let hit = matching_form(runner, match_id, &counter.log);
+            results.record(hit.map(|form| source.diagnostic(&key_path, "", &problem(form))));
         }
         for name in &compiled.rule.unlike {
             let others = table.rules.iter().filter(|other| &other.rule.id == name);
             let mut examples = others.flat_map(|other| &other.rule.examples);
-            let hit = examples.find(|example| runner.run(&example.log).matched_ids().contains(&match_id));
-            let problem = |example: &Example| format!("an example of '{name}' matches\n  {}", example.log);
-            results.record(hit.map(|example| source.diagnostic("unlike", name, &problem(example))));
+            let hit = examples.find_map(|example| matching_form(runner, match_id, &example.log));
+            let problem = |form: LogForm| format!("an example of '{name}' matches{}\n  {}", form.label, form.text);
+            results.record(hit.map(|form| source.diagnostic("unlike", name, &problem(form))));
         }
     }
     results
@@ -69,17 +70,53 @@ fn test_example(
     source: &LintSource,
     key_path: &str,
 ) -> Option<LintDiagnostic> {
-    if !runner.run(&example.log).matched_ids().contains(&match_id) {
-        return Some(source.diagnostic(&format!("{key_path}.log"), "", "this example is not matched"));
+    for LogForm { text, label } in forms_of(&example.log) {
+        if !runner.run(&text).matched_ids().contains(&match_id) {
+            let problem = format!("this example is not matched{label}");
+            return Some(source.diagnostic(&format!("{key_path}.log"), "", &problem));
+        }
+        if example.captures.is_empty() || runner.has_captures(match_id, &text, &example.captures) {
+            continue;
+        }
+
+        let lines = runner.captures_by_line(match_id, &text);
+        let actual = Vec::from_iter(lines.iter().flatten().map(|(name, value)| format!("{name} = \"{value}\"")));
+        let listed = if actual.is_empty() { "none".to_owned() } else { actual.join(", ") };
+        let problem = format!("this example of '{}' has different captures{label}: {listed}", compiled.rule.id);
+        return Some(source.diagnostic(&format!("{key_path}.captures"), "", &problem));
     }
-    if example.captures.is_empty() || runner.has_captures(match_id, &example.log, &example.captures) {
-        return None;
+    None
+}
+
+/// One way in which the lines of an example can be logged.
+struct LogForm {
+    text: String,
+    /// The words that name the form in a diagnostic. Empty for the example as it is written.
+    label: &'static str,
+}
+
+/// Returns `log` as it is written and, if it has lines of an SST script, as syslog has them: with a tag in place of the
+/// prefix, the level and the time (`scripts/wsrep_sst_mariabackup.sh`).
+fn forms_of(log: &str) -> Vec<LogForm> {
+    let mut in_syslog = Vec::new();
+    for line in log.lines() {
+        let prefix = parse_line_prefix(line.as_bytes()).filter(|_| line.starts_with("WSREP_SST: "));
+        in_syslog.push(match prefix {
+            Some(prefix) => format!("-wsrep-sst-joiner[1310]: {}", String::from_utf8_lossy(prefix.message)),
+            None => line.to_owned(),
+        });
     }
-    let lines = runner.captures_by_line(match_id, &example.log);
-    let actual: Vec<String> = lines.iter().flatten().map(|(name, value)| format!("{name} = \"{value}\"")).collect();
-    let listed = if actual.is_empty() { "none".to_owned() } else { actual.join(", ") };
-    let problem = format!("this example of '{}' has different captures: {listed}", compiled.rule.id);
-    Some(source.diagnostic(&format!("{key_path}.captures"), "", &problem))
+
+    let mut forms = vec![LogForm { text: log.to_owned(), label: "" }];
+    if !log.lines().eq(&in_syslog) {
+        forms.push(LogForm { text: in_syslog.join("\n"), label: " in the form that the SST script sends to syslog" });
+    }
+    forms
+}
+
+/// Returns the first form of `log` that a rule matches.
+fn matching_form(runner: &RuleTestRunner, rule: MatchId, log: &str) -> Option<LogForm> {
+    forms_of(log).into_iter().find(|form| runner.run(&form.text).matched_ids().contains(&rule))
 }
 
 /// Reports pairs of cause or symptom rules that match the same example, which would give two diagnoses for one line.

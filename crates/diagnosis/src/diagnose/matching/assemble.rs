@@ -235,6 +235,7 @@ impl<'a> FindingBuilder<'a> {
             is_standing: rule.resolved_by == Some(ResolvedBy::Restart) && !rule.threatens_service,
             is_unproven: maturity == Some(Maturity::NeverSeen) && !has_consequences && !reports_bad_data(rule),
             observed_until: model.observed_until(scope.last),
+            last_own_line: scope.last.at,
             is_on_stopped_nodes,
             is_silent_end,
             incident: group.incident,

@@ -87,7 +87,7 @@ pub(crate) fn resolve_all(model: &ClusterModel<'_>, faults: &[FaultScope<'_>]) -
 }
 
 /// Resolves the errors of a failed transfer that is being retried. They stay open if a cause is among them, because a
-/// timeout, a blocked port or a small volume will end the running transfer too.
+/// blocked port or a small volume will end the running transfer too. So will a timeout, unless the start has outlasted it.
 fn resolve_failed_attempt(
     model: &ClusterModel<'_>,
     retry: &RetriedTransfer<'_>,
@@ -98,10 +98,11 @@ fn resolve_failed_attempt(
     for (fault, resolved) in faults.iter().zip(resolutions) {
         let is_open_error = resolved.is_none() && fault.rule.severity >= Severity::Error;
         let is_about_joiner = || fault.nodes_out(model).iter().any(|node| node.name == retry.joiner.name);
-        if !is_open_error || fault.last.at < retry.failed.requested_at || !is_about_joiner() {
+        if !is_open_error || fault.last.at < retry.first_requested_at() || !is_about_joiner() {
             continue;
         }
-        if fault.rule.role == Role::Cause || !retry.is_during_failure(fault.last.at) {
+        let is_outlasted = retry.has_outlasted_failures && fault.rule.has_tag(Tag::StartTimeout);
+        if (fault.rule.role == Role::Cause && !is_outlasted) || !retry.is_during_failure(fault.last.at) {
             return;
         }
         errors.push(resolved);

@@ -297,7 +297,18 @@ fn ist_and_sst_progress_messages_are_parsed() {
     assert!(matches!(ist_received(received), Some(Event::IstReceived { position }) if position.seqno == 16));
     let never = b"./gcs/src/gcs_group.cpp:gcs_group_handle_join_msg():1225: Will never receive state. Need to abort.";
     assert_eq!(never_receives(never), Some(Event::NeverReceives));
-    let step = b"WSREP_SST: [INFO] Preparing the backup at /var/lib/mysql/.sst (20261124 08:12:32.929)";
+    let step = b"Preparing the backup at /var/lib/mysql/.sst";
     assert_eq!(sst_step(step), Some(Event::SstStep { step: JoinerStep::Preparing }));
-    assert_eq!(sst_step(b"WSREP_SST: [INFO] Progress: Proceeding with SST"), None);
+    assert_eq!(sst_step(b"Progress: Proceeding with SST"), None);
+}
+
+#[test]
+fn only_tables_and_databases_count_as_skipped() {
+    let object = |message: &str| Some(backup_skipped(message.as_bytes())?.field("object")?.to_string());
+    assert_eq!(object("Skipping ./shop/sessions.ibd.").as_deref(), Some("shop.sessions"));
+    assert_eq!(object("Skipping ./shop/orders#P#p0.ibd.").as_deref(), Some("shop.orders"));
+    assert_eq!(object("Skipping db: ./crm").as_deref(), Some("crm"));
+    for routine in ["Skipping db: ./lost+found", "Skipping ./shop/db.opt.", "Skipping ./shop/#sql-alter-1f-2.ibd."] {
+        assert_eq!(object(routine), None, "{routine}");
+    }
 }

@@ -168,6 +168,8 @@ fn describe_step(event: &Event) -> Option<String> {
         Event::IstSending { first, last, .. } => format!("sending write-sets {first} to {last}"),
         Event::IstReceived { position } => format!("write-sets received up to {}", position.seqno),
         Event::SstStep { step } => format!("{step} the SST"),
+        Event::BackupSkipped { object, .. } => format!("the backup skipped {object}"),
+        Event::MoveFailed { .. } => "moving the backup into place failed".to_owned(),
         Event::NeverReceives => "will never receive state".to_owned(),
         Event::IstFailed { error } => format!("IST failed: {error}"),
         Event::IstFirstMissing { seqno } => format!("write-set {seqno} is not in the gcache"),
