@@ -409,6 +409,8 @@ fn changed_missing_and_extra_rows_are_narrowed_down_to_their_keys() {
     decided.compare_rows(&["shop.orders".parse().expect("a selector")], &mut MemoryRows::new(write));
     let plan = decided.document().plan.expect("a plan");
     assert!(plan.steps.iter().any(|step| step.nodes == ["node3"] && step.text.contains("SST")), "{plan:#?}");
+    let start = plan.steps.iter().find(|step| step.action == galera_rca_plan::Action::Start).expect("a start");
+    assert!(start.text.contains("wsrep_sst_donor to node1"), "{}", start.text);
 
     let volatile =
         ("123", "NULL DEFAULT NULL\ncolumn\tshop\torders\tprice", "NULL DEFAULT uuid()\ncolumn\tshop\torders\tprice");

@@ -1502,7 +1502,16 @@ impl<'a> Steps<'a> {
             Condition::Unreachable => "Start the server if it is not running.",
             _ => "Start the server.",
         };
-        let mut step = Step::new(Rejoin, Action::Start, format!("{action}{}", describe_sst(donors)));
+        let mut text = format!("{action}{}", describe_sst(donors));
+
+        // The members that a comparison leaves in service can still differ from the kept one in other objects.
+        let has_other_donors = self.state.is_comparison && donors.is_some_and(|donors| donors.len() > 1);
+        if let Some(kept) = self.state.choices.keep.as_ref().filter(|_| has_other_donors) {
+            text +=
+                &format!(" Before the start, set wsrep_sst_donor to {kept} in its option file; undo that afterward.");
+        }
+
+        let mut step = Step::new(Rejoin, Action::Start, text);
         if self.state.choices.keep.is_none()
             && !self.state.nodes.iter().any(|other| other.is_observed)
             && self.state.nodes.iter().any(|other| {
