@@ -308,6 +308,16 @@ fn incomplete_files_do_not_prove_a_correction() {
 }
 
 #[test]
+fn option_files_do_not_prove_a_correction_if_the_unit_passes_options() {
+    let collection = Collection::of("later-file-overrides");
+    fs::remove_file(collection.path("db3", "/etc/mysql/mariadb.conf.d/99-site.cnf")).expect("removed");
+    let facts = "# galera-rca host facts 1\nunit-argument\t1 found\n\
+                 unit-argument\t--wsrep-cluster-name=template\tMYSQLD_OPTS\t\n";
+    fs::write(collection.path("db3", "/host-facts.tsv"), facts).expect("written");
+    assert_eq!(collection.document()["diagnoses"][0]["is_corrected"], Value::Null);
+}
+
+#[test]
 fn an_obstacle_on_a_serving_node_is_a_warning_and_no_step() {
     let collection = Collection::of("later-file-overrides");
     collection.add_option("db2", TYPO);

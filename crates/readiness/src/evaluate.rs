@@ -226,8 +226,6 @@ struct NodeFacts {
     /// The files were fetched together with the log, the server can read them, and no container or unit adds options
     /// to them.
     is_current: bool,
-    /// The arguments with which the unit starts the server are known.
-    has_arguments: bool,
     is_stopped: bool,
     /// Its server is still joining, so no statement can have set an option.
     is_joining: bool,
@@ -267,7 +265,6 @@ impl Readiness {
                     && own.host.unit_options().next().is_none()
                     && own.host.environment_file().is_none()
                     && !own.has_unreadable_file(),
-                has_arguments: own.host.unit_arguments.is_some(),
                 is_stopped: node.live.is_not_running(),
                 is_joining: node.current().is_some_and(|current| current.state == OperationalState::Joining),
                 option_names: names.map(|name| normalize_option_name(name).into_owned()).collect(),
@@ -313,7 +310,7 @@ impl Readiness {
             // The server accepts prefixes and abbreviations, and may log the name without them.
             Proof::OptionRemoved => {
                 let is_set = facts.option_names.iter().any(|name| name.ends_with(subject) || subject.starts_with(name));
-                is_known(facts) && facts.has_arguments && (facts.is_stopped || facts.is_joining) && !is_set
+                is_known(facts) && (facts.is_stopped || facts.is_joining) && !is_set
             }
             Proof::Changed(option) => facts.is_current && facts.changed_options.contains(&option),
             Proof::GaleraEnabled => is_known(facts),
