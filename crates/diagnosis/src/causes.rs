@@ -127,6 +127,11 @@ fn is_outcome(fault: &Diagnosis) -> bool {
 /// copied option file, one missing bootstrap, one inconsistency, the symptoms of one failed operation, or one split of the
 /// cluster, which each pair of logs shows.
 fn is_same_fault(first: &Diagnosis, other: &Diagnosis) -> bool {
+    // The comparison has already grouped its objects, and each group needs a repair of its own.
+    if first.source == Source::Compare && other.source == Source::Compare {
+        return false;
+    }
+
     let have_tag = |tag| first.tags.contains(&tag) && other.tags.contains(&tag);
     let is_split = |fault: &Diagnosis| {
         fault.tags.contains(&Tag::SplitBrain)
@@ -143,14 +148,12 @@ fn is_same_fault(first: &Diagnosis, other: &Diagnosis) -> bool {
         (Some(own), Some(its)) => own.overlaps(its) && (has_same_node || first.rule == other.rule),
         _ => first.rule == other.rule,
     };
-    // Each rule of the comparison is about other objects.
-    let are_compared = first.source == Source::Compare && other.source == Source::Compare;
     let mentions = |node: &str| first.node.contains(node) || first.peers.iter().any(|peer| peer == node);
     has_same_subject
         || (first.is_symptom() && other.is_symptom() && other.nodes().all(mentions))
         || have_tag(Tag::CopiedIdentity)
         || have_tag(Tag::MissingBootstrap)
-        || (have_tag(Tag::Inconsistency) && has_same_node && !are_compared)
+        || (have_tag(Tag::Inconsistency) && has_same_node)
         || (is_split(first) && is_split(other))
 }
 

@@ -58,7 +58,7 @@ impl Comparison {
         }
         document.now.sort_by(|left, right| left.node.cmp(&right.node));
         for gap in &self.gaps {
-            let what = sanitize(&format!("Not compared: {}", gap.what));
+            let what = sanitize(&format!("what is needed to compare {}", gap.what));
             document.missing_evidence.push(MissingEvidence { what, why: sanitize(&gap.why) });
         }
         document.cluster.name = nodes.first().map(|node| sanitize(node.catalog.value("wsrep_cluster_name")));
@@ -293,7 +293,7 @@ impl Placeholders for FindingGroup<'_> {
             "detail" => self.findings.first()?.detail.clone(),
             "count" => self.findings.len().to_string(),
             "statements" if self.options.disclosure == Disclosure::Names => {
-                "`galera-rca compare` prints the definitions and the statements.".to_owned()
+                "`galera-rca compare` prints the definitions.".to_owned()
             }
             "decision" => self.decision().to_owned(),
             _ => return None,

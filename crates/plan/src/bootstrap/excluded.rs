@@ -27,8 +27,11 @@ impl ExcludedNode {
     /// Says in a clause what is lost by a bootstrap without the node.
     pub fn describe_loss(&self) -> String {
         match self.ahead_by {
+            // After a fork, the node has more transactions of its own than its lead.
             Some(count) => {
-                format!("it is AHEAD of the node to bootstrap by {count}, and those transactions will be lost")
+                format!(
+                    "it is AHEAD of the node to bootstrap by {count}, and all transactions that only it has will be lost"
+                )
             }
             None => "any transactions that only this node has will be lost".to_owned(),
         }

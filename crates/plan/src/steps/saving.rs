@@ -774,7 +774,10 @@ impl<'a> Steps<'a> {
                 .to_owned();
         let mut paste = String::new();
         if has_dump {
-            text += &format!(" They are in {}, with one INSERT statement for each row.", saver.dump_file());
+            let dump = saver.dump_file();
+            text += &format!(
+                " {dump} has one INSERT statement for each row of the dumped tables. The save has all tables."
+            );
         } else if let Some(logs) = saver.complete_binary_logs() {
             let part = saver.separate_files().into_iter().find(|(set, _)| *set == logs).map(|(_, part)| part);
             let directory = part.unwrap_or_else(|| saver.copy_path("saved", "data"));
