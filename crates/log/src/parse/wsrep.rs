@@ -349,7 +349,9 @@ pub(crate) fn backup_skipped(message: &[u8]) -> Option<Event> {
     } else {
         let (schema, file) = message.strip_prefix("Skipping ./")?.split_once('/')?;
         let table = file.split(['.', '#']).next().filter(|_| !file.starts_with("db.opt"))?;
-        (is_name(schema) && is_name(table)).then(|| format!("{schema}.{table}"))?.into()
+        // A redacted log has pseudonyms such as `table-1`. That of a directory alone may stand for `#binlog_cache_files`.
+        let are_names = [schema, table].iter().all(|name| name.split('-').all(is_name));
+        are_names.then(|| format!("{schema}.{table}"))?.into()
     };
     Some(Event::BackupSkipped { object, message })
 }
