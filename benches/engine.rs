@@ -113,7 +113,7 @@ fn bench_pipeline(criterion: &mut Criterion) {
     group.bench_function("one log", |bencher| {
         bencher.iter(|| {
             let mut session = Session::new(&scanner);
-            session.read(&[SAMPLE.into()], &[], 1, &|_, _| {});
+            session.read(&[SAMPLE.into()], &[], 1, &|_, _| {}).expect("unambiguous inputs");
             session.finish().logs.len()
         });
     });

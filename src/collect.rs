@@ -13,7 +13,7 @@ use std::os::fd::AsRawFd;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use anyhow::{Context, Error, Result, anyhow, bail};
+use anyhow::{Context, Error, Result, anyhow, bail, ensure};
 use chrono::{DateTime, Local, Utc};
 use clap::Args;
 use flate2::Compression;
@@ -83,9 +83,12 @@ pub(crate) struct CollectArgs {
     pub since: String,
     /// Write the archive to FILE.
     ///
-    /// The default is galera-DATE-TIME.tar.gz in the current directory.
+    /// The default is galera-DATE-TIME.tar.gz in the current directory. An existing file is not overwritten.
     #[arg(short, long, value_name = "FILE", value_parser = super::output::parse_output_path)]
     pub output: Option<PathBuf>,
+    /// Replace FILE if it exists, unless no node is reached.
+    #[arg(long, requires = "output")]
+    pub force: bool,
     /// Include the other cluster members without asking.
     #[arg(short, long)]
     pub yes: bool,
@@ -134,9 +137,23 @@ pub(crate) fn expand_kubectl_plugin_args(mut arguments: Vec<OsString>) -> Vec<Os
 /// Collects the archive, analyzes it and returns the exit status of the analysis.
 pub(crate) fn run(options: CollectArgs) -> Result<u8> {
     options.ignore.validate(&RuleDirArgs::default())?;
-    let default_path = || Local::now().format("galera-%Y%m%d-%H%M%S.tar.gz").to_string().into();
-    let path = options.output.clone().unwrap_or_else(default_path);
-    options.write_archive(&path, &options.redaction, &|since, progress| options.fetch(since, progress))?;
+    let path = options.output.clone().unwrap_or_else(new_archive_path);
+    // An archive can be the only record of the positions before a repair, and of the logs of a replaced container.
+    ensure!(
+        options.force || !path.is_file(),
+        "{} already exists and was not overwritten; omit --output to get a new name, or add --force to replace it",
+        path.display()
+    );
+    options.write_archive(&path, &options.redaction, &|since, progress| {
+        let bundles = options.fetch(since, progress)?;
+        ensure!(
+            !path.is_file() || (options.force && bundles.iter().any(NodeBundle::was_reached)),
+            "{} was not overwritten, because {}; omit --output to write a new archive",
+            path.display(),
+            if options.force { "no node was reached" } else { "it was created during the collection" }
+        );
+        Ok(bundles)
+    })?;
     terminal::print_message(&format!("wrote {}", path.display()));
     let CollectArgs { exit_policy, report_output: output, detail, ignore, .. } = options;
     let logs = InputArgs { inputs: vec![path], ..InputArgs::default() };
@@ -149,6 +166,19 @@ pub(crate) fn run(options: CollectArgs) -> Result<u8> {
         detail,
         redaction: RedactionArgs::default(),
     })
+}
+
+/// Returns a name in the current directory that has the time, and that no file has yet.
+fn new_archive_path() -> PathBuf {
+    let stem = Local::now().format("galera-%Y%m%d-%H%M%S");
+    let mut path = PathBuf::from(format!("{stem}.tar.gz"));
+    for number in 2.. {
+        if !path.exists() {
+            break;
+        }
+        path = format!("{stem}-{number}.tar.gz").into();
+    }
+    path
 }
 
 /// Fetches the files of all nodes since a time, over ssh, kubectl or compose.

@@ -1,7 +1,7 @@
 //! `galera-rca compare`: finds differences between the definitions, accounts and rows of running nodes, or between the
 //! catalogs that `collect` has saved.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
@@ -15,7 +15,7 @@ use galera_rca_diagnosis::compare::{Collection, CompareOptions, Comparison, Disc
 use galera_rca_document::Document;
 use galera_rca_document::printable::printable;
 use galera_rca_host::probe::live::{CatalogText, ServerAddress};
-use galera_rca_input::{discover_all, is_archive, open};
+use galera_rca_input::{DiscoveredInputs, FoundFiles, is_archive, open};
 use galera_rca_log::decode::first_timestamp_millis;
 use galera_rca_node::catalog::{Catalog, HEADER, MAX_CATALOG_BYTES};
 use galera_rca_node::container::Container;
@@ -23,11 +23,13 @@ use galera_rca_node::layout::FileKind;
 use galera_rca_plan::Plan;
 use galera_rca_readiness::NodeConfig;
 use galera_rca_report::{json, runbook};
+use galera_rca_scan::scanner::Scanner;
+use galera_rca_session::Session;
 use galera_rca_session::{read_node_files, read_option_files};
 
 use super::containers::ContainerArgs;
 use super::help;
-use super::options::{DetailArgs, FailOnArgs, IgnoreArgs, OutputArgs, OutputFormat, RuleDirArgs};
+use super::options::{DetailArgs, FailOnArgs, IgnoreArgs, OutputArgs, OutputFormat, RuleDirArgs, load_rule_table};
 use super::output::{FileVisibility, create_directory, write_atomically};
 use super::polling::{self, ClientArgs, DEFAULT_QUERY_TIMEOUT};
 use super::progress::Progress;
@@ -228,11 +230,26 @@ struct SavedNode {
     option_files: Option<NodeConfig>,
 }
 
+/// Finds the node directories in `paths`, without copies and earlier collections.
+fn find_latest_collections(paths: &[PathBuf]) -> Result<DiscoveredInputs> {
+    let found = FoundFiles::search(paths, &[], &first_timestamp_millis, true);
+    let all = found.group(&BTreeSet::new());
+    // Only the logs can identify a node, and a comparison of one collection does not otherwise need them.
+    if BTreeSet::from_iter(all.node_dirs.iter().map(|directory| directory.root.parent())).len() <= 1 {
+        return Ok(all);
+    }
+
+    let scanner = Scanner::new(load_rule_table(&RuleDirArgs::default())?)?;
+    let mut session = Session::new(&scanner);
+    session.read(paths, &[], 1, &|_, _| {})?;
+    Ok(found.group(&session.finish().identified.unused_files))
+}
+
 /// Reads the catalogs in files, directories and archives. One that cannot be read stands for a node that did not answer.
 fn read_saved_catalogs(inputs: &[PathBuf]) -> Result<(Vec<SavedNode>, Collection)> {
     let (collections, mut paths): (Vec<PathBuf>, Vec<PathBuf>) =
         inputs.iter().cloned().partition(|path| path.is_dir() || is_archive(path));
-    let discovered = discover_all(&collections, &[], &first_timestamp_millis, true);
+    let discovered = find_latest_collections(&collections)?;
     for problem in discovered.problems.iter().filter(|problem| problem.is_fatal()) {
         terminal::print_message(&problem.to_string());
     }

@@ -104,7 +104,7 @@ pub(crate) fn kolla_files() -> Option<NodeDir> {
     let mut files = vec![(kolla::option_file()?.to_owned(), FileKind::OptionFile)];
     let state_file = kolla::datadir().map(|datadir| datadir.join("grastate.dat")).filter(|path| path.is_file());
     files.extend(state_file.map(|path| (path, FileKind::StateFile)));
-    Some(NodeDir { root: "/".into(), name: kolla_node_name(), log: None, files })
+    Some(NodeDir { root: "/".into(), name: kolla_node_name(), has_assigned_name: false, log: None, files })
 }
 
 /// Returns the default inputs of `follow`: standard input if something is piped, or else the local server's log files. The

@@ -18,7 +18,7 @@ use galera_rca_document::Document;
 use galera_rca_host::host::LocalHost;
 use galera_rca_host::probe::file;
 use galera_rca_host::probe::liveness;
-use galera_rca_input::{LogSource, STDIN, is_stream, open, read_small_file};
+use galera_rca_input::{LogSource, STDIN, is_stream, open, read_small_file, with_whole_directories};
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::collect::TimeWindow;
 use galera_rca_model::event_log::{self, EventLimits};
@@ -29,7 +29,7 @@ use galera_rca_plan::OperatorChoices;
 use galera_rca_plan::bootstrap::evidence::{FileId, NodeStateFile};
 use galera_rca_rules::table::RuleTable;
 use galera_rca_scan::scanner::Scanner;
-use galera_rca_session::{ScannedInputs, Session, SessionProblem, SessionSettings};
+use galera_rca_session::{AmbiguousInputs, ScannedInputs, Session, SessionProblem, SessionSettings};
 use galera_rca_text::printable::sanitize;
 
 use super::options::{self, ExportSplitArgs, IgnoreArgs, RuleDirArgs, SeverityArg, parse_named_file};
@@ -282,15 +282,20 @@ impl InputArgs {
     }
 
     /// Reads all inputs into the session. A slow read shows a progress bar if standard error is a terminal.
-    pub fn read_into(mut self, session: &mut Session<'_>) {
+    ///
+    /// # Errors
+    /// The contents do not show which node or period an input belongs to.
+    pub fn read_into(mut self, session: &mut Session<'_>) -> Result<(), AmbiguousInputs> {
+        let is_small = self.is_small();
+        self.inputs = with_whole_directories(&self.inputs);
         self.feed_state_files(session);
         self.feed_matching(session, |path| is_snapshot(&file::read_head(path)));
         threads::request(self.threads);
-        let threads = if self.threads.is_none() && self.is_small() { 1 } else { threads::count() };
+        let threads = if self.threads.is_none() && is_small { 1 } else { threads::count() };
         let progress = Progress::new("reading");
         session.read(&self.inputs, &self.nodes, threads, &|bytes_read, sources| {
             progress.update(bytes_read, || total_bytes(sources));
-        });
+        })
     }
 }
 
@@ -363,13 +368,18 @@ impl AnalysisArgs {
         Ok((analysis, result))
     }
 
-    /// Like [`Self::analyze`], but returns a separate analysis for each cluster if an input has lines of several.
+    /// Like [`Self::analyze`], but returns a separate analysis for each cluster if the inputs have several.
     pub fn analyze_each_cluster(&self) -> Result<Vec<Analysis>> {
+        let limits = if self.logs.has_stream() { event_log::PIPE_LIMITS } else { event_log::DIAGNOSIS_LIMITS };
+        self.analyze_each_cluster_with(limits)
+    }
+
+    /// Like [`Self::analyze_each_cluster`]. `limits` caps the events that are kept for each log.
+    pub fn analyze_each_cluster_with(&self, limits: EventLimits) -> Result<Vec<Analysis>> {
         if self.selected_incident.is_some() {
-            return Ok(vec![self.analyze()?]);
+            return Ok(vec![self.analyze_with(limits, InputArgs::or_local_log)?]);
         }
         let started = SystemTime::now();
-        let limits = if self.logs.has_stream() { event_log::PIPE_LIMITS } else { event_log::DIAGNOSIS_LIMITS };
         let (mut first, table) = self.scan_inputs(limits, InputArgs::or_local_log)?;
         let others = first.split_off_other_clusters();
         Ok(std::iter::once(first).chain(others).map(|scanned| self.evaluate(scanned, &table, started)).collect())
@@ -391,7 +401,7 @@ impl AnalysisArgs {
     /// `feed_non_logs` are those of [`Self::analyze_with`].
     ///
     /// # Errors
-    /// There is no input, or the time window is invalid.
+    /// There is no input, the inputs are ambiguous, or the time window is invalid.
     pub fn scan(
         &self,
         scanner: &Scanner,
@@ -399,7 +409,7 @@ impl AnalysisArgs {
         feed_non_logs: impl FnOnce(InputArgs, &mut Session<'_>) -> Result<InputArgs>,
     ) -> Result<ScannedInputs> {
         let mut session = self.new_session(scanner, limits)?;
-        feed_non_logs(self.logs.clone(), &mut session)?.read_into(&mut session);
+        feed_non_logs(self.logs.clone(), &mut session)?.read_into(&mut session)?;
         let mut scanned = session.finish();
         // Messages are often pasted without their timestamps and levels.
         if let Some((source, text)) = &scanned.short_text

@@ -281,7 +281,7 @@ impl ToolRunner<'_> {
         let search = Search::new(&pattern, call.argument("context").map_or(Ok(0), |lines| lines.parse())?)?;
         let options: AnalysisArgs = call.parse_options(call.inputs()?)?;
         let analysis = options.analyze()?;
-        let mut node_files = find_node_files(&options.logs, &analysis);
+        let mut node_files = find_node_files(&options.logs, &analysis, &Default::default());
         self.collect_secrets(from_ref(&analysis))?;
         if let Some(redactor) = &mut self.redactor {
             node_files.scan(&options.logs.export_split, redactor)?;

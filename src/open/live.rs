@@ -55,7 +55,7 @@ impl<'a> LiveAnalysis<'a> {
             session.begin_log(&source, if source == STDIN { "stdin" } else { &source });
             pipes.push(FollowedLog::new(&path, FollowFrom::Start, None, waker)?);
         }
-        logs.read_into(&mut session);
+        logs.read_into(&mut session)?;
         for (source, bytes) in session.resume() {
             let path = Path::new(&source);
             let line = (path.is_file() && !needs_normalizing(path)).then(|| store.line_at(&source, bytes)).flatten();

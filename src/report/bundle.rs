@@ -12,7 +12,9 @@ use galera_rca_bundle::index::{self, Index};
 use galera_rca_bundle::redact::Redactor;
 use galera_rca_document::Document;
 use galera_rca_document::printable::printable;
-use galera_rca_input::{NodeDir, checksum_reader, discover_all, is_archive_entry, is_stream, open};
+use galera_rca_input::{
+    FoundFiles, NodeDir, checksum_reader, is_archive_entry, is_stream, open, with_whole_directories,
+};
 use galera_rca_log::decode::first_timestamp_millis;
 use galera_rca_node::kind::{SNIFF_BYTES, is_snapshot};
 use galera_rca_node::layout::{DIAGNOSIS_FILE, FileKind};
@@ -56,17 +58,32 @@ fn words(title: &str) -> BTreeSet<&str> {
 }
 
 /// Finds the files behind an analysis, grouped by node. A file that is in no node directory goes to the node that the
-/// analysis has attributed it to.
-pub(crate) fn find_node_files(inputs: &InputArgs, analysis: &Analysis) -> NodeFiles {
+/// analysis has attributed it to. `foreign_paths` are the logs and node directories of other clusters.
+pub(crate) fn find_node_files(inputs: &InputArgs, analysis: &Analysis, foreign_paths: &BTreeSet<PathBuf>) -> NodeFiles {
     let log_files = analysis.scanned.logs.iter().flat_map(|log| &log.files);
     let logs = BTreeSet::from_iter(log_files.map(|file| PathBuf::from(&file.path)));
     // A pipe has been consumed, and the journal of the local host is not a file.
     let is_gone = |path: &Path| is_stream(path) || !(path.exists() || is_archive_entry(path));
-    let mut paths = if inputs.is_empty() { Vec::from_iter(logs.iter().cloned()) } else { inputs.inputs.clone() };
+    let mut paths =
+        if inputs.is_empty() { Vec::from_iter(logs.iter().cloned()) } else { with_whole_directories(&inputs.inputs) };
     let cannot_be_copied = |path: &PathBuf| is_stream(path) || (logs.contains(path) && is_gone(path));
     paths.retain(|path| !cannot_be_copied(path));
     let named = Vec::from_iter(inputs.nodes.iter().filter(|(_, path)| !is_stream(path)).cloned());
-    let mut discovered = discover_all(&paths, &named, &first_timestamp_millis, false);
+    let found = FoundFiles::search(&paths, &named, &first_timestamp_millis, false);
+    let own_paths = node_paths(analysis);
+    let is_foreign = |path: &&Path| {
+        let owner = path.ancestors().find(|part| foreign_paths.contains(*part) || own_paths.contains(*part));
+        owner.is_some_and(|owner| foreign_paths.contains(owner))
+    };
+    let mut excluded = analysis.scanned.identified.unused_files.clone();
+    excluded.extend(found.paths().filter(is_foreign).map(Path::to_path_buf));
+    let mut discovered = found.group(&excluded);
+    // The logs of an earlier collection join those of the later one.
+    for directory in discovered.node_dirs.iter_mut().filter(|own| own.files.iter().all(|(_, kind)| kind.is_log())) {
+        if found.paths().any(|path| path.starts_with(&directory.root) && excluded.contains(path)) {
+            directory.name = None;
+        }
+    }
 
     let (mut explicit, mut withheld) = (Vec::new(), Vec::new());
     for path in discovered.sources.iter().flat_map(|source| &source.files) {
@@ -74,7 +91,8 @@ pub(crate) fn find_node_files(inputs: &InputArgs, analysis: &Analysis) -> NodeFi
             continue;
         }
         let root = path.parent().unwrap_or(path).to_path_buf();
-        let directory = |kind| NodeDir { root, name: None, log: None, files: vec![(path.clone(), kind)] };
+        let directory =
+            |kind| NodeDir { root, name: None, has_assigned_name: false, log: None, files: vec![(path.clone(), kind)] };
         if logs.contains(path) {
             explicit.push(directory(FileKind::ServerLog));
         } else if starts_like_snapshot(path) {
@@ -95,6 +113,11 @@ pub(crate) fn find_node_files(inputs: &InputArgs, analysis: &Analysis) -> NodeFi
         node_files.problems.push(format!("{name}: cannot be read a second time; save it to a file, and pass that"));
     }
     node_files
+}
+
+/// Returns the logs and the node directories of the cluster that was analyzed.
+pub(super) fn node_paths(analysis: &Analysis) -> BTreeSet<PathBuf> {
+    analysis.scanned.node_paths().map(Path::to_path_buf).collect()
 }
 
 fn starts_like_snapshot(path: &Path) -> bool {
@@ -126,7 +149,13 @@ fn group_by_node(directories: Vec<NodeDir>, document: &Document) -> Vec<NodeDir>
                 Some(own) => own.files.push((path, kind)),
                 None => {
                     let root = directory.root.clone();
-                    named.push(NodeDir { root, name: Some(node.clone()), log: None, files: vec![(path, kind)] });
+                    named.push(NodeDir {
+                        root,
+                        name: Some(node.clone()),
+                        has_assigned_name: false,
+                        log: None,
+                        files: vec![(path, kind)],
+                    });
                 }
             }
         }

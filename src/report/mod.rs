@@ -5,6 +5,7 @@ mod archive;
 pub(crate) mod bundle;
 mod files;
 
+use std::collections::BTreeSet;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
@@ -15,6 +16,8 @@ use clap::{Args, ValueEnum};
 use galera_rca_bundle::redact::Redactor;
 use galera_rca_bundle::{gather, index};
 use galera_rca_input::STDIN;
+use galera_rca_input::is_stream;
+use galera_rca_model::event_log::INCIDENT_LIMITS;
 use galera_rca_plan::{OperatorChoices, Plan};
 use galera_rca_report::file_format::ReportFormat;
 use galera_rca_report::ticket::Ticket;
@@ -25,6 +28,7 @@ use super::options::{FailOn, FailOnArgs};
 use super::output::{FileVisibility, write_atomically};
 use super::secrets::collection::{NodeFile, NodeFiles};
 use super::secrets::{self, RedactionArgs};
+use super::terminal::{self, EXIT_OK};
 
 const AFTER_HELP: &str = "\
 Exit status:
@@ -99,23 +103,76 @@ pub(crate) fn run(options: &ReportArgs) -> Result<u8> {
     };
     let bundle_format = options.bundle.as_deref().map(ArchiveFormat::from_path).transpose()?;
     options.check_output_paths()?;
+
+    let analyses = options.incident.restrict(&options.analysis).analyze_each_cluster_with(INCIDENT_LIMITS)?;
+    let paths_by_cluster = Vec::from_iter(analyses.iter().map(bundle::node_paths));
+    let mut status = EXIT_OK;
+    for (index, analysis) in analyses.into_iter().enumerate() {
+        let mut foreign_paths = BTreeSet::from_iter(paths_by_cluster.iter().flatten().cloned());
+        foreign_paths.retain(|path| !paths_by_cluster[index].contains(path));
+        let destination = Destination {
+            output: output.as_deref().map(|path| numbered(path, index)),
+            report_format,
+            bundle: options.bundle.as_deref().map(|path| numbered(path, index)).zip(bundle_format),
+            index,
+        };
+        if index > 0 {
+            terminal::print_message(&format!(
+                "cluster {} of {} gets a report of its own",
+                index + 1,
+                paths_by_cluster.len()
+            ));
+        }
+        status = status.max(write_cluster(options, analysis, &destination, &foreign_paths)?);
+    }
+    Ok(status)
+}
+
+/// Where the report on one cluster is written.
+struct Destination {
+    /// `None` selects the default name, unless there is a bundle.
+    output: Option<PathBuf>,
+    report_format: ReportFormat,
+    bundle: Option<(PathBuf, ArchiveFormat)>,
+    /// The index of the cluster among those in the inputs.
+    index: usize,
+}
+
+/// Returns the path for the cluster with this index. The first keeps `ticket.zip`, and the second gets `ticket-2.zip`.
+fn numbered(path: &Path, index: usize) -> PathBuf {
+    let name = path.file_name().unwrap_or_default().to_string_lossy();
+    if index == 0 || is_stream(path) {
+        return path.to_path_buf();
+    }
+    let (stem, extension) = name.split_at(name.rfind(".tar").or(name.rfind('.')).unwrap_or(name.len()));
+    path.with_file_name(format!("{stem}-{}{extension}", index + 1))
+}
+
+/// Writes the report and the bundle of one cluster, and returns the exit status. `foreign_paths` are the logs and node
+/// directories of the other clusters.
+fn write_cluster(
+    options: &ReportArgs,
+    analysis: Analysis,
+    destination: &Destination,
+    foreign_paths: &BTreeSet<PathBuf>,
+) -> Result<u8> {
+    let Destination { output, report_format, bundle, index } = destination;
     let needs_second_pass = options.analysis.until.is_some() && !options.analysis.logs.has_stream();
-    let analysis = options.incident.restrict(&options.analysis).analyze_long_history()?;
     let status = options
         .fail_on
         .map_or(analysis.exit_status(false), |fail_on| FailOnArgs { fail_on }.exit_status(&analysis.document));
-    let uses_default_name = output.is_none() && options.bundle.is_none();
+    let uses_default_name = output.is_none() && bundle.is_none();
     if uses_default_name && !analysis.document.coverage.has_server_data {
         bail!("no report was written because the input contains no server data");
     }
     let whole_logs =
         needs_second_pass.then(|| options.analysis.analyze_for_plan(&OperatorChoices::default())).transpose()?;
-    let mut node_files = match bundle_format {
-        Some(_) => bundle::find_node_files(&options.analysis.logs, &analysis),
+    let mut node_files = match bundle {
+        Some(_) => bundle::find_node_files(&options.analysis.logs, &analysis, foreign_paths),
         None => NodeFiles::default(),
     };
     let (ticket, redactor) = build_ticket(analysis, whole_logs, &mut node_files, options)?;
-    let default_path = uses_default_name.then(|| default_file_name(&ticket));
+    let default_path = uses_default_name.then(|| numbered(&default_file_name(&ticket), *index));
     if let Some(path) = output.as_ref().or(default_path.as_ref()) {
         let rendered = report_format.render(&ticket)?;
         ensure_no_leaks(redactor.as_ref(), &rendered, path)?;
@@ -127,7 +184,7 @@ pub(crate) fn run(options: &ReportArgs) -> Result<u8> {
         }
     }
     if redactor.is_some() && options.bundle.is_none() && ticket.document.selected_incident.is_some() {
-        super::terminal::print_message(
+        terminal::print_message(
             "names and addresses in the draft are redacted; add --redact=off to keep the real ones",
         );
     }
@@ -136,8 +193,9 @@ pub(crate) fn run(options: &ReportArgs) -> Result<u8> {
     if let Some(path) = default_path {
         writeln!(io::stdout(), "wrote {}; {redaction_note}", path.display())?;
     }
-    if let Some((path, format)) = options.bundle.as_ref().zip(bundle_format) {
-        let is_complete = bundle::write(path, format, &ticket, node_files, redactor.as_ref())?;
+    if let Some((path, format)) = bundle {
+        ensure_is_new(path)?;
+        let is_complete = bundle::write(path, *format, &ticket, node_files, redactor.as_ref())?;
         if !output.as_deref().is_some_and(is_stdout) {
             writeln!(io::stdout(), "wrote {}; {redaction_note}", path.display())?;
             writeln!(
@@ -147,11 +205,8 @@ pub(crate) fn run(options: &ReportArgs) -> Result<u8> {
             )?;
         }
         if !is_complete {
-            super::terminal::print_message(&format!(
-                "some inputs are missing from the bundle; see its {}",
-                index::FILE_NAME
-            ));
-            return Ok(status.max(super::terminal::EXIT_ERROR));
+            terminal::print_message(&format!("some inputs are missing from the bundle; see its {}", index::FILE_NAME));
+            return Ok(status.max(terminal::EXIT_ERROR));
         }
     }
     Ok(status)

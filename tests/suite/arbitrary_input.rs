@@ -100,7 +100,7 @@ fn any_log() -> impl Strategy<Value = Vec<u8>> {
 /// Runs the full analysis on `paths` and on `named`, which pairs node names with their logs.
 fn read_in_session(paths: &[PathBuf], named: &[(String, PathBuf)]) -> Document {
     let mut session = Session::new(scanner());
-    session.read(paths, named, 1, &|_, _| {});
+    session.read(paths, named, 1, &|_, _| {}).expect("unambiguous inputs");
     session.document()
 }
 

@@ -229,12 +229,12 @@ fn each_archive_format_is_read_including_nested_archives() {
 }
 
 #[test]
-fn skipped_archive_next_to_logs_causes_warning() {
+fn archive_next_to_logs_is_read() {
     let sandbox = Sandbox::new();
     sandbox.write("case/db3.log", sample_log(TLS_SAMPLE, 3));
     sandbox.write("case/others.tar", tar(&vec![("db1.log".into(), sample_log(TLS_SAMPLE, 1))]));
-    let ran = sandbox.run(&["case"]);
-    assert!(ran.code == 1 && ran.stderr.contains("others.tar: archives next to logs are not opened"), "{}", ran.stderr);
+    let inputs = sandbox.analyze(&["case"])["inputs"].clone();
+    assert_eq!([&inputs[0]["name"], &inputs[1]["name"]], ["case/db3.log", "case/others.tar/db1.log"]);
 }
 
 #[test]

@@ -1010,8 +1010,8 @@ fn duplicate_log_is_not_counted_twice() {
     sandbox.write("backup/yesterday.log.zst", zstd::encode_all(&text[..text.len() / 2], 1).expect("packed"));
     sandbox.write("copy-of-node1.log", text);
     assert_eq!(diagnoses(), once);
-    let ran = sandbox.run(&["."]);
-    assert!(ran.stderr.contains("copy-of-node1.log: contains the same lines as ./node1.log"), "{}", ran.stderr);
+    let copy = |name| serde_json::json!({"name": name, "reason": "copy", "other": "./node1.log"});
+    assert_eq!(sandbox.analyze(&["."])["left_out"], serde_json::json!([copy("./backup"), copy("./copy-of-node1.log")]));
 }
 
 /// Timestamps are missing when users paste logs, or when a log aggregator exports them in a separate column.

@@ -50,6 +50,12 @@ fn fake_hosts(incident: &str) -> Sandbox {
 }
 
 fn run_collect(sandbox: &Sandbox, line: &str) -> RunOutput {
+    let _ = fs::remove_file(sandbox.path("all.tar.gz"));
+    run_collect_again(sandbox, line)
+}
+
+/// Runs `collect` without removing the archive of the previous run.
+fn run_collect_again(sandbox: &Sandbox, line: &str) -> RunOutput {
     let line = format!("collect --config /proc/self/cwd/my.cnf --output all.tar.gz --format json {line}");
     run_command(
         sandbox.command().env("PATH", format!("{}:/usr/bin:/bin", sandbox.path("bin").display())).args(line.split(' ')),
@@ -251,4 +257,25 @@ fn a_start_that_failed_only_in_the_journal_is_the_headline() {
     assert_eq!(diagnoses[0]["title"], "db1 does not have permission to access its files", "{document:#}");
     assert!(earlier["count"] == 1 && earlier["in_service_since"].is_string(), "{earlier:#}");
     assert_eq!(document["now"][0]["state"], "aborted");
+}
+
+#[test]
+fn an_archive_is_replaced_only_with_force_and_only_if_a_node_is_reached() {
+    let sandbox = fake_hosts("tls-untrusted-ca");
+    sandbox.write("all.tar.gz", "earlier evidence");
+    let is_kept = || fs::read(sandbox.path("all.tar.gz")).expect("an archive") == b"earlier evidence";
+
+    let refused = run_collect_again(&sandbox, "db1 db2");
+    assert!(refused.code == 2 && refused.stderr.contains("--force") && is_kept(), "{}", refused.stderr);
+    assert!(!sandbox.path("calls").exists(), "ssh was started");
+
+    let unreached = run_collect_again(&sandbox, "--force db8 db9");
+    assert!(
+        unreached.code == 2 && unreached.stderr.contains("no node was reached") && is_kept(),
+        "{}",
+        unreached.stderr
+    );
+
+    run_collect_again(&sandbox, "--force db1 db9");
+    assert!(!open_archive(&sandbox).file("db1", "error.log").is_empty());
 }

@@ -46,7 +46,7 @@ proptest! {
                 growing.snapshot().document_without_details(&scanner().table);
             }
         }
-        whole.read(&paths, &[], 1, &|_, _| {});
+        whole.read(&paths, &[], 1, &|_, _| {}).expect("unambiguous inputs");
         prop_assert_eq!(document_json(&growing), document_json(&whole));
     }
 }

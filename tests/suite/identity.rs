@@ -173,7 +173,15 @@ fn two_clusters_are_diagnosed_independently() {
     let mut separately = diagnosis_summaries(&sandbox.analyze(&left));
     separately.extend(diagnosis_summaries(&sandbox.analyze(&right)));
     separately.sort();
-    let both = sandbox.analyze(&[left, right].concat());
+    let logs = Vec::from_iter(left.iter().chain(&right).map(String::as_str));
+    let reports = sandbox.run(&[&["--json"], &logs[..]].concat()).stdout;
+    let reports = serde_json::Deserializer::from_slice(&reports).into_iter().map(|report| report.expect("JSON"));
+    let mut in_reports = Vec::from_iter(reports.flat_map(|report| diagnosis_summaries(&report)));
+    in_reports.sort();
+    assert_eq!(in_reports, separately);
+
+    // `check` analyzes all clusters together.
+    let both = sandbox.run(&[&["check", "--json"], &logs[..]].concat()).json();
     assert_eq!(diagnosis_summaries(&both), separately);
     let missing = both["missing_evidence"].as_array().expect("an array");
     let notice_count = missing.iter().filter(|item| item["what"] == "logs from a single cluster").count();

@@ -143,10 +143,13 @@ fn foreign_file_next_to_good_logs_is_only_a_note() {
     sandbox.write("node1.log", read_sample(&format!("{HEALTHY}/node1.log")));
     sandbox.write("agent.log", "Nov 24 08:00:00 db1 backup-agent[7]: nothing to do\n");
     sandbox.write("shot.png", b"\x89PNG\0");
+    // Otherwise the arguments would stand for their directory, in which an image is skipped without a word.
+    sandbox.write("unlisted.txt", "");
     let alone = sandbox.run(&["--format=json", "node1.log"]);
     let together = sandbox.run(&["--format=json", "node1.log", "agent.log", "shot.png"]);
     assert_eq!((together.code, &together.json()["verdict"]), (alone.code, &alone.json()["verdict"]));
-    assert!(together.stderr.contains("agent.log") && together.stderr.contains("shot.png"), "{}", together.stderr);
+    assert_eq!(together.json()["left_out"], serde_json::json!([{"name": "agent.log", "reason": "other-program"}]));
+    assert!(together.stderr.contains("shot.png"), "{}", together.stderr);
 }
 
 #[test]

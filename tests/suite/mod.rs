@@ -97,6 +97,7 @@ mod tls;
 mod transports;
 mod trust_table;
 mod unrecognized_messages;
+mod untidy_inputs;
 mod upgrade;
 mod verbose;
 mod verify;

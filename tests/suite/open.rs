@@ -300,7 +300,7 @@ fn builtin_scanner() -> Scanner {
 fn read_indexed(scanner: &Scanner, paths: &[std::path::PathBuf]) -> ScannedInputs {
     let mut session = Session::new(scanner);
     session.enable_index(Arc::new(InMemoryBlockStore));
-    session.read(paths, &[], 1, &|_, _| {});
+    session.read(paths, &[], 1, &|_, _| {}).expect("unambiguous inputs");
     session.finish()
 }
 

@@ -501,7 +501,16 @@ fn damaged_input_does_not_affect_good_inputs() {
                 }
                 let outcome = run_command_line(&sandbox, &format!("{command} {LOGS} {damaged}"));
                 let is_error = ["gone.log", "node2.log"].contains(&damaged) || command.starts_with("bootstrap");
-                let wanted = if is_error { (2, expected.clone()) } else { (baseline.code, analysis_result(&baseline)) };
+                // A log that cannot be read may show a failure, so it rules out an all-clear.
+                let is_unread_log = ["wide.log", "broken.log.gz", "broken.log.zst"].contains(&damaged);
+                let has_verdict = ["analyze", "check", "verify"].iter().any(|name| command.starts_with(name));
+                let wanted = if is_error {
+                    (2, expected.clone())
+                } else if is_unread_log && case.starts_with("healthy") {
+                    (if has_verdict { 2 } else { baseline.code }, expected.clone())
+                } else {
+                    (baseline.code, analysis_result(&baseline))
+                };
                 if !outcome.err.contains(damaged) || (outcome.code, analysis_result(&outcome)) != wanted {
                     failures.push(format!("{case}: {command} {damaged}: exit {}, {:.200}", outcome.code, outcome.err));
                 }

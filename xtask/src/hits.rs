@@ -53,7 +53,10 @@ pub(crate) fn run(out: &mut impl Write, options: &RulesHitsArgs) -> Result<u8> {
 /// Scans the logs of one cluster and adds what they match to `matched`. Returns `false` if an input could not be read.
 fn collect_matches(scanner: &Scanner, case: PathBuf, matched: &mut BTreeSet<MatchId>) -> bool {
     let mut session = Session::new(scanner);
-    session.read(&[case], &[], 1, &|_, _| {});
+    if let Err(ambiguity) = session.read(&[case], &[], 1, &|_, _| {}) {
+        print_message(&ambiguity.to_string());
+        return false;
+    }
     let scanned = session.finish();
     let saved_positions = scanned.saved_positions();
     let model = ClusterModel::new(&scanner.table, &scanned.logs, &saved_positions);

@@ -352,6 +352,7 @@ fn has_only_unproven_liveness(document: &Document) -> bool {
     document.verdict == Verdict::Unknown
         && document.is_fully_read()
         && !document.coverage.is_incomplete
+        && !document.coverage.has_unused_evidence
         && document.now.iter().all(is_fine)
         && !document.nodes_with_unproven_liveness().is_empty()
 }

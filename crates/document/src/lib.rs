@@ -29,6 +29,7 @@ pub mod id;
 pub mod incident;
 pub mod invocation;
 pub mod lead;
+pub mod left_out;
 pub mod node_status;
 pub mod outcome;
 pub mod recovery;
@@ -78,6 +79,9 @@ pub struct Document {
     pub schema: String,
     pub tool: ToolInfo,
     pub inputs: Vec<InputSummary>,
+    /// The inputs that are copies, outdated or unrelated, sorted by name.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub left_out: Vec<left_out::LeftOutInput>,
     pub cluster: ClusterInfo,
     pub verdict: Verdict,
     pub headline: Headline,
@@ -235,6 +239,10 @@ pub struct InputCoverage {
     pub has_server_data: bool,
     /// True if an input could not be read, or could be read only in part.
     pub is_incomplete: bool,
+    /// True if an input that may contain evidence could not be used at all. What the others show still holds, but it
+    /// does not prove that the cluster is healthy.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_unused_evidence: bool,
     /// True if no log has a line in the requested time range.
     pub is_outside_window: bool,
     /// True if too little is known about a running node to call it healthy.
@@ -736,6 +744,7 @@ impl Document {
             schema: SCHEMA.into(),
             tool,
             inputs: Vec::new(),
+            left_out: Vec::new(),
             cluster: ClusterInfo::default(),
             verdict: Verdict::Unknown,
             headline: Headline::default(),

@@ -55,9 +55,14 @@ impl Document {
     }
 
     /// Returns the outcome for the exit status. Diagnoses of severity `fail_on` or higher count as findings, even if
-    /// hidden.
+    /// hidden. Evidence that could not be used does not hide a failure, but rules out a clean outcome without one.
     pub fn outcome(&self, fail_on: Severity) -> ExitOutcome {
-        self.coverage.outcome(self.worst_severity >= Some(fail_on))
+        match self.coverage.outcome(self.worst_severity >= Some(fail_on)) {
+            ExitOutcome::Clean if self.coverage.has_unused_evidence && self.verdict != Verdict::Failure => {
+                ExitOutcome::Incomplete
+            }
+            outcome => outcome,
+        }
     }
 
     /// Returns whether the document is about a failure that lasts to the end of the evidence.

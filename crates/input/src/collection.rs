@@ -5,6 +5,7 @@ use std::hash::{DefaultHasher, Hasher as _};
 use std::io::Read as _;
 use std::path::{Path, PathBuf};
 
+use galera_rca_log::parse::line_prefix::parse_line_prefix;
 use galera_rca_node::kind::{MAX_SMALL_FILE_BYTES, SNIFF_BYTES};
 use galera_rca_node::layout::{self, FileKind, Grouping};
 use galera_rca_node::pod::parse_pod_events;
@@ -14,7 +15,7 @@ use super::name_hint::{NameHint, classify_name};
 use super::node_dir::ClassifiedFile;
 use super::open::{OpenedInput, open, open_stream, read_up_to};
 use super::problem::InputProblem;
-use super::{archive, duplicates};
+use super::{archive, content};
 
 /// A line of a system log names its host within this many space-separated fields.
 const MAX_HOST_FIELD: usize = 5;
@@ -25,26 +26,33 @@ pub(super) type FirstTimestampFn<'a> = &'a dyn Fn(&[u8]) -> Option<i64>;
 /// Pod descriptions are no longer parsed once a collection has this many pod events and terminations.
 const MAX_POD_EVENTS: usize = 20_000;
 
-/// Values derived from the first decompressed bytes of a log, used to order rotated files and detect duplicates.
+/// Two files that agree in this many bytes at their start are from the same log.
+const START_BYTES: usize = 8 << 10;
+
+/// Values derived from the first decompressed bytes of a log, used to group and order rotated files.
 #[derive(Debug, Default)]
 pub(super) struct HeadSummary {
     pub(super) first_timestamp: Option<i64>,
     /// Hash of those bytes; `None` if they were not read, as for a pipe.
     pub(super) head_hash: Option<u64>,
-    /// Hashes of the first 8, 16, 32, … KiB.
-    pub(super) prefix_hashes: Vec<u64>,
+    /// Hash of the first [`START_BYTES`]; `None` for a shorter file.
+    pub(super) start_hash: Option<u64>,
 }
 
 impl HeadSummary {
     pub(super) fn new(bytes: &[u8], first_timestamp: FirstTimestampFn<'_>) -> Self {
-        let mut hasher = DefaultHasher::new();
-        hasher.write(bytes);
         Self {
             first_timestamp: first_timestamp(bytes),
-            head_hash: Some(hasher.finish()),
-            prefix_hashes: duplicates::prefix_hashes(bytes),
+            head_hash: Some(hash(bytes)),
+            start_hash: bytes.get(..START_BYTES).map(hash),
         }
     }
+}
+
+fn hash(bytes: &[u8]) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    hasher.write(bytes);
+    hasher.finish()
 }
 
 /// A relevant file in a directory or archive.
@@ -53,8 +61,10 @@ pub(super) struct CollectionFile {
     pub(super) info: ClassifiedFile,
     pub(super) head: HeadSummary,
     /// The content was not recognized as a log. The file was accepted because it is near the top directory and has a
-    /// log's name or a timestamp.
+    /// log's name or a line that resembles one of a server.
     is_unconfirmed_log: bool,
+    /// The file is in the top directory or directly below it, and not in the directory of a host or pod.
+    is_near_top: bool,
 }
 
 /// The relevant files of one directory or archive, with counts of what was skipped.
@@ -62,61 +72,76 @@ pub(super) struct FileCollection<'a> {
     first_timestamp: FirstTimestampFn<'a>,
     pod_event_count: usize,
     pub(super) items: Vec<CollectionFile>,
+    pub(super) own_reports: Vec<PathBuf>,
     pub(super) skipped_files: u64,
     pub(super) skipped_dirs: u64,
     pub(super) problems: Vec<InputProblem>,
 }
 
 impl<'a> FileCollection<'a> {
-    /// Scans the directory or archive at `root` recursively.
+    /// Scans the directory or archive at `root` recursively. An archive in a directory is scanned as if the user had
+    /// named it.
     pub(super) fn scan(root: &Path, first_timestamp: FirstTimestampFn<'a>) -> Self {
-        let (pod_event_count, items, skipped_files, skipped_dirs, problems) = Default::default();
-        let mut collection = Self { first_timestamp, pod_event_count, items, skipped_files, skipped_dirs, problems };
-        if root.is_dir() {
-            collection.add_directory(root)
+        let (pod_event_count, items, own_reports, skipped_files, skipped_dirs, problems) = Default::default();
+        let mut collection =
+            Self { first_timestamp, pod_event_count, items, own_reports, skipped_files, skipped_dirs, problems };
+        let mut archives = Vec::new();
+        if directory::metadata(root).is_ok_and(|metadata| metadata.is_dir()) {
+            archives = collection.add_directory(root);
         } else {
-            collection.add_archive(root)
+            collection.add_archive(root);
         }
-        // If a host or pod directory has a confirmed log, the unconfirmed ones are probably logs of the collection tool
-        // itself.
-        if collection
-            .items
-            .iter()
-            .any(|item| item.info.grouping > Grouping::Loose && item.info.kind.is_log() && !item.is_unconfirmed_log)
-        {
-            collection.skipped_files += collection.items.extract_if(.., |item| item.is_unconfirmed_log).count() as u64;
-        }
-        // JSON and CSV files that contain log lines count as exports only if there is no ordinary server log. Next to
-        // one, they are notes that quote it.
-        let is_structured_export = |item: &CollectionFile| {
-            item.info.kind == FileKind::ServerLog && classify_name(&file_name(&item.path)) == NameHint::NotLog
-        };
-        if collection.items.iter().any(|item| item.info.kind == FileKind::ServerLog && !is_structured_export(item)) {
-            collection.skipped_files +=
-                collection.items.extract_if(.., |item| is_structured_export(item)).count() as u64;
+        collection.remove_files_of_collection_tools();
+
+        for archive in archives {
+            let inner = Self::scan(&archive, first_timestamp);
+            collection.items.extend(inner.items);
+            collection.own_reports.extend(inner.own_reports);
+            collection.skipped_files += inner.skipped_files;
+            collection.problems.extend(inner.problems);
         }
         collection
     }
 
-    fn add_directory(&mut self, root: &Path) {
+    /// Removes the files that only resemble server logs, next to the real ones that a tool has collected.
+    fn remove_files_of_collection_tools(&mut self) {
+        // If a host or pod directory has a confirmed log, the unconfirmed ones are probably logs of the tool itself.
+        let is_collected_log = |item: &CollectionFile| {
+            item.info.grouping > Grouping::Loose && item.info.kind.is_log() && !item.is_unconfirmed_log
+        };
+        if self.items.iter().any(is_collected_log) {
+            self.skipped_files += self.items.extract_if(.., |item| item.is_unconfirmed_log).count() as u64;
+        }
+
+        // Next to an ordinary server log, JSON and CSV files quote it. Only one near the top may be an export.
+        let is_structured = |item: &CollectionFile| {
+            item.info.kind == FileKind::ServerLog && classify_name(&file_name(&item.path)) == NameHint::NotLog
+        };
+        if self.items.iter().any(|item| item.info.kind == FileKind::ServerLog && !is_structured(item)) {
+            let quoting = self.items.extract_if(.., |item| is_structured(item) && !item.is_near_top);
+            self.skipped_files += quoting.count() as u64;
+        }
+    }
+
+    /// Adds the files in a directory, and returns its archives.
+    fn add_directory(&mut self, root: &Path) -> Vec<PathBuf> {
         let listing = directory::list(root);
         (self.skipped_files, self.skipped_dirs) = (listing.skipped_files, listing.skipped_dirs);
         self.problems = listing.problems;
-        let (archives, files): (Vec<_>, Vec<_>) =
-            listing.files.into_iter().partition(|path| archive::has_archive_name(&file_name(path)));
-        for path in files {
-            let is_accepted =
-                layout::should_sniff(&relative_name(root, &path)) && self.add_file(root, &path, open(&path));
-            self.skipped_files += u64::from(!is_accepted);
+
+        let mut archives = Vec::new();
+        for path in listing.files {
+            // A download can lose its extension, but examining every file of a deep directory twice is too slow.
+            let may_be_archive = archive::has_archive_name(&file_name(&path)) || path.parent() == Some(root);
+            if !layout::should_sniff(&relative_name(root, &path)) {
+                self.skipped_files += 1;
+            } else if may_be_archive && archive::is_archive(&path) {
+                archives.push(path);
+            } else if !self.add_file(root, &path, open(&path)) {
+                self.skipped_files += 1;
+            }
         }
-        // An archive next to server logs is a backup, or the archive that the logs were extracted from.
-        if self.items.iter().any(|item| item.info.kind == FileKind::ServerLog) {
-            self.skipped_files += archives.len() as u64;
-            let first = archives.into_iter().find(|path| archive::is_archive(path));
-            self.problems.extend(first.map(|path| InputProblem::ArchiveNotOpened { path }));
-        } else {
-            archives.iter().filter(|path| archive::is_archive(path)).for_each(|path| self.add_archive(path));
-        }
+        archives
     }
 
     fn add_archive(&mut self, root: &Path) {
@@ -138,27 +163,48 @@ impl<'a> FileCollection<'a> {
         let (root, grouping) = layout::node_dir(&name);
         let is_near_top = grouping == Grouping::Loose && name.matches('/').count() <= 1;
         let name_hint = classify_name(&file_name(path));
+        // A collected state file is damaged on its host too, and the analysis reports that as a fault.
+        let is_loose_state_file = grouping == Grouping::Loose && layout::is_state_file_name(&file_name(path));
         let mut reader = match opened {
             Ok(opened) => opened.reader,
+            Err(_) if is_loose_state_file => {
+                self.problems.push(InputProblem::DamagedStateFile { path: path.to_path_buf() });
+                return true;
+            }
             Err(problem) => {
-                let is_expected = is_near_top || (problem.is_fatal() && layout::mentions_database(name.as_bytes()));
-                let is_reported =
-                    name_hint == NameHint::Log && is_expected && !matches!(problem, InputProblem::Binary { .. });
+                let is_reported = is_worth_reporting(&problem, &name, is_near_top);
                 self.problems.extend(is_reported.then_some(problem));
                 return is_reported;
             }
         };
         let (mut bytes, _) = read_up_to(&mut reader, SNIFF_BYTES);
+        if grouping == Grouping::Loose && layout::is_own_report(&bytes) {
+            // A bundle has its report next to its evidence, and the user has passed them as one input.
+            if path.ends_with(layout::DIAGNOSIS_FILE) {
+                return false;
+            }
+            self.own_reports.push(path.to_path_buf());
+            return true;
+        }
+
         let detected_kind = layout::classify_entry(&name, &bytes);
-        let has_timestamp =
-            || name_hint == NameHint::Unknown && (self.first_timestamp)(&bytes).is_some() && !is_innodb_status(&bytes);
+        if is_loose_state_file && detected_kind.is_none() {
+            self.problems.push(InputProblem::DamagedStateFile { path: path.to_path_buf() });
+            return true;
+        }
+        let resembles_log = || {
+            let has_server_line = (self.first_timestamp)(&bytes).is_some()
+                || has_line_with_level(&bytes)
+                || layout::has_host_line_about_database(&bytes);
+            name_hint == NameHint::Unknown && has_server_line && !is_innodb_status(&bytes)
+        };
         let kind = match detected_kind {
             // Nothing ties this system log to the host of a neighboring log, so treat it as a separate server's log.
             Some(FileKind::SystemLog) if grouping == Grouping::Loose && layout::detect_log_kind(&bytes).is_some() => {
                 FileKind::ServerLog
             }
             Some(kind) => kind,
-            None if is_near_top && (name_hint == NameHint::Log || has_timestamp()) => FileKind::ServerLog,
+            None if is_near_top && (name_hint == NameHint::Log || resembles_log()) => FileKind::ServerLog,
             None => return false,
         };
         let head = if kind.is_log() { HeadSummary::new(&bytes, self.first_timestamp) } else { HeadSummary::default() };
@@ -197,9 +243,30 @@ impl<'a> FileCollection<'a> {
             info,
             head,
             is_unconfirmed_log: detected_kind.is_none(),
+            is_near_top,
         });
         true
     }
+}
+
+/// Returns whether a file that cannot be opened is one that the user expects to be analyzed. `name` is its path from
+/// the top directory.
+fn is_worth_reporting(problem: &InputProblem, name: &str, is_near_top: bool) -> bool {
+    let file = file_name(Path::new(name));
+    if archive::has_archive_name(&file) {
+        return is_near_top;
+    }
+    match (classify_name(&file), problem) {
+        (NameHint::Log, InputProblem::Binary { .. }) => is_near_top && problem.may_hide_evidence(),
+        (NameHint::Log, _) => is_near_top || (problem.is_fatal() && layout::mentions_database(name.as_bytes())),
+        (NameHint::Unknown, InputProblem::Binary { advice, .. }) => is_near_top && content::is_container_format(advice),
+        _ => false,
+    }
+}
+
+/// Returns whether a line begins with a level such as `[ERROR]`, as one does that was pasted without its time.
+fn has_line_with_level(head: &[u8]) -> bool {
+    head.split(|byte| *byte == b'\n').filter_map(parse_line_prefix).any(|prefix| prefix.level.is_some())
 }
 
 /// Detects the output of `SHOW ENGINE INNODB STATUS`, whose timestamps would otherwise make it look like a log.

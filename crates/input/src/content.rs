@@ -39,6 +39,7 @@ pub(super) enum NonTextContent {
 }
 
 const ADVICE_ERROR_LOG: &str = "pass the error log instead (SHOW VARIABLES LIKE 'log_error')";
+const ADVICE_TEXT: &str = "pass the log as text";
 const ADVICE_UNPACK: &str = "extract it first";
 const ADVICE_ARCHIVE: &str = "pass the archive as a separate argument: galera-rca FILE";
 const ADVICE_ZERO_BYTES: &str = "use an intact copy, or remove the zero bytes: tr -d '\\000' < FILE > node.log";
@@ -65,9 +66,9 @@ const BINARY_SIGNATURES: &[(usize, &[u8], &str, &str)] = &[
     (0, b"\x7fELF", "a program, library or core dump (ELF)", ADVICE_ERROR_LOG),
     (0, b"ElfFile\0", "a Windows event log", "export it as text first"),
     (0, b"SQLite format 3\0", "an SQLite database", ADVICE_ERROR_LOG),
-    (0, b"%PDF-", "a PDF document", "pass the log as text"),
-    (0, b"\x89PNG", "an image", "pass the log as text"),
-    (0, b"\xff\xd8\xff", "an image", "pass the log as text"),
+    (0, b"%PDF-", "a PDF document", ADVICE_TEXT),
+    (0, b"\x89PNG", "an image", ADVICE_TEXT),
+    (0, b"\xff\xd8\xff", "an image", ADVICE_TEXT),
     (0, b"\xd4\xc3\xb2\xa1", "a network capture", ADVICE_ERROR_LOG),
 ];
 
@@ -89,6 +90,16 @@ pub(super) fn detect_non_text(head: &[u8]) -> Option<NonTextContent> {
         return Some(NonTextContent::WideText { encoding });
     }
     if is_text_with_zero_bytes(head) { None } else { Some(classify_binary(head)) }
+}
+
+/// Returns whether binary content with this advice is a log in a form that cannot be read, or may have one in it.
+pub(super) fn may_contain_log(advice: &str) -> bool {
+    ![ADVICE_ERROR_LOG, ADVICE_TEXT].contains(&advice)
+}
+
+/// Returns whether the advice is for a format that holds other files, such as that of 7-Zip.
+pub(super) fn is_container_format(advice: &str) -> bool {
+    may_contain_log(advice) && advice != ADVICE_ZERO_BYTES
 }
 
 /// Returns `Some(true)` for UTF-16LE, `Some(false)` for UTF-16BE, and `None` for any other content.

@@ -3,12 +3,12 @@
 //!
 //! The database directories of a server are skipped, because they hold thousands of files and no logs.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use galera_rca_node::layout::should_descend;
+use galera_rca_node::layout::{is_state_file_name, should_descend};
 
 use super::name_hint::{NameHint, classify_name};
 use super::problem::InputProblem;
@@ -33,10 +33,47 @@ pub(super) struct DirectoryListing {
     pub(super) problems: Vec<InputProblem>,
 }
 
+/// Replaces the arguments that `DIRECTORY/*` expands to with that directory, so that both get the same answer. The
+/// working directory becomes the empty path, under which its files keep their names.
+pub fn with_whole_directories(arguments: &[PathBuf]) -> Vec<PathBuf> {
+    let mut by_parent: BTreeMap<&Path, BTreeSet<&PathBuf>> = BTreeMap::new();
+    for path in arguments {
+        by_parent.entry(path.parent().unwrap_or(path)).or_default().insert(path);
+    }
+    by_parent.retain(|parent, listed| listed.len() > 1 && are_all_entries(parent, listed));
+
+    let mut paths = Vec::new();
+    for path in arguments {
+        let directory = path.parent().filter(|parent| by_parent.contains_key(parent));
+        match directory {
+            Some(directory) if paths.iter().any(|known| known == directory) => {}
+            Some(directory) => paths.push(directory.to_path_buf()),
+            None => paths.push(path.clone()),
+        }
+    }
+    paths
+}
+
+/// Returns whether `listed` are exactly the visible entries of `directory`, and a search would visit all of them.
+fn are_all_entries(directory: &Path, listed: &BTreeSet<&PathBuf>) -> bool {
+    let Ok(entries) = sorted_entries(directory) else { return false };
+    let visible = entries.iter().filter(|path| !file_name(path).starts_with('.'));
+    visible.eq(listed.iter().copied()) && listed.iter().all(|path| path.is_file() || path.is_dir())
+}
+
+/// Returns the metadata of a path, of which the empty one is the working directory.
+pub(super) fn metadata(path: &Path) -> io::Result<fs::Metadata> {
+    fs::metadata(or_working_directory(path))
+}
+
+fn or_working_directory(path: &Path) -> &Path {
+    if path.as_os_str().is_empty() { Path::new(".") } else { path }
+}
+
 /// Lists `root` and its subdirectories, visiting each directory once.
 pub(super) fn list(root: &Path) -> DirectoryListing {
     let mut listing = DirectoryListing::default();
-    let mut visited = BTreeSet::from_iter(fs::canonicalize(root));
+    let mut visited = BTreeSet::from_iter(fs::canonicalize(or_working_directory(root)));
     let mut pending_dirs = vec![root.to_path_buf()];
     while let Some(dir) = pending_dirs.pop() {
         match sorted_entries(&dir) {
@@ -67,8 +104,10 @@ pub(super) fn list(root: &Path) -> DirectoryListing {
 fn add_files(entries: Vec<PathBuf>, listing: &mut DirectoryListing) -> Vec<PathBuf> {
     let mut subdirs = Vec::new();
     for path in entries {
+        let name = file_name(&path);
         // Skip most empty files: files in /proc and /sys report a size of zero, and reading some of them never ends.
-        let is_worth_reading = |length| length > 0 || classify_name(&file_name(&path)) == NameHint::Log;
+        let is_worth_reading =
+            |length| length > 0 || classify_name(&name) == NameHint::Log || is_state_file_name(&name);
         match fs::metadata(&path) {
             Ok(metadata) if metadata.is_dir() => subdirs.push(path),
             Ok(metadata) if metadata.is_file() && is_worth_reading(metadata.len()) => listing.files.push(path),
@@ -79,8 +118,10 @@ fn add_files(entries: Vec<PathBuf>, listing: &mut DirectoryListing) -> Vec<PathB
 }
 
 fn sorted_entries(dir: &Path) -> io::Result<Vec<PathBuf>> {
-    let mut paths =
-        super::roots::read_dir(dir)?.map(|entry| entry.map(|entry| entry.path())).collect::<io::Result<Vec<_>>>()?;
+    let mut paths = Vec::new();
+    for entry in super::roots::read_dir(or_working_directory(dir))? {
+        paths.push(dir.join(entry?.file_name()));
+    }
     paths.sort();
     Ok(paths)
 }

@@ -1,15 +1,16 @@
-//! Resolves command-line paths to logs: searches directories and archives, groups rotated files, and removes
-//! duplicates.
+//! Resolves command-line paths to logs: searches directories and archives, and groups the files by their paths.
 //!
 //! An unusable input is returned as a problem and does not affect the others. The caller supplies the timestamp parser.
+//! Copies are not recognized here, because that takes the contents of the logs.
 
-use std::path::PathBuf;
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
 
-use super::node_dir::{self, NodeDir};
+use super::node_dir::{self, ClassifiedFiles, NodeDir};
 use super::problem::InputProblem;
+use super::rotation_group::{self, LogFile};
 use super::search::InputSearch;
 use super::source::{self, LogSource};
-use super::{duplicates, rotation_group, superseded};
 
 /// Finds the logs in `arguments`, which are files, directories, archives or `-`. `named` holds further paths, each
 /// paired with a node name.
@@ -48,23 +49,57 @@ pub fn discover_all(
     first_timestamp: &dyn Fn(&[u8]) -> Option<i64>,
     accepts_option_files: bool,
 ) -> DiscoveredInputs {
-    let mut search = InputSearch::new(first_timestamp);
-    search.accepts_option_files = accepts_option_files;
-    for path in arguments {
-        search.add_argument(path, None);
+    FoundFiles::search(arguments, named, first_timestamp, accepts_option_files).group(&BTreeSet::new())
+}
+
+/// The relevant files in the given paths, before they are grouped into logs and node directories.
+#[derive(Debug)]
+pub struct FoundFiles {
+    pub(super) logs: Vec<LogFile>,
+    pub(super) entries: ClassifiedFiles,
+    pub(super) problems: Vec<InputProblem>,
+    /// The reports that this program has written. They quote logs, but are no evidence.
+    pub own_reports: BTreeSet<PathBuf>,
+}
+
+impl FoundFiles {
+    /// Searches the paths. The arguments are those of [`discover_all`].
+    pub fn search(
+        arguments: &[PathBuf],
+        named: &[(String, PathBuf)],
+        first_timestamp: &dyn Fn(&[u8]) -> Option<i64>,
+        accepts_option_files: bool,
+    ) -> Self {
+        let mut search = InputSearch::new(first_timestamp);
+        search.accepts_option_files = accepts_option_files;
+        for path in arguments {
+            search.add_argument(path, None);
+        }
+        for (node, path) in named {
+            search.add_argument(path, Some(node));
+        }
+        search.finish()
     }
-    for (node, path) in named {
-        search.add_argument(path, Some(node));
+
+    /// Returns the paths of the logs and the other node files. A path can occur twice.
+    pub fn paths(&self) -> impl Iterator<Item = &Path> {
+        self.logs.iter().map(|log| &log.path).chain(self.entries.keys()).map(PathBuf::as_path)
     }
-    let (mut files, mut entries, mut problems) = search.finish();
-    problems.extend(superseded::remove_superseded(&mut files, &mut entries));
-    let files = duplicates::remove_duplicates(files, &mut problems);
-    let rotation_groups = rotation_group::group_rotated_files(files, &mut problems);
-    problems.retain(|problem| !node_dir::is_expected_duplicate(problem, &entries));
-    problems.sort();
-    problems.dedup();
-    let (sources, node_dirs) = node_dir::group_by_node(source::name_sources(rotation_groups), &entries);
-    DiscoveredInputs { sources: source::sort_and_make_unique(sources), node_dirs, problems }
+
+    /// Groups the files into logs and node directories, as if those in `excluded` did not exist.
+    pub fn group(&self, excluded: &BTreeSet<PathBuf>) -> DiscoveredInputs {
+        let (mut logs, mut entries) = (self.logs.clone(), self.entries.clone());
+        logs.retain(|log| !excluded.contains(&log.path));
+        entries.retain(|path, _| !excluded.contains(path));
+
+        let mut problems = self.problems.clone();
+        let rotation_groups = rotation_group::group_rotated_files(logs, &mut problems);
+        problems.sort();
+        problems.dedup();
+
+        let (sources, node_dirs) = node_dir::group_by_node(source::name_sources(rotation_groups), &entries);
+        DiscoveredInputs { sources: source::sort_and_make_unique(sources), node_dirs, problems }
+    }
 }
 
 #[cfg(test)]

@@ -11,7 +11,6 @@ use galera_rca_node::layout::{self, FileKind, Grouping};
 use galera_rca_node::pod::PodEvent;
 
 use super::directory::file_name;
-use super::problem::InputProblem;
 use super::source::{LogSource, MergeSource, dir_name};
 use galera_rca_log::file_name::LogName;
 
@@ -47,6 +46,8 @@ pub struct NodeDir {
     /// The name of the host, pod or directory. `None` if the directory may hold files of several servers, so that each
     /// file must identify its own node.
     pub name: Option<String>,
+    /// Whether the user has given the name with `--node`.
+    pub has_assigned_name: bool,
     /// One file of the server's log, whose content may provide a better node name.
     pub log: Option<PathBuf>,
     /// All relevant files in the directory, including the logs.
@@ -117,16 +118,6 @@ pub(super) fn group_by_node(sources: Vec<LogSource>, entries: &ClassifiedFiles) 
     (merged_sources, node_dirs)
 }
 
-/// Returns whether a duplicate need not be reported because both files are in the same host or pod directory. A pod's
-/// output commonly repeats its log file.
-pub(super) fn is_expected_duplicate(problem: &InputProblem, entries: &ClassifiedFiles) -> bool {
-    let InputProblem::DuplicateContent { path, of } = problem else { return false };
-    entries
-        .get(path)
-        .zip(entries.get(of))
-        .is_some_and(|(copy, original)| copy.grouping > Grouping::Loose && copy.node_dir == original.node_dir)
-}
-
 fn node_key(path: &Path, entry: &ClassifiedFile, entries: &ClassifiedFiles) -> NodeKey {
     let host = |sample| entries.get(&path.with_file_name(format!("{sample}hostname")))?.host.clone();
     (entry.node_dir.clone(), layout::pt_stalk_prefix(&file_name(path)).and_then(host))
@@ -142,8 +133,8 @@ struct NodeDirBuilder<'a> {
 }
 
 impl<'a> NodeDirBuilder<'a> {
-    /// Appends the directory's logs to `sources`, combining those of its server. Returns `None` for a duplicate
-    /// directory.
+    /// Appends the directory's logs to `sources`, combining those of its server. Returns `None` if the same files
+    /// were also found under another path.
     fn finish(
         mut self,
         root: PathBuf,
@@ -152,7 +143,7 @@ impl<'a> NodeDirBuilder<'a> {
     ) -> Option<NodeDir> {
         let grouping = self.files.iter().map(|(_, entry)| entry.grouping).max()?;
         if self.logs.is_empty() && self.files.iter().any(|(_, entry)| entry.kind == FileKind::ServerLog) {
-            // All its logs were removed as copies of logs in another directory, so its other files are copies too.
+            // All its logs are links to those of another directory, so its other files are too.
             return None;
         }
         let dir_name = dir_name(&root);
@@ -181,6 +172,7 @@ impl<'a> NodeDirBuilder<'a> {
             && (grouping > Grouping::Loose || self.files.iter().all(|(path, _)| is_generic_path(path, &root)));
         let node_dir = NodeDir {
             name: is_single_node.then(|| name.to_owned()),
+            has_assigned_name: self.files.iter().any(|(_, entry)| entry.node.is_some()),
             log: log.as_ref().and_then(|log| log.files.first().cloned()).filter(|_| is_single_node),
             files: self.files.iter().map(|(path, entry)| ((*path).clone(), entry.kind)).collect(),
             root,

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 
 use thiserror::Error;
 
+use super::content;
 use super::decoder::{DecompressionError, DecompressionErrorKind};
 
 pub use galera_rca_log::file_name::STDIN;
@@ -91,12 +92,9 @@ pub enum InputProblem {
     #[error("{}: no log file in this {} ({skipped} other files skipped); specify the log file itself", display_path(path), if path.is_file() { "archive" } else { "directory" })]
     NoLogInDirectory { path: PathBuf, skipped: u64 },
 
-    /// Archives found next to logs were not opened. `path` is the first of them.
-    #[error(
-        "{}: archives next to logs are not opened; pass them explicitly if they contain the logs of other nodes",
-        display_path(path)
-    )]
-    ArchiveNotOpened { path: PathBuf },
+    /// A file is named `grastate.dat`, but does not begin like one.
+    #[error("{}: the file is damaged or unreadable; copy it again from the node", display_path(path))]
+    DamagedStateFile { path: PathBuf },
 
     /// A note that counts the files and directories skipped in a directory. It is shown only in detailed output.
     #[error("{}: skipped {files} non-log files and {folders} directories", display_path(path))]
@@ -105,22 +103,6 @@ pub enum InputProblem {
     /// A note that a compressed file was skipped because it starts like the uncompressed file of the same name.
     #[error("{}: the input is a copy of {} and was skipped", display_path(path), display_path(of))]
     CompressedCopy { path: PathBuf, of: PathBuf },
-
-    /// A file was skipped because it equals the differently named file `of`, or a prefix of it.
-    #[error(
-        "{}: contains the same lines as {} and was skipped; if it should be another node's log, copy that log again",
-        display_path(path),
-        display_path(of)
-    )]
-    DuplicateContent { path: PathBuf, of: PathBuf },
-
-    /// A node directory was skipped because `collect` saved the same node again later, in the directory `by`.
-    #[error(
-        "{}: was skipped, because {} is a later collection of the same node; analyze it separately for the earlier state",
-        display_path(path),
-        display_path(by)
-    )]
-    Superseded { path: PathBuf, by: PathBuf },
 
     /// One file was assigned to two nodes. It is read as the log of `used`.
     #[error(
@@ -149,18 +131,12 @@ impl InputProblem {
     pub fn is_fatal(&self) -> bool {
         !matches!(
             self,
-            Self::Empty { .. }
-                | Self::ArchiveNotOpened { .. }
-                | Self::Skipped { .. }
-                | Self::CompressedCopy { .. }
-                | Self::DuplicateContent { .. }
-                | Self::Superseded { .. }
-                | Self::LongLines { .. }
+            Self::Empty { .. } | Self::Skipped { .. } | Self::CompressedCopy { .. } | Self::LongLines { .. }
         )
     }
 
     /// Returns whether the input exists but no line could be read from it. Next to usable logs, such an input does not
-    /// affect the verdict or the exit status.
+    /// hide what they show.
     #[must_use]
     pub fn is_unusable_input(&self) -> bool {
         matches!(
@@ -170,6 +146,7 @@ impl InputProblem {
                 | Self::Binary { .. }
                 | Self::WideText { .. }
                 | Self::NoLogInDirectory { .. }
+                | Self::DamagedStateFile { .. }
                 | Self::TruncatedCompressed { after: 0, .. }
                 | Self::DamagedCompressed { after: 0, .. }
         )
@@ -181,11 +158,14 @@ impl InputProblem {
         matches!(self, Self::Skipped { .. } | Self::CompressedCopy { .. })
     }
 
-    /// Returns whether lines of this input may be missing from the analysis.
+    /// Returns whether the part that was not read may be evidence, unlike an image or a directory without logs.
     #[must_use]
-    pub fn loses_lines(&self) -> bool {
-        !self.is_note()
-            && !matches!(self, Self::DuplicateContent { .. } | Self::Superseded { .. } | Self::ArchiveNotOpened { .. })
+    pub fn may_hide_evidence(&self) -> bool {
+        match self {
+            Self::Binary { advice, .. } => content::may_contain_log(advice),
+            Self::SpecialFile { .. } | Self::NoLogInDirectory { .. } => false,
+            other => other.is_fatal(),
+        }
     }
 
     /// Returns the path of the affected input, as the user gave it.
@@ -204,11 +184,9 @@ impl InputProblem {
             | Self::DecompressionLimit { path, .. }
             | Self::RefusedEntry { path, .. }
             | Self::NoLogInDirectory { path, .. }
-            | Self::ArchiveNotOpened { path }
+            | Self::DamagedStateFile { path }
             | Self::Skipped { path, .. }
             | Self::CompressedCopy { path, .. }
-            | Self::DuplicateContent { path, .. }
-            | Self::Superseded { path, .. }
             | Self::NamedTwice { path, .. }
             | Self::LongLines { path, .. } => path,
         }
@@ -246,6 +224,9 @@ impl InputProblem {
 pub(super) fn display_path(path: &Path) -> String {
     if path == Path::new(STDIN) {
         return "standard input".to_owned();
+    }
+    if path.as_os_str().is_empty() {
+        return ".".to_owned();
     }
     let mut text = String::new();
     for character in path.to_string_lossy().chars() {

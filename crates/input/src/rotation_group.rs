@@ -21,8 +21,8 @@ pub(super) struct LogFile {
     pub(super) first_timestamp: Option<i64>,
     /// Hash of the first decompressed bytes; `None` for a stream.
     pub(super) head_hash: Option<u64>,
-    /// Hashes of the first 8, 16, 32, … KiB, used to find files with the same start.
-    pub(super) prefix_hashes: Vec<u64>,
+    /// Hash of the first 8 KiB; `None` for a shorter file and for a stream.
+    pub(super) start_hash: Option<u64>,
     /// `false` for pipes and standard input, which have no rotated files.
     pub(super) can_rotate: bool,
 }
@@ -73,11 +73,20 @@ pub(super) fn group_rotated_files(files: Vec<LogFile>, problems: &mut Vec<InputP
     for member in members {
         groups.entry(member.group_key()).or_default().push(member);
     }
-    let to_group = |mut members| {
+
+    let mut rotation_groups = Vec::new();
+    for mut members in groups.into_values() {
         drop_compressed_copies(&mut members, problems);
-        build_group(members)
-    };
-    groups.into_values().filter_map(to_group).collect()
+        // Files that begin alike do not follow each other. One is a copy, which the contents will show.
+        let mut starts = BTreeSet::new();
+        let has_known_start =
+            |member: &mut GroupMember| member.file.start_hash.is_some_and(|hash| !starts.insert(hash));
+        let copies = Vec::from_iter(members.extract_if(.., has_known_start));
+
+        rotation_groups.extend(build_group(members));
+        rotation_groups.extend(copies.into_iter().filter_map(|copy| build_group(vec![copy])));
+    }
+    rotation_groups
 }
 
 /// A log file with its parsed name and canonical directory.

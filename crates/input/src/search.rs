@@ -8,10 +8,12 @@ use std::fs::{self, Metadata};
 use std::path::{Path, PathBuf};
 
 use galera_rca_node::kind::SNIFF_BYTES;
-use galera_rca_node::layout::FileKind;
+use galera_rca_node::layout::{FileKind, is_own_report};
 
 use super::archive::is_archive;
 use super::collection::{CollectionFile, FileCollection, FirstTimestampFn, HeadSummary};
+use super::directory;
+use super::discover::FoundFiles;
 use super::node_dir::{ClassifiedFile, ClassifiedFiles};
 use super::open::{open, read_up_to};
 use super::problem::{InputProblem, STDIN};
@@ -57,6 +59,7 @@ pub(super) struct InputSearch<'a> {
     pub(super) accepts_option_files: bool,
     candidates: BTreeMap<FileIdentity, CandidateFile>,
     entries: ClassifiedFiles,
+    own_reports: BTreeSet<PathBuf>,
     problems: Vec<InputProblem>,
 }
 
@@ -67,6 +70,7 @@ impl<'a> InputSearch<'a> {
             accepts_option_files: false,
             candidates: BTreeMap::new(),
             entries: ClassifiedFiles::new(),
+            own_reports: BTreeSet::new(),
             problems: Vec::new(),
         }
     }
@@ -82,7 +86,7 @@ impl<'a> InputSearch<'a> {
         if path == Path::new(STDIN) {
             return self.add_candidate(FileIdentity::Stdin, candidate(false));
         }
-        match fs::metadata(path) {
+        match directory::metadata(path) {
             Err(error) => self.problems.push(InputProblem::from_io(path, &error)),
             Ok(metadata) if metadata.is_dir() || is_archive(path) => self.add_collection(path, node),
             Ok(metadata) => self.add_candidate(FileIdentity::new(path, &metadata), candidate(metadata.is_file())),
@@ -90,8 +94,9 @@ impl<'a> InputSearch<'a> {
     }
 
     fn add_collection(&mut self, root: &Path, node: Option<&String>) {
-        let FileCollection { items, skipped_files, skipped_dirs, problems, .. } =
+        let FileCollection { items, skipped_files, skipped_dirs, own_reports, problems, .. } =
             FileCollection::scan(root, self.first_timestamp);
+        self.own_reports.extend(own_reports);
         let is_analyzable = |kind: FileKind| {
             kind.is_log()
                 || matches!(
@@ -141,27 +146,19 @@ impl<'a> InputSearch<'a> {
         self.candidates.insert(identity, new);
     }
 
-    /// Reads the head of each explicitly named log. Returns the readable logs, the classified files from directories
-    /// and archives, and the problems.
-    pub(super) fn finish(mut self) -> (Vec<LogFile>, ClassifiedFiles, Vec<InputProblem>) {
-        let mut files = Vec::new();
+    /// Returns the files that can be opened, and the problems of the others.
+    pub(super) fn finish(mut self) -> FoundFiles {
+        let mut logs = Vec::new();
         for mut candidate in std::mem::take(&mut self.candidates).into_values() {
             let node = self.resolve_node_name(&mut candidate);
             let CandidateFile { path, is_regular_file, head, .. } = candidate;
             let summary =
                 if is_regular_file { head.or_else(|| self.read_head(&path)) } else { Some(HeadSummary::default()) };
-            if let Some(HeadSummary { first_timestamp, head_hash, prefix_hashes }) = summary {
-                files.push(LogFile {
-                    path,
-                    node,
-                    first_timestamp,
-                    head_hash,
-                    prefix_hashes,
-                    can_rotate: is_regular_file,
-                });
+            if let Some(HeadSummary { first_timestamp, head_hash, start_hash }) = summary {
+                logs.push(LogFile { path, node, first_timestamp, head_hash, start_hash, can_rotate: is_regular_file });
             }
         }
-        (files, self.entries, self.problems)
+        FoundFiles { logs, entries: self.entries, problems: self.problems, own_reports: self.own_reports }
     }
 
     /// Returns the alphabetically first node name given to the file, and reports each other name as a problem.
@@ -174,10 +171,15 @@ impl<'a> InputSearch<'a> {
         Some(used)
     }
 
-    /// Summarizes the first bytes of a log. Records a problem and returns `None` if it cannot be opened as a log.
+    /// Summarizes the first bytes of a log. Returns `None`, and records why, if it cannot be opened or is a report.
     fn read_head(&mut self, path: &Path) -> Option<HeadSummary> {
         let mut opened = open(path).map_err(|problem| self.problems.push(problem)).ok()?;
-        Some(HeadSummary::new(&read_up_to(&mut opened.reader, SNIFF_BYTES).0, self.first_timestamp))
+        let (head, _) = read_up_to(&mut opened.reader, SNIFF_BYTES);
+        if is_own_report(&head) {
+            self.own_reports.insert(path.to_path_buf());
+            return None;
+        }
+        Some(HeadSummary::new(&head, self.first_timestamp))
     }
 }
 

@@ -12,8 +12,9 @@ use galera_rca_node::layout::parse_node_dir_name;
 use galera_rca_node::pod::PodEvent;
 
 use super::directory::file_name;
+use super::name_hint::{NameHint, classify_name};
 use super::rotation_group::RotationGroup;
-use galera_rca_log::file_name::{is_generic, is_generic_dir};
+use galera_rca_log::file_name::{LogName, is_generic, is_generic_dir};
 
 /// One log: a file with its rotated files, a pipe, or standard input (`-`).
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -22,6 +23,8 @@ pub struct LogSource {
     pub files: Vec<PathBuf>,
     /// A name that is unique among the sources of one discovery, such as `node1` or `node3.mariabackup.backup`.
     pub short_name: String,
+    /// `short_name` without the number that has made it unique.
+    pub name_in_path: String,
     /// The node of this log, if the user named it or the name of a backup log shows it.
     pub node: Option<String>,
     /// Whether the file name identifies no node, as with `syslog`, `error.log` or standard input.
@@ -48,31 +51,63 @@ pub enum MergeSource {
     Journal(Vec<u8>),
 }
 
+impl MergeSource {
+    /// Returns the number of files in the run.
+    fn file_count(&self) -> usize {
+        match self {
+            Self::Server { files } | Self::System { files } => *files,
+            Self::PodEvents(_) | Self::Journal(_) => 1,
+        }
+    }
+
+    /// Returns whether the files of the run are logs that can be opened.
+    pub fn has_log_files(&self) -> bool {
+        matches!(self, Self::Server { .. } | Self::System { .. })
+    }
+}
+
 impl LogSource {
-    /// Adds the journal of the server's host, to be merged with the files by time and cited as `name`.
-    pub fn add_journal(&mut self, name: &str, journal: Vec<u8>) {
+    /// Returns each run of consecutive files with its kind. A log that needs no merge is one run.
+    pub fn runs(&self) -> Vec<(MergeSource, &[PathBuf])> {
+        if self.merge_sources.is_empty() {
+            return vec![(MergeSource::Server { files: self.files.len() }, &self.files)];
+        }
+        let (mut rest, mut runs) = (&self.files[..], Vec::new());
+        for run in &self.merge_sources {
+            let Some((files, later)) = rest.split_at_checked(run.file_count()) else { break };
+            runs.push((run.clone(), files));
+            rest = later;
+        }
+        runs
+    }
+
+    /// Adds a run of further files about the same server, to be merged with the others by time.
+    pub fn add_run(&mut self, run: MergeSource, files: &[PathBuf]) {
         if self.merge_sources.is_empty() {
             self.merge_sources.push(MergeSource::Server { files: self.files.len() });
         }
-        self.files.push(name.into());
-        self.merge_sources.push(MergeSource::Journal(journal));
+        self.files.extend_from_slice(files);
+        self.merge_sources.push(run);
+    }
+
+    /// Adds the journal of the server's host, to be merged with the files by time and cited as `name`.
+    pub fn add_journal(&mut self, name: &str, journal: Vec<u8>) {
+        self.add_run(MergeSource::Journal(journal), &[name.into()]);
     }
 
     /// Returns the last file of each run of consecutive log files.
     pub fn newest_files(&self) -> Vec<&PathBuf> {
-        if self.merge_sources.is_empty() {
-            return Vec::from_iter(self.files.last());
-        }
-        let (mut rest, mut newest) = (self.files.iter(), Vec::new());
-        for source in &self.merge_sources {
-            match *source {
-                MergeSource::Server { files } | MergeSource::System { files } => {
-                    newest.extend(rest.by_ref().take(files).last());
-                }
-                MergeSource::PodEvents(_) | MergeSource::Journal(_) => _ = rest.next(),
-            }
-        }
-        newest
+        self.runs().into_iter().filter(|(run, _)| run.has_log_files()).filter_map(|(_, files)| files.last()).collect()
+    }
+
+    /// Returns whether this is the output of the backup program, which accompanies the log of its server.
+    pub fn is_backup_log(&self) -> bool {
+        self.files.iter().all(|path| LogName::parse(&file_name(path)).split_backup_name().is_some())
+    }
+
+    /// Returns whether the files are named like data, such as `notes.json`, and not like a log.
+    pub fn is_named_like_data(&self) -> bool {
+        self.files.iter().all(|path| classify_name(&file_name(path)) == NameHint::NotLog)
     }
 
     /// Returns whether the files must be merged by time instead of being read one after another.
@@ -151,6 +186,7 @@ impl NamedGroup {
         LogSource {
             files: family.files,
             short_name: stem,
+            name_in_path: String::new(),
             node,
             has_generic_name: nameless,
             is_optional: false,
@@ -205,6 +241,7 @@ fn number_duplicate_names(sources: &mut [LogSource]) {
     let mut used: BTreeSet<String> = sources.iter().map(|source| source.short_name.clone()).collect();
     let mut assigned = BTreeSet::new();
     for source in sources {
+        source.name_in_path.clone_from(&source.short_name);
         if assigned.insert(source.short_name.clone()) {
             continue;
         }

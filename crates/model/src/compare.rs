@@ -34,17 +34,16 @@ use zones::{align_by_zone, clock_errors, report_zones};
 /// Finishes all logs: assigns clusters, adds inferred events to the logs they concern, and converts all times to
 /// cluster time. The [`crate::cluster::ClusterModel`] only reads the result.
 pub fn compare(mut collectors: Vec<Collector<'_>>) -> Vec<Log> {
-    let labels: BTreeSet<Option<String>> =
-        collectors.iter().map(|collector| collector.log.cluster_label.clone()).collect();
-    if labels.iter().flatten().count() < 2 {
+    let label_of = |collector: &Collector<'_>| (collector.log.cluster_label.clone(), collector.log.known_cluster);
+    let labels = BTreeSet::from_iter(collectors.iter().map(label_of));
+    if labels.iter().filter(|label| **label != (None, None)).count() < 2 {
         return compare_all(collectors);
     }
-    // Logs with different cluster labels in an export are separate clusters, even if their names and addresses match.
+    // Logs with different labels are separate clusters, even if their names and addresses match.
     let mut logs: Vec<Log> = Vec::new();
     for label in labels {
         let first_cluster = logs.iter().map(|log| log.cluster.index() + 1).max().unwrap_or(0);
-        let labeled_logs =
-            compare_all(collectors.extract_if(.., |collector| collector.log.cluster_label == label).collect());
+        let labeled_logs = compare_all(collectors.extract_if(.., |collector| label_of(collector) == label).collect());
         for log in labeled_logs {
             logs.push(Log { cluster: ClusterId::new(first_cluster + log.cluster.index()), ..log });
         }

@@ -116,6 +116,9 @@ pub struct Log {
     pub is_outside_cluster: bool,
     /// The cluster name from the labels of an export.
     pub cluster_label: Option<String>,
+    /// A number for the cluster, if the inputs have several with the same node names. Logs that differ in it or in their
+    /// label are never compared.
+    pub known_cluster: Option<usize>,
     pub files: Vec<LogFileStats>,
     pub bursts: HashMap<MatchId, CopyOnWrite<Box<Bursts>>>,
     /// How many records of each kind are kept.

@@ -98,7 +98,7 @@ pub fn is_snapshot(head: &[u8]) -> bool {
 }
 
 /// Returns whether the line has a tag such as `sudo[812]:` where syslog and the journal put it, after the time and host.
-fn has_syslog_tag(line: &str) -> bool {
+pub(crate) fn has_syslog_tag(line: &str) -> bool {
     const MAX_PREFIX_WORDS: usize = 6;
     line.split_ascii_whitespace().take(MAX_PREFIX_WORDS).skip(2).any(|word| {
         let tag = word.strip_suffix("]:").and_then(|tag| tag.rsplit_once('['));

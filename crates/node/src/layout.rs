@@ -6,13 +6,13 @@
 
 use chrono::NaiveDate;
 use galera_rca_log::decode::decode_to_text;
-use galera_rca_log::parse::line_prefix::{Producer, parse_line_prefix};
+use galera_rca_log::parse::line_prefix::{Producer, has_usual_prefix, parse_line_prefix};
 use memchr::memmem;
 
 use super::activity::contains_sessions;
 use super::configuration::load::is_misnamed_option_file;
 use super::host_facts::HOST_FACTS_FILE;
-use super::kind::{InputKind, detect_kind, is_snapshot};
+use super::kind::{InputKind, detect_kind, has_syslog_tag, is_snapshot};
 use super::status::parse_snapshots;
 use super::supervision::SUPERVISION_FILE;
 
@@ -291,17 +291,17 @@ pub fn mentions_database(text: &[u8]) -> bool {
     )
 }
 
-/// Returns whether `head` starts a server log or a backup log, or `None` if neither. A database-specific word is
-/// required, because other programs print similar timestamps and levels.
+/// Returns whether `head` starts a server log or a backup log, or `None` if neither. A database-specific word or
+/// the server's thread id is required, because other programs print similar timestamps and levels.
 pub fn detect_log_kind(head: &[u8]) -> Option<FileKind> {
     const MARKERS: [&str; 10] =
         ["WSREP", "[Note]", "[Warning]", "InnoDB:", "mariadbd", "mysqld", "gcomm", "[MY-0", "[00] ", "[Entrypoint]"];
     // The prefix of Bitnami's startup script, whose lines may be a pod's only output.
     const BITNAMI_PREFIX: &str = "mariadb ";
     let classify_lines = |text: &[u8]| {
-        let lines = text
-            .split(|byte| *byte == b'\n')
-            .filter(|line| contains_any(line, &MARKERS) || line.starts_with(BITNAMI_PREFIX.as_bytes()));
+        let lines = text.split(|byte| *byte == b'\n').filter(|line| {
+            contains_any(line, &MARKERS) || has_usual_prefix(line) || line.starts_with(BITNAMI_PREFIX.as_bytes())
+        });
         let prefix = lines
             .filter_map(parse_line_prefix)
             .find(|prefix| prefix.timestamp.is_some() || prefix.producer == Producer::Entrypoint)?;
@@ -312,8 +312,70 @@ pub fn detect_log_kind(head: &[u8]) -> Option<FileKind> {
             FileKind::ServerLog
         })
     };
-    (contains_any(head, &MARKERS) || contains_any(head, &[BITNAMI_PREFIX]))
+    (contains_any(head, &MARKERS) || contains_any(head, &[BITNAMI_PREFIX, "[ERROR]"]))
         .then(|| classify_lines(head).or_else(|| classify_lines(&decode_to_text(head))))?
+}
+
+/// Returns whether a file is named like `grastate.dat`, as a copy called `db1-grastate.dat` is.
+pub fn is_state_file_name(file: &str) -> bool {
+    file.ends_with("grastate.dat")
+}
+
+/// Returns whether `head` starts a report of this program, in any format. A text report has a verdict and other labels
+/// at the start of its lines. A file that also has the lines of a log, outside the code blocks of Markdown, is none.
+pub fn is_own_report(head: &[u8]) -> bool {
+    const VERDICTS: &str = "FAILURE RECOVERED WARNING HEALTHY STOPPED INFO UNKNOWN REFUTED RUNBOOK";
+    const LABELS: &str = "STATUS CAUSE DATA WHY EVIDENCE CHECK FIX NOTE MISSING MORE NEXT";
+    const MAX_LEADING_LINES: usize = 5;
+    const MAX_SCREEN_LINES: usize = 60;
+    let is_listed = |words: &str, word: &str| words.split(' ').any(|listed| listed == word);
+    let text = String::from_utf8_lossy(head);
+
+    let start = text.trim_start();
+    if start.starts_with(['{', '['])
+        && start.lines().take(MAX_LEADING_LINES).any(|line| line.contains(": \"galera-rca/"))
+    {
+        return true;
+    }
+    if start.starts_with("<!DOCTYPE html") {
+        return text.contains("galera-rca");
+    }
+
+    let mut lines = text.lines().take(MAX_SCREEN_LINES);
+    let is_headline = |line: &str| {
+        let verdict = line.strip_prefix("# ").map_or(line.split_once("  "), |title| title.split_once(": "));
+        verdict.is_some_and(|(verdict, _)| is_listed(VERDICTS, verdict)) || line.starts_with("RECOVERED ")
+    };
+    let has_label = |line: &str| match line.strip_prefix("**").and_then(|bold| bold.split_once(".**")) {
+        Some((label, _)) => is_listed(LABELS, &label.to_uppercase()),
+        None => line.split_once("  ").is_some_and(|(label, _)| is_listed(LABELS, label)),
+    };
+    lines.by_ref().take(MAX_LEADING_LINES).any(is_headline) && lines.any(has_label) && !has_unquoted_log_line(&text)
+}
+
+/// Returns whether a dated line of a log begins at the margin, outside a code block.
+fn has_unquoted_log_line(text: &str) -> bool {
+    let mut is_in_code_block = false;
+    for line in text.lines() {
+        is_in_code_block ^= line.trim_start().starts_with("```");
+        let is_dated = parse_line_prefix(line.as_bytes()).is_some_and(|prefix| prefix.timestamp.is_some());
+        if !is_in_code_block && (is_dated || (has_syslog_tag(line) && begins_with_date(line))) && !line.starts_with(' ')
+        {
+            return true;
+        }
+    }
+    false
+}
+
+/// Returns whether the line begins like `2026-11-24` or `Nov 24`, and so not with a label of a report.
+fn begins_with_date(line: &str) -> bool {
+    matches!(line.as_bytes(), [b'0'..=b'9', ..] | [b'A'..=b'Z', b'a'..=b'z', b'a'..=b'z', b' ', ..])
+}
+
+/// Returns whether the journal or syslog in `head` has a line of systemd or the kernel about the database.
+pub fn has_host_line_about_database(head: &[u8]) -> bool {
+    head.split(|byte| *byte == b'\n')
+        .any(|line| contains_any(line, &[" systemd[1]: ", " kernel: "]) && mentions_database(line))
 }
 
 /// Recognizes state files, PEM files and status output.

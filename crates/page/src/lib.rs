@@ -120,7 +120,7 @@ fn analyze_clusters(scanner: &Scanner, paths: Vec<PathBuf>, today: NaiveDate) ->
     for path in snapshots {
         session.feed(&path.to_string_lossy(), &read_small_file(&path)?);
     }
-    session.read(&logs, &[], 1, &|_, _| {});
+    session.read(&logs, &[], 1, &|_, _| {})?;
     let mut first = session.finish();
     let others = first.split_off_other_clusters();
     Ok([first]

@@ -1221,8 +1221,7 @@ impl<'a> Steps<'a> {
             }
         };
         if nodes.iter().any(|node| node.has_placeholder_name) && self.platform().is_host() {
-            text =
-                format!("{text} For hosts, the command is `galera-rca collect HOST1 HOST2 HOST3 -o cluster.tar.gz`.");
+            text = format!("{text} For hosts, the command is `galera-rca collect HOST1 HOST2 HOST3`.");
         } else if may_lack_nodes && !known.is_empty() {
             text =
                 format!("{text} If wsrep_cluster_address lists hosts other than {}, include them too.", list(&known));
@@ -1251,17 +1250,13 @@ impl<'a> Steps<'a> {
         if self.platform().is_remote {
             text.push_str(" Run these commands on your workstation.");
         }
-        // The first archive may have the only copy of the logs of deleted pods.
-        let archive = match recovered {
-            [] if self.has_stateful_set() => "current.tar.gz",
-            [] => "cluster.tar.gz",
-            _ => "stopped.tar.gz",
-        };
+        // Without `--output`, the archive gets a new name. An earlier one may have the only copy of some logs.
+        let archive = r#""$(ls -t galera-*.tar.gz | head -1)""#;
         let commands = match self.collect_arguments() {
             Some(selection) => [
                 downloads,
                 vec![
-                    format!("galera-rca collect {selection} -o {archive}"),
+                    format!("galera-rca collect {selection}"),
                     format!("galera-rca runbook{options} {archive}{files}"),
                 ],
             ]

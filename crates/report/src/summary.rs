@@ -1,9 +1,12 @@
 //! Describes the state of the nodes, the outage of the cluster and the confidence of a diagnosis, in the same words for
 //! every report format.
 
+use std::collections::BTreeSet;
+
 use chrono::TimeDelta;
 use galera_rca_document::history::{Vote, VoteWinner};
 use galera_rca_document::incident::EventKind;
+use galera_rca_document::left_out::LeftOutReason;
 use galera_rca_document::node_status::{Answer, NodeStatus, join_as_label, join_as_prose};
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{
@@ -297,4 +300,19 @@ pub(crate) fn describe_time_of_death(document: &Document, diagnosis: &Diagnosis)
 pub(crate) fn introduce_success_check(check: &SuccessCheck) -> String {
     let confirmation = if check.is_cause_confirmed { "The input confirms the cause. " } else { "" };
     format!("{confirmation}After the fix, expect {} on {}:", check.expected, check.on)
+}
+
+/// Returns one line that counts the inputs that were left out, or `None` if there are none. The full report names them.
+pub(crate) fn left_out_note(document: &Document) -> Option<String> {
+    let reasons = BTreeSet::from_iter(document.left_out.iter().map(|input| match input.reason {
+        LeftOutReason::Copy => "duplicate",
+        LeftOutReason::Earlier => "outdated",
+        LeftOutReason::OwnReport | LeftOutReason::OtherProgram => "unrelated",
+    }));
+    let reasons = Vec::from_iter(reasons).join(" or ");
+    match document.left_out.len() {
+        0 => None,
+        1 => Some(format!("1 input was left out as {reasons}.")),
+        count => Some(format!("{count} inputs were left out as {reasons}.")),
+    }
 }

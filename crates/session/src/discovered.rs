@@ -70,6 +70,22 @@ impl DiscoveredFiles {
         logs.iter().find(|log| log.files.iter().any(|file| Some(&file.path) == self.log.as_ref()))
     }
 
+    /// Returns the directory that has the files.
+    pub(super) fn root(&self) -> &Path {
+        self.texts.root.as_deref().unwrap_or(Path::new(""))
+    }
+
+    /// Returns the index of the cluster that has this directory's log, or else the log that is nearest to it.
+    pub(super) fn nearest_cluster(&self, clusters: &[Vec<Log>]) -> usize {
+        let has_log_in = |logs: &[Log], directory: &Path| {
+            logs.iter().flat_map(|log| &log.files).any(|file| Path::new(&file.path).starts_with(directory))
+        };
+        let nearest = || {
+            self.root().ancestors().find_map(|directory| clusters.iter().position(|logs| has_log_in(logs, directory)))
+        };
+        clusters.iter().position(|logs| self.find_log(logs).is_some()).or_else(nearest).unwrap_or_default()
+    }
+
     /// Parses the files of these directories again. Unreadable files are ignored, because they have already been
     /// reported.
     pub(super) fn to_node_files(directories: &[Self], logs: &[Log]) -> NodeFiles {

@@ -83,12 +83,13 @@ pub(crate) fn silent_node_log(path: &Path, named: &[(String, PathBuf)], sources:
 
 /// Converts an input problem to the form that is reported to the user. Returns `None` for a note that needs no action.
 pub(crate) fn to_problem(problem: &InputProblem) -> Option<SessionProblem> {
-    let input = problem.loses_lines().then(|| problem.path().display().to_string());
     (!problem.is_note()).then(|| SessionProblem {
-        input,
+        input: problem.path().display().to_string(),
         text: problem.to_string(),
         is_fatal: problem.is_fatal(),
         is_unusable_input: problem.is_unusable_input(),
+        // An old rotated file has nothing about the present.
+        may_hide_evidence: problem.may_hide_evidence() && rotation_number(problem.path()) == 0,
     })
 }
 

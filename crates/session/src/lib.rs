@@ -1,7 +1,7 @@
 //! Runs a complete analysis: a [`Session`] takes the bytes of logs and node files and produces a [`Document`].
 //!
 //! Input arrives either in chunks through [`Session::feed`], or from files, directories and archives through
-//! [`Session::read`]. The session detects the kind of each input, decodes and scans the logs, and parses option, state
+//! [`Session::read`], which also identifies copies, earlier collections and unrelated files. The session detects the kind of each input, decodes and scans the logs, and parses option, state
 //! and status files. [`Session::finish`] returns the [`ScannedInputs`], from which the document or a bootstrap decision
 //! is built; [`Session::snapshot`] does the same while the logs keep growing. [`rule_tests`] runs the examples in rule
 //! files through the same code.
@@ -23,16 +23,17 @@
 mod dates;
 mod discovered;
 mod feed;
+mod identify;
 mod live_merge;
 mod log_stream;
 mod merge;
+mod read;
 pub mod rule_tests;
 mod scanned_inputs;
 mod steps;
 mod text_files;
 mod workers;
 
-use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
@@ -41,8 +42,7 @@ pub use dates::last_date_in_file;
 pub use discovered::{DiscoveredFiles, read_catalog, read_node_files, read_option_files};
 use galera_rca_diagnosis::check::node_files::NodeFiles;
 use galera_rca_document::Document;
-use galera_rca_log::decode::{BLOCK_BYTES, DecodeOptions, decode_to_text, first_timestamp_millis};
-use galera_rca_log::format::lacks_year;
+use galera_rca_log::decode::{BLOCK_BYTES, DecodeOptions, decode_to_text};
 use galera_rca_log::index::BlockStore;
 use galera_rca_log::parse::event::Event;
 use galera_rca_log::parse::line_prefix::{Level, parse_line_prefix};
@@ -53,9 +53,10 @@ use galera_rca_model::recent::MAX_LOGS;
 use galera_rca_node::kind::{InputKind, SNIFF_BYTES, detect_kind};
 use galera_rca_rules::schema::{Role, Severity};
 use galera_rca_scan::scanner::Scanner;
+pub use identify::AmbiguousInputs;
 pub use live_merge::LiveMerger;
 use log_stream::LogStream;
-pub use scanned_inputs::{FollowAnalysis, ScannedInputs, SessionProblem};
+pub use scanned_inputs::{FollowAnalysis, IdentifiedInputs, ScannedInputs, SessionProblem};
 use text_files::TextFiles;
 
 /// The name by which lines of this host's journal are cited.
@@ -96,6 +97,7 @@ pub struct Session<'a> {
     /// The node names that the user assigned to sources.
     node_by_source: BTreeMap<String, String>,
     problems: Vec<SessionProblem>,
+    identified: IdentifiedInputs,
     block_store: Option<Arc<dyn BlockStore>>,
     /// Parsed node files and the expectations that they are checked against. Callers that have parsed such files
     /// themselves add them here.
@@ -122,6 +124,7 @@ impl<'a> Session<'a> {
             texts: TextFiles::default(),
             node_by_source: BTreeMap::new(),
             problems: Vec::new(),
+            identified: IdentifiedInputs::default(),
             block_store: None,
             node_files: NodeFiles::default(),
             discovered: Vec::new(),
@@ -261,8 +264,18 @@ impl<'a> Session<'a> {
         for source in self.texts.sources() {
             self.promote_if_log(&source);
         }
-        let Self { scanner, settings, logs, texts, node_by_source, mut problems, mut node_files, discovered, .. } =
-            self;
+        let Self {
+            scanner,
+            settings,
+            logs,
+            texts,
+            node_by_source,
+            mut problems,
+            mut node_files,
+            discovered,
+            identified,
+            ..
+        } = self;
         for (input, reason) in texts.parse_into(&mut node_files, &node_by_source) {
             problems.push(SessionProblem::unreadable(&input, reason));
         }
@@ -270,89 +283,9 @@ impl<'a> Session<'a> {
         for log in logs {
             collectors.extend(log.finish(&mut problems));
         }
-        ScannedInputs::new(collectors, settings.window, node_files, texts, problems)
+        ScannedInputs::new(collectors, settings.window, node_files, texts, problems, identified)
             .with_discovered(discovered)
             .with_platforms(&scanner.table)
-    }
-
-    /// Reads files, directories, archives or `-` (standard input) to their ends. `named` holds further paths, each with
-    /// its node name.
-    ///
-    /// The result is the same as with [`feed`](Self::feed), for any number of threads. `progress` receives the number
-    /// of bytes read so far and the list of logs. Unreadable inputs are recorded as problems.
-    pub fn read(
-        &mut self,
-        paths: &[std::path::PathBuf],
-        named: &[(String, std::path::PathBuf)],
-        threads: usize,
-        progress: &(dyn Fn(u64, &[galera_rca_input::LogSource]) + Sync),
-    ) {
-        let has_yearless_file = Cell::new(false);
-        let examine_head = |head: &[u8]| {
-            let first_timestamp = first_timestamp_millis(head);
-            has_yearless_file.set(has_yearless_file.get() || (first_timestamp.is_none() && lacks_year(head)));
-            first_timestamp
-        };
-        let galera_rca_input::DiscoveredInputs { mut sources, node_dirs, problems } =
-            galera_rca_input::discover_all(paths, named, &examine_head, self.node_files.accepts_option_files);
-        self.problems.extend(problems.iter().filter_map(feed::to_problem));
-        self.read_node_files(&node_dirs);
-        if let Some(journal) = self.journal.take() {
-            match sources.as_mut_slice() {
-                [source] => source.add_journal(JOURNAL, journal),
-                _ => {
-                    // The node is named after the host in the journal, unless the host has no name.
-                    self.begin_log(JOURNAL, "localhost");
-                    self.feed(JOURNAL, &journal);
-                }
-            }
-        }
-        let first = self.logs.len();
-        self.logs.reserve_exact(sources.len());
-        for source in &sources {
-            self.add_log(feed::empty_log(source), "");
-        }
-        let progress = |read| progress(read, &sources);
-        let options =
-            dates::options_by_source(&sources, &node_dirs, &self.settings.decode_options, has_yearless_file.get());
-        let steps = steps::ReadSteps::new(&sources, self.scanner, &options, &progress);
-        let sink = workers::StepSink { logs: &mut self.logs[first..], problems: &mut self.problems };
-        workers::ScanWorkers::run(self.scanner, steps, sink, threads.max(1));
-        for problem in &problems {
-            if let galera_rca_input::InputProblem::Empty { path } = problem
-                && let Some(log) = feed::silent_node_log(path, named, &sources)
-            {
-                self.add_log(log, "");
-            }
-        }
-    }
-
-    /// Reads the non-log files of each node directory, up to 16 MiB in total.
-    fn read_node_files(&mut self, directories: &[galera_rca_input::NodeDir]) {
-        let mut remaining_bytes: usize = 16 << 20;
-        for directory in directories {
-            let log = directory.log.as_ref().map(|path| path.display().to_string());
-            let mut discovered = DiscoveredFiles::new(directory.root.clone(), directory.name.clone(), log);
-            for path in directory.auxiliary_files() {
-                let name = path.display().to_string();
-                match galera_rca_input::read_small_file(path) {
-                    Ok(bytes) if bytes.len() <= remaining_bytes => {
-                        remaining_bytes -= bytes.len();
-                        discovered.add(&name, &bytes);
-                    }
-                    Ok(_) => {
-                        let reason = "was skipped because the non-log files exceed 16 MiB; pass it to galera-rca check";
-                        self.problems.push(SessionProblem::unreadable(&name, reason));
-                        break;
-                    }
-                    Err(problem) => self.problems.extend(feed::to_problem(&problem)),
-                }
-            }
-            if discovered.files().next().is_some() {
-                discovered.catalog = discovered::read_catalog(directory).map(Arc::new);
-                self.discovered.push(discovered);
-            }
-        }
     }
 
     fn log_mut(&mut self, source: &str) -> Option<&mut LogStream<'a>> {
@@ -360,11 +293,16 @@ impl<'a> Session<'a> {
     }
 
     fn add_log(&mut self, log: Log, source: &str) {
+        self.logs.push(self.new_stream(log, source, self.logs.len()));
+    }
+
+    /// Creates the stream of the log that will have this index among all logs.
+    fn new_stream(&self, log: Log, source: &str, index: usize) -> LogStream<'a> {
         let mut collector = Collector::new(&self.scanner.table, self.settings.window, log);
         collector.log.index.store.clone_from(&self.block_store);
         collector.set_limits(self.settings.limits);
-        collector.log.recent.is_enabled = self.logs.len() < MAX_LOGS;
-        self.logs.push(LogStream::new(self.scanner, collector, source, self.settings.decode_options.clone()));
+        collector.log.recent.is_enabled = index < MAX_LOGS;
+        LogStream::new(self.scanner, collector, source, self.settings.decode_options.clone())
     }
 
     /// Turns a buffered source into a log if its content looks like one, and returns whether it did.

@@ -29,7 +29,9 @@ pub(crate) struct LogStream<'a> {
     collector_indexes: BTreeMap<(usize, usize), usize>,
     /// Whether a file has already named the server of the first collector.
     is_first_named: bool,
-    problems: Vec<SessionProblem>,
+    /// The indexes of the servers whose lines another input has too.
+    excluded_servers: Vec<usize>,
+    pub problems: Vec<SessionProblem>,
     open: Option<Box<OpenFile>>,
 }
 
@@ -52,6 +54,7 @@ impl<'a> LogStream<'a> {
             servers: vec![first],
             collector_indexes: BTreeMap::new(),
             is_first_named: false,
+            excluded_servers: Vec::new(),
             problems: Vec::new(),
             open: None,
         }
@@ -185,6 +188,21 @@ impl<'a> LogStream<'a> {
         has_changed
     }
 
+    /// Returns what has been collected for each server.
+    pub(crate) fn summaries(&self) -> Vec<&Log> {
+        self.servers.iter().map(|collector| &collector.log).collect()
+    }
+
+    /// Sets [`Log::known_cluster`] for all servers.
+    pub(crate) fn set_known_cluster(&mut self, cluster: Option<usize>) {
+        self.logs().for_each(|log| log.known_cluster = cluster);
+    }
+
+    /// Omits servers from the result, by their index in [`Self::summaries`].
+    pub(crate) fn exclude_servers(&mut self, is_excluded: impl Fn(usize) -> bool) {
+        self.excluded_servers = (0..self.servers.len()).filter(|index| is_excluded(*index)).collect();
+    }
+
     /// Does work in advance that every snapshot would otherwise repeat on its own copy.
     pub(crate) fn prepare_snapshot(&mut self) {
         extract_captures(&mut self.servers);
@@ -196,6 +214,9 @@ impl<'a> LogStream<'a> {
         self.logs().for_each(|log| log.index.switch_to_memory());
         self.close_file();
         problems.append(&mut self.problems);
+        for index in self.excluded_servers.iter().rev() {
+            self.servers.remove(*index);
+        }
         // Sort by name, as separate files would be, regardless of which server logged first.
         self.servers.sort_by(|left, right| left.log.stem.cmp(&right.log.stem));
         self.servers

@@ -4,7 +4,7 @@
 //! others.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use chrono::NaiveDateTime;
 use galera_rca_diagnosis::check::node_files::{HostEnv, NodeFiles};
@@ -12,6 +12,7 @@ use galera_rca_diagnosis::follow::observed::{ObservedIncident, observe};
 use galera_rca_diagnosis::follow::state::{FollowedNodes, followed_nodes};
 use galera_rca_diagnosis::pipeline::{self, AnalysisInputs, AnalysisOptions, Detail, NodeEvidence, ReadSummary};
 use galera_rca_diagnosis::recovery::{OpenFaults, add_plan};
+use galera_rca_document::left_out::LeftOutInput;
 use galera_rca_document::printable::printable;
 use galera_rca_document::{Diagnosis, Document, InputSummary, Verdict};
 use galera_rca_input::rotation_number;
@@ -23,7 +24,7 @@ use galera_rca_model::cluster::live::host_evidence;
 use galera_rca_model::cluster::present::PresentState;
 use galera_rca_model::collect::{Collector, TimeWindow};
 use galera_rca_model::compare::compare;
-use galera_rca_model::compare::grouping::{disambiguate_names, has_unrelated_clusters_in_one_input};
+use galera_rca_model::compare::grouping::{disambiguate_names, has_unrelated_clusters};
 use galera_rca_model::facts::LogFact;
 use galera_rca_model::ids::ClusterId;
 use galera_rca_model::log::{Log, LogFileStats};
@@ -47,15 +48,17 @@ use super::text_files::TextFiles;
 /// A problem with an input, as reported to the user.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SessionProblem {
-    /// The input from which lines may be missing, or `None` if no lines were lost.
-    pub input: Option<String>,
+    /// The input from which lines may be missing.
+    pub input: String,
     /// The message, which names the input, the problem and what to do.
     pub text: String,
     /// Whether something that the user expects to be analyzed was not.
     pub is_fatal: bool,
-    /// The input exists, but it is not a log or none of it could be read. Next to usable logs, this is only a note for
-    /// the verdict. It still prevents the choice of a node to bootstrap.
+    /// The input exists, but it is not a log or none of it could be read. Next to usable logs, it does not hide what
+    /// they show. It still prevents the choice of a node to bootstrap.
     pub is_unusable_input: bool,
+    /// What was not read may be evidence, so the other inputs cannot prove that the cluster is healthy.
+    pub may_hide_evidence: bool,
 }
 
 impl SessionProblem {
@@ -63,12 +66,24 @@ impl SessionProblem {
     pub fn unreadable(input: &str, reason: &str) -> Self {
         let shown = if input == "-" { "standard input".to_owned() } else { printable(input.as_bytes()) };
         Self {
-            input: Some(input.to_owned()),
+            input: input.to_owned(),
             text: format!("{shown}: {}", printable(reason.as_bytes())),
             is_fatal: true,
             is_unusable_input: false,
+            may_hide_evidence: true,
         }
     }
+}
+
+/// What was left out when the inputs were identified by their contents.
+#[derive(Clone, Debug, Default)]
+pub struct IdentifiedInputs {
+    /// The inputs that are not used in full, for the report.
+    pub left_out: Vec<LeftOutInput>,
+    /// The files of which nothing is used.
+    pub unused_files: BTreeSet<PathBuf>,
+    /// The state files that later evidence has replaced.
+    pub earlier_state_files: Vec<NodeStateFile>,
 }
 
 /// What `follow` knows after one analysis.
@@ -88,6 +103,7 @@ pub struct ScannedInputs {
     /// The parsed option, state and status files.
     pub node_files: NodeFiles,
     pub problems: Vec<SessionProblem>,
+    pub identified: IdentifiedInputs,
     /// The files discovered next to the logs in directories and archives. Their parsed form is part of `node_files`.
     pub discovered: Vec<DiscoveredFiles>,
     /// The configuration of this host, if the logs are its own. It supplies values for commands, and is not checked.
@@ -114,6 +130,7 @@ impl ScannedInputs {
         node_files: NodeFiles,
         texts: TextFiles,
         mut problems: Vec<SessionProblem>,
+        identified: IdentifiedInputs,
     ) -> Self {
         let short_text = short_text(&logs).filter(|_| problems.is_empty());
         problems.extend(non_database_file_problems(&logs, &problems));
@@ -136,7 +153,7 @@ impl ScannedInputs {
             }
         }
         let is_outside_window = flag_files_outside_window(window, &mut logs);
-        Self { logs, node_files, problems, short_text, texts, is_outside_window, window, ..Self::default() }
+        Self { logs, node_files, problems, identified, short_text, texts, is_outside_window, window, ..Self::default() }
     }
 
     /// Adds the files discovered in node directories and reports those that cannot be parsed.
@@ -169,7 +186,7 @@ impl ScannedInputs {
         positions
     }
 
-    /// If one file has lines of several clusters, removes all clusters but the first and returns them for separate
+    /// If the inputs are from several clusters, removes all clusters but the first and returns them for separate
     /// analysis. Otherwise returns an empty list.
     pub fn split_off_other_clusters(&mut self) -> Vec<Self> {
         if self.logs.iter().all(|log| log.cluster == ClusterId::MAIN) {
@@ -180,36 +197,47 @@ impl ScannedInputs {
             cluster_addresses
                 .push((node.name, Vec::from_iter(node.cluster.members.into_iter().map(|member| member.host))));
         }
-        if !has_unrelated_clusters_in_one_input(&self.logs, &cluster_addresses) {
+        if !has_unrelated_clusters(&self.logs, &cluster_addresses) {
             return Vec::new();
         }
         let mut clusters: BTreeMap<ClusterId, Vec<Log>> = BTreeMap::new();
         for log in self.logs.drain(..) {
             clusters.entry(log.cluster).or_default().push(Log { cluster: ClusterId::MAIN, ..log });
         }
-        for logs in clusters.values_mut() {
-            disambiguate_names(&mut logs.iter_mut().collect::<Vec<_>>());
+        let mut clusters = Vec::from_iter(clusters.into_values());
+        clusters.iter_mut().for_each(|logs| rename_within_cluster(logs));
+
+        let mut directories = vec![Vec::new(); clusters.len()];
+        for directory in std::mem::take(&mut self.discovered) {
+            directories[directory.nearest_cluster(&clusters)].push(directory);
         }
-        let mut clusters = clusters.into_values();
-        self.logs = clusters.next().unwrap_or_default();
-        let mut others = Vec::new();
-        for logs in clusters {
-            let discovered: Vec<DiscoveredFiles> =
-                self.discovered.extract_if(.., |directory| directory.find_log(&logs).is_some()).collect();
-            others.push(Self {
+        let has_directories = directories.iter().any(|discovered| !discovered.is_empty());
+
+        let mut all = Vec::new();
+        for (logs, discovered) in clusters.into_iter().zip(directories) {
+            all.push(Self {
                 node_files: DiscoveredFiles::to_node_files(&discovered, &logs),
                 logs,
                 discovered,
                 problems: self.problems.clone(),
+                identified: self.identified.clone(),
                 is_outside_window: self.is_outside_window,
                 window: self.window,
                 ..Self::default()
             });
         }
-        if others.iter().any(|other| !other.discovered.is_empty()) {
-            self.node_files = DiscoveredFiles::to_node_files(&self.discovered, &self.logs);
+        let first = all.remove(0);
+        (self.logs, self.discovered) = (first.logs, first.discovered);
+        if has_directories {
+            self.node_files = first.node_files;
         }
-        others
+        all
+    }
+
+    /// Returns the paths of the logs, and of the directories with the other files of their nodes.
+    pub fn node_paths(&self) -> impl Iterator<Item = &Path> {
+        let logs = self.logs.iter().flat_map(|log| &log.files).map(|file| Path::new(&file.path));
+        logs.chain(self.discovered.iter().map(DiscoveredFiles::root))
     }
 
     /// Returns whether an input is a log, of which more than the evidence may be shown. Other files can contain
@@ -288,6 +316,10 @@ impl ScannedInputs {
             nodes: &nodes,
             read: ReadSummary {
                 is_incomplete: self.problems.iter().any(|problem| self.prevents_verdict(problem)),
+                has_unused_evidence: self
+                    .problems
+                    .iter()
+                    .any(|problem| problem.is_unusable_input && problem.may_hide_evidence),
                 is_outside_window: self.is_outside_window,
                 since: self.window.since,
                 until: self.window.until,
@@ -299,6 +331,7 @@ impl ScannedInputs {
             detail,
         };
         let (mut document, open) = pipeline::analyze(table, &mut model, &inputs);
+        document.left_out.clone_from(&self.identified.left_out);
         if !self.discovered.is_empty() {
             // A patch must apply to the original files, but collected copies may lack their comments and passwords.
             document.corrections = Default::default();
@@ -325,8 +358,7 @@ impl ScannedInputs {
             });
         }
         for problem in &self.problems {
-            let Some(input) = &problem.input else { continue };
-            let (name, problems) = (printable(input.as_bytes()), vec![printable(problem.text.as_bytes())]);
+            let (name, problems) = (printable(problem.input.as_bytes()), vec![printable(problem.text.as_bytes())]);
             inputs.push(InputSummary { name, problems, ..InputSummary::default() });
         }
         inputs
@@ -403,6 +435,7 @@ impl ScannedInputs {
         for refusal in self.node_files.bootstrap_refusals(without) {
             decision.refuse(refusal);
         }
+        decision.refuse_if_behind(&self.identified.earlier_state_files, without);
         let chosen = decision.nodes.iter().find(|node| Some(&node.name) == decision.bootstrap.as_ref());
         decision.excluded = excluded_nodes(model, &inputs, chosen.and_then(|node| node.position.as_ref()));
         decision
@@ -422,7 +455,10 @@ impl ScannedInputs {
     /// Returns whether a problem leaves the analysis incomplete. An unusable input does not if there are usable logs,
     /// unless it is the current file of one of them, whose remaining lines would show an outdated state.
     fn prevents_verdict(&self, problem: &SessionProblem) -> bool {
-        let Some(input) = problem.input.as_ref().filter(|_| problem.is_unusable_input) else { return problem.is_fatal };
+        if !problem.is_unusable_input {
+            return problem.is_fatal;
+        }
+        let input = &problem.input;
         let usable_files = || self.logs.iter().flat_map(|log| &log.files).filter(|file| has_database_lines(file));
         let is_rest_of_input = |file: &LogFileStats| file.path.starts_with(input) || file.path == super::JOURNAL;
         let is_current_file = rotation_number(Path::new(input)) == 0 && usable_files().any(is_rest_of_input);
@@ -475,12 +511,13 @@ fn non_database_file_problems(logs: &[Collector<'_>], known: &[SessionProblem]) 
         }
     }
     for problem in known.iter().filter(|problem| problem.is_fatal) {
-        handled.extend(problem.input.as_deref());
+        handled.insert(&problem.input);
     }
     let mut problems = Vec::new();
     for file in candidates {
         if handled.insert(&file.path) {
-            problems.push(SessionProblem { is_unusable_input: true, ..SessionProblem::unreadable(&file.path, REASON) });
+            let problem = SessionProblem::unreadable(&file.path, REASON);
+            problems.push(SessionProblem { is_unusable_input: true, may_hide_evidence: false, ..problem });
         }
     }
     problems
@@ -517,10 +554,24 @@ fn note_non_members(logs: &mut [Log]) {
 
 /// Gives each backup log the node name found in its server's log. Until then it is named after that log's file stem.
 fn name_backup_logs(logs: &mut [Log]) {
-    let names: BTreeMap<String, String> = logs.iter().map(|log| (log.stem.clone(), log.name().to_owned())).collect();
+    let names =
+        BTreeMap::from_iter(logs.iter().map(|log| ((log.known_cluster, log.stem.clone()), log.name().to_owned())));
     for log in logs {
-        if let Some(name) = log.assigned_name.as_ref().and_then(|stem| names.get(stem)) {
+        if let Some(name) = log.assigned_name.clone().and_then(|stem| names.get(&(log.known_cluster, stem))) {
             log.assigned_name = Some(name.clone());
         }
     }
+}
+
+/// Removes what was added to the names of the logs of one cluster in order to tell them from those of other clusters.
+fn rename_within_cluster(logs: &mut [Log]) {
+    let labeled = logs.iter().filter(|log| log.assigned_name.is_none());
+    let stems = BTreeMap::from_iter(labeled.filter_map(|log| Some((log.label.clone()?, log.stem.clone()))));
+    for log in logs.iter_mut() {
+        if let Some(stem) = log.assigned_name.as_ref().and_then(|label| stems.get(label)) {
+            log.assigned_name = Some(stem.clone());
+        }
+    }
+    disambiguate_names(&mut Vec::from_iter(logs.iter_mut()));
+    name_backup_logs(logs);
 }

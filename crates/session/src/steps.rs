@@ -23,16 +23,15 @@ pub(crate) struct ReadSteps<'a> {
 }
 
 impl<'a> ReadSteps<'a> {
-    /// Creates the iterator. `options` has one entry for each source. `progress` is called after each block with the
+    /// Creates the iterator for sources, each with the index of its log and of its `options`. `progress` is called after each block with the
     /// total number of decoded bytes.
     pub(crate) fn new(
-        sources: &'a [LogSource],
+        sources: Vec<(usize, &'a LogSource)>,
         scanner: &'a Scanner,
         options: &'a [DecodeOptions],
         progress: &'a (dyn Fn(u64) + Sync),
     ) -> Self {
-        let (overlapping, sequential): (Vec<_>, Vec<_>) =
-            sources.iter().enumerate().partition(|(_, log)| log.needs_merge());
+        let (overlapping, sequential): (Vec<_>, Vec<_>) = sources.into_iter().partition(|(_, log)| log.needs_merge());
         let merger = |(log, source)| LogMerger::new(log, merge_sources(log, source, options), scanner);
         let merged = overlapping.into_iter().map(merger).collect::<Vec<_>>().into_iter().flatten();
         Self {

@@ -25,7 +25,7 @@ pub(crate) const DAMAGED_DESCRIPTION: &str =
 pub(crate) struct TextFiles {
     files: Vec<(String, Vec<u8>)>,
     /// The directory that corresponds to `/` on the host that the files came from.
-    root: Option<PathBuf>,
+    pub root: Option<PathBuf>,
 }
 
 impl TextFiles {

@@ -13,7 +13,6 @@ use galera_rca_scan::scanner::Scanner;
 
 use super::feed::{FileEnd, ReadStep, to_problem};
 use super::log_stream::LogStream;
-use super::scanned_inputs::SessionProblem;
 use super::steps::ReadSteps;
 
 /// A read step whose block has been scanned.
@@ -26,7 +25,6 @@ enum ScannedStep {
 /// The destination of scanned steps.
 pub(crate) struct StepSink<'a, 'r> {
     pub logs: &'a mut [LogStream<'r>],
-    pub problems: &'a mut Vec<SessionProblem>,
 }
 
 impl StepSink<'_, '_> {
@@ -39,7 +37,7 @@ impl StepSink<'_, '_> {
             }
             ScannedStep::End { log, file, end } => {
                 self.logs[log].end_file(file, end.bytes, &end.decoder);
-                self.problems.extend(end.problems.iter().filter_map(to_problem));
+                self.logs[log].problems.extend(end.problems.iter().filter_map(to_problem));
                 None
             }
         }

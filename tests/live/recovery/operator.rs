@@ -15,6 +15,9 @@ use serde::Deserialize;
 
 use super::lab::Lab;
 
+/// A shell word for the archive that `collect` has written last.
+const LATEST_ARCHIVE: &str = r#""$(ls -t galera-*.tar.gz | head -1)""#;
+
 /// A plan may end by asking for new evidence or for a decision. This limits how often it may do so.
 const MAX_ROUNDS: usize = 4;
 /// How long a step may take to reach its postcondition, even on a heavily loaded machine.
@@ -251,11 +254,11 @@ impl<'a> Operator<'a> {
     pub(super) fn collect(&mut self) -> Result<String, String> {
         let collect = match &self.next_commands {
             Some([collect, _]) => collect.clone(),
-            None => self.lab.run("echo $collect -o cluster.tar.gz", &[])?,
+            None => self.lab.run("echo $collect", &[])?,
         };
         let report = self.lab.run_as_admin("desk", &format!("{collect} 2>/dev/null"));
         self.note(&report.unwrap_or_else(|output| output));
-        Ok(collect.rsplit(' ').next().unwrap_or_default().to_owned())
+        self.lab.run_as_admin("desk", &format!("echo {LATEST_ARCHIVE}")).map(|name| name.trim().to_owned())
     }
 
     /// Copies an archive from the workstation to the directory of the transcript, and returns the name of the copy.
@@ -267,7 +270,8 @@ impl<'a> Operator<'a> {
 
     /// Returns the plan for the evidence that was collected last.
     pub(super) fn runbook(&self) -> Result<Option<Plan>, String> {
-        let runbook = self.next_commands.as_ref().map_or("galera-rca runbook cluster.tar.gz", |[_, runbook]| runbook);
+        let plain = format!("galera-rca runbook {LATEST_ARCHIVE}");
+        let runbook = self.next_commands.as_ref().map_or(&plain, |[_, runbook]| runbook);
         let options = if runbook.contains(&self.options) { "" } else { &self.options };
         let json = self.lab.run_as_admin("desk", &format!("{runbook} --format json {options} 2>/dev/null"))?;
         let plans: Vec<Plan> = serde_json::from_str(&json).map_err(|error| format!("{error}: {json}"))?;

@@ -30,7 +30,7 @@ pub(super) fn both_restores_lose_no_write(lab: &Lab) {
          for host in $nodes; do rm $lab/$host/data/{ibdata1,undo*}; try_start $host; done");
     let plan = lab.run_as_admin(
         "desk",
-        "galera-rca collect db1 db2 db3 -o cluster.tar.gz >/dev/null 2>&1; galera-rca runbook cluster.tar.gz",
+        "galera-rca collect db1 db2 db3 -o cluster.tar.gz --force >/dev/null 2>&1; galera-rca runbook cluster.tar.gz",
     );
     assert!(plan.as_ref().is_ok_and(|plan| plan.contains("galera-rca runbook restore-cluster")), "{plan:?}");
     follow(lab, "restore-cluster");

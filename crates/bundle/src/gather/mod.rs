@@ -95,6 +95,9 @@ pub fn files_to_learn_from(redactor: &mut Redactor, document: &Document) -> Vec<
         let paths = input.problems.iter().flat_map(|text| text.split([' ', ':'])).filter(|word| word.contains('/'));
         paths.chain([input.name.as_str()]).for_each(|path| redactor.add_path(path));
     }
+    for input in &document.left_out {
+        input.other.iter().chain([&input.name]).for_each(|path| redactor.add_path(path));
+    }
     // Certificates and pod descriptions have no log lines to learn from.
     let with_lines = document.inputs.iter().filter(|input| input.has_lines());
     let mut files: Vec<PathBuf> = with_lines.map(|input| PathBuf::from(&input.name)).collect();

@@ -148,7 +148,11 @@ impl Redactor {
         let suffixes = name.split('.').skip_while(|part| !matches!(*part, "log" | "err")).skip(1);
         let is_identifying =
             |part: &&str| part.starts_with(char::is_alphabetic) && (part.len() > 4 || part.contains(char::is_numeric));
-        for part in name.split('.').take(1).chain(suffixes.filter(is_identifying)) {
+        // A log is often named after its host, as in `db1.example.com.log`.
+        let host = [".log", ".err", ".txt"].iter().find_map(|extension| Some(name.split_once(extension)?.0));
+        let domain = host.and_then(|host| Some(host.split_once('.')?.1)).filter(|domain| domain.contains('.'));
+        let domain = domain.filter(|domain| domain.ends_with(char::is_alphabetic));
+        for part in name.split('.').take(1).chain(domain).chain(suffixes.filter(is_identifying)) {
             if !is_generic_name(part) && !is_generic_path(part.trim_start_matches(|c: char| c.is_ascii_digit())) {
                 self.add(NameKind::File, part.as_bytes());
             }

@@ -81,6 +81,8 @@ pub struct AnalysisOptions {
 pub struct ReadSummary {
     /// An input could not be read, or could be read only in part.
     pub is_incomplete: bool,
+    /// An input that may contain evidence could not be used at all.
+    pub has_unused_evidence: bool,
     /// No log has a line in the requested time range.
     pub is_outside_window: bool,
     /// The start of the requested time range, by the clock of the report. It hides only what was over by then.
@@ -170,6 +172,7 @@ pub fn analyze<'a>(
         has_server_data,
         has_error_lines: logs.iter().any(|log| log.errors.last().is_some()),
         is_incomplete: read.is_incomplete,
+        has_unused_evidence: read.has_unused_evidence,
         is_outside_window: read.is_outside_window,
         has_discarded_history: model.forgotten_until(table).is_some(),
         ..InputCoverage::default()

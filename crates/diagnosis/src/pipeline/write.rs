@@ -304,6 +304,7 @@ fn set_verdict(document: &mut Document, faults: &[Fault<'_>], effects: &ClusterE
     let coverage = document.coverage;
     let is_proven_healthy = coverage.has_server_data
         && !coverage.is_incomplete
+        && !coverage.has_unused_evidence
         && !coverage.is_inconclusive
         && (effects.is_preflight || document.now.iter().filter(is_in_range).all(NodeStatus::is_healthy));
     document.verdict = match document.worst_severity {

@@ -136,6 +136,11 @@ pub struct NodeBundle {
 }
 
 impl NodeBundle {
+    /// Returns whether the host, container or pod has answered.
+    pub fn was_reached(&self) -> bool {
+        !self.gaps.iter().any(|gap| gap.starts_with(UNREACHABLE_PREFIX))
+    }
+
     pub(super) fn new(name: &str) -> Self {
         Self { name: name.to_owned(), ..Self::default() }
     }

@@ -254,64 +254,22 @@ fn lines(days: std::ops::Range<u32>) -> String {
 }
 
 #[test]
-fn a_copy_under_another_name_is_read_once() {
-    let scratch = ScratchDir::new("other-names");
-    let text = lines(0..5000);
-    let packed = |text: &str| zstd::stream::encode_all(text.as_bytes(), 1).unwrap();
-    scratch.file("node1.log", &text);
-    scratch.file("backup/copy-of-node1.log", &text);
-    scratch.file("backup/packed.log.zst", packed(&text));
-    scratch.file("backup/monday.log", &text[..text.len() / 2]);
-    scratch.file("backup/sunday.log.zst", packed(&text[..text.len() / 3]));
-    scratch.file("backup/first.log", &text[..9000]);
-    // These are not copies: the log of a cloned host diverges from its original, and short logs may be equal by chance.
-    scratch.file("node2.log", lines(0..4000) + &lines(5000..6000));
-    scratch.file("node3.log", line(1));
-    scratch.file("node4.log", line(1));
-    let (sources, problems) = discover_in_both_orders(&scratch, &["."], &[]);
-    assert_eq!(sources, ["node1: node1.log", "node2: node2.log", "node3: node3.log", "node4: node4.log"]);
-    let of = scratch.path("node1.log");
-    let copies = ["copy-of-node1.log", "first.log", "monday.log", "packed.log.zst", "sunday.log.zst"];
-    let expected = copies
-        .map(|name| InputProblem::DuplicateContent { path: scratch.path(&format!("backup/{name}")), of: of.clone() });
-    assert_eq!(problems, expected);
-    assert!(problems.iter().all(|problem| !problem.is_fatal() && !problem.is_note() && !problem.loses_lines()));
+fn a_rotated_file_that_begins_like_the_current_one_is_a_separate_source() {
+    let scratch = ScratchDir::new("same-start");
+    scratch.file("a.log.2", line(1));
+    scratch.file("a.log.1", lines(2..1000));
+    scratch.file("a.log", lines(2..2000));
+    assert_eq!(discover_in_both_orders(&scratch, &["."], &[]).0, ["a: a.log.2 a.log", "a-2: a.log.1"]);
 }
 
 #[test]
-fn longer_copy_is_kept_unless_both_have_node_names() {
-    let scratch = ScratchDir::new("longer");
-    let text = lines(0..2000);
-    scratch.file("a.log", &text[..text.len() / 2]);
-    scratch.file("longer-name.log.zst", zstd::stream::encode_all(text.as_bytes(), 1).unwrap());
-    assert_eq!(discover_in_both_orders(&scratch, &["."], &[]).0, ["longer-name: longer-name.log.zst"]);
-    let named = [("a", "a.log"), ("b", "longer-name.log.zst")];
-    assert_eq!(discover_in_both_orders(&scratch, &[], &named).0.len(), 2);
-}
-
-#[test]
-fn only_the_latest_collection_of_a_host_is_read() {
-    for (directory, addresses, is_same_host) in [
-        ("db1.node", ["192.0.2.11", "192.0.2.11"], true),
-        ("db1.node", ["192.0.2.11", "192.0.2.21"], false),
-        ("node-1.node", ["ip-1", "ip-1"], false),
-        ("containers/mariadb.node", ["172.17.0.2", "172.17.0.2"], false),
-    ] {
-        let scratch = ScratchDir::new("collections");
-        for (name, time, address) in [("old", "11:00:00+0200", addresses[0]), ("new", "10:00:00+0000", addresses[1])] {
-            let facts =
-                format!("# galera-rca host facts 1\naddress\t1 found\naddress\teth0\tinet\t{address}\tglobal\n");
-            scratch.file(&format!("{name}/{directory}/host-facts.tsv"), facts);
-            scratch.file(&format!("{name}/{directory}/clock.txt"), format!("2024-05-09T{time}\n"));
-            scratch.file(&format!("{name}/{directory}/error.log"), line(9));
-        }
-        let (sources, problems) = discover_in_both_orders(&scratch, &["old", "new"], &[]);
-        if is_same_host {
-            assert_eq!(sources, ["db1: new/db1.node/error.log"]);
-            let (path, by) = (scratch.path("old/db1.node"), scratch.path("new/db1.node"));
-            assert_eq!(problems, [InputProblem::Superseded { path, by }]);
-        } else {
-            assert_eq!((sources.len(), problems), (2, Vec::new()), "{directory}");
-        }
+fn all_entries_of_a_directory_stand_for_that_directory() {
+    let scratch = ScratchDir::new("whole");
+    for name in ["ticket/a.log", "ticket/notes", "ticket/old/b.log", "ticket/.hidden", "c.log"] {
+        scratch.file(name, line(1));
     }
+    let paths = |names: &[&str]| Vec::from_iter(names.iter().map(|name| scratch.path(name)));
+    let all = paths(&["ticket/a.log", "ticket/notes", "ticket/old", "c.log"]);
+    assert_eq!(directory::with_whole_directories(&all), paths(&["ticket", "c.log"]));
+    assert_eq!(directory::with_whole_directories(&all[1..]), all[1..]);
 }

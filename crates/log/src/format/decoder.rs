@@ -17,7 +17,7 @@ use super::prefix::CustomPrefix;
 use super::servers::{ServerRegistry, SourceNames, is_server_line, is_server_program, record_name};
 use super::table::{DecodeMethod, LogFormat};
 use super::word_wrap::{self, WordWrap};
-use super::{color, embedded, hard_wrap, json, syslog};
+use super::{color, embedded, hard_wrap, json, no_break_space, syslog};
 use crate::parse::line_prefix::parse_line_prefix;
 use crate::parse::server::host_boot;
 use crate::parse::timestamp::Timestamp;
@@ -38,8 +38,8 @@ const MAX_LOOKBACK_LINES: usize = 100;
 
 /// Returns whether `chunk` has to go through an [`EnvelopeDecoder`] at all.
 ///
-/// A plain log can be used as it is, unless it has color codes, carriage returns, a byte order mark, or the NUL bytes
-/// that a truncation or a power loss leaves.
+/// A plain log can be used as it is, unless it has color codes, carriage returns, no-break spaces, a byte order mark, or
+/// the NUL bytes that a truncation or a power loss leaves.
 #[must_use]
 pub(crate) fn needs_decoding(chunk: &[u8], format: LogFormat) -> bool {
     // One search for all three bytes lets a clean log skip the separate searches.
@@ -47,6 +47,7 @@ pub(crate) fn needs_decoding(chunk: &[u8], format: LogFormat) -> bool {
     format != LogFormat::Plain
         || chunk.starts_with(BYTE_ORDER_MARK)
         || memchr::memchr(0, chunk).is_some()
+        || no_break_space::is_present(chunk)
         || (has_candidate_byte() && (memchr::memchr(b'\r', chunk).is_some() || color::has_codes(chunk)))
 }
 
@@ -237,7 +238,7 @@ impl EnvelopeDecoder {
     }
 
     fn decode_line(&mut self, line: &[u8], format: LogFormat, out: &mut DecodedLines) {
-        let line = color::strip(strip_bom_and_nuls(line));
+        let line = no_break_space::replace(color::strip(strip_bom_and_nuls(line)));
         let line = &*self.paste.strip_line(&line);
         if self.try_join_wrapped(line, out) {
             return;

@@ -9,6 +9,7 @@
 
 pub mod aggregator;
 mod calendar;
+mod chat_markup;
 mod color;
 mod container;
 mod decoder;
@@ -27,6 +28,7 @@ pub mod json_strings;
 mod line_numbers;
 mod margin;
 mod markdown;
+mod no_break_space;
 mod origin;
 mod paste;
 mod prefix;

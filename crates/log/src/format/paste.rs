@@ -3,17 +3,19 @@
 
 use std::borrow::Cow;
 
+use super::chat_markup::ChatMarkup;
 use super::frame::TerminalFrame;
 use super::margin::QuoteMargin;
 use super::origin::trim_trailing_cr;
 use super::typeset::TypesetArtifacts;
-use super::{color, json_escapes, line_numbers};
+use super::{color, json_escapes, line_numbers, no_break_space};
 
-/// The artifacts found in one input, in the order in which they are removed: a terminal frame, substituted characters,
-/// line numbers, a quote margin and JSON escapes.
+/// The artifacts found in one input, in the order in which they are removed: a terminal frame, the markup of a chat,
+/// substituted characters, line numbers, a quote margin and JSON escapes.
 #[derive(Clone, Debug, Default)]
 pub(super) struct PasteArtifacts {
     pub(super) frame: Option<TerminalFrame>,
+    chat: ChatMarkup,
     typeset: TypesetArtifacts,
     has_line_numbers: bool,
     margin: QuoteMargin,
@@ -23,10 +25,12 @@ pub(super) struct PasteArtifacts {
 impl PasteArtifacts {
     /// Detects the artifacts from the first lines of the input.
     pub(super) fn detect(sample: &[u8]) -> Self {
-        let sample = color::strip(sample);
+        let sample = no_break_space::replace(color::strip(sample));
         let mut paste = Self { frame: TerminalFrame::detect(&sample), ..Self::default() };
         let sample = paste.strip_frame(&sample);
-        paste.typeset = TypesetArtifacts::detect(&sample);
+        paste.chat = ChatMarkup::detect(&sample);
+        let sample = paste.chat.strip(&sample);
+        paste.typeset = TypesetArtifacts::detect(&sample, paste.chat.may_be_from_slack());
         let sample = paste.typeset.undo(&sample);
         paste.has_line_numbers = line_numbers::are_present(&sample);
         paste.margin = QuoteMargin::detect(&paste.strip_line_numbers(&sample));
@@ -37,6 +41,7 @@ impl PasteArtifacts {
     /// Returns whether no artifacts were found.
     pub(super) fn is_empty(&self) -> bool {
         self.frame.is_none()
+            && self.chat == ChatMarkup::default()
             && self.typeset.is_plain()
             && !self.has_line_numbers
             && self.margin.is_empty()
@@ -45,8 +50,9 @@ impl PasteArtifacts {
 
     /// Returns `lines` without the artifacts and without color codes.
     pub(super) fn strip(&self, lines: &[u8]) -> Vec<u8> {
-        let text = color::strip(lines);
-        let text = self.margin.strip(&self.strip_line_numbers(&self.typeset.undo(&self.strip_frame(&text))));
+        let text = no_break_space::replace(color::strip(lines));
+        let text = self.strip_frame(&text);
+        let text = self.margin.strip(&self.strip_line_numbers(&self.typeset.undo(&self.chat.strip(&text))));
         if !self.has_escapes {
             return text;
         }
@@ -60,7 +66,10 @@ impl PasteArtifacts {
     /// Removes the artifacts from one line. The caller must already have removed the frame, because that can join
     /// several raw lines.
     pub(super) fn strip_line<'a>(&self, line: &'a [u8]) -> Cow<'a, [u8]> {
-        let line = self.strip_decoration(line);
+        let line = match self.chat.strip(line) {
+            Cow::Borrowed(line) => self.strip_decoration(line),
+            Cow::Owned(line) => Cow::Owned(self.strip_decoration(&line).into_owned()),
+        };
         if self.has_escapes { Cow::Owned(json_escapes::unescape(&line).into_owned()) } else { line }
     }
 

@@ -35,9 +35,11 @@ pub(super) struct TypesetArtifacts {
 
 impl TypesetArtifacts {
     /// Detects the typesetting of `text`. Messages can quote arbitrary data, so entities and typographic quotes only
-    /// count if more lines were converted than were left alone.
-    pub(super) fn detect(text: &[u8]) -> Self {
-        let has_entities = memchr(b'&', text).is_some() && is_majority(text, vote_entities);
+    /// count if more lines were converted than were left alone. If `expects_entities`, it suffices that none was left
+    /// alone.
+    pub(super) fn detect(text: &[u8], expects_entities: bool) -> Self {
+        let has_entities = (expects_entities && memchr2(b'<', b'>', text).is_none())
+            || (memchr(b'&', text).is_some() && is_majority(text, vote_entities));
         let has_typographic_quotes = memmem::find(text, b"\xe2\x80").is_some() && is_majority(text, vote_typographic);
         Self { has_entities, has_typographic_quotes, has_markdown: markdown::is_present(text) }
     }
@@ -130,7 +132,7 @@ mod tests {
 
     fn undo_typesetting(text: &str) -> String {
         let lines = text.as_bytes();
-        String::from_utf8_lossy(&TypesetArtifacts::detect(lines).undo(lines)).into_owned()
+        String::from_utf8_lossy(&TypesetArtifacts::detect(lines, false).undo(lines)).into_owned()
     }
 
     #[test]

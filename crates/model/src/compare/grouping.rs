@@ -33,12 +33,12 @@ pub(crate) fn group_logs(logs: &mut [&mut Log]) {
     separate_non_members(logs);
 }
 
-/// Returns whether a single file, or the collected bundles, contain logs of unrelated clusters: ones with different
-/// labels, different cluster names, or several nodes each.
+/// Returns whether the logs are from unrelated clusters: ones with different labels, different cluster names, or several
+/// nodes each.
 ///
 /// A single node that split off under the same cluster name does not count, because it is part of the same incident.
 /// Neither does one that the other cluster lists. `cluster_addresses` has the hosts that each node lists, by its name.
-pub fn has_unrelated_clusters_in_one_input(logs: &[Log], cluster_addresses: &[(String, Vec<String>)]) -> bool {
+pub fn has_unrelated_clusters(logs: &[Log], cluster_addresses: &[(String, Vec<String>)]) -> bool {
     let is_listed_by = |log: &Log, other: &Log| {
         let is_from_other_cluster =
             |name: &str| logs.iter().any(|peer| peer.cluster == other.cluster && peer.name() == name);
@@ -46,23 +46,19 @@ pub fn has_unrelated_clusters_in_one_input(logs: &[Log], cluster_addresses: &[(S
             is_from_other_cluster(name) && lists_only(hosts, logs, |listed| listed.cluster == log.cluster)
         })
     };
-    let has_peers = |log: &Log| logs.iter().filter(|other| other.cluster == log.cluster).count() > 1;
+    let mut sizes: BTreeMap<ClusterId, usize> = BTreeMap::new();
+    logs.iter().for_each(|log| *sizes.entry(log.cluster).or_default() += 1);
+    let has_peers = |log: &Log| sizes[&log.cluster] > 1;
     let is_named = |log: &Log| log.identity.was_in_primary && log.identity.cluster_names().next().is_some();
     let differ = |left: &Log, right: &Log| {
         let by_name = is_named(left) && is_named(right) && cluster_names_of(left).is_disjoint(&cluster_names_of(right));
         let by_name = by_name && !is_listed_by(left, right) && !is_listed_by(right, left);
-        left.cluster_label != right.cluster_label || by_name || (has_peers(left) && has_peers(right))
+        let by_label = left.cluster_label != right.cluster_label || left.known_cluster != right.known_cluster;
+        by_label || by_name || (has_peers(left) && has_peers(right))
     };
-    let mut first_log_by_input: HashMap<&str, &Log> = HashMap::default();
-    for log in logs {
-        let Some(file) = log.files.first() else { continue };
-        let input = if log.is_collected { "" } else { file.path.as_str() };
-        let first_log = *first_log_by_input.entry(input).or_insert(log);
-        if first_log.cluster != log.cluster && differ(log, first_log) {
-            return true;
-        }
-    }
-    false
+
+    let members = || logs.iter().filter(|log| log.is_member());
+    members().any(|log| members().any(|other| other.cluster < log.cluster && differ(log, other)))
 }
 
 /// Returns whether one of `hosts` is the name or an address of a collected node that `is_selected` accepts, and of no

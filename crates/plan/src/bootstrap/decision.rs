@@ -12,6 +12,7 @@ use galera_rca_text::timestamp::ReportTimestamp;
 use schemars::JsonSchema;
 use serde::Serialize;
 
+use super::evidence::NodeStateFile;
 use super::excluded::ExcludedNode;
 use super::{BootstrapAdvice, BootstrapCandidate, BootstrapEvidence, ProvenPosition, Refusal, SplitSide};
 use crate::shell::Shell;
@@ -54,6 +55,29 @@ impl BootstrapDecision {
     pub fn refuse_for_incomplete_input(&mut self, problem: &str) {
         let doubt = format!("Some input could not be read: {}.", printable(problem.as_bytes()));
         self.refuse(Refusal::new(doubt, "the complete file, or omit it. The missing part may show later writes"));
+    }
+
+    /// Withdraws the recommendation if one of these earlier state files has a higher seqno than the chosen node, in the
+    /// same history. The nodes in `excluded` do not count.
+    pub fn refuse_if_behind(&mut self, earlier_state_files: &[NodeStateFile], excluded: &[String]) {
+        let chosen = self.nodes.iter().find(|node| Some(&node.name) == self.bootstrap.as_ref());
+        let Some(position) = chosen.and_then(|node| node.position.as_ref()) else { return };
+        let is_ahead = |file: &&NodeStateFile| {
+            file.state.uuid == position.uuid && file.state.seqno > position.seqno && !excluded.contains(&file.node_name)
+        };
+        let Some(file) = earlier_state_files.iter().filter(is_ahead).max_by_key(|file| file.state.seqno) else {
+            return;
+        };
+
+        let (node, path) = (printable(file.node_name.as_bytes()), printable(file.path.as_bytes()));
+        let doubt = format!(
+            "{node} had seqno {} according to {path}, but the later evidence shows at most {}.",
+            file.state.seqno, position.seqno
+        );
+        self.refuse(Refusal::new(
+            doubt,
+            "the data that this node had then, or omit the earlier input if that data is lost",
+        ));
     }
 
     /// Adds a refusal and withdraws the recommended node.

@@ -814,6 +814,7 @@ impl<'a> FirstScreen<'a> {
             self.layout.add_text("NOTE", Stock, "With --diff, the check command prints all changes as a patch.");
         }
         self.add_input_problem();
+        self.layout.add_text("NOTE", Fact, summary::left_out_note(document).unwrap_or_default());
     }
 
     fn add_input_problem(&mut self) {

@@ -87,7 +87,8 @@ pub(super) fn inputs<'a>(document: &'a Document, ticket: Option<&Ticket>) -> Sec
     let problems = document.inputs.iter().flat_map(|input| input.problems.iter().cloned());
     let notes = document.cluster.mixed_versions_note().into_iter().chain(problems);
     let notes = notes.map(|note| text_field("NOTE", Some(note)));
-    Section::new(SectionKind::Inputs, "Inputs", [Block::Table(table)].into_iter().chain(notes))
+    let left_out = field("LEFT OUT", document.left_out.iter().map(|input| Item::Entry(input.explanation())));
+    Section::new(SectionKind::Inputs, "Inputs", [Block::Table(table), left_out].into_iter().chain(notes))
 }
 
 /// Returns the latest server runs of each node that restarted, and the harmless messages that were recognized.

@@ -29,7 +29,10 @@ pub(crate) fn find_false_positives(
 
 fn check_case(runner: &RuleTestRunner, case: &Path) -> Vec<LintDiagnostic> {
     let mut session = Session::new(&runner.scanner);
-    session.read(&[case.to_path_buf()], &[], 1, &|_, _| {});
+    if let Err(ambiguity) = session.read(&[case.to_path_buf()], &[], 1, &|_, _| {}) {
+        tracing::warn!("{}: skipped: {ambiguity}", case.display());
+        return Vec::new();
+    }
     let logs = session.finish().logs;
     let mut reported_rules = BTreeSet::new();
     let mut diagnostics = Vec::new();
