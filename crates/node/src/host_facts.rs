@@ -9,6 +9,7 @@
 use strum::{EnumString, IntoStaticStr};
 
 use crate::configuration::load::FileLine;
+use crate::container::command::split_option;
 use crate::ip::{Address, Network};
 
 /// The file in a node directory that has the facts.
@@ -206,6 +207,13 @@ pub struct UnitProperty {
     pub value: String,
 }
 
+/// Returns the table of an entry of [`HostFacts::linked_tables`] as `SCHEMA.TABLE`, in the encoding of file names. The
+/// link of a partition is named `SCHEMA/TABLE#P#PARTITION.isl`, and stands for its table.
+pub fn linked_table_name(path: &str) -> String {
+    let stem = path.trim_end_matches(".isl");
+    stem.split_once('#').map_or(stem, |(table, _)| table).replace('/', ".")
+}
+
 /// An option that systemd passes to the server.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct UnitArgument {
@@ -221,9 +229,7 @@ pub struct UnitArgument {
 impl UnitArgument {
     /// Returns the name of the option with underscores, and its value if it has one.
     pub fn option(&self) -> (String, Option<&str>) {
-        let option = self.argument.trim_start_matches('-');
-        let (name, value) = option.split_once('=').map_or((option, None), |(name, value)| (name, Some(value)));
-        (name.replace('-', "_"), value)
+        split_option(&self.argument)
     }
 
     /// Names the place of the argument, as in `MYSQLD_OPTS in /etc/systemd/system/mariadb.service.d/override.conf`.

@@ -35,7 +35,9 @@ pub struct Fault {
     pub observed_by: Vec<String>,
     /// The cluster time of its last line, or of the last line of a consequence.
     pub last_seen: Option<NaiveDateTime>,
-    /// The same without the consequences. A donor can notice the death of a joiner after that has been started again.
+    /// The cluster time of the last line that the fault's own rule has matched, or `None` if it is not from a log. It
+    /// shows which start or transfer has failed. `last_seen` does not, because a donor can log the consequence of a
+    /// joiner's failure after the next start of that joiner.
     pub last_own_line: Option<NaiveDateTime>,
     /// The commands that confirm it, best first.
     pub checks: Vec<Check>,

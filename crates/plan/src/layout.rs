@@ -6,7 +6,7 @@ use std::path::{Component, Path};
 use galera_rca_model::facts::LogFact;
 use galera_rca_model::log::Log;
 use galera_rca_node::catalog::Catalog;
-use galera_rca_node::host_facts::FactList;
+use galera_rca_node::host_facts::{FactList, linked_table_name};
 use galera_rca_rules::schema::CaptureType;
 use galera_rca_text::printable::sanitize;
 use galera_rca_text::quote::shell_word;
@@ -37,9 +37,10 @@ pub struct DataLayout {
     pub separate_files: Vec<FileSet>,
     /// The binary logs with their index, wherever they are.
     pub binary_logs: Vec<FileSet>,
-    /// The tables with a `DATA DIRECTORY`, as `SCHEMA/TABLE.isl`. `None` if `collect` has not listed them.
-    pub outside_tables: Option<Vec<String>>,
-    /// The files that those `.isl` files name, as far as they are known.
+    /// The escaped names of the tables with a `DATA DIRECTORY`, as `SCHEMA.TABLE`. `None` if `collect` has not listed
+    /// them, which it never does in a container.
+    pub outside_tables: Option<BTreeSet<String>>,
+    /// The files that their `.isl` files name, as far as they are known.
     pub outside_table_files: Vec<String>,
     /// The escaped names of the databases and files in `datadir` that are symbolic links.
     pub links: Vec<String>,
@@ -129,10 +130,12 @@ impl DataLayout {
 
         let values = |list: &FactList<String>| Vec::from_iter(list.items.iter().map(|item| item.value.clone()));
         let names = |list: &FactList<String>| Vec::from_iter(list.items.iter().map(|item| sanitize(&item.value)));
+        let tables =
+            |list: &FactList<String>| list.items.iter().map(|item| sanitize(&linked_table_name(&item.value))).collect();
         let facts = options.facts;
         Self {
             is_known: has_options || options.container.is_some(),
-            outside_tables: facts.and_then(|facts| facts.linked_tables.as_ref()).map(values),
+            outside_tables: facts.and_then(|facts| facts.linked_tables.as_ref()).map(tables),
             outside_table_files: facts.and_then(|facts| facts.outside_files.as_ref()).map(values).unwrap_or_default(),
             links: facts.and_then(|facts| facts.data_links.as_ref()).map(names).unwrap_or_default(),
             foreign_files: facts.and_then(|facts| facts.foreign_files.as_ref()).map(names),

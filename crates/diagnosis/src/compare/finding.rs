@@ -47,7 +47,9 @@ pub(super) struct Finding {
     pub state: String,
     /// Whether the nodes have different data, and not only an unsafe definition or setting.
     pub is_difference: bool,
-    /// The least that the cluster must replicate between the readings of two equal nodes for them to show this finding.
+    /// The kind of replicated change that can cause this finding on equal nodes, because they are not read at the same
+    /// moment. The finding is not reported as a difference if the cluster may have replicated such a change between the
+    /// readings. `None` if no replicated change can cause it.
     pub varies_with: Option<Changes>,
     /// Whether equal nodes can show this finding if they run different releases.
     pub varies_with_release: bool,

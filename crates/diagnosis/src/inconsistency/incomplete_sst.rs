@@ -19,7 +19,7 @@ use galera_rca_model::event_log::MAX_SKIPPED_OBJECTS;
 use galera_rca_model::facts::LogFact;
 use galera_rca_model::ids::ClusterId;
 use galera_rca_node::configuration::load::FileLine;
-use galera_rca_node::host_facts::{FactList, FileEntry};
+use galera_rca_node::host_facts::{FactList, FileEntry, linked_table_name};
 use galera_rca_plan::fault::DataDifference;
 use galera_rca_readiness::backup_filter::{self, BackupFilter};
 use galera_rca_readiness::collected_path;
@@ -138,8 +138,8 @@ fn outside_tables_at<'a>(line: Moment, sources: &Sources<'a>) -> Vec<(String, &'
     for NodeConfig { host, .. } in sources.nodes.iter().filter_map(|node| node.files) {
         let Some((links, entries)) = host.linked_tables.as_ref().zip(host.data_entries.as_ref()) else { continue };
         for link in &links.items {
-            let Some((schema, table)) = link.value.trim_end_matches(".isl").split_once('/') else { continue };
-            let name = format!("{schema}.{table}");
+            let Some((schema, _)) = link.value.split_once('/') else { continue };
+            let name = linked_table_name(&link.value);
             if is_unchanged_since(entries, schema, line, sources.model) && tables.iter().all(|(own, _)| *own != name) {
                 tables.push((name, &link.line));
             }

@@ -55,10 +55,17 @@ fn summarize_script(script: &str) -> String {
     Vec::from_iter([MASK].into_iter().chain(found)).join(" ")
 }
 
+/// Splits an argument such as `--log-bin=db` into the name of the option, with underscores, and its value if it has one.
+pub(crate) fn split_option(word: &str) -> (String, Option<&str>) {
+    let option = word.trim_start_matches('-');
+    let (name, value) = option.split_once('=').map_or((option, None), |(name, value)| (name, Some(value)));
+    (name.replace('-', "_"), value)
+}
+
 /// Returns the value if `word` sets the server option `name`, which is written with underscores.
 pub fn option_value<'a>(word: &'a str, name: &str) -> Option<&'a str> {
-    let (option, value) = word.strip_prefix("--")?.split_once('=')?;
-    (option.replace('-', "_") == name).then_some(value)
+    let (option, value) = split_option(word);
+    value.filter(|_| word.starts_with("--") && option == name)
 }
 
 /// Returns whether a word of a command makes the server bootstrap a new cluster.

@@ -12,7 +12,6 @@ use galera_rca_rules::schema::{CaptureType, Risk};
 use galera_rca_rules::tables::RunbookStage::{self, Isolate, Rejoin, Verify};
 use galera_rca_rules::tables::platform::Operation;
 use galera_rca_text::fill::CommandValues;
-use galera_rca_text::printable::sanitize;
 use galera_rca_text::quote::shell_word;
 
 use super::{Steps, describe_divergence, list, role_of};
@@ -143,8 +142,7 @@ impl Saver<'_> {
             Vec::from_iter(self.layout().separate_files.iter().map(|set| format!("the {}", set.kind.noun())));
         nouns.dedup();
         if self.handles_outside_tables() {
-            let tables = self.layout().outside_tables.iter().flatten();
-            let names = Vec::from_iter(tables.map(|path| sanitize(path.trim_end_matches(".isl")).replace('/', ".")));
+            let names = Vec::from_iter(self.layout().outside_tables.iter().flatten());
             nouns.push(match names.is_empty() {
                 true => "any tables with a DATA DIRECTORY".to_owned(),
                 false => format!("the files that DATA DIRECTORY names for {}", list(&names)),

@@ -116,10 +116,9 @@ impl Steps<'_> {
     fn checksum_statement(self) -> Option<String> {
         let is_plain = |name: &str| name.chars().all(|letter| letter.is_ascii_alphanumeric() || letter == '_');
         let mut tables = BTreeSet::new();
-        for path in self.layouts().flat_map(|layout| layout.outside_tables.iter().flatten()) {
-            // The file of a partition is named TABLE#P#PARTITION.
-            let (schema, table) = path.trim_end_matches(".isl").split('#').next()?.split_once('/')?;
-            tables.insert((is_plain(schema) && is_plain(table)).then(|| format!("{schema}.{table}"))?);
+        for name in self.layouts().flat_map(|layout| layout.outside_tables.iter().flatten()) {
+            let (schema, table) = name.split_once('.')?;
+            tables.insert((is_plain(schema) && is_plain(table)).then_some(name.as_str())?);
         }
 
         let is_readable = (1..=MAX_NAMED_TABLES).contains(&tables.len());

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use galera_rca_node::host_facts::linked_table_name;
 use galera_rca_log::parse::vocabulary::SstMethod;
 use galera_rca_node::configuration::address::{HostAndPort, is_ipv6};
 use galera_rca_rules::tables::StartupOutcome;
@@ -113,7 +114,7 @@ fn check_files_outside_datadir(joiner: &Member<'_>, members: &[Member<'_>]) -> O
     let finding = CheckFinding { change, ..joiner.finding("rsync-leaves-out-files") };
     let donors = possible_donors(joiner, members);
     if let Some(table) = donors.iter().find_map(|donor| donor.config.host.linked_tables.as_ref()?.items.first()) {
-        let what = format!("the table {}, which has a DATA DIRECTORY", table.value.trim_end_matches(".isl"));
+        let what = format!("the table {}, which has a DATA DIRECTORY", linked_table_name(&table.value));
         return Some(finding.with_line(&table.line).with_text("what", what));
     }
     let redo_log = donors.into_iter().chain([joiner]).find_map(|node| {
@@ -142,7 +143,7 @@ fn check_linked_tables(joiner: &Member<'_>, members: &[Member<'_>]) -> Option<Ch
     let change = Change::set_option(config, "wsrep_sst_method", "wsrep_sst_method = mariabackup")
         .filter(|_| !members.iter().any(lacks_program));
     let finding = CheckFinding { change, ..joiner.finding("rsync-would-omit-table") };
-    Some(finding.with_line(&table.line).with_text("table", table.value.trim_end_matches(".isl").replace('/', ".")))
+    Some(finding.with_line(&table.line).with_text("table", linked_table_name(&table.value)))
 }
 
 /// Reports a transfer whose connection is open, while none of its full-size packets arrives.
