@@ -166,7 +166,7 @@ fn concurrent_and_sequential_split_brain_are_detected() {
         let nodes: Vec<String> = sides.iter().map(|side| side["nodes"].to_string()).collect();
         assert_eq!(nodes, [r#"["db1","db2"]"#, r#"["db3"]"#], "{}", ran.text());
         assert!(sides.iter().all(|side| side["until"].as_i64() > side["after"].as_i64()), "{}", ran.text());
-        assert!(document["refusals"][0]["ask"].to_string().contains("--without db3"), "{}", ran.text());
+        assert!(document["refusals"][0]["ask"].to_string().contains("runbook --keep NODE"), "{}", ran.text());
         assert!(document["compare"].to_string().contains("mariadb-dump"), "{}", ran.text());
 
         for missing in [&["db3.log"][..], &["db1.log", "db2.log"]] {

@@ -63,6 +63,12 @@ pub(crate) fn find(steps: &[Step], shell: &Shell) -> Vec<Placeholder> {
             "what follows the colon in wsrep_sst_auth, in this file",
             "sudo grep -rls wsrep.sst.auth /etc/mysql /etc/my.cnf*".to_owned(),
         ),
+        (
+            "account_file",
+            "an option file whose [client] group has the user and the password of an account that may log in to each node \
+             from here, with the privileges SELECT, SHOW VIEW, TRIGGER, PROCESS and SLAVE MONITOR",
+            shell.sql("SELECT user, host FROM mysql.user"),
+        ),
         ("database", "a database of your application", shell.sql("SHOW DATABASES")),
     ];
     let mut placeholders = Vec::new();

@@ -12,6 +12,7 @@ use galera_rca_text::timestamp::ReportTimestamp;
 use schemars::JsonSchema;
 use serde::Serialize;
 
+use super::NAME_KEPT_NODE;
 use super::excluded::ExcludedNode;
 use super::{BootstrapAdvice, BootstrapCandidate, BootstrapEvidence, ProvenPosition, Refusal, SplitSide};
 use crate::shell::Shell;
@@ -140,8 +141,6 @@ pub fn decide(evidence: BootstrapEvidence) -> BootstrapDecision {
 /// Returns a refusal if the cluster had a split brain, so that each side has writes that the others lack.
 fn split_brain_refusal(evidence: &BootstrapEvidence) -> Option<Refusal> {
     let sides = &evidence.sides;
-    let others = sides.iter().skip(1).flat_map(|side| &side.nodes);
-    let without: Vec<String> = others.map(|name| format!("--without {}", node_argument(name))).collect();
     let descriptions: Vec<String> = sides.iter().map(describe_side).collect();
     (!sides.is_empty()).then(|| {
         Refusal::new(
@@ -149,11 +148,7 @@ fn split_brain_refusal(evidence: &BootstrapEvidence) -> Option<Refusal> {
                 "the cluster has split, and each side has writes that are missing on the others: {}",
                 descriptions.join("; ")
             ),
-            format!(
-                "a decision on which side to keep. Compare the data as the plan shows, and save the rows that exist \
-                 only on the other sides. Then exclude those nodes, for example with {}",
-                without.join(" ")
-            ),
+            format!("a decision on which side to keep. Compare the data as the plan shows. {NAME_KEPT_NODE}"),
         )
     })
 }
@@ -339,8 +334,7 @@ fn most_advanced_node<'a>(
                 "{} has a different history ({}) from {} ({})",
                 other.name, position.uuid, with_data[0].0.name, first.uuid
             ),
-            "a decision on which of the two clusters to keep. Exclude each node of the other one with --without NAME; \
-             its data will be lost",
+            format!("a decision on which of the two clusters to keep. {NAME_KEPT_NODE}"),
         ));
         return None;
     }

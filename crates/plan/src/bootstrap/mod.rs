@@ -28,6 +28,9 @@ use crate::state::Position;
 /// The sentence that precedes the refusals where a plan lists them as an obstacle.
 pub const NO_NODE_TO_BOOTSTRAP: &str = "No node can be bootstrapped yet.";
 
+/// Ends a refusal that asks for a decision on data, with the option that the plan asks for too.
+const NAME_KEPT_NODE: &str = "Then run galera-rca runbook --keep NODE, whose plan saves the data of the other nodes";
+
 /// A summary of the result of `galera-rca bootstrap`.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct BootstrapAdvice {

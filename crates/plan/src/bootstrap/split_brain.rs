@@ -9,7 +9,7 @@ use galera_rca_model::cluster::positions::FinalPosition;
 use galera_rca_model::cluster::sightings::PeerSighting;
 use galera_rca_text::quote::node_argument;
 
-use super::Refusal;
+use super::{NAME_KEPT_NODE, Refusal};
 
 /// Returns a refusal for each node that has seqnos which its peers assigned after they last saw it, while its logs do
 /// not show how it got them.
@@ -74,8 +74,7 @@ pub(crate) fn unverified_data_refusal(candidates: &[StoppedNode<'_>]) -> Option<
     (names.len() > 1).then(|| {
         Refusal::new(
             format!("{} formed a cluster without a position, so their data may differ", names.join(", ")),
-            "a decision on which data to keep. Save the data directories and compare the rows. Then exclude the other \
-             nodes with --without NAME",
+            format!("a decision on which data to keep. Compare the rows. {NAME_KEPT_NODE}"),
         )
     })
 }
@@ -92,8 +91,7 @@ pub(crate) fn lost_vote_refusal(candidate: &StoppedNode<'_>) -> Option<Refusal> 
         ),
         format!(
             "a decision on which data to keep. Compare the table on both sides (galera-rca analyze shows which \
-             one). To discard this node's data, use --without {}",
-            node_argument(name)
+             one). {NAME_KEPT_NODE}"
         ),
     ))
 }

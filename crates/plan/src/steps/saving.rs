@@ -758,8 +758,10 @@ impl<'a> Steps<'a> {
         let hosts = self.collect_arguments().filter(|_| nodes.iter().filter(|node| node.is_serving()).count() > 1)?;
         let text =
             "Compare the rows of each database. The data is too large for dumps, and this command writes no file.";
-        let step = Step::new(Rejoin, Action::Compare, text);
-        let step = step.running([format!("galera-rca compare --rows '<database>' {hosts}")], Risk::None);
+        // On a host, root logs in only through the socket. A container has its password in the environment.
+        let login = if self.platform().is_host() { " --defaults-file '<account_file>'" } else { "" };
+        let command = format!("galera-rca compare{login} --rows '<database>' {hosts}");
+        let step = Step::new(Rejoin, Action::Compare, text).running([command], Risk::None);
         Some(step.or_else("If it cannot log in, decide by the positions and by where the clients wrote.", Vec::new()))
     }
 
