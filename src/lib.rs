@@ -144,7 +144,8 @@ enum CliCommand {
     ///
     /// If you pass log files, this command prints a recovery plan based on the node states and the unresolved problems.
     /// With no arguments, it reads the logs listed in the settings file, or the local server's log. If you pass a
-    /// procedure name, such as rotate-ca, it prints that procedure. It does not run any of the steps.
+    /// procedure name, such as rotate-ca, it prints that procedure. After the name of a restore, you can pass an archive
+    /// from 'galera-rca collect' to get the commands for those nodes. It does not run any of the steps.
     Runbook(runbook::RunbookArgs),
     /// Analyze logs as they are written, and send alerts.
     ///

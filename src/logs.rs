@@ -25,8 +25,8 @@ use galera_rca_model::event_log::{self, EventLimits};
 use galera_rca_model::platform::{PlatformChoice, choose_platform};
 use galera_rca_node::kind::{SNIFF_BYTES, is_snapshot, is_state_file};
 use galera_rca_node::state_file::{self, StateFile};
-use galera_rca_plan::OperatorChoices;
 use galera_rca_plan::bootstrap::evidence::{FileId, NodeStateFile};
+use galera_rca_plan::{ClusterState, OperatorChoices};
 use galera_rca_rules::table::RuleTable;
 use galera_rca_scan::scanner::Scanner;
 use galera_rca_session::{ScannedInputs, Session, SessionProblem, SessionSettings};
@@ -361,6 +361,21 @@ impl AnalysisArgs {
         analysis.document.coverage.has_server_data |= !analysis.scanned.node_files.state_files.is_empty();
         analysis.print_notes();
         Ok((analysis, result))
+    }
+
+    /// Reads the whole inputs, and returns the state of the cluster from which a plan would start.
+    ///
+    /// # Errors
+    /// There is no input, or an input cannot be read.
+    pub fn cluster_state(&self, choices: &OperatorChoices) -> Result<ClusterState> {
+        let started = SystemTime::now();
+        let whole_logs = Self { since: None, until: None, ..self.clone() };
+        let (mut scanned, table) = whole_logs.scan_inputs(event_log::DIAGNOSIS_LIMITS, InputArgs::or_local_log)?;
+        ensure!(scanned.problems.iter().all(|problem| !problem.is_fatal), "an input could not be read");
+
+        scanned.choices.clone_from(choices);
+        self.add_options_and_probes(&mut scanned, started);
+        Ok(scanned.analyze_cluster_state(&table, &LocalHost))
     }
 
     /// Like [`Self::analyze`], but returns a separate analysis for each cluster if an input has lines of several.

@@ -3,13 +3,14 @@
 use std::io::{self, Write};
 use std::path::Path;
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, bail, ensure};
 use clap::{Args, ValueEnum};
 use galera_rca_document::Verdict;
 use galera_rca_plan::OperatorChoices;
 use galera_rca_plan::host::usable_directory;
+use galera_rca_plan::procedure::{with_evidence, without_evidence};
 use galera_rca_report::{json, runbook};
-use galera_rca_rules::tables::procedures;
+use galera_rca_rules::tables::{Procedure, procedures};
 
 use super::logs::{AnalysisArgs, NoInputError};
 use super::options::{Format, FormatArgs};
@@ -28,7 +29,8 @@ Examples:
   galera-rca runbook --keep node1 cluster.tar.gz
   galera-rca runbook --size 3 db1/grastate.dat db2/grastate.dat db3/grastate.dat
   galera-rca runbook --list
-  galera-rca runbook rotate-ca";
+  galera-rca runbook rotate-ca
+  galera-rca runbook restore-cluster cluster.tar.gz";
 
 /// The options of `runbook`.
 #[derive(Debug, Args)]
@@ -94,20 +96,36 @@ impl Format for RunbookFormat {
 pub(crate) fn run(options: &RunbookArgs) -> Result<u8> {
     let (logs, text_options) = (&options.analysis.logs, terminal::text_options(&options.terminal));
     // A procedure takes precedence over a file with the same name, which can be given as `./name`.
-    let selected = procedures()
-        .iter()
-        .find(|procedure| matches!(&logs.inputs[..], [only] if only.as_os_str() == procedure.id.as_str()));
+    let is_named =
+        |procedure: &&Procedure| logs.inputs.first().is_some_and(|first| first.as_os_str() == &*procedure.id);
+    let selected = procedures().iter().find(is_named).map(|procedure| complete(procedure, options)).transpose()?;
     let mut output = Vec::new();
-    match (selected, options.format.selected()) {
+    match (&selected, options.format.selected()) {
         (None, _) if !options.list => return run_on_logs(options),
         (_, RunbookFormat::Markdown) => bail!("procedures are not available as Markdown; use --format text or json"),
         (Some(procedure), RunbookFormat::Json) => json::write(&mut output, procedure)?,
-        (None, RunbookFormat::Json) => json::write(&mut output, &procedures())?,
+        (None, RunbookFormat::Json) => {
+            let all = procedures().iter().map(|procedure| without_evidence(procedure, None));
+            json::write(&mut output, &Vec::from_iter(all))?;
+        }
         (Some(procedure), RunbookFormat::Text) => runbook::write_procedure(&mut output, procedure, text_options)?,
         (None, RunbookFormat::Text) => runbook::write_procedure_list(&mut output, procedures(), text_options)?,
     }
     print(&output, options.format.selected())?;
     Ok(EXIT_OK)
+}
+
+/// Returns `procedure` with the commands for the nodes in the inputs that follow its name, if there are any.
+fn complete(procedure: &Procedure, options: &RunbookArgs) -> Result<Procedure> {
+    let mut evidence = options.analysis.clone();
+    evidence.logs.inputs.remove(0);
+    if evidence.logs.inputs.is_empty() && evidence.logs.nodes.is_empty() {
+        return Ok(without_evidence(procedure, options.save_to.clone()));
+    }
+
+    ensure!(!options.redaction.is_requested(), "a procedure cannot be redacted; pass only its name");
+    let state = evidence.cluster_state(&options.choices())?;
+    with_evidence(procedure, &state).with_context(|| format!("cannot print {}", procedure.id))
 }
 
 /// Prints `output`, through the pager if it is text that does not fit the terminal.

@@ -13,6 +13,7 @@ use galera_rca_bundle::redact::{AmbiguousName, Redactor};
 use galera_rca_host::probe::file;
 use galera_rca_input::{STDIN, roots};
 use galera_rca_plan::OperatorChoices;
+use galera_rca_plan::procedure::without_evidence;
 use galera_rca_report::brief::budget::paginate;
 use galera_rca_report::brief::{brief, is_hint, missing_inputs, remove_empty_fields};
 use galera_rca_report::timeline::RowKind;
@@ -355,6 +356,8 @@ fn planned_procedure(id: Option<String>) -> Result<(Vec<Value>, Value)> {
         let known = Vec::from_iter(procedures().iter().map(|procedure| procedure.id.as_str()));
         bail!("unknown procedure '{id}'; available procedures: {}", known.join(", "));
     };
+
+    let procedure = without_evidence(procedure, None);
     Ok(paginate_with_original(
         remove_empty_fields(json!({ "title": procedure.title, "when": procedure.when, "steps": procedure.steps })),
         "steps",

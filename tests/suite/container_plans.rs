@@ -5,7 +5,8 @@ use std::process::Command;
 
 use galera_rca_model::cluster::history::Reason;
 use galera_rca_plan::host::Host;
-use galera_rca_plan::state::{Condition, Node, Origin, Side, UniqueData};
+use galera_rca_plan::layout::{DataLayout, FileKind, FileSet};
+use galera_rca_plan::state::{Condition, Node, Origin, Side, Suspicion, UniqueData};
 use galera_rca_plan::{Action, ClusterState, Plan, Repairs, Step, plan};
 use galera_rca_rules::command::platform::{Platform, Supervisor};
 use galera_rca_rules::tables::platform::Manager;
@@ -329,6 +330,73 @@ fn data_is_deleted_and_called_saved_only_after_a_real_backup() {
     }
     run(&delete);
     assert!(!sandbox.path("volume/mysql").exists());
+}
+
+/// Returns the steps that rebuild the container `db-1`, whose binary logs are in its data directory `datadir`.
+fn plan_for_damaged_container(supervisor: Supervisor, datadir: &str) -> Vec<Step> {
+    let patterns = vec!["bin.[0-9]*".to_owned(), "bin.index".to_owned()];
+    let binary_logs = vec![FileSet { kind: FileKind::BinaryLog, directory: datadir.to_owned(), patterns }];
+    let layout = DataLayout { is_known: true, datadir: Some(datadir.to_owned()), binary_logs, ..DataLayout::default() };
+    let node = |name: &str, condition| {
+        let platform =
+            Platform { supervisor, target: Some(name.to_owned()), has_own_volume: true, ..Platform::default() };
+        let host = Some(Host { platform, layout: layout.clone(), ..Host::default() });
+        Node { name: name.to_owned(), condition, host, is_data_in_cluster: true, ..Node::default() }
+    };
+
+    let mut damaged = node("db-1", Condition::Down);
+    damaged.needs.data = Suspicion::Damaged;
+    let state = ClusterState { nodes: vec![node("db-0", Condition::Member), damaged], ..ClusterState::default() };
+    plan(&state, &Repairs::none(&state)).expect("a plan").steps
+}
+
+/// Stands in for Docker and for `kubectl`: no server runs, and a command for a temporary container runs on this machine.
+const ENGINES: &str = r#"docker() {
+    case $* in
+        *State.Status*) echo exited; return;;
+        *.Destination*) echo /volumes/data /tmp; return;;
+        ps*) return;;
+    esac
+    [ "$1" = run ] || { echo image; return; }
+    while [ "$1" != --entrypoint= ]; do shift; done
+    shift 2; "$@"
+}
+kubectl() {
+    [ "$1" = exec ] || return 0
+    while [ "$1" != -- ]; do shift; done
+    shift; "$@"
+}"#;
+
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs the GNU tools of a database host")]
+fn a_container_loses_neither_its_binary_logs_nor_an_outside_table() {
+    for supervisor in [Supervisor::Docker, Supervisor::Kubernetes] {
+        // Commands reject a path with a hidden directory, such as that of a sandbox.
+        let directory = tempfile::Builder::new().prefix("disk").tempdir_in("/tmp").expect("a directory");
+        let run = |command: &str| {
+            let script = format!("{ENGINES}\n{command}");
+            let output = Command::new("sh").args(["-c", &script]).current_dir(directory.path()).timed_output();
+            String::from_utf8_lossy(&output.expect("sh").stdout).into_owned()
+        };
+        let steps = plan_for_damaged_container(supervisor, &format!("{}/data", directory.path().display()));
+        run("mkdir -p data/shop; echo events > data/bin.000001; touch data/bin.index data/ibdata1 data/shop/far.isl");
+
+        let check = steps.iter().position(|step| step.text.contains("DATA DIRECTORY")).expect("a check");
+        let is_harmless =
+            |step: &Step| !step.action.is_change() || matches!(step.action, Action::Stop | Action::OpenVolume);
+        assert!(steps[..check].iter().all(is_harmless), "{steps:#?}");
+        let check = &steps[check].postcondition.as_ref().expect("a command").run;
+        assert!(run(check).ends_with("far.isl\n"));
+        assert_eq!(run(&format!("rm data/shop/far.isl; {check}")), "complete\n");
+
+        let mut instead = steps.iter().flat_map(|step| &step.branches).flat_map(|branch| &branch.steps);
+        let delete = instead.find(|step| step.action == Action::MoveDataAside).expect("a deletion").run.concat();
+        for failure in ["df() { echo disk 1 1 0; }", "tar() { return 2; }"] {
+            assert!(run(&format!("{failure}; {delete}; rm -f ./*.tar; ls data")).contains("ibdata1"), "{failure}");
+        }
+        assert_eq!(run(&format!("{delete} > /dev/null; ls data")), "bin.000001\nbin.index\n");
+        assert_eq!(run("tar -tf db-1-saved-binlog.tar | sort; tar -xOf ./*.tar"), "bin.000001\nbin.index\nevents\n");
+    }
 }
 
 #[test]

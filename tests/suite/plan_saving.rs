@@ -10,16 +10,17 @@ use galera_rca_model::cluster::sizes::TransferSizes;
 use galera_rca_node::state_file::NIL_STATE_UUID;
 use galera_rca_plan::fault::Fault;
 use galera_rca_plan::host::{BootstrapSetting, BootstrapSettingKind, Host};
+use galera_rca_plan::procedure::without_evidence;
 use galera_rca_plan::state::{Condition, Node, Origin, Side, UniqueData};
 use galera_rca_plan::{Action, ClusterState, Plan, Precondition, Repairs, Step, plan, safety};
-use galera_rca_rules::tables::procedures;
+use galera_rca_rules::tables::{Procedure, procedures};
 use regex::Regex;
 
 use super::plan_safety::{is_table_comparison, nodes_of, outline, parse, runbook};
 use crate::support::incidents::incident;
 use crate::support::tmux::collapse_whitespace;
 use crate::support::wait::{TimedChild as _, TimedCommand as _};
-use crate::support::{Sandbox, repo_root};
+use crate::support::{Sandbox, assert_phrases, repo_root};
 
 /// Limits each part of a command that is printed on a line of its own to about two rows of a terminal.
 const MAX_COMMAND_CHARS: usize = 260;
@@ -559,7 +560,7 @@ fn a_runbook_has_an_outline_and_prints_a_repeated_query_once() {
 #[test]
 fn every_placeholder_of_a_procedure_has_a_command_that_finds_it() {
     let marker = Regex::new("<([a-z_]+)>").expect("a regex");
-    for procedure in procedures() {
+    for procedure in procedures().iter().map(|procedure| without_evidence(procedure, None)) {
         for command in procedure.steps.iter().flat_map(|step| &step.run) {
             for name in marker.captures_iter(command) {
                 assert!(
@@ -578,4 +579,38 @@ fn saved_binary_logs_are_read_from_the_split_and_not_from_the_last_stop() {
     let text = Sandbox::new().run_at_root(&["runbook", "--keep=db1", "--save-to=/srv/spare", &evidence]).text();
     let time = Regex::new("--start-datetime='2026-12-29 ([0-9:]+)'").expect("a regex");
     assert!(time.captures(&text).is_some_and(|time| &time[1] <= "03:57:14"), "{text}");
+}
+
+/// Returns the commands of a procedure for the evidence of a case.
+fn procedure_commands(case: &Case, arguments: &[&str]) -> String {
+    let json = case.0.run(&[&["runbook", "--json"], arguments].concat()).stdout;
+    let procedure: Procedure = serde_json::from_slice(&json).expect("a procedure");
+    procedure.steps.iter().map(|step| format!("On {}:\n{}\n", step.on, step.run.join("\n"))).collect()
+}
+
+#[test]
+fn a_restore_without_evidence_checks_the_layout_before_any_change() {
+    let case = Case::of("stale-node-was-bootstrapped");
+    for id in ["restore-node", "restore-cluster"] {
+        let commands = procedure_commands(&case, &[id, "--save-to=/srv/spare"]);
+        let order = ["'*.isl'", "--prepare", "systemctl stop", "/srv/spare/saved", "-exec rm", "--copy-back", "chown"];
+        assert_phrases(&commands, &order, &[]);
+    }
+}
+
+#[test]
+fn a_restore_saves_and_reads_each_node_by_its_layout() {
+    let options = "innodb_log_group_home_dir = /srv/redo\nlog_bin = /srv/logs/bin";
+    let case = Case::of("stale-node-was-bootstrapped").append(&format!("db2.node/{GALERA_OPTIONS}"), options);
+    let own = ["find /srv/redo/", "find /srv/logs/", "--copy-back", "find /srv/redo/", "chown mysql:", "/redo "];
+    assert_phrases(&procedure_commands(&case, &["restore-node", "case/db2.node"]), &own, &["<datadir>", "--help"]);
+
+    let commands = procedure_commands(&case, &["restore-cluster", "case"]);
+    assert_phrases(&commands, &["On db1", "/var/lib/mysql.saved-", "On db2", "find /srv/redo/", "<saved_binlog>"], &[]);
+
+    for (id, evidence) in [("restore-node", "case"), ("rotate-ca", "case"), ("restore-cluster", "missing")] {
+        assert_eq!(case.0.run(&["runbook", id, evidence]).code, 2, "{id} {evidence}");
+    }
+    let containers = incident("all-containers-killed");
+    assert_eq!(Sandbox::new().run_at_root(&["runbook", "restore-cluster", &containers]).code, 2);
 }

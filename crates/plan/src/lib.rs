@@ -30,6 +30,7 @@ pub mod layout;
 mod numbering;
 mod placeholders;
 mod planner;
+pub mod procedure;
 mod question;
 mod repairs;
 pub mod safety;

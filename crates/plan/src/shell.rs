@@ -197,7 +197,7 @@ impl Shell {
     /// Returns a name like [`Self::file_name`] that no other node has, even if their names differ only in the characters
     /// that are replaced.
     pub(crate) fn unique_file_name(&self, suffix: &str) -> String {
-        let is_plain = self.file_name("") == format!("{}-", self.name);
+        let is_plain = self.name.is_empty() || self.file_name("") == format!("{}-", self.name);
         if is_plain { self.file_name(suffix) } else { self.file_name(&format!("{}-{suffix}", self.number)) }
     }
 

@@ -270,6 +270,11 @@ impl ScannedInputs {
         })
     }
 
+    /// Builds the model from all evidence, and returns the state of the cluster from which a plan would start.
+    pub fn analyze_cluster_state(&self, table: &RuleTable, env: &dyn HostEnv) -> ClusterState {
+        self.run_pipeline(table, env, Detail::Full, |_, _, model, nodes| self.cluster_state(model, nodes)).1
+    }
+
     /// Builds the document without its plan, and passes it to `finish` with the open faults, the model and the option
     /// files of the nodes.
     fn run_pipeline<T>(

@@ -29,11 +29,16 @@ impl Planner<'_> {
         }
     }
 
-    /// Checks the unknown layouts of the hosts that will be rebuilt, so that a refusal precedes every change to them. Without
-    /// a primary component, the checks wait until the service is back.
+    /// Checks the layouts of the nodes that will be rebuilt, so that a refusal precedes every change to them. Without a
+    /// primary component, the checks wait until the service is back.
     pub(super) fn check_layouts(&mut self) {
-        let is_early = self.situation.has_primary_component() && self.steps.platform().is_host();
-        for node in self.select(|node| is_early && !is_trusted(node)) {
+        // A temporary container needs free space and a correct definition, so its check may have to wait for a fix.
+        let is_short =
+            |node: &Node| self.faults.iter().any(|fault| fault.is_shortage && fault.nodes.contains(&node.name));
+        let is_host = self.steps.platform().is_host();
+        let can_be_checked = |node: &Node| is_host || (node.condition.accepts_connections() && !is_short(node));
+        let is_early = self.situation.has_primary_component();
+        for node in self.select(|node| is_early && !is_trusted(node) && can_be_checked(node)) {
             self.check_layout(&node, RunbookStage::Isolate);
         }
     }

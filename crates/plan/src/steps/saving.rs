@@ -36,17 +36,42 @@ const DECIDE_WITHOUT_DUMP: &str = "Do not continue, and compare nothing. Decide 
 const TABLES_PART: &str = "tables";
 
 /// The commands and the paths for saving the data of one node.
-pub(super) struct Saver<'a> {
+pub(crate) struct Saver<'a> {
     node: &'a Node,
     pub shell: Shell,
     target: SaveTarget,
     /// The files that the `.isl` files of any node name, and that those of this node are not known to name. An earlier
     /// SST can have left them, and the next one fails without an error if they exist.
     stray_files: Vec<String>,
+    replacement: Replacement,
+}
+
+/// What takes the place of the data that is cleared.
+#[derive(Clone, Copy)]
+enum Replacement {
+    Sst,
+    Backup,
+}
+
+impl Replacement {
+    fn noun(self) -> &'static str {
+        match self {
+            Self::Sst => "the SST",
+            Self::Backup => "the restored data",
+        }
+    }
+
+    /// Returns why the data is cleared, as the end of a sentence.
+    fn purpose(self) -> &'static str {
+        match self {
+            Self::Sst => "to force an SST",
+            Self::Backup => "so that the restored data can replace it",
+        }
+    }
 }
 
 impl Saver<'_> {
-    fn layout(&self) -> &DataLayout {
+    pub(crate) fn layout(&self) -> &DataLayout {
         &self.shell.host.layout
     }
 
@@ -98,6 +123,22 @@ impl Saver<'_> {
     /// Returns the template of a command substitution with the output of `operation`, after a space.
     fn output_of(&self, operation: Operation) -> String {
         self.shell.host.platform.templates(operation, "").iter().map(|command| format!(" $({command})")).collect()
+    }
+
+    /// Returns the step of [`Steps::check_layout`] without its branch for a failure.
+    pub(crate) fn check_layout(&self, stage: RunbookStage) -> Option<Step> {
+        let (operation, text) = if !self.layout().is_known {
+            let text =
+                "Check that all data is in the data directory. The evidence does not have the options of this node.";
+            (Operation::CheckLayout, text)
+        } else if self.shell.supports(Operation::CheckOutsideTables) {
+            (Operation::CheckOutsideTables, "Check that no table has a DATA DIRECTORY.")
+        } else {
+            return None;
+        };
+
+        let step = self.step(stage, Action::Inspect, text.to_owned()).about(Subject::Layout);
+        Some(step.printing(&self.shell, operation, "", self.data_values("saved"), "complete"))
     }
 
     /// Checks that the target has room for `copies` times the data. `text` is the first sentence.
@@ -230,9 +271,11 @@ impl Saver<'_> {
     /// Deletes the contents of the data directory if the copy still matches it.
     fn delete_saved_data(&self) -> Step {
         let shell = &self.shell;
-        let text =
-            "Delete the data, to force an SST. The command refuses if a server uses the data or the copy differs.";
-        let mut step = self.step(Rejoin, Action::MoveDataAside, text.to_owned());
+        let text = format!(
+            "Delete the data, {}. The command refuses if a server uses the data or the copy differs.",
+            self.replacement.purpose()
+        );
+        let mut step = self.step(Rejoin, Action::MoveDataAside, text);
         for (noun, values) in self.comparisons() {
             let condition = format!("the copy of the {noun} must be identical");
             step = step.guarded_by(shell, Operation::VerifyDirectory, values, &condition);
@@ -290,32 +333,63 @@ impl Saver<'_> {
         step.outlined("Clear the data of {nodes} for an SST.").chained()
     }
 
-    /// Appends the commands that protect the binary logs of data that is not saved. They are moved within their own
-    /// directory, unless an SST empties that. Also returns the patterns for those that stay in the data directory.
-    fn keeping_binary_logs(&self, mut step: Step) -> (Step, Vec<String>) {
-        let (shell, layout) = (&self.shell, self.layout());
-        let Some(logs) = layout.binary_logs.first() else { return (step, Vec::new()) };
-        if !shell.supports(Operation::MoveFiles) {
-            step.text += " The binary logs stay, but the SST deletes them, so copy those that you need.";
-            return (step, layout.binary_logs.iter().flat_map(|set| set.patterns.clone()).collect());
+    /// Appends the commands that protect the binary logs of data that is not saved. Also returns the patterns for those
+    /// that stay in the data directory.
+    fn keeping_binary_logs(&self, step: Step) -> (Step, Vec<String>) {
+        let sets = &self.layout().binary_logs;
+        match sets.first() {
+            None => (step, Vec::new()),
+            Some(logs) if self.shell.supports(Operation::MoveFiles) => {
+                (self.moving_binary_logs(step, logs), Vec::new())
+            }
+            // A start fails if the index lists a file that is gone, so the SST must delete them together.
+            Some(logs) => {
+                (self.archiving_binary_logs(step, logs), sets.iter().flat_map(|set| set.patterns.clone()).collect())
+            }
         }
+    }
 
+    /// Appends the commands that find the binary logs `logs`, and the guard that fails unless the target has room for them.
+    fn requiring_room_for(&self, mut step: Step, logs: &FileSet) -> Step {
+        let mut values = paths([("target_directory", &self.target.directory), ("directory", &logs.directory)]);
+        let tests = name_tests(logs, &mut values);
+        step = step.then_with(&self.shell, Operation::FindFiles, &tests, values.clone());
+
+        // Without any file, `du` would measure the current directory.
+        let guard = self.shell.commands_with(Operation::CheckSpace, "/dev/null $files", values).concat();
+        step.run.push(with_refusal(&guard, "there must be room for the binary logs"));
+        step
+    }
+
+    /// Appends the commands that move the binary logs within their own directory, unless an SST empties that.
+    fn moving_binary_logs(&self, mut step: Step, logs: &FileSet) -> Step {
         let mut place = format!("{}/{}", logs.directory, self.target.suffix());
-        if layout.is_emptied_by_sst(&logs.directory) {
+        if self.layout().is_emptied_by_sst(&logs.directory) {
             place = self.target.path("binlog");
-            let mut values = paths([("target_directory", &self.target.directory), ("directory", &logs.directory)]);
-            // Without any file, `du` would measure the current directory.
-            let files = format!("/dev/null $(sudo find {{directory}}/ -maxdepth 1 {})", name_tests(logs, &mut values));
-            let guard = shell.commands_with(Operation::CheckSpace, &files, values).concat();
-            step.run.push(with_refusal(&guard, "there must be room for the binary logs"));
+            step = self.requiring_room_for(step, logs);
         }
 
         step.text += &format!(" It moves the binary logs to {place}.");
-        step = step.then(shell, Operation::CreateSave, paths([("directory", &self.target.datadir), ("save", &place)]));
-        for set in &layout.binary_logs {
+        let values = paths([("directory", &self.target.datadir), ("save", &place)]);
+        step = step.then(&self.shell, Operation::CreateSave, values);
+        for set in &self.layout().binary_logs {
             step = self.on_files(step, Operation::MoveFiles, set, &place);
         }
-        (step, Vec::new())
+        step
+    }
+
+    /// Appends the commands that copy the binary logs out of a container, because an SST deletes them wherever they are.
+    fn archiving_binary_logs(&self, mut step: Step, logs: &FileSet) -> Step {
+        let (shell, archive) = (&self.shell, self.copy_path("saved", FileKind::BinaryLog.label()));
+        step = self.requiring_room_for(step, logs);
+        step.text += &format!(" It first copies the binary logs to {archive}, because the SST deletes them.");
+        if logs.directory == self.target.datadir {
+            return step.then(shell, Operation::ArchiveFiles, paths([("copy", &archive)]));
+        }
+
+        // Another directory may be on no volume, and only these operations reach such a directory.
+        let values = paths([("directory", &logs.directory), ("copy", &archive)]);
+        step.then(shell, Operation::CopyDirectory, values.clone()).then(shell, Operation::VerifyDirectory, values)
     }
 
     /// Appends the deletion of the contents of the data directory, apart from the entries that must stay and those that
@@ -349,7 +423,12 @@ impl Saver<'_> {
     /// Renames the contents of the data directory, which takes no time at any size.
     fn rename(&self) -> Step {
         let (shell, values) = (&self.shell, self.data_values("saved"));
-        let text = format!("Move the data to {}, to force an SST.{}", self.target.path("saved"), self.describe_save());
+        let text = format!(
+            "Move the data to {}, {}.{}",
+            self.target.path("saved"),
+            self.replacement.purpose(),
+            self.describe_save()
+        );
         let mut step = self.requiring_unused_data(self.step(Rejoin, Action::MoveDataAside, text));
         // A link in the save would lead to files that an SST with rsync can overwrite.
         step = step.guarded_by(shell, Operation::RequireNoLinks, values.clone(), "the data must have no symbolic link");
@@ -404,7 +483,7 @@ impl Saver<'_> {
     }
 
     /// Returns the commands that open a client on a copy of the save, one on each line.
-    fn read_saved_data(&self) -> String {
+    pub(crate) fn read_saved_data(&self) -> String {
         let (shell, copy) = (&self.shell, self.copy_path("saved", "read"));
         let mut parts = vec![self.copy_path("saved", "data")];
         parts.extend(
@@ -428,6 +507,33 @@ impl Saver<'_> {
         lines.extend(self.start_on_copy(&copy));
         lines.extend(shell.commands_with(Operation::QueryCopy, "", paths([("copy", &copy)])));
         lines.join("\n")
+    }
+
+    /// Returns the part of the save that has the binary logs.
+    pub(crate) fn saved_binary_logs(&self) -> String {
+        let logs = self.layout().binary_logs.first();
+        let part = self.separate_files().into_iter().find(|(set, _)| Some(*set) == logs);
+        part.map_or_else(|| self.copy_path("saved", "data"), |(_, part)| part)
+    }
+
+    /// Returns the commands that give all files of the layout to the server's user, after root has restored them.
+    pub(crate) fn set_owner(&self) -> Vec<String> {
+        let mut values = paths([("directory", &self.target.datadir)]);
+        let mut commands = Vec::new();
+        for set in self.layout().separate_files.iter().filter(|set| set.kind != FileKind::BinaryLog) {
+            let mut values = paths([("directory", &set.directory)]);
+            commands.extend(self.shell.commands_with(
+                Operation::SetOwnerOfFiles,
+                &name_tests(set, &mut values),
+                values,
+            ));
+        }
+        if self.handles_outside_tables() {
+            commands.extend(self.shell.commands_with(Operation::SetOwnerOfOutsideTables, "", values.clone()));
+        }
+
+        values.extend(paths([("path", &self.target.datadir), ("user", "mysql")]));
+        [vec![chain(&self.shell.commands_with(Operation::SetOwner, "", values))], commands].concat()
     }
 
     /// Returns the binary logs, if they also have the transactions of the other members and the platform can read them.
@@ -484,7 +590,7 @@ fn exceptions(patterns: &[String], values: &mut CommandValues) -> String {
 }
 
 impl<'a> Steps<'a> {
-    pub(super) fn saver<'n>(self, node: &'n Node) -> Saver<'n> {
+    pub(crate) fn saver<'n>(self, node: &'n Node) -> Saver<'n> {
         let shell = self.shell(&node.name);
         let files = BTreeSet::from_iter(self.layouts().flat_map(|layout| &layout.outside_table_files));
         let is_stray = |file: &&String| {
@@ -493,7 +599,7 @@ impl<'a> Steps<'a> {
             is_usable && !shell.host.layout.outside_table_files.contains(file)
         };
         let stray_files = files.into_iter().filter(is_stray).cloned().collect();
-        Saver { node, target: SaveTarget::new(&shell, self.state), stray_files, shell }
+        Saver { node, target: SaveTarget::new(&shell, self.state), stray_files, shell, replacement: Replacement::Sst }
     }
 
     /// Iterates over the layouts of the nodes that have a log.
@@ -508,20 +614,23 @@ impl<'a> Steps<'a> {
     }
 
     /// Checks on the node that it has no data where the plan would not save it. Returns `None` if the evidence shows its
-    /// layout.
+    /// layout, and the plan handles all of it.
     pub(crate) fn check_layout(self, node: &Node, stage: RunbookStage) -> Option<Step> {
         let saver = self.saver(node);
-        if saver.layout().is_known {
-            return None;
+        let mut outcome =
+            "Otherwise, do not continue. This plan would not save the files that it lists, and an SST would \
+                           delete them or fail on them."
+                .to_owned();
+        if !saver.layout().is_known {
+            outcome += " A plan from `galera-rca collect` handles other directories. If you cannot get one, move the files \
+                        into the save by hand.";
+        }
+        if saver.shell.supports(Operation::CheckOutsideTables) {
+            outcome += " For each .isl file, copy the table file that it names next to it, and remove the .isl file. The \
+                        server must be stopped, and must not start again until the next plan has saved those tables.";
         }
 
-        let text = "Check that all data is in the data directory. The evidence does not have the options of this node.";
-        let step = saver.step(stage, Action::Inspect, text.to_owned()).about(Subject::Layout);
-        let step = step.printing(&saver.shell, Operation::CheckLayout, "", saver.data_values("saved"), "complete");
-        let outcome = "Otherwise, do not continue. This plan would not save the files that it lists, and an SST would delete \
-                       them or fail on them. A plan from `galera-rca collect` handles them. If you cannot get one, move them \
-                       into the save by hand.";
-        Some(step.or_else(outcome, vec![self.collect()]))
+        Some(saver.check_layout(stage)?.or_else(outcome, vec![self.collect()]))
     }
 
     /// Names the files that are not the server's, before a start that may end in an SST and that no save precedes. If
@@ -567,9 +676,24 @@ impl<'a> Steps<'a> {
             let proof = (Operation::RequireNoState, "grastate.dat must have no state UUID");
             return [saver.delete_unsaved_data(reason, Some(proof))].into_iter().chain(last_look).collect();
         }
-        let target = &saver.target;
+
+        // Only the options show which files are binary logs, and those are never deleted.
+        let may_skip_save = may_skip_save && node.is_expendable() && saver.layout().is_known;
+        self.save_and_clear(&saver, may_skip_save).into_iter().chain(last_look).collect()
+    }
+
+    /// Returns the steps that save and clear the data of a stopped node, before a backup replaces it.
+    pub(crate) fn clear_for_backup(self, node: &Node) -> Vec<Step> {
+        let saver = Saver { replacement: Replacement::Backup, ..self.saver(node) };
+        self.save_and_clear(&saver, false).into_iter().chain(saver.list_unsaved_directories(false)).collect()
+    }
+
+    /// Returns the check of the free space, and the steps that save and clear the data. With `may_skip_save`, the data is
+    /// deleted without a copy if that check fails.
+    fn save_and_clear(self, saver: &Saver<'_>, may_skip_save: bool) -> Vec<Step> {
+        let (node, target) = (saver.node, &saver.target);
         let mut text = match target.can_rename {
-            true => "Check that the SST will fit next to the old data.".to_owned(),
+            true => format!("Check that {} will fit next to the old data.", saver.replacement.noun()),
             false => format!("Check that {} has room for a copy of the data.", target.place()),
         };
         if target.is_on_own_volume {
@@ -588,8 +712,7 @@ impl<'a> Steps<'a> {
             let delete = saver.delete_saved_data().or_else(KEEP_STOPPED, vec![self.collect()]);
             [copy].into_iter().chain(verifications).chain([delete]).collect()
         };
-        // Only the options show which files are binary logs, and those are never deleted.
-        let check = if may_skip_save && node.is_expendable() && saver.layout().is_known {
+        let check = if may_skip_save {
             let outcome = "If it prints nothing, do without a copy, because the cluster has all of this data.";
             // A flag that the evidence already shows is known to be outdated.
             let proof = (!node.is_marked_safe)
@@ -600,7 +723,6 @@ impl<'a> Steps<'a> {
             check.or_else(self.describe_other_target(), vec![self.collect()])
         };
         steps.insert(0, check);
-        steps.extend(last_look);
         steps
     }
 
@@ -779,9 +901,7 @@ impl<'a> Steps<'a> {
                 " {dump} has one INSERT statement for each row of the dumped tables. The save has all tables."
             );
         } else if let Some(logs) = saver.complete_binary_logs() {
-            let part = saver.separate_files().into_iter().find(|(set, _)| *set == logs).map(|(_, part)| part);
-            let directory = part.unwrap_or_else(|| saver.copy_path("saved", "data"));
-            paste = format!("{} | less", saver.read_binary_logs(logs, &directory, self));
+            paste = format!("{} | less", saver.read_binary_logs(logs, &saver.saved_binary_logs(), self));
             text.push_str(" The first command shows its changes, from the saved binary logs.");
         }
         text.push_str(if paste.is_empty() { " These commands" } else { " The others" });

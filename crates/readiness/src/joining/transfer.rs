@@ -2,9 +2,9 @@
 
 use std::path::Path;
 
-use galera_rca_node::host_facts::linked_table_name;
 use galera_rca_log::parse::vocabulary::SstMethod;
 use galera_rca_node::configuration::address::{HostAndPort, is_ipv6};
+use galera_rca_node::host_facts::linked_table_name;
 use galera_rca_rules::tables::StartupOutcome;
 
 use super::member::{Member, possible_donors, resolve};

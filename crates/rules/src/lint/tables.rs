@@ -20,7 +20,7 @@ use crate::tables::read::{
 };
 use crate::tables::stall::StallRuleSet;
 use crate::tables::{
-    ConfigCheck, EventDescription, PreventionTable, Procedure, ProviderOptionSpec, Release, RunbookStage,
+    ConfigCheck, DataTask, EventDescription, PreventionTable, Procedure, ProviderOptionSpec, Release, RunbookStage,
 };
 
 /// The rule ids, areas and configuration check ids that tables may refer to.
@@ -184,7 +184,8 @@ fn check_procedures(output: &mut FileDiagnostics, procedures: &[Procedure], name
         if !procedure.steps.is_sorted_by_key(|step| step.stage) {
             output.report(&key_path("id"), "", "the stages are not in order: isolate, confirm, fix, rejoin, verify");
         }
-        for (index, step) in procedure.steps.iter().enumerate() {
+        // The planner replaces a step that saves data by several, which have their own checks.
+        for (index, step) in procedure.steps.iter().enumerate().filter(|(_, step)| step.task != Some(DataTask::Save)) {
             let is_read_only =
                 matches!(step.stage, RunbookStage::Confirm | RunbookStage::Verify) && step.risk == Risk::None;
             check_step(

@@ -31,5 +31,5 @@ pub use read::{
 };
 pub use release::{Release, UpgradeObstacle};
 pub use setting::{EqualSetting, SettingClass, SettingEffect, SettingTable};
-pub use step::{Placeholder, Procedure, RunbookStage, RunbookStep};
+pub use step::{DataTask, Placeholder, Procedure, RunbookStage, RunbookStep};
 pub use variable::{RemovedVariable, VariableNotes};

@@ -212,6 +212,9 @@ pub enum Operation {
     VerifyCleared,
     /// Prints `complete` if the server keeps all data in `{directory}`, and otherwise the options and tables that differ.
     CheckLayout,
+    /// Prints `complete` if `{directory}` has no `.isl` file, and otherwise those files. Only a platform without
+    /// [`Self::TransferOutsideTables`] has this operation.
+    CheckOutsideTables,
     /// Fails if `{directory}` has a symbolic link to a database or a file.
     RequireNoLinks,
     /// Lists the contents of the directories `{command}`, for a person.
@@ -222,12 +225,21 @@ pub enum Operation {
     TransferOutsideTables,
     /// Appends `{suffix}` to the name of each of the files `{command}` that exists.
     RenameOutsideTables,
-    /// Copies the files in `{directory}` that pass the tests `{command}` of `find` into `{copy}`.
+    /// Sets the shell variable `files` to the paths of the files in `{directory}` that pass the tests `{command}` of `find`.
+    FindFiles,
+    /// Copies those files into `{copy}`.
     CopyFiles,
-    /// Moves those files into `{copy}`.
+    /// Writes the files that [`Self::FindFiles`] has found to the new archive `{copy}`, and fails unless a second reading
+    /// gives the same archive.
+    ArchiveFiles,
+    /// Moves the files that [`Self::FindFiles`] would find into `{copy}`.
     MoveFiles,
     /// Deletes those files.
     DeleteFiles,
+    /// Makes `mysql` the owner of those files.
+    SetOwnerOfFiles,
+    /// Makes `mysql` the owner of the files that the `.isl` files in `{directory}` name, and of their directories.
+    SetOwnerOfOutsideTables,
     /// Creates the place in which a save is read: the directory `{copy}`, or a container without volumes.
     CreateReader,
     /// Copies the part `{part}` of a save into that place.

@@ -245,7 +245,8 @@ pub fn stalls() -> &'static StallRuleSet {
     })
 }
 
-/// Returns all procedures. `rolling-upgrade` includes the extra steps of every release series.
+/// Returns all procedures. `rolling-upgrade` includes the extra steps of every release series. Steps with a `task` have no
+/// commands until the planner completes them.
 pub fn procedures() -> &'static [Procedure] {
     static ALL: OnceLock<Vec<Procedure>> = OnceLock::new();
     ALL.get_or_init(|| {

@@ -18,6 +18,22 @@ pub struct RunbookStep {
     /// What must be true before continuing with the next step. Empty if there is nothing to check.
     pub check: String,
     pub risk: Risk,
+    /// What the step does with the data of a node. The planner then supplies its commands, from the node's layout.
+    #[serde(default, skip_serializing)]
+    #[schemars(skip)]
+    pub task: Option<DataTask>,
+}
+
+/// Work on the data of a node, whose commands depend on where the node keeps that data.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum DataTask {
+    /// Checks the space, saves the data and clears it. The planner's steps replace this one, whose text precedes theirs.
+    Save,
+    /// Gives the restored files to the server's user.
+    SetOwner,
+    /// Opens a client on a copy of the save.
+    Read,
 }
 
 /// The stages of a runbook, in execution order.
@@ -49,6 +65,10 @@ pub struct Procedure {
     /// The placeholders in the commands.
     #[serde(default, rename = "placeholder", skip_serializing_if = "Vec::is_empty")]
     pub placeholders: Vec<Placeholder>,
+    /// Whether the procedure changes the data of only one node, so that it accepts the evidence of only that node.
+    #[serde(default, skip_serializing)]
+    #[schemars(skip)]
+    pub is_for_one_node: bool,
     #[serde(rename = "step")]
     pub steps: Vec<RunbookStep>,
 }

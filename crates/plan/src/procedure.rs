@@ -1,0 +1,184 @@
+//! Completes the procedures that restore a backup. Their steps that save, clear and read the data of a node are those of a
+//! recovery plan, so they come from the node's [`crate::layout::DataLayout`].
+
+use galera_rca_rules::schema::CaptureType;
+use galera_rca_rules::tables::{DataTask, Procedure, RunbookStage, RunbookStep};
+use galera_rca_text::quote::shell_word;
+
+use crate::Step;
+use crate::sizes::UNKNOWN_DATADIR;
+use crate::state::{ClusterState, Node};
+use crate::steps::{Steps, list};
+
+/// Why a procedure cannot use the evidence that it was given.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+pub enum ProcedureError {
+    #[error("this procedure does not depend on the nodes; pass only its name")]
+    TakesNoEvidence,
+    #[error("this procedure is only for servers that run directly on hosts")]
+    NotOnHosts,
+    #[error("the evidence has no log of a database server; pass an archive from galera-rca collect")]
+    NoNode,
+    /// Has the names of the nodes that the evidence covers.
+    #[error("the evidence is of {0}; pass only that of the node to restore, from galera-rca collect HOST")]
+    SeveralNodes(String),
+}
+
+/// Returns `procedure` with all commands, for nodes about which nothing is known. It then begins by checking that a node
+/// has no data elsewhere. `save_to` is the directory for the saves, if that is not the parent of the data directory.
+pub fn without_evidence(procedure: &Procedure, save_to: Option<String>) -> Procedure {
+    let mut state = ClusterState::default();
+    state.choices.save_to = save_to;
+    complete(procedure, Steps::new(&state), &[Node::default()])
+}
+
+/// Returns `procedure` with the commands for the layouts of the nodes in `state`.
+///
+/// # Errors
+/// No step depends on a layout, or the evidence is not that of the hosts whose data the procedure replaces.
+pub fn with_evidence(procedure: &Procedure, state: &ClusterState) -> Result<Procedure, ProcedureError> {
+    let steps = Steps::new(state);
+    let mut nodes = Vec::from_iter(state.nodes.iter().filter(|node| node.host.is_some()).cloned());
+    if procedure.steps.iter().all(|step| step.task.is_none()) {
+        return Err(ProcedureError::TakesNoEvidence);
+    } else if nodes.is_empty() {
+        return Err(ProcedureError::NoNode);
+    } else if nodes.iter().any(|node| !steps.shell(&node.name).is_host()) {
+        return Err(ProcedureError::NotOnHosts);
+    } else if procedure.is_for_one_node && nodes.len() > 1 {
+        return Err(ProcedureError::SeveralNodes(list(&Vec::from_iter(nodes.iter().map(|node| &node.name)))));
+    }
+
+    if !procedure.is_for_one_node {
+        nodes.clone_from(&state.nodes);
+        // An SST would replace the data of a node that no step has saved.
+        nodes.extend((state.may_lack_nodes || state.has_unseen_members || nodes.len() == 1).then(Node::default));
+    }
+    Ok(complete(procedure, steps, &nodes))
+}
+
+/// Supplies the commands for `nodes`, in which a node without a name stands for all that the evidence does not show.
+fn complete(procedure: &Procedure, steps: Steps<'_>, nodes: &[Node]) -> Procedure {
+    let mut completed = Procedure { steps: Vec::new(), ..procedure.clone() };
+    if let Some(save) = procedure.steps.iter().find(|step| step.task == Some(DataTask::Save)) {
+        completed.steps = for_each_node(save, nodes, |node| Vec::from_iter(check_layout(procedure, save, steps, node)));
+    }
+
+    let values = common_values(steps, nodes);
+    for step in &procedure.steps {
+        match step.task {
+            Some(task) => completed.steps.extend(for_each_node(step, nodes, |node| carry_out(task, step, steps, node))),
+            None => completed.steps.push(with_values(step, &values)),
+        }
+    }
+
+    let commands = Vec::from_iter(completed.steps.iter().flat_map(|step| &step.run));
+    completed.placeholders.retain(|own| commands.iter().any(|command| command.contains(&format!("<{}>", own.name))));
+    completed
+}
+
+/// Returns the values of [`placeholder_values`] that all `nodes` have, as shell words.
+fn common_values(steps: Steps<'_>, nodes: &[Node]) -> Vec<(&'static str, String)> {
+    let values = Vec::from_iter(nodes.iter().map(|node| placeholder_values(steps, node)));
+    let mut common = Vec::new();
+    for value @ (placeholder, path) in values.first().into_iter().flatten() {
+        if values.iter().all(|others| others.contains(value)) {
+            common.extend(shell_word(path, CaptureType::Path).map(|word| (*placeholder, word)));
+        }
+    }
+    common
+}
+
+/// Inserts `values` into a step of the table. Each command gets only one of them, because a second replacement could
+/// change an untrusted path that the first has inserted.
+fn with_values(template: &RunbookStep, values: &[(&str, String)]) -> RunbookStep {
+    let mut step = template.clone();
+    for command in &mut step.run {
+        if let Some((placeholder, word)) = values.iter().find(|(placeholder, _)| command.contains(placeholder)) {
+            *command = command.replace(placeholder, word);
+        }
+    }
+    step
+}
+
+/// Returns the quoted placeholders of the table that depend on the layout, each with its value on `node`.
+fn placeholder_values(steps: Steps<'_>, node: &Node) -> [(&'static str, String); 3] {
+    let saver = steps.saver(node);
+    let datadir = saver.layout().datadir.clone().unwrap_or_else(|| UNKNOWN_DATADIR.to_owned());
+    let state_directory = saver.layout().state_dir.clone().unwrap_or_else(|| datadir.clone());
+    [
+        ("'<datadir>'", datadir),
+        ("'<state_directory>'", state_directory),
+        ("'<saved_binlog>'", saver.saved_binary_logs()),
+    ]
+}
+
+/// Returns the steps that `build` makes from `template` for each node. Nodes with the same steps share them.
+fn for_each_node(
+    template: &RunbookStep,
+    nodes: &[Node],
+    build: impl Fn(&Node) -> Vec<RunbookStep>,
+) -> Vec<RunbookStep> {
+    let mut groups: Vec<(Vec<&str>, Vec<RunbookStep>)> = Vec::new();
+    for node in nodes {
+        let (name, own) = (if node.name.is_empty() { "any other node" } else { &node.name }, build(node));
+        match groups.iter_mut().find(|(_, steps)| *steps == own) {
+            Some((names, _)) => names.push(name),
+            None => groups.push((vec![name], own)),
+        }
+    }
+
+    let mut steps = Vec::new();
+    for (names, own) in &groups {
+        let on = match template.on.as_str() {
+            _ if groups.len() == 1 => template.on.clone(),
+            "every" => list(names),
+            role => format!("{role}, if that is {}", names.join(" or ")),
+        };
+        steps.extend(own.iter().map(|step| RunbookStep { on: on.clone(), ..step.clone() }));
+    }
+    steps
+}
+
+/// Returns the first step of `procedure` for a node whose layout the evidence does not show.
+fn check_layout(procedure: &Procedure, save: &RunbookStep, steps: Steps<'_>, node: &Node) -> Option<RunbookStep> {
+    let check = steps.saver(node).check_layout(RunbookStage::Isolate)?;
+    let hosts = if procedure.is_for_one_node { "HOST" } else { "HOST1 HOST2 HOST3" };
+    let text = format!(
+        "Check that all data is in the data directory. If this lists anything, do not continue, because these steps would \
+         not save it. Run `galera-rca collect {hosts} -o old.tar.gz` and `galera-rca runbook {} old.tar.gz` instead, \
+         which prints the steps for that layout.",
+        procedure.id
+    );
+    Some(RunbookStep { text, ..as_procedure_step(check, save) })
+}
+
+/// Returns the steps that do the `task` of `template` on `node`.
+fn carry_out(task: DataTask, template: &RunbookStep, steps: Steps<'_>, node: &Node) -> Vec<RunbookStep> {
+    let running = |run| vec![RunbookStep { run, task: None, ..template.clone() }];
+    match task {
+        DataTask::SetOwner => running(steps.saver(node).set_owner()),
+        DataTask::Read => running(steps.saver(node).read_saved_data().lines().map(str::to_owned).collect()),
+        DataTask::Save => {
+            let mut saving = Vec::new();
+            for step in steps.clear_for_backup(node) {
+                let lead_in = if saving.is_empty() { template.text.as_str() } else { "" };
+                let failure = step.branches.first().map_or("", |branch| &branch.text);
+                let text = format!("{lead_in} {} {failure}", step.text).trim().to_owned();
+                saving.push(RunbookStep { text, ..as_procedure_step(step, template) });
+            }
+            saving
+        }
+    }
+}
+
+/// Converts a step of a plan into one at the stage and the place of `template`. Its postcondition becomes a last command.
+fn as_procedure_step(step: Step, template: &RunbookStep) -> RunbookStep {
+    let (mut run, mut check) = (step.run, "no command has failed".to_owned());
+    if let Some(postcondition) = step.postcondition {
+        check = format!("the last command prints '{}'", postcondition.expected_words.join(" "));
+        run.push(postcondition.run);
+    }
+
+    RunbookStep { text: step.text, run, check, risk: step.risk, task: None, ..template.clone() }
+}
