@@ -137,6 +137,13 @@ fn long_running_plans_and_restores_with_large_data() {
 }
 
 #[test]
+#[ignore = "needs root and systemd-nspawn, and takes five minutes"]
+fn long_running_restores_with_another_layout() {
+    require_root();
+    restore::restores_follow_the_layout(&Lab::create(Site::Hosts("bookworm")));
+}
+
+#[test]
 #[ignore = "needs root, installs Podman and Docker Compose, and takes half an hour"]
 fn long_running_all_scenarios_on_compose() {
     run_selected_scenarios(Site::Containers("compose"), 1);

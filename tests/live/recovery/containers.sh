@@ -56,6 +56,33 @@ lose_vote() {
     retry 180 has_status "$2" wsrep_local_state_comment Inconsistent
 }
 
+# create_outside_table NODE: creates a table with a DATA DIRECTORY, in which only that node has a row.
+create_outside_table() {
+    sql "$1" "CREATE TABLE shop.payments (id INT PRIMARY KEY) DATA DIRECTORY = '/var/tmp';
+        SET wsrep_on = OFF; INSERT INTO shop.payments VALUES (99)"
+}
+
+# has_saved_row NODE CLIENT TABLE: fails unless the printed client command shows a row of that table.
+has_saved_row() { as_admin "$1" "${2/ -it / } -Ne 'SELECT 1 FROM $3 LIMIT 1'" | grep -x 1; }
+
+# report_damage NODE: adds a message about damaged data to the log of a running server, and damages nothing.
+report_damage() {
+    local now
+    now=$(in_node "$1" date '+%F %k:%M:%S')
+    echo "$now 0 [ERROR] InnoDB: Malformed log record; set innodb_force_recovery=1 to ignore." >>"/proc/$(server_process "$1")/fd/2"
+}
+
+# limit_desk: makes `df` report 10 MB of free space, which is room for the binary logs but not for the data.
+limit_desk() { printf '#!/bin/sh\necho desk 10240 0 10240 0%% /\n' | install /dev/stdin $lab/bin/df; }
+
+# check_saved_binary_logs NODE: fails unless the node has only an archive of its binary logs. Undoes limit_desk.
+check_saved_binary_logs() {
+    local archives=("$desk/$1"-saved-*-binlog.tar)
+    rm $lab/bin/df
+    test ! -e "${archives[-1]/binlog/data}"
+    tar -xOf "${archives[-1]}" --wildcards '*bin.0*' | grep -aq orders
+}
+
 # fall_behind NODE: keeps a node from applying the writes that follow, as a backup lock does.
 fall_behind() {
     in_node "$1" mariadb -uroot -p$password -e 'FLUSH TABLES WITH READ LOCK; DO SLEEP(600)' >/dev/null 2>&1 &

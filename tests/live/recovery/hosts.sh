@@ -117,6 +117,7 @@ install_package() {
     for program in $programs; do cp -a --remove-destination "$lab/desk/root$program" "$lab/$1/root$program"; done
 }
 
+server_log() { on "$1" 'journalctl --sync; journalctl -u mariadb'; }
 stop() { on "$1" 'systemctl stop mariadb'; }
 # Returns when the start has failed, or has been hanging for a while.
 try_start() { on "$1" 'timeout 100 systemctl start mariadb' || true; }
@@ -175,6 +176,9 @@ newest_save() {
     [ "$(stat -c %a:%u "${saves[-1]}")" = 700:0 ] && echo "${saves[-1]}"
 }
 
+take_backup() { on "$1" 'mkdir -p /srv/spare; mariadb-backup --backup --galera-info --user=root --target-dir=/srv/spare/backup 2>&1 | tail -n 1'; }
+clear_spare() { rm -rf $lab/db*/root/srv/spare/*; }
+
 # The following functions are for the scenarios with other storage layouts.
 
 rejoin() { on "$1" 'systemctl start mariadb'; retry 120 is_whole "$1"; }
@@ -215,6 +219,17 @@ create_outside_table() {
     for host in $nodes; do on "$host" 'install -d -o mysql -g mysql /srv/fast'; done
     sql db3 "CREATE TABLE shop.payments (id BIGINT PRIMARY KEY, version INT) DATA DIRECTORY = '/srv/fast'"
 }
+
+# receive_incomplete_sst HOST: rebuilds a stopped server. No write follows, because the first one could evict the node.
+receive_incomplete_sst() {
+    rm "$lab/$1/data/grastate.dat"
+    rejoin "$1"
+    retry 120 on "$1" '! pgrep -x debian-start >/dev/null'
+    write_everywhere() { :; }
+}
+
+# miss_outside_rows HOST: stops the server, and then adds a row to the table with a DATA DIRECTORY.
+miss_outside_rows() { stop "$1"; sql db1 'INSERT INTO shop.payments VALUES (1, 1)'; }
 
 # outvote HOST: gives the host a row of its own in every table, and lets it lose a vote on that row.
 outvote() {

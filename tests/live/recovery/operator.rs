@@ -40,6 +40,9 @@ pub(super) struct Scenario {
     provide: Vec<Provision>,
     /// The option, such as `--keep db2`, with which a person answers a plan that ends with a decision.
     answer: Option<String>,
+    /// The options of `runbook` that a person passes from the beginning.
+    #[serde(default)]
+    options: String,
     /// The directory with which a person answers a plan that asks where to save data.
     save_to: Option<String>,
     /// A script that must succeed after the repair.
@@ -47,9 +50,12 @@ pub(super) struct Scenario {
     verify: String,
     /// The host from whose journal alone the first plan is made.
     journal_of: Option<String>,
-    /// Whether that plan must refuse before it changes anything. Otherwise, it must repair the cluster.
+    /// Whether the first plan must refuse before it changes anything. Otherwise, it must repair the cluster.
     #[serde(default)]
     is_refused: bool,
+    /// A script that does what the refusal asks of a person.
+    #[serde(default)]
+    after_refusal: String,
     /// A script that must succeed while a server runs on a copy of the save. `$client` is the printed client command.
     read_save: Option<String>,
     /// The hosts that never return.
@@ -121,7 +127,7 @@ impl<'a> Operator<'a> {
             directory,
             transcript,
             provided: BTreeSet::new(),
-            options: String::new(),
+            options: scenario.options.clone(),
             next_commands: None,
             highest: None,
             donor_tables: None,
@@ -176,7 +182,9 @@ impl<'a> Operator<'a> {
     fn check_refusal(&self, progress: &Progress) -> Result<(), String> {
         let must_refuse = self.scenario.is_refused && self.rounds == 1;
         match progress {
-            Progress::PlanAgain if must_refuse && self.changes == 0 => Ok(()),
+            Progress::PlanAgain if must_refuse && self.changes == 0 => {
+                self.lab.run(&self.scenario.after_refusal, &[]).map(drop)
+            }
             Progress::PlanAgain if must_refuse => Err("the plan has refused after a change".to_owned()),
             Progress::PlanAgain => Err("the plan has refused".to_owned()),
             Progress::Continue if must_refuse => Err("the plan has not refused".to_owned()),
@@ -188,11 +196,11 @@ impl<'a> Operator<'a> {
     /// Returns the plan for the server's journal on `host`, without any other evidence.
     fn plan_from_journal(&self, host: &str) -> Result<Option<Plan>, String> {
         let copy = self.directory.join(format!("{}.log", self.scenario.name));
-        let script = r#"on $1 'journalctl --sync; journalctl -u mariadb' | tee "$2" >$desk/$1.log"#;
-        self.lab.run(script, &[host, &copy.to_string_lossy()])?;
+        let script = r#"server_log $1 | tee "$2" >$desk/$1.log; echo "${log_options:-}""#;
+        let options = self.lab.run(script, &[host, &copy.to_string_lossy()])?;
 
-        let json =
-            self.lab.run_as_admin("desk", &format!("galera-rca runbook {host}.log --format json 2>/dev/null"))?;
+        let runbook = format!("galera-rca runbook {host}.log {options} --format json 2>/dev/null");
+        let json = self.lab.run_as_admin("desk", &runbook)?;
         let plans: Vec<Plan> = serde_json::from_str(&json).map_err(|error| format!("{error}: {json}"))?;
         Ok(plans.into_iter().next())
     }
@@ -200,6 +208,7 @@ impl<'a> Operator<'a> {
     /// Runs the printed commands that read a save, with the scenario's script in place of the interactive client.
     fn read_save(&mut self, step: &Step, script: &str) -> Result<(), String> {
         let host = step.nodes.first().ok_or("the step has no node")?;
+        let step = with_container(step, host);
         for line in step.example.lines().filter(|line| !line.starts_with('#')) {
             let command = super::lab::as_printed(line);
             let result = match line.contains(" mariadb --no-defaults ") {
@@ -316,7 +325,8 @@ impl<'a> Operator<'a> {
 
     fn execute(&mut self, step: &Step) -> Result<(), String> {
         let step = &self.with_values(step);
-        self.changes += usize::from(step.action.is_change());
+        let is_temporary_pod = matches!(step.action, Action::OpenVolume | Action::CloseVolume);
+        self.changes += usize::from(step.action.is_change() && !is_temporary_pod);
         self.provide(step)?;
         let scenario: &'a Scenario = self.scenario;
         if let Some(script) = scenario.read_save.as_ref().filter(|_| step.action == Action::Merge) {
@@ -325,6 +335,7 @@ impl<'a> Operator<'a> {
         let is_about_tables = step.action == Action::Verify && matches!(step.role, NodeRole::Donor | NodeRole::Joiner);
         let runs_once = step.role == NodeRole::Operator;
         for host in step.nodes.iter().take(if runs_once { 1 } else { usize::MAX }) {
+            let step = &with_container(step, host);
             // Each command gets a new shell, as if it were pasted into another terminal.
             for command in &step.run {
                 self.commands += 1;
@@ -382,9 +393,6 @@ impl<'a> Operator<'a> {
         {
             json = json.replace("<position>", position).replace("<node>", node);
             nodes.push(node.clone());
-        }
-        if let [node] = &nodes[..] {
-            json = json.replace("<container>", &format!("shop-{node}-1"));
         }
         Step { nodes, ..serde_json::from_str(&json).expect("a step") }
     }
@@ -456,6 +464,12 @@ impl<'a> Operator<'a> {
         }
         Ok(())
     }
+}
+
+/// Inserts the name of the Compose container of `node`, which a log does not show.
+fn with_container(step: &Step, node: &str) -> Step {
+    let json = serde_json::to_string(step).expect("JSON").replace("<container>", &format!("shop-{node}-1"));
+    serde_json::from_str(&json).expect("a step")
 }
 
 /// Runs one scenario, and returns its row in the table of results together with its outcome.

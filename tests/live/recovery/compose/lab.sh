@@ -19,8 +19,10 @@ up() { docker compose --progress quiet --project-directory $desk up -d --no-deps
 in_node() { $engine exec "shop-$1-1" "${@:2}"; }
 inspect() { $engine inspect -f "{{$2}}" "shop-$1-1"; }
 volume() { echo "$lab/storage/volumes/shop_$1/_data"; }
+server_process() { inspect "$1" .State.Pid; }
 has_exited() { [ "$(inspect "$1" .State.Status)" = exited ]; }
-has_logged() { $engine logs "shop-$1-1" 2>&1 | grep -q "$2"; }
+server_log() { $engine logs "shop-$1-1" 2>&1; }
+has_logged() { server_log "$1" | grep -q "$2"; }
 
 stop() { $engine stop -t 300 "shop-$1-1"; }
 start() { $engine start "shop-$1-1"; }
@@ -31,7 +33,7 @@ await_exit() { retry 240 has_exited "$1"; }
 # crash NODE...: kills the containers at once.
 crash() {
     local node processes=()
-    for node; do processes+=("$(inspect "$node" .State.Pid)"); done
+    for node; do processes+=("$(server_process "$node")"); done
     kill -KILL "${processes[@]}"
     for node; do await_exit "$node"; done
 }
@@ -44,7 +46,7 @@ edit_options() { sed -i "$3" "$desk/$1/${2#/etc/mysql/conf.d/}"; }
 
 # set_command NODE [ARGUMENT]: replaces the additional argument of the service in the Compose file.
 set_command() {
-    sed -i "s/\(--wsrep-node-name=$1\)[^]]*/\1${2:+, $2}/" $desk/compose.yaml
+    sed -i "s|\(--wsrep-node-name=$1\)[^]]*|\1${2:+, $2}|" $desk/compose.yaml
     apply_command "$1"
 }
 

@@ -8,6 +8,7 @@
 source "$(dirname "${BASH_SOURCE[0]}")/../containers.sh"
 nodes='mariadb-0 mariadb-1 mariadb-2'
 collect='galera-rca collect -n prod'
+log_options='--platform kubernetes'
 # A link to a directory on disk, because the kubelet does not accept a tmpfs.
 state=$lab/state
 gateway=10.88.0.1
@@ -20,6 +21,7 @@ kube() { on_machine kubectl -n prod "$@"; }
 in_node() { kube exec "$1" -c mariadb -- "${@:2}"; }
 pod_field() { kube get pod "$1" -o "jsonpath={$2}" 2>/dev/null; }
 volume() { echo "$state/lib/volumes/$(kube get pvc "storage-$1" -o 'jsonpath={.spec.volumeName}')"; }
+server_log() { kube logs "$1"; }
 has_logged() { kube logs "$1" 2>/dev/null | grep -q "$2"; }
 is_waiting() { pod_field "$1" '.status.containerStatuses[0].state.waiting.reason' | grep -q "$2"; }
 has_restarted() { [ "$(pod_field "$1" '.status.containerStatuses[0].restartCount')" -ge "${2:-1}" ] 2>/dev/null; }

@@ -47,6 +47,3 @@ apply_logged_rows() {
     as_admin "$1" "${2% | less}" | sed -n 's/^### *@1=\([0-9]\{19\}\).*/INSERT IGNORE INTO shop.orders VALUES (\1, 1);/p' >$lab/merge.sql
     sql "$1" "$(cat $lab/merge.sql)"
 }
-
-take_backup() { on "$1" 'mariadb-backup --backup --galera-info --user=root --target-dir=/srv/spare/backup 2>&1 | tail -n 1'; }
-clear_spare() { rm -rf $lab/db*/root/srv/spare/*; }
