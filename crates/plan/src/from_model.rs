@@ -418,7 +418,14 @@ impl NodeReader<'_> {
                 facts: settings.map(|config| &*config.host),
                 catalog: None,
             };
-            let host = Host::from_log(log, options, node.storage.datadir.as_deref());
+            let mut host = Host::from_log(log, options, node.storage.datadir.as_deref());
+            // The pods of a StatefulSet share their option files, which `collect` reads only in those that are running.
+            if let Some((set, _)) = host.platform.stateful_set().filter(|_| settings.is_none()) {
+                let mut configurations = self.sources.configurations.iter();
+                let sibling = configurations.find(|own| own.name.rsplit_once('-').is_some_and(|(name, _)| name == set));
+                let options = ServerOptions { settings: sibling.map(|config| &config.server), ..options };
+                host.layout = Host::from_log(log, options, node.storage.datadir.as_deref()).layout;
+            }
             node.has_bootstrap_container = host.platform.is_bootstrap_container();
             node.host = Some(Host { generated: GeneratedOptions::new(&host.platform, log, settings), ..host });
             node.runs = history.log.map(|id| self.model.server_runs(id)).unwrap_or_default();

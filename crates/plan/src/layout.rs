@@ -38,7 +38,7 @@ pub struct DataLayout {
     /// The binary logs with their index, wherever they are.
     pub binary_logs: Vec<FileSet>,
     /// The escaped names of the tables with a `DATA DIRECTORY`, as `SCHEMA.TABLE`. `None` if `collect` has not listed
-    /// them, which it never does in a container.
+    /// them.
     pub outside_tables: Option<BTreeSet<String>>,
     /// The files that their `.isl` files name, as far as they are known.
     pub outside_table_files: Vec<String>,
@@ -124,6 +124,8 @@ impl DataLayout {
         separate_files.retain(|set| Some(&set.directory) != datadir.as_ref());
         // Option files that somebody has picked by hand may lack the one with the directories.
         let has_options = options.settings.is_some() && (log.is_collected || !separate_files.is_empty());
+        // The command of a container says nothing about its option files, which `collect` cannot read in a stopped pod.
+        let has_container = options.container.is_some() && (options.settings.is_some() || !separate_files.is_empty());
         if let Some(directory) = state_dir.as_ref().filter(|_| datadir.is_some() && state_dir != datadir) {
             add_files(&mut separate_files, FileKind::StateFile, directory.clone(), "g*state.dat".to_owned());
         }
@@ -134,7 +136,7 @@ impl DataLayout {
             |list: &FactList<String>| list.items.iter().map(|item| sanitize(&linked_table_name(&item.value))).collect();
         let facts = options.facts;
         Self {
-            is_known: has_options || options.container.is_some(),
+            is_known: has_options || has_container,
             outside_tables: facts.and_then(|facts| facts.linked_tables.as_ref()).map(tables),
             outside_table_files: facts.and_then(|facts| facts.outside_files.as_ref()).map(values).unwrap_or_default(),
             links: facts.and_then(|facts| facts.data_links.as_ref()).map(names).unwrap_or_default(),
