@@ -6,7 +6,7 @@ use std::path::{Component, Path};
 use galera_rca_model::facts::LogFact;
 use galera_rca_model::log::Log;
 use galera_rca_node::catalog::Catalog;
-use galera_rca_node::host_facts::FactList;
+use galera_rca_node::host_facts::{FactList, linked_table_name};
 use galera_rca_rules::schema::CaptureType;
 use galera_rca_text::printable::sanitize;
 use galera_rca_text::quote::shell_word;
@@ -37,9 +37,10 @@ pub struct DataLayout {
     pub separate_files: Vec<FileSet>,
     /// The binary logs with their index, wherever they are.
     pub binary_logs: Vec<FileSet>,
-    /// The tables with a `DATA DIRECTORY`, as `SCHEMA/TABLE.isl`. `None` if `collect` has not listed them.
-    pub outside_tables: Option<Vec<String>>,
-    /// The files that those `.isl` files name, as far as they are known.
+    /// The escaped names of the tables with a `DATA DIRECTORY`, as `SCHEMA.TABLE`. `None` if `collect` has not listed
+    /// them.
+    pub outside_tables: Option<BTreeSet<String>>,
+    /// The files that their `.isl` files name, as far as they are known.
     pub outside_table_files: Vec<String>,
     /// The escaped names of the databases and files in `datadir` that are symbolic links.
     pub links: Vec<String>,
@@ -123,16 +124,20 @@ impl DataLayout {
         separate_files.retain(|set| Some(&set.directory) != datadir.as_ref());
         // Option files that somebody has picked by hand may lack the one with the directories.
         let has_options = options.settings.is_some() && (log.is_collected || !separate_files.is_empty());
+        // The command of a container says nothing about its option files, which `collect` cannot read in a stopped pod.
+        let has_container = options.container.is_some() && (options.settings.is_some() || !separate_files.is_empty());
         if let Some(directory) = state_dir.as_ref().filter(|_| datadir.is_some() && state_dir != datadir) {
             add_files(&mut separate_files, FileKind::StateFile, directory.clone(), "g*state.dat".to_owned());
         }
 
         let values = |list: &FactList<String>| Vec::from_iter(list.items.iter().map(|item| item.value.clone()));
         let names = |list: &FactList<String>| Vec::from_iter(list.items.iter().map(|item| sanitize(&item.value)));
+        let tables =
+            |list: &FactList<String>| list.items.iter().map(|item| sanitize(&linked_table_name(&item.value))).collect();
         let facts = options.facts;
         Self {
-            is_known: has_options || options.container.is_some(),
-            outside_tables: facts.and_then(|facts| facts.linked_tables.as_ref()).map(values),
+            is_known: has_options || has_container,
+            outside_tables: facts.and_then(|facts| facts.linked_tables.as_ref()).map(tables),
             outside_table_files: facts.and_then(|facts| facts.outside_files.as_ref()).map(values).unwrap_or_default(),
             links: facts.and_then(|facts| facts.data_links.as_ref()).map(names).unwrap_or_default(),
             foreign_files: facts.and_then(|facts| facts.foreign_files.as_ref()).map(names),
