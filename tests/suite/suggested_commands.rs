@@ -36,6 +36,10 @@ fn headline_cause_and_node_agree() {
     for entry in
         repo_root().join("samples").read_dir().expect("a folder").flatten().filter(|entry| entry.path().is_dir())
     {
+        // This directory has several clusters, none of which has a fault.
+        if entry.file_name() == "healthy" {
+            continue;
+        }
         let first = first_diagnosis_of_path(&entry.path().display().to_string());
         for sentence in [text(&first["title"]), text(&first["cause"])] {
             assert!(

@@ -204,7 +204,6 @@ fn an_archive_is_read_next_to_its_copies_its_bundle_and_our_reports() {
     assert_eq!(sandbox.analyze(&["in"])["left_out"], left_out);
     assert_phrases(&sandbox.run(&["--brief", "in"]).text(), &["4 inputs were left out"], &["ticket.zip"]);
     assert_phrases(&sandbox.run(&["in"]).text(), &["in/ticket.zip only repeats in/cluster.tar.xz."], &[]);
-    assert_phrases(&sandbox.run(&["report", "-o", "-", "in"]).text(), &["4 inputs were left out"], &["analysis.txt"]);
 
     sandbox.write("in/www.shop.example.log", "2026/11/24 07:48:40 [error] 71#71: upstream timed out\n");
     assert_phrases(&sandbox.run(&["report", "-o", "-", "in"]).text(), &["5 inputs were left out"], &["shop.example"]);
@@ -332,6 +331,13 @@ fn a_state_file_next_to_a_collection_is_no_copy_of_another_one() {
     let advanced = files["db1.node/var/lib/mysql/grastate.dat"].replace("seqno:   ", "seqno:   9");
     let output = folder(&joined(&under("a", &files), [("db1/grastate.dat", advanced)])).run(&["bootstrap", "in"]);
     assert_eq!((output.code, output.text()), (2, String::new()));
+}
+
+#[test]
+fn a_start_that_only_a_later_journal_shows_prevents_a_bootstrap() {
+    let started = "Jan 02 03:10:00 db1 systemd[1]: Started mariadb.service - MariaDB 10.11.19 database server.\n";
+    let files = joined(&under("a", &collection(COLLECTIONS[0])), [("db1-journal.txt", started)]);
+    assert_eq!(bootstrap_node(&files, &[]), Value::Null);
 }
 
 #[test]

@@ -242,7 +242,7 @@ impl<'a> FileCollection<'a> {
             path: path.to_path_buf(),
             info,
             head,
-            is_unconfirmed_log: detected_kind.is_none(),
+            is_unconfirmed_log: detected_kind.is_none() && !layout::has_host_line_about_database(&bytes),
             is_near_top,
         });
         true

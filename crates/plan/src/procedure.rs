@@ -146,7 +146,7 @@ fn check_layout(procedure: &Procedure, save: &RunbookStep, steps: Steps<'_>, nod
     let hosts = if procedure.is_for_one_node { "HOST" } else { "HOST1 HOST2 HOST3" };
     let text = format!(
         "Check that all data is in the data directory. If this lists anything, do not continue, because these steps would \
-         not save it. Run `galera-rca collect {hosts} -o old.tar.gz` and `galera-rca runbook {} old.tar.gz` instead, \
+         not save it. Run `galera-rca collect {hosts}`, and then `galera-rca runbook {} ARCHIVE` with its archive, \
          which prints the steps for that layout.",
         procedure.id
     );

@@ -62,6 +62,12 @@ impl<'a> Session<'a> {
             return Err(ambiguity);
         }
         if !identification.keeps_grouping() {
+            // What could not be read of an input that resembles notes may have been evidence.
+            for (source, stream) in inputs.sources.iter().zip(&mut streams) {
+                if identification.is_left_out_as_notes(source) {
+                    self.problems.append(&mut stream.problems);
+                }
+            }
             let scanned = Vec::from_iter(inputs.sources.into_iter().zip(streams));
             inputs = identification.regroup(&found);
             streams = self.scan(&inputs.sources, scanned, &options_for(&inputs), threads, progress);

@@ -72,7 +72,7 @@ fn steps_of(lab: &Lab, arguments: &str) -> Vec<RunbookStep> {
 /// Collects the evidence of `hosts`, and returns the steps of the procedure for it.
 fn steps_for_hosts(lab: &Lab, procedure: &str, hosts: &str) -> Vec<RunbookStep> {
     // The exit status says whether the cluster has a failure.
-    let _ = lab.run_as_admin("desk", &format!("galera-rca collect {hosts} -o old.tar.gz"));
+    let _ = lab.run_as_admin("desk", &format!("galera-rca collect {hosts} -o old.tar.gz --force"));
     steps_of(lab, &format!("{procedure} old.tar.gz"))
 }
 

@@ -14,14 +14,16 @@ impl Identification {
         if self.reasons.is_empty() {
             return Vec::new();
         }
+        let unused_files = self.unused_files();
         let used_files =
-            found.paths().filter(|path| !self.reasons.contains_key(*path) && !self.excluded.contains(*path));
-        let used_paths = BTreeSet::from_iter(used_files.flat_map(Path::ancestors));
+            found.paths().filter(|path| !self.reasons.contains_key(*path) && !unused_files.contains(*path));
+        let replacements = self.reasons.values().filter_map(|(_, other)| other.as_deref());
+        let used_paths = BTreeSet::from_iter(used_files.chain(replacements).flat_map(Path::ancestors));
 
         let mut inputs: BTreeMap<&Path, (LeftOutReason, Option<PathBuf>)> = BTreeMap::new();
         for (file, (reason, other)) in &self.reasons {
             let is_unused = |path: &&Path| !used_paths.contains(path) && path.file_name().is_some();
-            let outermost = file.ancestors().take_while(is_unused).last().filter(|_| !used_paths.is_empty());
+            let outermost = file.ancestors().take_while(is_unused).last();
             // Only copies and earlier evidence are one input for the user. Other files have a reason of their own.
             let input = outermost.filter(|_| other.is_some()).unwrap_or(file);
 

@@ -68,6 +68,8 @@ pub(crate) struct Identification {
     pub excluded: BTreeSet<PathBuf>,
     /// The servers that are not used, in files that have several. Each is the first file and the index of the server.
     pub excluded_servers: BTreeSet<(PathBuf, usize)>,
+    /// The excluded files that only quote the other inputs. Like other notes, they are not worth a line in the report.
+    notes: BTreeSet<PathBuf>,
     /// Runs of files to merge with a log, each after a file of that log.
     added_runs: Vec<(PathBuf, MergeSource, Vec<PathBuf>)>,
     /// The node of the logs with these files, where logs of different periods stay separate.
@@ -145,6 +147,11 @@ impl Identification {
     /// Returns the number of the cluster of a log, if the model must not compare it with the logs of other clusters.
     pub(crate) fn cluster_of(&self, source: &LogSource) -> Option<usize> {
         source.files[0].ancestors().find_map(|directory| self.cluster_by_directory.get(directory)).copied()
+    }
+
+    /// Returns whether a source is not used because it seems to quote the other inputs.
+    pub(crate) fn is_left_out_as_notes(&self, source: &LogSource) -> bool {
+        self.notes.contains(&source.files[0])
     }
 
     /// Returns the files of which nothing is used.

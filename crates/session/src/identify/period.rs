@@ -119,6 +119,10 @@ impl<'a> Selection<'_, 'a> {
         let present = latest.filter(|_| newer_log.is_none());
         let node = group.iter().find(|input| !input.is_anonymous()).or(group.first())?.name();
 
+        if let Some(journal) = newer_log.filter(|log| log.has_only_host_lines()) {
+            self.result.problems.push(lacking_server_log_problem(journal));
+        }
+
         let mut has_replaced_directory = false;
         for input in group.iter().filter(|input| input.directory.is_some()) {
             let is_present = present.is_some_and(|present| present.shares_directory_with(input));
@@ -143,7 +147,13 @@ impl<'a> Selection<'_, 'a> {
 
         // Logs of separate periods have no line in common, from which the model could tell that they are one node.
         let has_other_name = |input: &&ServerInput<'_>| present.is_some_and(|present| present.name() != input.name());
-        if has_replaced_directory && (separate_logs.len() > 1 || separate_logs.iter().any(has_other_name)) {
+        let is_numbered = |input: &&ServerInput<'_>| input.summary().is_some_and(|log| log.name() != input.name());
+        let needs_name = if has_replaced_directory {
+            separate_logs.len() > 1 || separate_logs.iter().any(has_other_name)
+        } else {
+            separate_logs.len() > 1 && present.is_some() && separate_logs.iter().any(is_numbered)
+        };
+        if needs_name {
             let node = present.filter(|present| present.log.is_none()).map_or(node, ServerInput::name);
             let files = separate_logs.iter().filter_map(|input| input.log.filter(|log| !log.shares_files));
             self.result
@@ -238,9 +248,7 @@ impl<'a> Selection<'_, 'a> {
             used_lines.extend(new_runs.iter().map(|(_, files)| Lines::Files(log, files)));
 
             // Lines are missing between two periods, and in one log that gap would look like a killed server.
-            let has_only_host_lines =
-                input.is_system_log() && log.summary.files.iter().all(|file| file.prefixed_lines == 0);
-            let Some(target) = merge_target.as_ref().filter(|_| overlaps || has_only_host_lines) else {
+            let Some(target) = merge_target.as_ref().filter(|_| overlaps || input.has_only_host_lines()) else {
                 separate.extend((!new_runs.is_empty()).then_some(input));
                 continue;
             };
@@ -352,11 +360,12 @@ fn preference<'a>(input: &ServerInput<'a>) -> impl Ord + use<'a> {
     )
 }
 
-/// Returns the time of the last start, stop, view or state change. The recovery of a position is none.
+/// Returns the time of the last start, stop, crash, view or state change. The recovery of a position is none.
 fn last_change_of_state(input: &ServerInput<'_>) -> Option<NaiveDateTime> {
-    last_event(input, |event| {
-        matches!(event, Event::ServerStart { .. } | Event::ShutdownComplete) || is_of_group(event)
-    })
+    let is_change =
+        |event: &Event| matches!(event, Event::ServerStart { .. } | Event::ShutdownComplete) || is_of_group(event);
+    let crashed = input.summary()?.last_process().filter(|process| process.crash.is_some());
+    last_event(input, is_change).max(crashed.and_then(|process| Some(process.ended?.time?.utc_or_local())))
 }
 
 /// Returns whether the server has been in a group after `earlier`, or has ceased to answer. What its peers reported at the
@@ -395,4 +404,10 @@ fn last_event(input: &ServerInput<'_>, is_wanted: impl Fn(&Event) -> bool) -> Op
 fn lacking_member_problem(input: &ServerInput<'_>, later: &Path) -> SessionProblem {
     let reason = format!("this node is outdated, and {} has nothing about it; collect all nodes again", shown(later));
     SessionProblem { is_unusable_input: true, ..SessionProblem::unreadable(&input.path().to_string_lossy(), &reason) }
+}
+
+/// Reports a journal that outdates a collection, but does not show what the server has done since.
+fn lacking_server_log_problem(journal: &ServerInput<'_>) -> SessionProblem {
+    let reason = "the server was started or has ended after its other files were saved; collect all nodes again";
+    SessionProblem { is_unusable_input: true, ..SessionProblem::unreadable(&journal.path().to_string_lossy(), reason) }
 }

@@ -248,6 +248,11 @@ impl<'a> ServerInput<'a> {
         log.summary.files.iter().all(|file| formats.contains(&file.format))
     }
 
+    /// Returns whether this is a journal or syslog without the lines of the server itself.
+    pub(super) fn has_only_host_lines(&self) -> bool {
+        self.is_system_log() && self.summary().is_some_and(|log| log.files.iter().all(|file| file.prefixed_lines == 0))
+    }
+
     /// Returns whether the lines contain neither the name nor a UUID of their server.
     pub(super) fn is_anonymous(&self) -> bool {
         self.own_names.is_empty() && self.id_prefixes.is_empty()

@@ -48,8 +48,10 @@ pub(super) fn remove_unrelated(inputs: &mut Vec<ServerInput<'_>>, result: &mut I
         may_be_notes(input) && input.log.is_some_and(|log| !used.contains(&log.source_index))
     };
     for notes in inputs.extract_if(.., is_notes) {
-        // Like other notes in a directory, they are not worth a line in the report.
-        result.excluded.extend(notes.log.iter().flat_map(|log| log.source.files.clone()));
+        for file in notes.log.iter().flat_map(|log| &log.source.files) {
+            result.excluded.insert(file.clone());
+            result.notes.insert(file.clone());
+        }
     }
 }
 
@@ -122,12 +124,14 @@ fn only_quotes(input: &ServerInput<'_>, logs: &[&ServerInput<'_>]) -> bool {
         .into_iter()
         .all(|id| logs.iter().filter_map(|log| log.summary()).any(|log| !log.bursts_of(id).is_empty()));
     let has_known_names = input.own_names.iter().all(|name| logs.iter().any(|log| log.own_names.contains(name)));
+    let has_known_host = input.envelope_host().is_none_or(|host| logs.iter().any(|log| log.name() == host));
     let has_known_end = input
         .period
         .is_none_or(|(_, end)| logs.iter().any(|log| log.period.is_some_and(|(_, other_end)| end <= other_end)));
 
     has_known_messages
         && has_known_names
+        && has_known_host
         && has_known_end
         && !logs.iter().any(|log| is_named_like_other_node(input, log))
 }
