@@ -77,7 +77,7 @@ fn start_ssh_servers(sandbox: &Sandbox, cluster: &TestCluster) -> Vec<Daemon> {
 
 /// Runs `collect` with the space-separated arguments in `line`, and returns its output and the archive that it wrote.
 fn run_collect(sandbox: &Sandbox, line: &str) -> (RunOutput, CollectedArchive) {
-    let line = format!("collect -F ssh_config -o all.tar.gz --format json {line}");
+    let line = format!("collect -F ssh_config -o all.tar.gz --force --format json {line}");
     let ran = run_command(sandbox.command().env("PATH", search_path()).args(line.split(' ')));
     assert!(ran.code < 2, "{line}: {}", ran.stderr);
     (ran, CollectedArchive::open(&sandbox.path("all.tar.gz")))
@@ -277,7 +277,8 @@ fn pods_are_collected_as_a_plugin_of_kubectl() {
     );
     symlink(env!("CARGO_BIN_EXE_galera-rca"), sandbox.path("kubectl-galera_rca")).expect("a link");
     let kubectl = |extra_args: &str| {
-        let line = format!("galera-rca --kubeconfig config --context shop -o all.tar.gz --format json {extra_args}");
+        let line =
+            format!("galera-rca --kubeconfig config --context shop -o all.tar.gz --force --format json {extra_args}");
         let (mut command, sandbox_dir) = (assert_cmd::Command::new("kubectl"), sandbox.path(""));
         command
             .env_clear()

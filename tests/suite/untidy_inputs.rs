@@ -305,8 +305,7 @@ fn later_evidence_next_to_a_healthy_collection_is_not_left_out() {
     let kill = "Dec 29 15:10:00 db2 kernel: Out of memory: Killed process 812 (mariadbd) total-vm:1kB, anon-rss:1kB\n";
     let crash = "261229 15:10:00 [ERROR] mysqld got signal 11 ;\n";
     let status = "Variable_name\tValue\nwsrep_ready\tOFF\nwsrep_cluster_status\tnon-Primary\nwsrep_local_state_comment\tInitialized\n";
-    let refused =
-        "cannot query the server's status: ERROR 2002 (HY000): Can't connect to local server through socket (111)\n";
+    let stopped = "the status was not queried: no server process is running\n";
     let arbitrator = "2026-12-29 15:10:00.120 FATAL: Failed to open connection to group: 110 (Connection timed out)\n";
     for later in [
         vec![("db2-journal.txt", kill.to_owned())],
@@ -315,7 +314,7 @@ fn later_evidence_next_to_a_healthy_collection_is_not_left_out() {
         vec![("db2/status.txt", status.to_owned())],
         vec![("garbd.log", arbitrator.to_owned())],
         vec![
-            ("b/db2.node/not-collected.txt", refused.to_owned()),
+            ("b/db2.node/not-collected.txt", stopped.to_owned()),
             ("b/db2.node/clock.txt", "2026-12-29T15:10:00+0000\n".into()),
         ],
     ] {

@@ -106,8 +106,9 @@ impl<'a> FileCollection<'a> {
     /// Removes the files that only resemble server logs, next to the real ones that a tool has collected.
     fn remove_files_of_collection_tools(&mut self) {
         // If a host or pod directory has a confirmed log, the unconfirmed ones are probably logs of the tool itself.
+        // `collect` has none, so a log next to its directories is one that the user has added.
         let is_collected_log = |item: &CollectionFile| {
-            item.info.grouping > Grouping::Loose && item.info.kind.is_log() && !item.is_unconfirmed_log
+            item.info.grouping == Grouping::Machine && item.info.kind.is_log() && !item.is_unconfirmed_log
         };
         if self.items.iter().any(is_collected_log) {
             self.skipped_files += self.items.extract_if(.., |item| item.is_unconfirmed_log).count() as u64;

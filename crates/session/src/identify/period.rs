@@ -119,7 +119,7 @@ impl<'a> Selection<'_, 'a> {
         let present = latest.filter(|_| newer_log.is_none());
         let node = group.iter().find(|input| !input.is_anonymous()).or(group.first())?.name();
 
-        if let Some(journal) = newer_log.filter(|log| log.has_only_host_lines()) {
+        if let Some(journal) = newer_log.filter(|log| ends_with_unlogged_start(log)) {
             self.result.problems.push(lacking_server_log_problem(journal));
         }
 
@@ -406,8 +406,14 @@ fn lacking_member_problem(input: &ServerInput<'_>, later: &Path) -> SessionProbl
     SessionProblem { is_unusable_input: true, ..SessionProblem::unreadable(&input.path().to_string_lossy(), &reason) }
 }
 
+/// Returns whether the input is a journal that ends with a start of the server, but has none of its lines.
+fn ends_with_unlogged_start(input: &ServerInput<'_>) -> bool {
+    let last_line = input.summary().and_then(|log| log.recent.lines().last());
+    input.has_only_host_lines() && last_line.is_some_and(|(.., text)| memchr::memmem::find(text, b": Start").is_some())
+}
+
 /// Reports a journal that outdates a collection, but does not show what the server has done since.
 fn lacking_server_log_problem(journal: &ServerInput<'_>) -> SessionProblem {
-    let reason = "the server was started or has ended after its other files were saved; collect all nodes again";
+    let reason = "the server was started after its other files were saved; collect all nodes again";
     SessionProblem { is_unusable_input: true, ..SessionProblem::unreadable(&journal.path().to_string_lossy(), reason) }
 }

@@ -110,10 +110,16 @@ pub(super) fn is_named_like_other_node(input: &ServerInput<'_>, other: &ServerIn
     let without_digits = |name: &str| name.replace(|letter: char| letter.is_ascii_digit(), "");
     let is_numbered_alike = [other.path_name, other.name()].map(without_digits).contains(&without_digits(name));
     let is_member = other.summary().is_some_and(|log| log.identity.member_names().contains(name));
+    // A message about a transfer or a state has the name of the member in parentheses.
+    let is_mentioned = || {
+        let mention = format!("({name})");
+        let mut lines = input.summary().into_iter().flat_map(|log| log.recent.lines());
+        lines.any(|(.., text)| memchr::memmem::find(text, mention.as_bytes()).is_some())
+    };
     // A second download keeps the name, and adds a number or a word.
     let is_variant = name.contains(other.path_name) || other.path_name.contains(name);
     let is_equally_long = input.lines == other.lines && !input.has_generic_name() && !other.has_generic_name();
-    is_numbered_alike || is_member || (is_equally_long && !is_variant)
+    is_numbered_alike || is_member || (is_equally_long && !is_variant) || is_mentioned()
 }
 
 /// Groups the inputs by server. The best evidence must be first in `inputs`.
@@ -283,8 +289,11 @@ impl Pair<'_, '_> {
     fn is_same_host_and_history(&self) -> bool {
         let Some((own, others)) = self.input.own_directory().zip(self.other.own_directory()) else { return false };
         let (cluster, other_cluster) = self.clusters();
-        own.host_address.is_some()
-            && own.host_address == others.host_address
+        // Older collections, and those of containers, have no address.
+        let has_same_node_name =
+            !self.input.own_names.is_disjoint(&self.other.own_names) && !self.input.has_generic_name();
+        own.host_address == others.host_address
+            && (own.host_address.is_some() || has_same_node_name)
             && self.input.path_name == self.other.path_name
             && !cluster.histories.is_disjoint(&other_cluster.histories)
     }
