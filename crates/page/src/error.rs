@@ -10,6 +10,8 @@ use galera_rca_rules::grams::LiteralError;
 /// Why a request from the page failed.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum PageError {
+    #[error(transparent)]
+    AmbiguousInputs(#[from] galera_rca_session::AmbiguousInputs),
     #[error("no such cluster in these logs")]
     NoSuchCluster,
     #[error("no such log in this cluster")]
