@@ -34,7 +34,7 @@ pub(super) fn number_clusters(groups: &[ServerGroup<'_, '_>]) -> BTreeMap<PathBu
         joined.inputs.extend(group);
         sites.push(joined);
     }
-    sites.retain(|site| site.inputs.len() >= MIN_REPEATED_NAMES);
+    sites.retain(|site| site.inputs.len() >= MIN_REPEATED_NAMES || !site.namespaces().is_empty());
     sites.sort_by_key(|site| site.inputs.iter().filter_map(|input| Some(input.log?.source_index)).min());
 
     // Sites that do not exclude each other, such as two days of one cluster, share a number.
@@ -65,6 +65,11 @@ impl Site<'_, '_> {
     /// Returns whether both have servers of the same names, which are not the same servers.
     fn excludes(&self, other: &Self) -> bool {
         let repeated = BTreeSet::from_iter(self.names().intersection(&other.names()).copied());
+        let (namespaces, other_namespaces) = (self.namespaces(), other.namespaces());
+        let are_pods = !namespaces.is_empty() && !other_namespaces.is_empty();
+        if are_pods && !repeated.is_empty() && namespaces.is_disjoint(&other_namespaces) {
+            return true;
+        }
         if self.directories == other.directories || repeated.len() < MIN_REPEATED_NAMES {
             return false;
         }
@@ -77,6 +82,10 @@ impl Site<'_, '_> {
         (is_collected(self) && is_collected(other))
             || own.has_other_name(&others)
             || (own.has_other_history(&others) && are_concurrent)
+    }
+
+    fn namespaces(&self) -> BTreeSet<String> {
+        self.inputs.iter().filter_map(|input| input.own_directory()?.namespace()).collect()
     }
 
     fn names(&self) -> BTreeSet<&str> {

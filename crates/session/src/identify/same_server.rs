@@ -118,7 +118,10 @@ pub(super) fn is_named_like_other_node(input: &ServerInput<'_>, other: &ServerIn
     };
     // A second download keeps the name, and adds a number or a word.
     let is_variant = name.contains(other.path_name) || other.path_name.contains(name);
-    let is_equally_long = input.lines == other.lines && !input.has_generic_name() && !other.has_generic_name();
+    // Nodes can have names without a number, but then their peers have too.
+    let may_be_node_name =
+        |input: &ServerInput<'_>| !input.has_generic_name() && without_digits(input.path_name) == input.path_name;
+    let is_equally_long = input.lines == other.lines && may_be_node_name(input) && may_be_node_name(other);
     is_numbered_alike || is_member || (is_equally_long && !is_variant) || is_mentioned()
 }
 
@@ -239,7 +242,8 @@ impl Pair<'_, '_> {
         if has_other_pseudonyms(input, other) {
             return Ok((shares_process || self.has_same_times()).then_some(Link::Process));
         }
-        let may_be_excerpt = input.is_anonymous() || !input.own_names.is_disjoint(&other.own_names);
+        let may_be_excerpt =
+            input.is_anonymous() || (input.lacks_uuid() && !input.own_names.is_disjoint(&other.own_names));
         let may_be_part = may_be_excerpt && input.may_overlap(other) && may_be_part_of(input, other);
         if !(shares_process || has_same_name || may_be_part) || self.are_different_hosts() {
             return Ok(None);

@@ -255,7 +255,11 @@ impl<'a> ServerInput<'a> {
 
     /// Returns whether the lines contain neither the name nor a UUID of their server.
     pub(super) fn is_anonymous(&self) -> bool {
-        self.own_names.is_empty() && self.id_prefixes.is_empty()
+        self.own_names.is_empty() && self.lacks_uuid()
+    }
+
+    pub(super) fn lacks_uuid(&self) -> bool {
+        self.id_prefixes.is_empty()
     }
 
     /// Returns whether the name in the path says nothing about the node, as `error` or `stdin` does.
