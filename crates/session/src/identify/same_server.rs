@@ -266,7 +266,9 @@ impl Pair<'_, '_> {
             Ok(Some(Link::AllLines))
         } else {
             let continues = overlap.conflicting == 0 && overlap.shared >= MIN_CONTINUED_LINES;
-            Ok((continues && !self.has_foreign_start()).then_some(Link::SharedLines))
+            let (cluster, other_cluster) = self.clusters();
+            let is_other_cluster = cluster.has_other_history(other_cluster) && cluster.has_other_name(other_cluster);
+            Ok((continues && !is_other_cluster && !self.has_foreign_start()).then_some(Link::SharedLines))
         }
     }
 

@@ -88,6 +88,9 @@ pub(super) struct LineComparer<'a> {
     remaining_comparisons: Cell<usize>,
 }
 
+/// Receives a decoded line and the time of its envelope.
+type LineVisitor<'v> = dyn FnMut(&[u8], Option<NaiveDateTime>) -> ControlFlow<()> + 'v;
+
 /// The lines that have not been found yet.
 #[derive(Default)]
 struct WantedLines {
@@ -178,7 +181,7 @@ impl<'a> LineComparer<'a> {
     }
 
     /// Calls `visit` with each decoded line and the time of its envelope, until it breaks.
-    fn read(&self, lines: Lines<'_>, visit: &mut dyn FnMut(&[u8], Option<NaiveDateTime>) -> ControlFlow<()>) {
+    fn read(&self, lines: Lines<'_>, visit: &mut LineVisitor<'_>) {
         let (log, files) = match lines {
             Lines::Files(log, files) => (log, files),
             Lines::Recent(log) => {
@@ -206,8 +209,9 @@ fn hash(text: &[u8], time: Option<NaiveDateTime>) -> u64 {
     hasher.finish()
 }
 
-/// Returns the time of a line that the server has written in its usual form.
+/// Returns the time of a line that the server or the arbitrator has written in its usual form.
 fn server_time(text: &[u8]) -> Option<NaiveDateTime> {
-    let prefix = parse_line_prefix(text).filter(|_| has_usual_prefix(text))?;
+    let prefix =
+        parse_line_prefix(text).filter(|prefix| prefix.producer == Producer::Garbd || has_usual_prefix(text))?;
     Some(prefix.timestamp?.utc_or_local())
 }
