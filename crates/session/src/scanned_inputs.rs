@@ -215,8 +215,10 @@ impl ScannedInputs {
 
         let mut all = Vec::new();
         for (logs, discovered) in clusters.into_iter().zip(directories) {
+            let mut node_files = DiscoveredFiles::to_node_files(&discovered, &logs);
+            node_files.add_pods_without_description();
             all.push(Self {
-                node_files: DiscoveredFiles::to_node_files(&discovered, &logs),
+                node_files,
                 logs,
                 discovered,
                 problems: self.problems.clone(),

@@ -259,7 +259,7 @@ fn a_rotated_file_that_begins_like_the_current_one_is_a_separate_source() {
     scratch.file("a.log.2", line(1));
     scratch.file("a.log.1", lines(2..1000));
     scratch.file("a.log", lines(2..2000));
-    assert_eq!(discover_in_both_orders(&scratch, &["."], &[]).0, ["a: a.log.2 a.log", "a-2: a.log.1"]);
+    assert_eq!(discover_in_both_orders(&scratch, &["."], &[]).0, ["a: a.log.1", "a-2: a.log.2 a.log"]);
 }
 
 #[test]
