@@ -58,7 +58,7 @@ pub(crate) struct BootstrapArgs {
 /// input could not be read.
 pub(crate) fn run(options: &BootstrapArgs) -> Result<u8> {
     let (analysis, advice) = analyze(options)?;
-    analysis.ensure_one_state_file_per_node()?;
+    analysis.ensure_nodes_are_distinct()?;
 
     let mut out = BufWriter::new(io::stdout().lock());
     match options.format.selected() {

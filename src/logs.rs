@@ -537,8 +537,19 @@ impl Analysis {
         }
     }
 
-    /// Fails if two state files belong to the same node, because one of them is then probably that of another node.
-    pub(crate) fn ensure_one_state_file_per_node(&self) -> Result<()> {
+    /// Fails if a plan could not tell its nodes apart: if several clusters have the same node names, or if two state files
+    /// belong to the same node. One of those is probably that of another node.
+    pub(crate) fn ensure_nodes_are_distinct(&self) -> Result<()> {
+        let mut file_by_cluster = BTreeMap::new();
+        for log in &self.scanned.logs {
+            file_by_cluster.extend(log.known_cluster.zip(log.files.first().map(|file| sanitize(&file.path))));
+        }
+        ensure!(
+            file_by_cluster.len() < 2,
+            "a plan is for one cluster, but these logs are from different ones: {}; pass the evidence of one cluster",
+            Vec::from_iter(file_by_cluster.into_values()).join(", ")
+        );
+
         let Some(node) = self.scanned.node_with_several_state_files() else { return Ok(()) };
         bail!("found two state files for node {}; assign each file to its node with --node NAME=FILE", sanitize(node))
     }

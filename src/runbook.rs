@@ -154,7 +154,7 @@ fn run_on_logs(options: &RunbookArgs) -> Result<u8> {
         }
         result => result?,
     };
-    analysis.ensure_one_state_file_per_node()?;
+    analysis.ensure_nodes_are_distinct()?;
     let mut plans = Vec::from_iter(analysis.document.plan.clone());
     let mut redaction = options
         .redaction

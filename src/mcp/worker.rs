@@ -231,7 +231,7 @@ impl ToolRunner<'_> {
         self.collect_secrets(from_ref(&analysis))?;
         // `without` may name a node that appeared only in an earlier call, and the result may repeat that name.
         self.redactor.iter_mut().for_each(|redactor| options.without.iter().for_each(|node| redactor.add_node(node)));
-        analysis.ensure_one_state_file_per_node()?;
+        analysis.ensure_nodes_are_distinct()?;
         // `steps` has the steps if a node is named. Otherwise the tool `runbook` has them, on pages of their own.
         advice.plan = None;
         let mut complete = remove_empty_fields(json!(advice));

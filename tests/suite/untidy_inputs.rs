@@ -347,6 +347,8 @@ fn clusters_with_the_same_node_names_get_separate_reports() {
         let (both_status, both) = answers(&sandbox, &["in"]);
         assert_eq!((both_status, both.len(), &both[0]), (status, 2, &tidy[0]));
         assert_eq!(both[1]["states"], tidy[0]["states"]);
+        let runbook = sandbox.run(&["runbook", "in"]);
+        assert_eq!((runbook.code, runbook.text()), (2, String::new()));
 
         sandbox.run(&["report", "--bundle", "ticket.zip", "in"]);
         for bundle in ["ticket.zip", "ticket-2.zip"] {
