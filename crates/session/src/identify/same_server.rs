@@ -11,7 +11,7 @@ use galera_rca_document::left_out::LeftOutReason;
 use galera_rca_model::facts::LogFact;
 use galera_rca_model::identity::id::is_same_id;
 
-use super::server_input::ServerInput;
+use super::server_input::{ServerInput, without_digits};
 use super::shared_lines::{LineComparer, Lines, Overlap};
 use super::{AmbiguousInputs, Identification, shown};
 
@@ -107,7 +107,6 @@ pub(super) fn is_named_like_other_node(input: &ServerInput<'_>, other: &ServerIn
         return false;
     }
 
-    let without_digits = |name: &str| name.replace(|letter: char| letter.is_ascii_digit(), "");
     let is_numbered_alike = [other.path_name, other.name()].map(without_digits).contains(&without_digits(name));
     let is_member = other.summary().is_some_and(|log| log.identity.member_names().contains(name));
     // A message about a transfer or a state has the name of the member in parentheses.

@@ -2,7 +2,7 @@
 
 use core::net::IpAddr;
 use std::cmp::Reverse;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use chrono::{DateTime, FixedOffset, NaiveDateTime};
@@ -103,6 +103,11 @@ fn first_global_address(host_facts: &str) -> Option<String> {
     addresses.items.into_iter().find(|address| address.value.is_global).map(|address| address.value.address)
 }
 
+/// Returns what the names `db1` and `db2` have in common.
+pub(super) fn without_digits(name: &str) -> String {
+    name.replace(|letter: char| letter.is_ascii_digit(), "")
+}
+
 /// The scanned lines of one server in one source.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct InputLog<'a> {
@@ -165,7 +170,11 @@ impl<'a> ServerInput<'a> {
         }
 
         inputs.iter_mut().for_each(|input| input.is_redacted = input.has_only_pseudonyms());
-        inputs.sort_by_cached_key(Self::rank);
+        let mut names_by_pattern: BTreeMap<String, BTreeSet<&str>> = BTreeMap::new();
+        for input in &inputs {
+            names_by_pattern.entry(without_digits(input.path_name)).or_default().insert(input.path_name);
+        }
+        inputs.sort_by_cached_key(|input| input.rank(names_by_pattern[&without_digits(input.path_name)].len()));
         inputs
     }
 
@@ -186,14 +195,16 @@ impl<'a> ServerInput<'a> {
         }
     }
 
-    /// Returns a key that sorts the longest log first. Of equal ones, the plainest form with the shortest path is first.
-    fn rank(&self) -> impl Ord + use<> {
+    /// Returns a key that sorts the longest log first. Of equal ones, the plainest form is first, and then the name
+    /// that is most likely that of a node. `similar_names` counts the names that differ from its own only in digits.
+    fn rank(&self, similar_names: usize) -> impl Ord + use<> {
         let is_indirect = self.log.is_some_and(|log| !log.has_own_files());
         let mut formats = self.summary().into_iter().flat_map(|log| &log.files).map(|file| file.format);
         let has_envelopes = formats.any(|format| format != LogFormat::Plain.name());
         let is_in_archive = self.log.is_some_and(|log| is_archive_entry(&log.source.files[0]));
         let path = self.path().to_path_buf();
-        (Reverse(self.lines), is_indirect, has_envelopes, is_in_archive, path.as_os_str().len(), path)
+        let is_numbered = similar_names > 1;
+        (Reverse(self.lines), is_indirect, has_envelopes, is_in_archive, !is_numbered, path.as_os_str().len(), path)
     }
 
     pub(super) fn summary(&self) -> Option<&'a Log> {
