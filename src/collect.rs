@@ -15,15 +15,17 @@ use std::time::Duration;
 
 use anyhow::{Context, Error, Result, anyhow, bail, ensure};
 use chrono::{DateTime, Local, Utc};
-use clap::Args;
+use clap::{Args, Command, FromArgMatches};
 use flate2::Compression;
 use flate2::write::GzEncoder;
 use galera_rca_bundle::redact::Redactor;
+use galera_rca_diagnosis::settings::may_have_different_definitions;
 use galera_rca_host::collect::containers::SelectedContainer;
 use galera_rca_host::collect::pods::ClusterPods;
 use galera_rca_host::collect::ssh::SshTarget;
 use galera_rca_host::collect::{CollectObserver as _, CollectOptions, CollectedNode, FollowUp, NodeBundle, TimeLimits};
 use galera_rca_node::layout::{COMMANDS_FILE, NODE_DIR_SUFFIX};
+use galera_rca_readiness::conditions::{ExaminedNode, Subjects};
 
 use self::progress::{CollectProgress, NodeProgress};
 use super::analyze::{self, AnalyzeArgs};
@@ -144,7 +146,7 @@ pub(crate) fn run(options: CollectArgs) -> Result<u8> {
         "{} already exists and was not overwritten; omit --output to get a new name, or add --force to replace it",
         path.display()
     );
-    options.write_archive(&path, &options.redaction, &|since, progress| {
+    options.write_archive(&path, &options.redaction, |since, progress| {
         let bundles = options.fetch(since, progress)?;
         ensure!(
             !path.is_file() || (options.force && bundles.iter().any(NodeBundle::was_reached)),
@@ -181,14 +183,25 @@ fn new_archive_path() -> PathBuf {
     path
 }
 
-/// Fetches the files of all nodes since a time, over ssh, kubectl or compose.
-type FetchFn<'a> = dyn Fn(DateTime<Utc>, &CollectProgress) -> Result<Vec<NodeBundle>> + 'a;
+/// A collected host, with what `verify` asks about it.
+pub(crate) struct Examination<'a> {
+    pub target: &'a SshTarget,
+    pub bundle: NodeBundle,
+    /// `None` if the collection has no option files of the host.
+    pub question: Option<(&'a ExaminedNode, Subjects)>,
+}
 
 impl CollectArgs {
+    /// Returns the default options for a collection from `hosts`, each of which is a valid `[USER@]HOST`.
+    pub(crate) fn for_hosts(hosts: &[String], ssh_config: Option<String>) -> Result<Self> {
+        let matches = Self::augment_args(Command::default().no_binary_name(true)).try_get_matches_from(hosts)?;
+        Ok(Self { ssh_config, ..Self::from_arg_matches(&matches)? })
+    }
+
     /// Fetches exactly these nodes over ssh and writes an unredacted archive to `path`. Each node is a pair of its name
-    /// and `[USER@]HOST`.
-    pub(crate) fn archive_named_nodes(&self, nodes: &[(&str, &str)], path: &Path) -> Result<()> {
-        self.write_archive(path, &RedactionArgs::default(), &|since, progress| {
+    /// and `[USER@]HOST`. Returns their files in the same order.
+    pub(crate) fn archive_named_nodes(&self, nodes: &[(&str, &str)], path: &Path) -> Result<Vec<NodeBundle>> {
+        self.write_archive(path, &RedactionArgs::default(), |since, progress| {
             let mut jobs = Vec::new();
             for (_, login) in nodes {
                 jobs.push(NodeJob::of_host(parse_target(login)?, progress));
@@ -201,9 +214,32 @@ impl CollectArgs {
         })
     }
 
-    /// Calls `fetch`, redacts the files if requested, and writes them to `path` as a `.tar.gz` that only the owner can
-    /// read.
-    fn write_archive(&self, path: &Path, redaction: &RedactionArgs, fetch: &FetchFn<'_>) -> Result<()> {
+    /// Adds the facts about their subjects to the files of the `hosts`, and writes the archive at `path` again.
+    pub(crate) fn examine_hosts(&self, hosts: Vec<Examination<'_>>, timeout: Duration, path: &Path) -> Result<()> {
+        let examine_all = |since, progress: &CollectProgress| {
+            in_parallel(hosts.into_iter(), |Examination { target, mut bundle, question }| {
+                let Some((node, subjects)) = &question else { return Ok(bundle) };
+                let observer = progress.add_node(&target.host);
+                let options =
+                    CollectOptions { limits: TimeLimits::new(Some(timeout)), ..self.options(since, &observer) };
+                if let Err(error) = target.examine(self.ssh_config.as_deref(), options, (node, subjects), &mut bundle) {
+                    observer.finish([format!("cannot examine the host: {error}")].iter());
+                }
+                bundle.append_text(COMMANDS_FILE, &observer.commands())?;
+                Ok(bundle)
+            })
+        };
+        self.write_archive(path, &RedactionArgs::default(), examine_all).map(drop)
+    }
+
+    /// Calls `fetch` for the files of all nodes since a time, redacts them if requested, and writes them to `path` as a
+    /// `.tar.gz` that only the owner can read. Returns the unredacted files.
+    fn write_archive(
+        &self,
+        path: &Path,
+        redaction: &RedactionArgs,
+        fetch: impl FnOnce(DateTime<Utc>, &CollectProgress) -> Result<Vec<NodeBundle>>,
+    ) -> Result<Vec<NodeBundle>> {
         let now = Local::now();
         let since = time_spec::parse(&self.since, now.naive_local()).map_err(Error::msg)?;
         if redaction.is_requested() && cfg!(not(target_os = "linux")) {
@@ -220,19 +256,21 @@ impl CollectArgs {
         let bundles = fetch(since, &progress);
         drop(progress);
 
-        let with_archive_paths = |NodeBundle { name, path_prefix: above, files, .. }| {
-            files
-                .into_iter()
-                .map(move |(path, file)| (Path::new(&format!("{above}{name}{NODE_DIR_SUFFIX}")).join(path), file))
-        };
-        let mut files: Vec<(PathBuf, File)> = bundles?.into_iter().flat_map(with_archive_paths).collect();
+        let (bundles, mut files) = (bundles?, Vec::new());
+        for NodeBundle { name, path_prefix, files: own_files, .. } in &bundles {
+            let directory = PathBuf::from(format!("{path_prefix}{name}{NODE_DIR_SUFFIX}"));
+            files.extend(own_files.iter().map(|(path, file)| (directory.join(path), file)));
+        }
+        let redacted;
         if redaction.is_requested() {
-            files = redact_files(files, redaction)
+            redacted = redact_files(files, redaction)
                 .context("cannot redact the files in the local temporary directory (TMPDIR)")?;
+            files = redacted.iter().map(|(path, file)| (path.clone(), file)).collect();
         }
         write_tar(files, GzEncoder::new(OutputFile::new(path, FileVisibility::Owner)?, Compression::new(GZIP_LEVEL)))?
             .finish()?
-            .finish()
+            .finish()?;
+        Ok(bundles)
     }
 
     /// Fetches from containers, pods or ssh hosts, depending on the options.
@@ -274,13 +312,7 @@ impl CollectArgs {
     /// Collects from all nodes at the same time.
     fn fetch_nodes<'a>(&'a self, jobs: &'a [NodeJob<'_>], since: DateTime<Utc>) -> Result<Vec<CollectedNode<'a>>> {
         in_parallel(jobs.iter(), |job| {
-            let options = CollectOptions {
-                since,
-                option_file: self.config.as_deref(),
-                reads_all_definitions: self.definitions,
-                limits: TimeLimits::new(self.timeout),
-                observer: &job.progress,
-            };
+            let options = self.options(since, &job.progress);
             let node = match &job.target {
                 Target::Host(host) => host.fetch(self.ssh_config.as_deref(), options),
                 Target::Container(container) => container.fetch(options),
@@ -289,6 +321,11 @@ impl CollectArgs {
             job.progress.wait_for_others();
             node
         })
+    }
+
+    fn options<'a>(&'a self, since: DateTime<Utc>, observer: &'a NodeProgress<'_>) -> CollectOptions<'a> {
+        let (option_file, limits) = (self.config.as_deref(), TimeLimits::new(self.timeout));
+        CollectOptions { since, option_file, reads_all_definitions: self.definitions, limits, observer }
     }
 
     /// Asks the user before connecting to the peers that a node lists. Returns no peers if the user declines, or if
@@ -322,7 +359,8 @@ impl CollectArgs {
     }
 }
 
-fn parse_target(name: &str) -> Result<SshTarget> {
+/// Parses `[USER@]HOST`.
+pub(crate) fn parse_target(name: &str) -> Result<SshTarget> {
     SshTarget::parse(name).with_context(|| {
         format!("invalid host '{name}'; use HOST or USER@HOST, and put other SSH options in ~/.ssh/config")
     })
@@ -352,7 +390,7 @@ fn finish_nodes<'a>(
     jobs: impl IntoIterator<Item = &'a NodeJob<'a>>,
     nodes: Vec<CollectedNode<'_>>,
 ) -> Result<Vec<NodeBundle>> {
-    let follow_up = FollowUp::new(&nodes);
+    let follow_up = FollowUp::new(&nodes, may_have_different_definitions);
     in_parallel(jobs.into_iter().zip(nodes), |(job, node)| {
         let mut bundle = node.finish(follow_up)?;
         bundle.append_text(COMMANDS_FILE, &job.progress.commands())?;
@@ -377,7 +415,7 @@ fn in_parallel<T: Send, R: Send>(
 }
 
 /// Writes the files to `out` as a tar archive, each with mode 0600.
-fn write_tar<W: Write>(files: Vec<(PathBuf, File)>, out: W) -> Result<W> {
+fn write_tar<W: Write>(files: Vec<(PathBuf, &File)>, out: W) -> Result<W> {
     let mut archive = tar::Builder::new(out);
     for (name, mut file) in files {
         let mut header = tar::Header::new_gnu();
@@ -395,7 +433,7 @@ fn write_tar<W: Write>(files: Vec<(PathBuf, File)>, out: W) -> Result<W> {
 
 /// Returns the files as `redact --output` would write them. The intermediate, unredacted archive is an unnamed temporary
 /// file that is read through `/proc`, so this works on Linux only.
-fn redact_files(files: Vec<(PathBuf, File)>, redaction: &RedactionArgs) -> Result<Vec<(PathBuf, File)>> {
+fn redact_files(files: Vec<(PathBuf, &File)>, redaction: &RedactionArgs) -> Result<Vec<(PathBuf, File)>> {
     let unredacted = write_tar(files, tempfile::tempfile()?)?;
     let mut secrets = Redactor::new(redaction.redact_uuids);
     let (scanned_files, problems) = collection::scan_collections(

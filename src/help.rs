@@ -38,7 +38,7 @@ const COMMON_OPTIONS: [(&str, &str); 14] = [
     ("stall", "watch save user socket defaults-file interval timeout json full"),
     ("compare", "rows show-values keep user socket defaults-file json full redact"),
     ("check", "node diff server-version upgrade-to downtime cert key ca expiry ignore json"),
-    ("verify", "yes dry-run on config user socket defaults-file timeout json full"),
+    ("verify", "yes dry-run ssh on config user socket defaults-file timeout json full"),
     ("bootstrap", "size without node format json"),
     ("runbook", "node keep without list format json redact"),
     ("follow", "from exit-on timeout state on-diagnosis metrics live alertmanager webhook ignore json"),

@@ -22,6 +22,7 @@ jobs:
         include:
           - { name: live clusters, steps: live moving-suite }
           - { name: random incidents, steps: incidents }
+          - { name: checks on real hosts, steps: conditions }
           - { name: incomplete logs, steps: excerpts }
           - { name: simulated plans, steps: simulator }
           - { name: faults without their rules, steps: leads }

@@ -35,8 +35,9 @@ pub(crate) fn add_configured_nodes(settings: &UserSettings, parser: &Command, ar
     let takes_logs = find_option(&command_line.command, "node").is_some()
         && !COMMANDS_WITH_OWN_DEFAULT.contains(&&*command_line.name)
         && !(command_line.name == "runbook" && command_line.has_argument("list"));
-    let lacks_logs =
-        takes_logs && !command_line.has_argument("inputs") && !command_line.has_argument("nodes") && is_nothing_piped();
+    let lacks_logs = takes_logs
+        && !["inputs", "nodes", "hosts"].iter().any(|id| command_line.has_argument(id))
+        && is_nothing_piped();
     // Do not fetch anything for a command line that will fail to parse.
     if !lacks_logs || parser.clone().try_get_matches_from(&*args).is_err() {
         return Ok(());

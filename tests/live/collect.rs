@@ -217,8 +217,21 @@ fn check_busy_cluster(runs: usize) {
     drop(schema_changes);
 
     cluster.nodes[2].sql("SET wsrep_on=OFF; CREATE TABLE shop.stray (id INT PRIMARY KEY)");
-    let (ran, _) = run_collect(&sandbox, "db1 db2 db3");
-    assert_eq!((ran.code, &find_diagnosis(&ran, "compare-definitions-differ")["node"]), (1, &json!("node3")));
+    let (ran, archive) = run_collect(&sandbox, "db1 db2 db3");
+    let seqnos_in = |file| {
+        ["db1", "db2", "db3"].map(|host| {
+            let seqno = archive.file(host, file).lines().find_map(|line| line.strip_prefix("wsrep_last_committed\t"));
+            seqno.and_then(|seqno| seqno.parse::<i64>().ok()).expect("a seqno")
+        })
+    };
+
+    // On a loaded machine, one node can be done before another has begun. No counter covers the statements in between.
+    if seqnos_in("status-1.txt").iter().max() > seqnos_in("status-2.txt").iter().min() {
+        let cause = find_diagnosis(&ran, "compare-difference-unconfirmed")["cause"].to_string();
+        assert!(ran.code == 0 && cause.contains("shop.stray"), "{cause}");
+    } else {
+        assert_eq!((ran.code, &find_diagnosis(&ran, "compare-definitions-differ")["node"]), (1, &json!("node3")));
+    }
 }
 
 /// Writes the data that the mock API server serves: three pods of a StatefulSet with four replicas, the last of which

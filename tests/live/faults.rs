@@ -35,8 +35,8 @@ struct FaultScenario<'a> {
 /// Name of the node into which the faults are injected.
 const FAULTY_NODE: &str = "node2";
 
-/// Rules that have no claim for `verify` to test, so only their printed check command is tested.
-const RULES_WITHOUT_CLAIM: &[&str] = &["tls-options-incomplete", "library-invalid"];
+/// Rules that have no condition for `verify` to decide, so only their printed check command is tested.
+const RULES_WITHOUT_CONDITION: &[&str] = &["tls-options-incomplete", "library-invalid"];
 
 fn faulty_node(cluster: &mut TestCluster) -> &mut TestNode {
     cluster.nodes.iter_mut().find(|node| node.name == FAULTY_NODE).expect("the node")
@@ -90,7 +90,7 @@ impl<'a> FaultScenario<'a> {
 
         let manual_check = ManualCheck::new(first);
         manual_check.assert_confirms(self.cluster);
-        if RULES_WITHOUT_CLAIM.contains(&rule) {
+        if RULES_WITHOUT_CONDITION.contains(&rule) {
             fix(self.cluster);
             self.node().write_config();
             return manual_check.assert_refutes(self.cluster);

@@ -4,11 +4,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use galera_rca_diagnosis::compare::rows::{Checksum, RowDigest, RowError, RowSource};
-use galera_rca_diagnosis::compare::table::{Column, Key, KeyRange, Table};
 use galera_rca_diagnosis::compare::{CompareOptions, Comparison};
 use galera_rca_document::{Document, Verdict};
 use galera_rca_node::catalog::Catalog;
+use galera_rca_node::table_rows::{Checksum, RowDigest, RowError, RowSource};
+use galera_rca_node::table_rows::{Column, Key, KeyRange, Table};
 use galera_rca_rules::tables::compare_rules;
 
 use crate::support::{Sandbox, assert_terminal_safe, repo_root};

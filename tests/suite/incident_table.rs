@@ -35,7 +35,7 @@ const MIN_PERCENT_OF_DEFINITE_STATES: usize = 60;
 const MIN_PERCENT_OF_EXACT_CAUSES: usize = 82;
 
 /// The numbers of injected faults, the rows that their screens may have, and the percentage of screens that must fit.
-/// The goal for one fault is 97%; `tests/snapshots/screen_rows.snap` lists the misses.
+/// CHECK takes precedence over that limit. The goal for one fault is 97%; `tests/snapshots/screen_rows.snap` lists the misses.
 const SCREEN_LIMITS: [(&[usize], usize, usize); 2] = [(&[1], 24, 92), (&[2, 3], 32, 80)];
 
 /// All that the tests need from the documents of one incident.
@@ -57,6 +57,8 @@ struct Findings {
     definite_states: usize,
     /// The height of the first screen at 80 columns.
     screen_rows: usize,
+    /// The rows apart from CHECK.
+    limited_rows: usize,
     /// How the entries of CAUSE differ from the faults. `None` if no fault is known, or the screen is a list of incidents.
     missed_causes: Option<Vec<String>>,
 }
@@ -143,7 +145,10 @@ fn screens_fit_the_terminal() {
         let (fitting, total) = (names.len() - misses.len(), names.len());
         report += &format!("With {faults:?} faults, {fitting} of {total} screens fit {max_rows} rows.\n");
         report.extend(misses.iter().map(|name| format!("  {name}: {}\n", findings[**name].screen_rows)));
-        assert!(100 * fitting >= min_percent * total, "{report}");
+
+        let within_limit = names.iter().filter(|name| findings[**name].limited_rows <= max_rows).count();
+        report += &format!("Apart from CHECK, {within_limit} fit.\n");
+        assert!(100 * within_limit >= min_percent * total, "{report}");
     }
     assert_snapshot("screen_rows", &report);
 }
@@ -225,6 +230,7 @@ fn examine(incident: &Incident) -> Findings {
         incident.truth.faults.as_deref().filter(|faults| !faults.is_empty() && !document.leads_with_incidents());
     findings.missed_causes = faults.map(|faults| truth::missed_causes(faults, &document));
     findings.screen_rows = screen_properties::count_rows(&first_screen);
+    findings.limited_rows = screen_properties::count_limited_rows(&first_screen);
     findings.reports = first_screen;
     findings.add_reports(&document, &incident.snapshots);
     for variant in &incident.variants {

@@ -22,6 +22,7 @@ mod command_reference;
 mod commands_agree;
 mod compare;
 mod completions;
+mod conditions;
 mod container_faults;
 mod container_plans;
 mod crashes;

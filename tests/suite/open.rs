@@ -66,7 +66,7 @@ fn enter_jumps_from_the_first_screen_to_the_root_cause_line() {
         "Incident 1 open",
         "node3 cannot join",
         "unable to get",
-        "CHECK On node3: sudo openssl verify",
+        "CHECK too long to show; press i",
     ] {
         tmux.wait_for(text);
     }
@@ -110,7 +110,8 @@ fn each_key_works_as_documented() {
     ] {
         tmux.press(keys, expected);
     }
-    assert_eq!(tmux.run(&["show-buffer"]), "sudo openssl verify -CAfile '<ssl_ca>' '<ssl_cert>'");
+    let check = &crate::support::analyze(&["samples/tls-untrusted-ca"])["diagnoses"][0]["verify"][0]["run"];
+    assert_eq!(tmux.run(&["show-buffer"]), *check);
     tmux.run(&["resize-window", "-x", "30", "-y", "8"]);
     tmux.wait_for("at least 40x12");
     tmux.run(&["resize-window", "-x", "220", "-y", "50"]);

@@ -283,12 +283,6 @@ const LINT_CASES: &[LintCase] = &[
     // fields that a role requires
     ("cause = \"The frobnicator {path} of {node} broke.\"", "why = \"x\"", "the cause is empty", "[diagnosis]"),
     ("confirms = \"it is gone\"", "confirms = \"\"", "confirms is empty", "[[verify]]"),
-    (
-        "[[verify]]\nrun      = \"ls -l {path}\"\nconfirms = \"it is gone\"\n",
-        "",
-        "there is no [[verify]]",
-        "\"own-cause\"",
-    ),
     ("repo = \"own/server\"\n", "", "a source needs a page", "[[source]]"),
     ("role       = \"cause\"", "role = \"benign\"", "cannot have a remedy", "[[remedy]]"),
     ("role       = \"cause\"", "role = \"context\"", "cannot explain other rules", "[\"own-symptom\"]"),

@@ -78,7 +78,7 @@ fn lint_requires_node_names_and_placeholders() {
 #[test]
 fn sst_certificate_path_is_taken_from_log() {
     let log = String::from_utf8(read_sample("sst-tls-donor-expired-cert/node1.log")).expect("text");
-    assert!(check_commands(&first_diagnosis_of_log("a.log", &log))[0].ends_with("/node1/sst-cert.pem"));
+    assert!(check_commands(&first_diagnosis_of_log("a.log", &log))[0].contains("/node1/sst-cert.pem | "));
     let without_paths =
         log.replace("verify -verbose", "verify").replace("crypting with", "").replace("SSL configuration", "");
     let check = &first_diagnosis_of_log("a.log", &without_paths)["verify"][0];
@@ -86,13 +86,13 @@ fn sst_certificate_path_is_taken_from_log() {
     assert!(text(&check["lookup_command"]).starts_with("sudo my_print_defaults --mysqld sst"));
     for line in ["Encrypting with cert='/c.pem', key='/k.pem'", "SSL configuration: CA='', CAPATH='', CERT='/c.pem'"] {
         let log = format!("{without_paths}WSREP_SST: [INFO] {line} (20261124 08:11:30.000)\n");
-        assert!(check_commands(&first_diagnosis_of_log("a.log", log))[0].ends_with(" /c.pem"), "{line}");
+        assert!(check_commands(&first_diagnosis_of_log("a.log", log))[0].contains(" /c.pem | "), "{line}");
     }
 }
 
 #[test]
 fn a_data_directory_is_never_assumed() {
-    let check = &first_diagnosis_of_log("db1.log", format!("{LINE_PREFIX}{DISK_FULL}\n"))["verify"][2];
+    let check = &first_diagnosis_of_log("db1.log", format!("{LINE_PREFIX}{DISK_FULL}\n"))["verify"][1];
     assert_eq!(check["lookup_command"], "sudo mariadbd --help --verbose | grep ^datadir", "{check}");
     let log_with_datadir = format!(
         "{LINE_PREFIX}[Note] WSREP: Passing config to GCS: base_dir = /var/lib/mariadb/; \n{LINE_PREFIX}{DISK_FULL}\n"
@@ -136,7 +136,7 @@ fn commands_are_adapted_to_each_platform() {
         "db.log",
         format!("2026-11-24T08:00:00.000001Z 0 {}\n", DISK_FULL.replace("] ", "] [MY-000035] [Server] ")),
     );
-    assert!(text(&percona["verify"][2]["lookup_command"]).starts_with("sudo mysqld "), "{percona}");
+    assert!(text(&percona["verify"][1]["lookup_command"]).starts_with("sudo mysqld "), "{percona}");
 }
 
 #[test]

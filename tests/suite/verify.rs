@@ -1,5 +1,5 @@
-//! Tests `galera-rca verify`: each claim is confirmed while its fault exists and refuted once it is fixed, and
-//! verifying changes nothing on the machine.
+//! Tests `galera-rca verify`: each condition confirms its fault while that exists and refutes it once it is fixed,
+//! and verifying changes nothing on the machine.
 #![cfg(target_os = "linux")]
 
 mod fixture;
@@ -8,28 +8,30 @@ mod trace;
 use std::net::TcpListener;
 
 use fixture::VerifyFixture;
+use galera_rca_rules::tables::node_conditions;
 use serde_json::Value;
 
+use crate::support::conditions::cases;
 use crate::support::{RunOutput, assert_phrases};
 
 #[test]
-fn unprivileged_claims_are_confirmed_until_their_faults_are_fixed() {
-    assert_claims_are_confirmed_until_fixed(VerifyFixture::new());
+fn unprivileged_conditions_confirm_their_faults_until_those_are_fixed() {
+    assert_faults_are_confirmed_until_fixed(VerifyFixture::new());
 }
 
 #[test]
 #[ignore = "needs root and openssl"]
-fn every_claim_is_confirmed_until_its_fault_is_fixed() {
-    assert_claims_are_confirmed_until_fixed(VerifyFixture::with_all_faults());
+fn every_condition_confirms_its_fault_until_that_is_fixed() {
+    assert_faults_are_confirmed_until_fixed(VerifyFixture::with_all_faults());
 }
 
-fn assert_claims_are_confirmed_until_fixed(mut fixture: VerifyFixture) {
+fn assert_faults_are_confirmed_until_fixed(mut fixture: VerifyFixture) {
     for (fixed, expected) in [(false, "confirmed"), (true, "refuted")] {
         fixture.set_fixed(fixed);
         let output = fixture.run(&["--yes", "--format=json"]);
         let diagnosis = diagnosis_of(&output, "bench");
-        for (claim, verify) in fixture.claims().iter().zip(diagnosis["verify"].as_array().expect("checks")) {
-            assert_eq!(verify["answer"]["result"], expected, "{claim}: {}", verify["answer"]);
+        for (condition, verify) in fixture.conditions().iter().zip(diagnosis["verify"].as_array().expect("checks")) {
+            assert_eq!(verify["answer"]["result"], expected, "{condition}: {}", verify["answer"]);
         }
         assert_eq!(diagnosis["verified"]["result"], expected);
         assert_eq!(output.code, 1, "the node has not joined, whatever has become of the cause");
@@ -56,36 +58,109 @@ fn a_refuted_fault_of_a_node_in_service_is_no_failure() {
 }
 
 #[test]
-fn fixture_covers_every_claim() {
-    // These claims have their own tests, which need a running process or nodes that perform a TLS handshake.
-    let tested_elsewhere = ["limit-below", "no-server-running", "tls-fails"];
-    let known =
-        galera_rca_rules::claim::CLAIMS.iter().map(|claim| claim.name).filter(|name| !tested_elsewhere.contains(name));
+fn fixture_covers_every_condition_with_a_decision() {
+    // These have their own tests, which need a running process, a list of peers, or nodes that perform a TLS handshake.
+    let mut tested_elsewhere = Vec::from_iter(cases().into_iter().map(|case| case.condition));
+    tested_elsewhere.push("server-running".to_owned());
     let fixture = VerifyFixture::new();
-    let claims = [fixture.claims(), fixture.certificate_and_disk_claims()].concat();
-    let tested: Vec<String> =
-        claims.iter().map(|claim| claim.split(' ').next().unwrap_or_default().to_owned()).collect();
-    assert_eq!(
-        known.filter(|name| !tested.iter().any(|tested_name| tested_name == name)).collect::<Vec<_>>(),
-        Vec::<&str>::new()
-    );
-}
-
-#[test]
-fn manual_documents_every_claim() {
-    let manual =
-        std::fs::read_to_string(crate::support::repo_root().join("docs/reference/rules.md")).expect("the manual");
-    for claim in galera_rca_rules::claim::CLAIMS {
-        assert!(manual.contains(&format!("| `{}", claim.name)) && manual.contains(claim.question), "{}", claim.name);
+    let tested = [fixture.conditions(), fixture.certificate_and_disk_conditions()].concat();
+    for (id, _) in node_conditions().iter().filter(|(_, condition)| condition.decided_by.is_some()) {
+        let is_tested = tested.iter().any(|text| text.split(' ').next() == Some(id));
+        assert!(is_tested || tested_elsewhere.contains(id), "{id}");
     }
 }
 
 #[test]
-fn file_unchanged_since_the_error_does_not_refute_the_claim() {
+fn manual_documents_every_condition_with_a_check() {
+    let manual =
+        std::fs::read_to_string(crate::support::repo_root().join("docs/reference/rules.md")).expect("the manual");
+    for (id, condition) in node_conditions().iter().filter(|(_, condition)| condition.check.is_some()) {
+        let usage = [std::slice::from_ref(id), &condition.arguments].concat().join(" ");
+        assert!(manual.contains(&format!("| `{usage}` | {} |", condition.requirement)), "{id}");
+    }
+}
+
+#[test]
+fn a_missing_privilege_or_program_rules_out_nothing() {
+    let mut fixture = VerifyFixture::new();
+    fixture.set_fixed(true);
+    let programs = ["getent", "ip", "mariadb", "namei", "ss", "stat"];
+    programs.into_iter().for_each(|name| fixture.install_failing_stub(name, "Permission denied"));
+
+    let diagnosis = diagnosis_of(&fixture.run(&["--yes", "--format=json"]), "bench");
+    let needs_no_program = ["option", "installed", "same-cluster-name", "group-port-open", "group-port-answers"];
+    for check in diagnosis["verify"].as_array().expect("checks") {
+        let id = check["condition"].as_str().expect("a condition");
+        let expected = if needs_no_program.iter().any(|part| id.contains(part)) { "refuted" } else { "unclear" };
+        assert_eq!(check["answer"]["result"], expected, "{check}");
+    }
+    assert_eq!(diagnosis["verified"]["result"], "unclear");
+}
+
+#[test]
+fn an_alternative_becomes_the_cause_only_if_the_usual_one_is_refuted() {
+    let fixture = VerifyFixture::new();
+    let (unreadable, root) = (fixture.path("srv/unreadable"), fixture.path("srv"));
+    for (usual_file, title, repair) in [
+        ("open", "The server on node1 may not read a file", "Let the server's user read"),
+        ("missing", "All is wrong", "Create it"),
+    ] {
+        fixture.write_rule(&format!(
+            "[[match]]\ntext = 'is wrong'\n[[verify]]\ncondition = 'file-exists {}/{usual_file}'\n\
+             [[alternative]]\ncause = 'It is private.'\ncondition = 'file-readable {}'\n\
+             [[remedy]]\nstep = 'Create it.'\nrisk = 'low'\n",
+            root.display(),
+            unreadable.display()
+        ));
+        let output = fixture.run(&["--yes", "--brief", "--width=400"]);
+        assert_phrases(&output.text(), &[title, "Confirmed:", repair], &[]);
+    }
+}
+
+#[test]
+fn a_listener_on_one_address_takes_the_client_port_of_all_addresses() {
+    let fixture = VerifyFixture::new();
+    let taken = fixture.conditions().into_iter().find(|condition| condition.starts_with("port-free")).expect("a port");
+    fixture.write_conditions_rule(std::slice::from_ref(&taken));
+    let port = taken.trim_start_matches("port-free ");
+    for (bind_address, expected) in [("0.0.0.0", "confirmed"), ("192.0.2.1", "refuted")] {
+        fixture.write_options(&format!("wsrep_node_address = 192.0.2.1\nport = {port}\nbind-address = {bind_address}"));
+        let answer = result_for(&fixture, "2024-01-01  9:00:01 0 [ERROR] WSREP: everything is wrong\n", "bench");
+        assert_eq!(answer["result"], expected, "{bind_address}: {answer}");
+    }
+}
+
+#[test]
+fn only_the_names_of_peers_count_as_resolved() {
+    let fixture = VerifyFixture::new();
+    fixture.write_conditions_rule(&["peer-names-resolve".to_owned()]);
+    for (peers, expected) in
+        [("no-such-host.invalid,localhost", "confirmed"), ("no-such-host.invalid,192.0.2.1", "refuted")]
+    {
+        fixture.write_options(&format!("wsrep_node_address = 127.0.0.1\nwsrep_cluster_address = gcomm://{peers}"));
+        let answer = result_for(&fixture, "2024-01-01  9:00:01 0 [ERROR] WSREP: everything is wrong\n", "bench");
+        assert_eq!(answer["result"], expected, "{peers}: {answer}");
+    }
+}
+
+#[test]
+fn no_host_is_contacted_without_consent() {
+    let sandbox = crate::support::Sandbox::new();
+    for (option, code) in [("--dry-run", 0), ("--brief", 2)] {
+        let output = sandbox.run(&["verify", "--ssh", "admin@db1.invalid", option]);
+        assert_eq!(output.code, code, "{}", output.stderr);
+        assert!(
+            output.text().starts_with("PLAN      Over SSH, on admin@db1.invalid") && !output.stderr.contains("ssh")
+        );
+    }
+}
+
+#[test]
+fn file_unchanged_since_the_error_refutes_nothing() {
     let fixture = VerifyFixture::new();
     let readable = fixture.path("srv/open").display().to_string();
     fixture.write_rule(&format!(
-        "[[match]]\ntext = 'it was refused'\n[[verify]]\nrun = 'true'\nconfirms = 'x'\nclaim = 'file-unreadable {readable}'\n"
+        "[[match]]\ntext = 'it was refused'\n[[verify]]\ncondition = 'file-readable {readable}'\n"
     ));
     for (year, expected) in [(2024, "refuted"), (2090, "unclear")] {
         let log = format!("{year}-01-01  9:00:00 0 [ERROR] WSREP: it was refused\n");
@@ -97,19 +172,16 @@ fn file_unchanged_since_the_error_does_not_refute_the_claim() {
 #[test]
 fn running_server_is_detected() {
     let fixture = VerifyFixture::new();
-    let verify_claim = |claim: &str| {
-        fixture.write_claims_rule(&[claim.to_owned()]);
+    let verify_condition = |condition: &str| {
+        fixture.write_conditions_rule(&[condition.to_owned()]);
         let document = fixture.run(&["--yes", "--format=json"]).json();
         let diagnoses = document["diagnoses"].as_array().expect("a list").clone();
         let diagnosis = diagnoses.into_iter().find(|candidate| candidate["rule"] == "bench").expect("the rule");
         diagnosis["verified"]["result"].as_str().expect("a word").to_owned()
     };
-    assert_eq!(verify_claim("no-server-running"), "confirmed");
-    assert_eq!(verify_claim("limit-below open-files 1"), "unclear");
+    assert_eq!(verify_condition("server-running"), "confirmed");
     let _server = fixture.spawn_fake_server();
-    assert_eq!(verify_claim("no-server-running"), "refuted");
-    assert_eq!(verify_claim("limit-below open-files 1"), "refuted");
-    assert_eq!(verify_claim("limit-below open-files 999999999999"), "confirmed");
+    assert_eq!(verify_condition("server-running"), "refuted");
 }
 
 #[test]
@@ -133,7 +205,7 @@ fn nothing_runs_without_consent() {
     let unconfirmed = fixture.run(&[]);
     assert_eq!(unconfirmed.code, 2);
     assert!(
-        unconfirmed.text().contains("is the file missing?") && unconfirmed.stderr.contains("--yes"),
+        unconfirmed.text().contains("The file exists.") && unconfirmed.stderr.contains("--yes"),
         "{}{}",
         unconfirmed.text(),
         unconfirmed.stderr
@@ -143,7 +215,7 @@ fn nothing_runs_without_consent() {
 }
 
 #[test]
-fn claims_about_another_node_are_not_checked() {
+fn conditions_about_another_node_are_not_checked() {
     let fixture = VerifyFixture::new();
     let output = fixture.run_as("db9", &["--yes", "--format=json"]);
     let diagnosis = &output.json()["diagnoses"][0];
@@ -269,7 +341,7 @@ fn verify_writes_no_file_and_signals_no_other_process() {
 #[test]
 fn refuted_diagnosis_is_ranked_last() {
     let fixture = VerifyFixture::new();
-    fixture.write_rule("[[match]]\ntext = 'everything is wrong'\n[[verify]]\nrun = \"ls -l /\"\nconfirms = \"x\"\nclaim = \"file-missing /\"\n");
+    fixture.write_rule("[[match]]\ntext = 'everything is wrong'\n[[verify]]\ncondition = 'file-exists /'\n");
     let output = fixture.run(&["--yes", "--format=json"]);
     let document = output.json();
     let ranks: Vec<&Value> =
@@ -338,20 +410,22 @@ fn peers_are_recognized_by_their_addresses() {
     };
     let (logged_peer, own_address) = (format!("127.0.0.1:{closed}"), format!("wsrep_node_address = 127.0.0.1:{open}"));
 
-    // The claim's argument, the peers of the failed start, the present peers, a further option, and the result.
+    // The condition's argument, the peers of the failed start, the present peers, a further option, and the observation.
     let by_name = format!("localhost:{closed}");
     let with_open_port = format!("{logged_peer},localhost:{open}");
     let cases = [
-        (&*logged_peer, &*by_name, &*by_name, "", "confirmed"),
-        (&logged_peer, "192.0.2.1:", "192.0.2.1", "", "confirmed"),
-        (&logged_peer, &by_name, "192.0.2.1", "", "refuted"),
-        ("", &with_open_port, &with_open_port, &own_address, "confirmed"),
-        ("", &with_open_port, &with_open_port, "", "unclear"),
+        (&*logged_peer, &*by_name, &*by_name, "", "is stopped"),
+        (&logged_peer, "192.0.2.1:", "192.0.2.1", "", "is stopped"),
+        (&logged_peer, &by_name, "192.0.2.1", "", "no longer lists 127.0.0.1"),
+        ("", &with_open_port, &with_open_port, &own_address, "is stopped"),
+        ("", &with_open_port, &with_open_port, "", "is open"),
     ];
     for (argument, old_peers, peers, option, expected) in cases {
-        fixture.write_claims_rule(&[format!("port-unreachable {argument}").trim_end().to_owned()]);
+        fixture.write_conditions_rule(&[format!("group-port-open {argument}").trim_end().to_owned()]);
         fixture.write_options(&format!("wsrep_cluster_address = gcomm://{peers}\n{option}"));
         let answer = result_for(&fixture, &log(old_peers), "bench");
-        assert_eq!(answer["result"], expected, "{argument}, {old_peers}, {peers}: {answer}");
+        assert!(answer["why"].as_str().is_some_and(|why| why.ends_with(expected)), "{argument}, {peers}: {answer}");
+        // A refused connection proves no firewall, because the peer may be stopped.
+        assert_eq!(answer["result"], if expected.contains("no longer") { "refuted" } else { "unclear" });
     }
 }

@@ -9,9 +9,10 @@ use clap::Parser;
 use galera_rca::{AnalysisArgs, compare_saved_catalogs};
 use galera_rca_bundle::redact::Redactor;
 use galera_rca_diagnosis::compare::CompareOptions;
-use galera_rca_diagnosis::pipeline::AnalysisOptions;
+use galera_rca_diagnosis::pipeline::{AnalysisOptions, Verification};
 use galera_rca_document::Document;
 use galera_rca_document::invocation::Invocation;
+use galera_rca_host::host::LocalHost;
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::event_log::DIAGNOSIS_LIMITS;
 use galera_rca_scan::scanner::Scanner;
@@ -111,4 +112,13 @@ impl Request<'_> {
 /// Returns the document of `analyze` for `arguments`, whose paths are relative to `directory`.
 pub(crate) fn document_in(directory: &Path, arguments: &[String]) -> Document {
     Request { command: DiagnosingCommand::Analyze, directory, arguments, keep: None }.document()
+}
+
+/// Returns the documents of `analyze` and of `verify --ssh` for the files that the latter has collected in `directory`.
+pub(crate) fn analyzed_and_verified(directory: &Path) -> [Document; 2] {
+    let (options, table) = (CommandLine::parse_from([directory]).analysis, &scanner().table);
+    let scanned = options.scan(scanner(), DIAGNOSIS_LIMITS, |logs, _| Ok(logs)).expect("readable inputs");
+    let (mut analysis, ()) = options.evaluate_and_query(scanned, table, SystemTime::now(), |_, _, _| ());
+    analysis.scanned.options.verification = Some(Verification::default());
+    [analysis.document, analysis.scanned.document(table, &LocalHost)]
 }

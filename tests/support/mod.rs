@@ -10,6 +10,7 @@ pub(crate) mod chaos;
 #[cfg(target_os = "linux")]
 pub(crate) mod cluster;
 pub(crate) mod collected;
+pub(crate) mod conditions;
 pub(crate) mod copies;
 pub(crate) mod episode;
 pub(crate) mod follower;

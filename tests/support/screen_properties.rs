@@ -5,7 +5,7 @@ use std::io::Read;
 use std::path::Path;
 use std::sync::LazyLock;
 
-use galera_rca_document::{ConfidenceLevel, Diagnosis, Document, EvidenceRole};
+use galera_rca_document::{Diagnosis, Document, EvidenceRole};
 use galera_rca_report::screen;
 use galera_rca_report::text::TextOptions;
 use galera_rca_rules::schema::Severity;
@@ -70,7 +70,7 @@ pub(crate) fn violations(directory: &str, document: &Document, screen: &str) -> 
         }
     }
     let is_single_fault = !cause.starts_with("CAUSE     1. ") && document.now.len() <= 3;
-    if count_rows(screen) > ROWS && is_single_fault {
+    if count_limited_rows(screen) > ROWS && is_single_fault {
         problems.push(format!("the screen has more than {ROWS} rows"));
     }
     problems
@@ -79,6 +79,11 @@ pub(crate) fn violations(directory: &str, document: &Document, screen: &str) -> 
 /// Returns the rows that `screen` takes in a terminal of 80 columns.
 pub(crate) fn count_rows(screen: &str) -> usize {
     screen.lines().map(|line| display_width(line).div_ceil(COLUMNS)).sum()
+}
+
+/// Returns the rows of a screen apart from CHECK, which takes precedence over the limit on rows.
+pub(crate) fn count_limited_rows(screen: &str) -> usize {
+    count_rows(screen) - count_rows(&section(screen, "CHECK"))
 }
 
 /// Returns the diagnosis with the highest rank among the entries of CAUSE. It is that of the headline, unless the headline
@@ -120,9 +125,8 @@ pub(crate) fn incomplete_screen(document: &Document) -> Option<String> {
         let last_word = last_word.filter(|word| word.chars().all(char::is_alphabetic)).unwrap_or_default();
         // If the present state is known, the check of a fault that is over cannot change FIX.
         let check = document.next_check().filter(|_| !first.is_resolved() || document.has_only_logs());
-        // The check of a settled cause is shown only if it fits.
-        let is_settled = first.confidence_level != ConfidenceLevel::Low || first.is_resolved();
-        let check = check.map(|check| &check.run).filter(|_| !is_settled || has_section("CHECK"));
+        let has_confirmation = check.is_none_or(|check| shows(&check.confirmation()));
+        let check = check.map(|check| &check.run);
         let success_check = document.success_check.as_ref().map(|check| &check.run);
         // A message that names no cause has a check and a repair for each likely one.
         let has_check_and_fix =
@@ -130,6 +134,7 @@ pub(crate) fn incomplete_screen(document: &Document) -> Option<String> {
                 first.alternatives.iter().all(|likely| shows(&likely.check) && shows(&likely.repair))
             } else {
                 check.or(success_check.filter(|_| has_section("CHECK"))).map_or(!has_section("CHECK"), |run| shows(run))
+                    && has_confirmation
                     && document.fix.as_ref().is_none_or(|fix| {
                         fix.numbered().filter(|(number, _)| !number.starts_with("Later")).all(|(number, items)| {
                             let step = number + &String::from_iter(items.iter().map(|item| item.text.as_str()));

@@ -123,7 +123,7 @@ fn is_outcome(fault: &Diagnosis) -> bool {
             && !fault.is_obstacle()
 }
 
-/// Returns whether two diagnoses describe one fault: one prerequisite that several checks or nodes fail, one firewall, one
+/// Returns whether two diagnoses describe one fault: one condition that several checks or nodes fail, one firewall, one
 /// copied option file, one missing bootstrap, one inconsistency, the symptoms of one failed operation, or one split of the
 /// cluster, which each pair of logs shows.
 fn is_same_fault(first: &Diagnosis, other: &Diagnosis) -> bool {
@@ -139,12 +139,10 @@ fn is_same_fault(first: &Diagnosis, other: &Diagnosis) -> bool {
     };
     let has_same_node = first.nodes().any(|node| other.node.contains(node));
     let has_same_subject = match (&first.fails, &other.fails) {
-        (Some(own), Some(its))
-            if own.prerequisite().needs_network && its.prerequisite().needs_network && has_same_node =>
-        {
+        (Some(own), Some(its)) if own.condition().needs_network && its.condition().needs_network && has_same_node => {
             true
         }
-        // Another subject of the same prerequisite, such as another unknown option, is another fault.
+        // Another subject of the same condition, such as another unknown option, is another fault.
         (Some(own), Some(its)) => own.overlaps(its) && (has_same_node || first.rule == other.rule),
         _ => first.rule == other.rule,
     };
@@ -209,7 +207,7 @@ fn losses_of_members(document: &Document, events: &mut Vec<KeyEvent>, faults: &[
         let is_seen_by_peers = loss.kind == EventKind::Unreachable || loss.is_noticed_death;
         let is_explained = faults.iter().any(|fault| {
             let is_cut_off = fault.tags.contains(&Tag::Departure)
-                || fault.fails.as_ref().is_some_and(|failed| failed.prerequisite().needs_network);
+                || fault.fails.as_ref().is_some_and(|failed| failed.condition().needs_network);
             (loss.kind == EventKind::Unreachable && is_cut_off)
                 || (is_seen_by_peers
                     && fault.node.contains(node)

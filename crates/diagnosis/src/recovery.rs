@@ -27,6 +27,8 @@ pub struct OpenFaults {
     pub(crate) all: Vec<Fault>,
     /// The faults that the plan repairs, with the remedies that it may use.
     pub(crate) planned: Vec<Fault>,
+    /// The failures that `--min-severity` hides. They are ranked after the last diagnosis of the document.
+    pub(crate) unlisted: Vec<Diagnosis>,
     pub(crate) obstacles: Vec<Obstacle>,
     /// The members that must keep running until the TLS files are repaired.
     pub(crate) unsafe_to_restart: Vec<String>,
@@ -76,11 +78,11 @@ fn add_repairs(document: &mut Document, open: OpenFaults, observed: &ClusterStat
         document.fix = document.headline_diagnosis().map(prevention_fix);
         return;
     }
-    let OpenFaults { all, planned, obstacles, unsafe_to_restart, inspections, .. } = open;
+    let OpenFaults { all, planned, unlisted, obstacles, unsafe_to_restart, inspections, .. } = open;
     let mut faults = Vec::new();
     for fault in planned {
         // Only the diagnosis knows which of its checks the inputs have answered.
-        let diagnosis = document.diagnoses.get(fault.rank - 1);
+        let diagnosis = document.diagnoses.iter().chain(&unlisted).nth(fault.rank - 1);
         let checks = diagnosis.into_iter().flat_map(|diagnosis| &diagnosis.verify);
         let checks = checks.filter_map(|check| to_check(check, observed)).collect();
         // The chain of the incident may have given it a more exact title.
@@ -175,8 +177,11 @@ fn choose_check(document: &mut Document, repairs: &Repairs) {
         |check: &DiagnosisCheck| check.answer.as_ref().is_some_and(|answer| answer.result == CheckResult::Confirmed);
     let mut is_cause_confirmed = diagnosis.verify.iter().any(is_confirmed);
     let (fault, mut chosen) = (repairs.faults.iter().find(|fault| fault.rank == diagnosis.rank), None);
-    for (index, check) in diagnosis.verify.iter().enumerate().skip(first) {
-        if !check.safe || check.answer.as_ref().is_some_and(|answer| answer.result != CheckResult::NotRun) {
+    let mut candidates = Vec::from_iter(diagnosis.verify.iter().enumerate().skip(first));
+    // Only a complete command can be pasted.
+    candidates.sort_by_key(|(_, check)| !check.missing.is_empty());
+    for (index, check) in candidates {
+        if !check.safe || check.is_answered() {
             continue;
         }
         let placed = place_check(check, state);

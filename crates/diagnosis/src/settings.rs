@@ -150,8 +150,8 @@ pub fn differing_values<'a>(
 }
 
 /// Returns whether a setting differs between the named catalogs that can make the definitions of their tables differ.
-pub fn may_have_different_definitions<'a>(catalogs: impl Iterator<Item = (&'a str, &'a Catalog)>) -> bool {
-    compare(&of_nodes(&[], catalogs)).iter().any(may_change_definitions)
+pub fn may_have_different_definitions(catalogs: &[(&str, &Catalog)]) -> bool {
+    compare(&of_nodes(&[], catalogs.iter().copied())).iter().any(may_change_definitions)
 }
 
 /// Returns whether the same statement can define different tables because of this difference.

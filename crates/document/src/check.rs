@@ -5,7 +5,7 @@
 
 use galera_rca_log::keyword_enum;
 use galera_rca_model::ids::LogId;
-use galera_rca_rules::claim::Claim;
+use galera_rca_readiness::conditions::BoundCondition;
 use galera_rca_rules::command::platform::AdaptedCommand;
 use galera_rca_rules::schema::{CheckSubject, RunOn};
 use schemars::JsonSchema;
@@ -23,6 +23,9 @@ pub struct DiagnosisCheck {
     pub on: String,
     /// Whether the command is a shell command or an SQL statement.
     pub kind: CommandKind,
+    /// The id of the condition that the command tests, such as `space`. Absent for any other command.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub condition: Option<String>,
     /// True if the command is read-only.
     pub safe: bool,
     /// Describes the output that confirms the diagnosis.
@@ -43,8 +46,8 @@ pub struct DiagnosisCheck {
     /// Variants of the command for the other nodes named in `on`, if their paths or names differ.
     #[serde(rename = "others", default, skip_serializing_if = "Vec::is_empty")]
     pub node_variants: Vec<NodeCommand>,
-    /// The result of the check. A search in one of the input logs is answered during analysis; other checks are
-    /// answered by `galera-rca verify`.
+    /// The result of the check. A search in one of the input logs is answered during analysis, and so is a
+    /// condition that collected facts decide. Other checks are answered by `galera-rca verify`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub answer: Option<CheckOutcome>,
     /// How to run and evaluate the check. Not serialized.
@@ -53,6 +56,15 @@ pub struct DiagnosisCheck {
 }
 
 impl DiagnosisCheck {
+    /// Returns whether nobody needs to run the command any more. That of an undecided condition can still decide it.
+    pub fn is_answered(&self) -> bool {
+        self.answer.as_ref().is_some_and(|answer| match answer.result {
+            CheckResult::NotRun => false,
+            CheckResult::Unclear => self.condition.is_none(),
+            CheckResult::Confirmed | CheckResult::Refuted | CheckResult::Found => true,
+        })
+    }
+
     /// Describes the output that confirms the diagnosis, as in `Confirmed if it prints error 20.` Returns an empty
     /// string if the rule does not describe it.
     pub fn confirmation(&self) -> String {
@@ -198,30 +210,25 @@ pub struct CheckSpec {
     pub target: RunOn,
     /// The nodes that `target` resolves to. Empty if the logs do not identify them, or if the target is every node.
     pub nodes: Vec<String>,
-    /// A condition that `verify` tests directly instead of running the command.
-    pub claim: Option<FilledClaim>,
+    /// The condition that the command tests. Facts about the nodes can decide it without the command.
+    pub condition: Option<BoundCondition>,
     /// A regex that confirms the diagnosis if it matches the command's output.
     pub confirmed_by: Option<String>,
     /// A regex that refutes the diagnosis if it matches the command's output.
     pub refuted_by: Option<String>,
 }
 
-/// A claim (a condition that `verify` can test) with its arguments filled in from the log.
-#[derive(Clone, Debug)]
-pub struct FilledClaim {
-    pub claim: &'static Claim,
-    pub arguments: Vec<ClaimArgument>,
-    /// The server option that the log names next to the value of an argument, if any.
-    pub option: Option<String>,
-}
+impl CheckSpec {
+    /// Returns whether both are the same check, perhaps from two analyses of the same input.
+    pub fn is_same_check(&self, other: &Self) -> bool {
+        (&self.run, &self.nodes, self.target, &self.condition)
+            == (&other.run, &other.nodes, other.target, &other.condition)
+    }
 
-/// An argument of a claim. It never becomes part of a command line, so it is not shell-quoted.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct ClaimArgument {
-    /// The name of the placeholder that supplied the value. Empty for literal text.
-    pub name: String,
-    /// The value as it appears in the log, or `None` if the log does not contain it.
-    pub value: Option<String>,
+    /// Returns whether a program can evaluate the check, so that its result confirms or refutes the diagnosis.
+    pub fn is_decisive(&self) -> bool {
+        self.condition.is_some() || self.confirmed_by.is_some() || self.refuted_by.is_some()
+    }
 }
 
 #[cfg(test)]

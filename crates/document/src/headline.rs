@@ -279,9 +279,9 @@ impl Diagnosis {
         if is_confirmed || has_fix_to_paste {
             return None;
         }
-        let has_run =
-            |check: &DiagnosisCheck| check.answer.as_ref().is_some_and(|answer| answer.result != CheckResult::NotRun);
-        self.verify.iter().position(|check| check.safe && !has_run(check))
+        // The present state of a host says nothing about a fault that is over.
+        let can_show_fault = |check: &DiagnosisCheck| !self.is_resolved() || check.spec.source.template.reads_history;
+        self.verify.iter().position(|check| check.safe && !check.is_answered() && can_show_fault(check))
     }
 }
 

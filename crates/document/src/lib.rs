@@ -469,9 +469,9 @@ pub struct Diagnosis {
     /// True if current files show that the cause has been removed, although the outage continues.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_corrected: bool,
-    /// The prerequisite that the log shows to have failed, if the input does not show whether it is met now.
+    /// The condition that the log shows to have failed, if the input does not show whether it is met now.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub undecided: Option<UndecidedPrerequisite>,
+    pub undecided: Option<UndecidedCondition>,
     /// The setting that the files show to have put the data at risk.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cause_in_files: Option<String>,
@@ -479,7 +479,7 @@ pub struct Diagnosis {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(with = "Vec<String>")]
     pub tags: Vec<Tag>,
-    /// The prerequisite that the fault fails, with the option or file that it concerns.
+    /// The condition that the fault fails, with the option or file that it concerns.
     #[serde(skip)]
     pub fails: Option<Requirement>,
     /// True if the failed operation of its node has an error that no rule knows, which may be the cause.
@@ -492,7 +492,7 @@ pub struct Diagnosis {
 
 /// A condition that a node must meet in order to start and join, and for which the input lacks a fact.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
-pub struct UndecidedPrerequisite {
+pub struct UndecidedCondition {
     /// The condition, as a sentence.
     pub requirement: String,
     /// The read-only command that decides it.
@@ -661,6 +661,12 @@ pub struct AlternativeCause {
     pub cause: String,
     /// A command that distinguishes this cause from the diagnosed one. May be empty.
     pub check: String,
+    /// The id of the condition that `check` tests, such as `inodes`. Absent for any other command.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub condition: Option<String>,
+    /// Describes the output of `check` that confirms this cause. Absent if the rule does not say.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub confirms: String,
     /// Where to run `check`.
     pub on: String,
     /// The remedy for this cause, if the rule has one for each.

@@ -246,6 +246,24 @@ fn find_line_of_name(text: &str, name: &str) -> u64 {
         .map_or(1, |(number, _)| number)
 }
 
+/// The unparsed output of SQL or host commands from one or more running nodes.
+#[derive(Clone, Debug)]
+pub struct StatusInput {
+    /// The node name given by the user, if any.
+    pub node: Option<String>,
+    /// Path of the input, or `-` for standard input.
+    pub input: String,
+    pub text: String,
+}
+
+/// Returns the node's own client address: the entry of `wsrep_incoming_addresses` at `wsrep_local_index`.
+pub fn own_address(snapshot: &StatusSnapshot) -> Option<String> {
+    let index = snapshot.seqno("wsrep_local_index")?;
+    let addresses = snapshot.text("wsrep_incoming_addresses")?;
+    let address = addresses.split(',').nth(usize::try_from(index).ok()?)?.trim();
+    snapshot.incoming_addresses().find(|member| *member == address).map(str::to_owned)
+}
+
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;

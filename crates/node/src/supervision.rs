@@ -7,6 +7,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::container::DescriptionLine;
 
+/// The transient systemd unit in which a plan recovers a node's position, so that the result is in the journal.
+pub const RECOVERY_UNIT: &str = "mariadb-recover.service";
+
 /// The name of the file in a node directory.
 pub const SUPERVISION_FILE: &str = "supervisor.json";
 

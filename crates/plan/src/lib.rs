@@ -53,9 +53,6 @@ use serde::{Deserialize, Serialize};
 pub use sizes::describe_progress;
 pub use state::{ClusterState, OperatorChoices};
 
-/// The transient systemd unit in which a plan recovers a node's position, so that the result is in the journal.
-pub const RECOVERY_UNIT: &str = "mariadb-recover.service";
-
 /// The steps that lead from the current state to a cluster in which all nodes are synced.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Plan {

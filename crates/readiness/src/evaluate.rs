@@ -1,4 +1,4 @@
-//! Says for each node and prerequisite whether it is met, unmet or unknown.
+//! Says for each node and condition whether it is met, unmet or unknown.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,7 +7,7 @@ use galera_rca_model::state::OperationalState;
 use galera_rca_node::configuration::option_file::normalize_option_name;
 use galera_rca_node::configuration::table::option_tables;
 use galera_rca_rules::tables::{
-    ConfigCheck, LoggedOption, Prerequisite, Proof, StartupOutcome, TakesEffect, config_check, prerequisites,
+    ConfigCheck, LoggedOption, NodeCondition, Proof, StartupOutcome, TakesEffect, config_check, node_conditions,
 };
 use galera_rca_text::printable::sanitize;
 
@@ -20,7 +20,7 @@ use crate::repair::{Change, Repair};
 use crate::tls::{TlsPurpose, TrustTable};
 use crate::{CheckFinding, NodeConfig, backup_filter, cluster, configuration, joining};
 
-/// A prerequisite, which may be narrowed to one option or one aspect of a file.
+/// A condition, which may be narrowed to one option or one aspect of a file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Requirement {
     id: &'static str,
@@ -29,16 +29,16 @@ pub struct Requirement {
 }
 
 impl Requirement {
-    /// Returns `None` if the table has no prerequisite `id`. An empty `subject` stands for any.
+    /// Returns `None` if the table has no condition `id`. An empty `subject` stands for any.
     pub fn new(id: &str, subject: &str) -> Option<Self> {
         // The server logs an option as it would be written on the command line.
         let name = subject.trim_start_matches('-').split('=').next().unwrap_or_default();
-        Some(Self { id: prerequisites().get_key_value(id)?.0, subject: normalize_option_name(name).into_owned() })
+        Some(Self { id: node_conditions().get_key_value(id)?.0, subject: normalize_option_name(name).into_owned() })
     }
 
-    /// Returns its entry in the table of prerequisites.
-    pub fn prerequisite(&self) -> &'static Prerequisite {
-        &prerequisites()[self.id]
+    /// Returns its entry in the table of conditions.
+    pub fn condition(&self) -> &'static NodeCondition {
+        &node_conditions()[self.id]
     }
 
     /// Returns the option of which its subject is a misspelling, if it is about the options of the server or the provider.
@@ -52,8 +52,8 @@ impl Requirement {
         }
     }
 
-    /// Returns whether both are the same prerequisite, whatever their subjects.
-    pub fn has_prerequisite_of(&self, other: &Self) -> bool {
+    /// Returns whether both are the same condition, whatever their subjects.
+    pub fn has_condition_of(&self, other: &Self) -> bool {
         self.id == other.id
     }
 
@@ -80,7 +80,7 @@ pub enum Stage {
     Transfer,
 }
 
-/// Something in the files of the nodes of `repair` that fails a prerequisite.
+/// Something in the files of the nodes of `repair` that fails a condition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Obstacle {
     /// The configuration check whose finding has the proof.
@@ -112,32 +112,32 @@ impl Obstacle {
     /// Returns whether the obstacle causes the lines of the log rule with this id, which suggests another cause.
     pub fn has_symptom(&self, rule: &str) -> bool {
         let of_check = config_check(self.check_id).into_iter().flat_map(|check| &check.symptoms);
-        let mut symptoms = self.fails.prerequisite().symptoms.iter().chain(of_check);
+        let mut symptoms = self.fails.condition().symptoms.iter().chain(of_check);
         !self.is_latent && rule != self.check_id && symptoms.any(|symptom| symptom == rule)
     }
 
-    /// Returns `None` if the finding's check names no prerequisite.
+    /// Returns `None` if the finding's check names no condition.
     fn of(finding: &CheckFinding, nodes: &[NodeConfig], model: &ClusterModel<'_>) -> Option<Self> {
         use StartupOutcome::{DoesNotJoin, DoesNotStart, MayNotStart, Standalone};
         let check = config_check(finding.check_id)?;
         let mut fails = Requirement::new(check.fails.as_deref()?, &finding.render(&check.subject))?;
         // The same checks examine the files of the SST script, which reads them anew for each transfer.
         let is_for_sst = finding.tls_purpose == Some(TlsPurpose::Sst);
-        if is_for_sst && fails.prerequisite().handshake.is_some() {
+        if is_for_sst && fails.condition().handshake.is_some() {
             fails = Requirement::new("sst-certificates", "")?;
         }
         let outcome = finding.startup_outcome();
         let blocks = match outcome {
             _ if is_for_sst => Stage::Transfer,
             Some(DoesNotStart | MayNotStart | Standalone) => Stage::Start,
-            _ if fails.prerequisite().is_for_transfer => Stage::Transfer,
+            _ if fails.condition().is_for_transfer => Stage::Transfer,
             _ => Stage::Join,
         };
         let node = nodes.iter().find(|node| finding.node.single() == Some(&node.name));
         let mut repair = Repair {
             nodes: finding.node.iter().map(sanitize).collect(),
             change: finding.change.clone().unwrap_or_else(|| manual_change(node, check, finding)),
-            takes_effect: if is_for_sst { TakesEffect::AtOnce } else { fails.prerequisite().takes_effect },
+            takes_effect: if is_for_sst { TakesEffect::AtOnce } else { fails.condition().takes_effect },
         };
         if finding.node.iter().any(|name| finding.platform_of(name).is_kolla()) {
             repair.change.move_to_kolla_host();
@@ -175,7 +175,7 @@ fn manual_change(node: Option<&NodeConfig>, check: &ConfigCheck, finding: &Check
     Change::Manual { text, paste }
 }
 
-/// Whether a node meets a prerequisite now.
+/// Whether a node meets a condition now.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Status<'a> {
     /// Complete and current files prove it.
@@ -184,7 +184,7 @@ pub enum Status<'a> {
     Unknown(MissingFact),
 }
 
-/// What must be known in order to decide a prerequisite.
+/// What must be known in order to decide a condition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum MissingFact {
     /// The complete and current files of the node.
@@ -275,7 +275,7 @@ impl Readiness {
         readiness
     }
 
-    /// Evaluates option files without any other evidence. No prerequisite is then [`Status::Met`].
+    /// Evaluates option files without any other evidence. No condition is then [`Status::Met`].
     pub fn of_option_files(configurations: &[NodeConfig]) -> Self {
         let mut findings = cluster::findings(configurations, &[], None);
         findings.extend(configurations.iter().flat_map(|node| configuration::findings(node, Default::default())));
@@ -291,7 +291,7 @@ impl Readiness {
         if !own.is_empty() {
             return Status::Unmet(own);
         }
-        let Prerequisite { is_mutual, met_when, needs_network, .. } = requirement.prerequisite();
+        let NodeCondition { is_mutual, met_when, needs_network, .. } = requirement.condition();
         let is_known = |facts: &NodeFacts| facts.has_options && facts.is_current;
         let has_own_files = self.nodes.get(node).is_some_and(|facts| facts.has_options);
         let has_all_files = has_own_files && self.nodes.values().all(|facts| facts.has_options);
@@ -338,12 +338,12 @@ impl Readiness {
         self.nodes.len()
     }
 
-    /// Returns whether a node now meets a prerequisite of which the log rule with this id is a symptom.
+    /// Returns whether a node now meets a condition of which the log rule with this id is a symptom.
     pub fn has_removed_cause_of(&self, node: &str, rule: &str) -> bool {
         let is_met =
             |id: &String| Requirement::new(id, "").is_some_and(|known| self.status(node, &known) == Status::Met);
         self.nodes.contains_key(node)
-            && prerequisites()
+            && node_conditions()
                 .iter()
                 .any(|(id, known)| known.symptoms.iter().any(|symptom| symptom == rule) && is_met(id))
     }
@@ -361,7 +361,7 @@ impl Readiness {
 
     /// Returns whether the evidence has the files in which the checks would find an obstacle to a requirement.
     pub fn is_checked(&self, node: &str, requirement: &Requirement) -> bool {
-        let needs_tls_files = requirement.prerequisite().takes_effect == TakesEffect::AfterTlsReload;
+        let needs_tls_files = requirement.condition().takes_effect == TakesEffect::AfterTlsReload;
         let has_tls_files = self.trust.with_files.contains(node);
         self.nodes
             .get(node)

@@ -48,7 +48,7 @@ pub struct CheckFinding {
     pub keeps_out: Vec<String>,
     /// What the TLS files are used for, if the finding is about such files.
     pub tls_purpose: Option<TlsPurpose>,
-    /// The problem as an obstacle to a prerequisite. [`crate::Readiness::evaluate`] sets it.
+    /// The problem as an obstacle to a condition. [`crate::Readiness::evaluate`] sets it.
     pub obstacle: Option<Obstacle>,
     /// Where the commands of the check run, unless there are `containers`. The default is a host with systemd.
     pub platform: Platform,
@@ -92,8 +92,8 @@ impl CheckFinding {
         of_check.or(self.is_error().then_some(StartupOutcome::MayNotJoin))
     }
 
-    /// Returns the id of the prerequisite that its check fails.
-    pub(crate) fn prerequisite(&self) -> Option<&'static str> {
+    /// Returns the id of the condition that its check fails.
+    pub(crate) fn condition(&self) -> Option<&'static str> {
         config_check(self.check_id)?.fails.as_deref()
     }
 

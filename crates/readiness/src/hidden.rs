@@ -30,7 +30,7 @@ pub fn with_hidden_obstacles(
         postpone_pasted_lines(&mut findings);
         let mut edited = EditedNodes { nodes: Cow::Borrowed(&*current), attempted: Vec::new() };
         for mut finding in findings {
-            let is_new = round == 0 || (finding.prerequisite().is_some() && !update_known(&mut all, &finding));
+            let is_new = round == 0 || (finding.condition().is_some() && !update_known(&mut all, &finding));
             // The next round shows what is left of an obstacle whose line another edit has changed.
             if !is_new || edited.repair(&finding) == Err(EditConflict) {
                 continue;
@@ -83,7 +83,7 @@ fn postpone_pasted_lines(findings: &mut Vec<CheckFinding>) {
     let exact = findings.iter().filter(|finding| matches!(finding.change, Some(Change::SetOption(_))));
     let edited = Vec::from_iter(exact.filter_map(|finding| finding.evidence.first().cloned()));
     findings.retain(|finding| {
-        let is_pasted = finding.change.is_none() && !finding.changes.is_empty() && finding.prerequisite().is_some();
+        let is_pasted = finding.change.is_none() && !finding.changes.is_empty() && finding.condition().is_some();
         !is_pasted || finding.evidence.first().is_none_or(|line| !edited.contains(line))
     });
 }

@@ -1,5 +1,6 @@
 //! The effective configuration of one node, derived from its option files.
 
+use std::path::Path;
 use std::sync::Arc;
 
 use galera_rca_log::parse::version::Series;
@@ -10,6 +11,7 @@ use galera_rca_node::configuration::{Configuration, ProviderOptionSet, ServerSet
 use galera_rca_node::host_facts::HostFacts;
 use galera_rca_node::layout::{NODE_DIR_SUFFIX, is_safe_host_name};
 
+use crate::tls::TlsFile;
 use crate::tls::settings::Encryption;
 
 const READABLE_BY_OTHERS: u32 = 0o004;
@@ -195,4 +197,28 @@ impl NodeConfig {
     pub fn provider_options_setting(&self) -> Option<&ServerSetting> {
         self.server.get("wsrep_provider_options")
     }
+}
+
+/// Access to the host files and programs that a configuration refers to. Implementations only return bytes and facts,
+/// which keeps I/O out of the analysis.
+pub trait HostEnv {
+    /// Reads a TLS file that the node's configuration names. Returns `None` if the file is on another host.
+    fn tls_file(&self, node: &NodeConfig, path: &Path) -> Option<TlsFile>;
+
+    /// Returns the host name of the node's host, if known.
+    fn host_name(&self, _node: &NodeConfig) -> Option<String> {
+        None
+    }
+}
+
+/// The option files of one server.
+#[derive(Clone, Debug)]
+pub struct NodeOptionFiles {
+    /// The node name given by the user, if any.
+    pub node: Option<String>,
+    pub configuration: Configuration,
+    /// Whether these are the option files of the local host.
+    pub is_local: bool,
+    /// What is known about the server's host.
+    pub host: Arc<HostFacts>,
 }

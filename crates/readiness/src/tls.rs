@@ -3,8 +3,8 @@
 //! The files are passed in as bytes, and unreadable files become findings. [`nodes::analyze`] checks each node on its
 //! own, decides which files are at fault and which are not loaded, and returns the [`TrustTable`] of who accepts whom.
 
-pub mod claims;
 pub mod csr;
+pub mod live;
 mod loaded;
 mod member;
 mod migration;

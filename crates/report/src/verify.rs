@@ -3,23 +3,26 @@
 use std::io::{self, Write};
 
 use anstyle::{AnsiColor, Style};
-use galera_rca_diagnosis::verify::plan::{CheckMethod, PlannedCheck};
-use galera_rca_document::check::ClaimArgument;
+use galera_rca_diagnosis::verify::{CheckMethod, PlannedCheck};
+use galera_rca_document::Document;
 use galera_rca_document::printable::printable;
-use galera_rca_document::{DiagnosisCheck, Document};
-use galera_rca_host::probe::program::CommandSpec;
+use galera_rca_readiness::conditions::{Argument, BoundCondition};
 
 use super::text::{TextOptions, TextWriter};
 
-/// Writes the checks grouped by diagnosis: what will be probed, what cannot be checked on this machine, and the full
-/// text of each command that will run.
+/// What is gathered for every node, whatever its diagnoses are.
+const COMMON_FACTS: &str = "The unit, the addresses, the firewall and the data directory are examined as by \
+                            'galera-rca collect'.";
+
+/// Writes the checks grouped by diagnosis: which conditions will be decided, what cannot be checked from this machine, and
+/// the commands that will run for each, which are given as shell text.
 ///
 /// # Errors
 /// Returns an error if writing to `out` fails.
 pub fn write_plan(
     out: &mut dyn Write,
     document: &Document,
-    checks: &[(PlannedCheck, Vec<CommandSpec>)],
+    checks: &[(&PlannedCheck, Vec<String>)],
     options: TextOptions,
 ) -> io::Result<()> {
     let mut page = TextWriter { out, options };
@@ -33,6 +36,10 @@ pub fn write_plan(
         _ => format!("{runnable} read-only checks"),
     };
     page.write_headline(Style::new().bold(), "PLAN", &headline)?;
+    if runnable > 0 {
+        page.write_field("", COMMON_FACTS)?;
+    }
+
     for diagnosis_checks in checks.chunk_by(|(left, _), (right, _)| left.diagnosis_index == right.diagnosis_index) {
         let Some(diagnosis) =
             diagnosis_checks.first().and_then(|(planned, _)| document.diagnoses.get(planned.diagnosis_index))
@@ -42,46 +49,39 @@ pub fn write_plan(
         page.write_section_title(&format!("{}. {}", diagnosis.rank, diagnosis.title))?;
         for (planned, commands) in diagnosis_checks {
             let Some(check) = diagnosis.verify.get(planned.check_index) else { continue };
-            match &planned.method {
-                CheckMethod::Probe { .. } => page.write_field("CHECK", &describe_claim(check))?,
-                // Its commands are listed below and need no heading.
-                CheckMethod::Run { .. } => {}
-                CheckMethod::Skip(reason) => {
+            match (&planned.method, &check.spec.condition) {
+                (CheckMethod::Skip(reason), _) => {
                     let command = page.paint(AnsiColor::Cyan.on_default(), &printable(check.run.as_bytes()));
                     page.write_labeled_line("MANUAL", &command)?;
                     page.write_field("", &format!("  {}", printable(reason.as_bytes())))?;
                 }
+                (_, Some(condition)) => page.write_field("CHECK", &describe_condition(condition, &check.on))?,
+                // Its commands are listed below and need no heading.
+                (_, None) => {}
             }
-            for (index, spec) in commands.iter().enumerate() {
+            for (index, command) in commands.iter().enumerate() {
                 let label = match &planned.method {
                     CheckMethod::Run { .. } if index == 0 => "CHECK",
                     CheckMethod::Run { .. } => "FALLBACK",
                     _ => "",
                 };
-                let user = spec.user.as_ref().map_or_else(String::new, |user| format!("as {}: ", user.name));
-                let command = page.paint(AnsiColor::Cyan.on_default(), &printable(spec.to_shell_string().as_bytes()));
-                page.write_labeled_line(label, &format!("{user}{command}"))?;
+                let command = page.paint(AnsiColor::Cyan.on_default(), &printable(command.as_bytes()));
+                page.write_labeled_line(label, &command)?;
             }
         }
     }
     Ok(())
 }
 
-/// Formats a check's claim as a question with its arguments and node, such as
-/// `has the certificate expired? /srv/cert.pem (on db1)`. Returns an empty string if the check has no claim.
-fn describe_claim(check: &DiagnosisCheck) -> String {
-    let Some(claim) = &check.spec.claim else { return String::new() };
+/// Formats a condition with its nodes and arguments, as in `Is this true on db1 (/srv/cert.pem)? The file exists.`
+fn describe_condition(condition: &BoundCondition, on: &str) -> String {
     // The data directory is not shown by path, because the configured one may differ from the one in the log.
-    let describe_argument = |argument: &ClaimArgument| match (argument.name.as_str(), &argument.value) {
-        ("datadir", _) => "its data directory".to_owned(),
+    let describe_argument = |argument: &Argument| match (argument.name.as_str(), &argument.value) {
+        ("datadir", _) | ("write_directory", None) => "its data directory".to_owned(),
         (name, None) => format!("its {name}"),
         (_, Some(value)) => value.clone(),
     };
-    let arguments: String = claim
-        .arguments
-        .iter()
-        .map(|argument| format!(" {}", describe_argument(argument)))
-        .collect::<Vec<_>>()
-        .join(",");
-    printable(format!("{}?{arguments} (on {})", claim.claim.question, check.on).as_bytes())
+    let arguments = Vec::from_iter(condition.arguments.iter().map(describe_argument)).join(", ");
+    let arguments = if arguments.is_empty() { arguments } else { format!(" ({arguments})") };
+    printable(format!("Is this true on {on}{arguments}? {}", condition.definition().requirement).as_bytes())
 }

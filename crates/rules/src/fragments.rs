@@ -231,7 +231,7 @@ fn fragment_name<'v, 't>(entry: &'v Spanned<DeValue<'t>>) -> Option<&'v Spanned<
 }
 
 /// Adapts an expanded check fragment to the table that uses it. `verify` has no `cause` key. `alternative` takes the
-/// command as `check` and has no keys for interpreting the output.
+/// command as `check` and has only `confirms` for interpreting the output.
 fn adapt_check(table: &mut DeTable<'_>, key: &str) {
     if key == "verify" {
         table.remove("cause");
@@ -243,18 +243,9 @@ fn adapt_check(table: &mut DeTable<'_>, key: &str) {
             table.insert(check, run);
         }
     }
-    for verify_key in [
-        "reads",
-        "confirms",
-        "if_confirmed",
-        "refutes",
-        "if_refuted",
-        "first_if_together",
-        "claim",
-        "class",
-        "confirmed_by",
-        "refuted_by",
-    ] {
+    for verify_key in
+        ["reads", "if_confirmed", "refutes", "if_refuted", "first_if_together", "class", "confirmed_by", "refuted_by"]
+    {
         table.remove(verify_key);
     }
 }

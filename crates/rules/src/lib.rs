@@ -16,7 +16,6 @@
 //! assert_eq!(parse_read_only("reboot"), Err(CommandError::UnknownProgram { program: "reboot".to_owned() }));
 //! ```
 
-pub mod claim;
 pub mod command;
 pub mod directory;
 pub mod duration;

@@ -10,6 +10,7 @@ use super::fragments::Fragments;
 use super::frequency::NgramFrequencies;
 use super::literal::{self, Prefilter};
 use super::schema::{Match, Rule};
+use crate::tables::ManualCheck;
 
 /// A parsed rule with its file name and its prefilters.
 #[derive(Clone, Debug)]
@@ -71,7 +72,21 @@ fn parse_and_expand(text: &str, path: &Path, fragments: &Fragments<'_>) -> Resul
     if rule.area.is_empty() {
         rule.area = name(path.parent().and_then(Path::file_name));
     }
+    insert_conditions(&mut rule);
     Ok(rule)
+}
+
+/// Gives the checks and alternatives that name a condition its command and outcomes. The lint reports any that have others.
+fn insert_conditions(rule: &mut Rule) {
+    for verify in rule.verify.iter_mut().filter(|verify| verify.run.is_empty() && verify.confirms.is_empty()) {
+        let Some(check) = verify.condition.as_deref().and_then(ManualCheck::of_condition) else { continue };
+        (verify.run, verify.confirms, verify.refutes) = (check.run, check.confirms, check.refutes);
+        verify.reads = check.reads;
+    }
+    for alternative in rule.alternatives.iter_mut().filter(|alternative| alternative.check.is_none()) {
+        let Some(check) = alternative.condition.as_deref().and_then(ManualCheck::of_condition) else { continue };
+        (alternative.check, alternative.confirms) = (Some(check.run), check.confirms);
+    }
 }
 
 /// Builds the prefilter for one match. Fails unless the match has exactly one of `text`, `texts`, `regex` and `event`,

@@ -42,11 +42,11 @@ pub struct Rule {
     /// What shows that the fault is over. Every built-in cause and symptom declares it; the default is `rejoin`.
     #[serde(default)]
     pub resolved_by: Option<ResolvedBy>,
-    /// The id of the prerequisite that the line shows to have been unmet. Collected files then decide which node is at
+    /// The id of the condition that the line shows to have been unmet. Collected files then decide which node is at
     /// fault, and whether it still is.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fails: Option<String>,
-    /// What fails that prerequisite, if several things can at once, such as `{variable|}`. Empty text means unknown.
+    /// What fails that condition, if several things can at once, such as `{variable|}`. Empty text means unknown.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub subject: String,
     /// True if the line is about an SST or IST, so that "the peer" is the other end of that transfer.
@@ -567,6 +567,13 @@ pub struct Alternative {
     pub cause: String,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub check: Option<String>,
+    /// The output of `check` that confirms this cause, as a clause.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub confirms: String,
+    /// The condition that is unmet if this is the cause, as in a check. It supplies `check` and `confirms`. If the facts
+    /// refute the usual cause and confirm this one, it becomes the diagnosis.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub condition: Option<String>,
     #[serde(default)]
     pub on: RunOn,
     /// The number of the remedy for this cause, starting at 1. If all alternatives have one, they are the likely causes
@@ -601,6 +608,11 @@ pub enum SettledBy {
 #[derive(Clone, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Verify {
+    /// An id from the catalog of conditions and its arguments, such as `space {datadir}`. The condition is unmet while
+    /// the fault is present. It supplies `run`, `reads`, `confirms` and `refutes`, and the facts about a node can decide it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub condition: Option<String>,
+    #[serde(default)]
     pub run: String,
     /// What the command reads, if that decides whether it can run or is still needed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -610,6 +622,7 @@ pub struct Verify {
     #[serde(default)]
     pub class: CommandClass,
     /// The output that confirms the diagnosis, as a clause.
+    #[serde(default)]
     pub confirms: String,
     /// What follows from that output, as a clause.
     #[serde(default)]
@@ -623,10 +636,6 @@ pub struct Verify {
     /// True if the check is listed first when the diagnosis has the text of `diagnosis.together`.
     #[serde(default)]
     pub first_if_together: bool,
-    /// A claim and its arguments, which `galera-rca verify` tests directly instead of running the command. A claim is
-    /// true while the fault is present. A diagnosis whose claims are all false is refuted.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub claim: Option<String>,
     /// A regular expression that matches the command's output if the diagnosis is correct.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub confirmed_by: Option<String>,

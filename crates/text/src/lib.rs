@@ -17,5 +17,6 @@ pub mod node_names;
 pub mod printable;
 pub mod prose;
 pub mod quote;
+pub mod sql;
 pub mod sudo;
 pub mod timestamp;

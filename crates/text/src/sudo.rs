@@ -4,9 +4,10 @@ use super::quote::single_quote;
 
 /// Programs that an ordinary user can run with the arguments that rules use.
 #[rustfmt::skip]
-const UNPRIVILEGED_PROGRAMS: [&str; 26] = [
-    "", "chronyc", "command", "date", "docker", "dpkg", "free", "galera-rca", "getent", "iostat", "ip", "kubectl", "lsblk",
-    "lscpu", "nc", "pgrep", "ping", "podman", "ps", "rpm", "rsync", "socat", "sudo", "timedatectl", "uptime", "vmstat",
+const UNPRIVILEGED_PROGRAMS: [&str; 28] = [
+    "", "chronyc", "command", "date", "docker", "dpkg", "free", "galera-rca", "getent", "id", "iostat", "ip", "kubectl",
+    "lsblk", "lscpu", "nc", "pgrep", "ping", "podman", "ps", "rpm", "rsync", "socat", "sudo", "timedatectl", "uptime",
+    "vmstat", "whereis",
 ];
 
 /// Programs that need privileges only for the files that they read.

@@ -7,7 +7,7 @@ use chrono::{NaiveDateTime, Utc};
 use regex::Regex;
 use serde_json::Value;
 
-use crate::support::cluster::tools::{WITHOUT_SUDO, run};
+use crate::support::cluster::tools::WITHOUT_SUDO;
 use crate::support::cluster::{TestCluster, TestNode};
 use crate::support::wait::TimedCommand as _;
 
@@ -20,13 +20,11 @@ enum ExpectedOutput {
     Lacks(&'static str),
     /// The date that follows this prefix is in the past (`true`) or is not (`false`).
     DateIsPast(&'static str, bool),
-    /// The printed public key belongs to node2's private key (`true`) or does not (`false`).
-    KeyMatchesNode(bool),
     /// The command itself contains the faulty value (first field), so the corrected value (second field) is substituted
     /// before the output is tested against the third field.
     WithReplacement(&'static str, &'static str, &'static ExpectedOutput),
 }
-use ExpectedOutput::{DateIsPast, KeyMatchesNode, Lacks, Matches, WithReplacement};
+use ExpectedOutput::{DateIsPast, Lacks, Matches, WithReplacement};
 
 /// A phrase from a rule's `confirms` or `refutes` text, and the output that the phrase describes.
 type Expectation = (&'static str, ExpectedOutput);
@@ -34,35 +32,35 @@ type Expectation = (&'static str, ExpectedOutput);
 /// For each rule id, the expectation while the fault exists and the expectation after the fix.
 #[rustfmt::skip]
 const EXPECTATIONS: [(&str, Expectation, Expectation); 30] = [
-    ("tls-peer-certificate-expired", ("notAfter is in the past", DateIsPast("notAfter=", true)), ("in the future", DateIsPast("notAfter=", false))),
-    ("tls-peer-certificate-not-yet-valid", ("notBefore is in the future", DateIsPast("notBefore=", false)), ("in the past", DateIsPast("notBefore=", true))),
-    ("tls-peer-certificate-untrusted", ("error 20 or 21", Matches("error 2[01] ")), ("OK", Matches(": OK"))),
-    ("tls-peer-certificate-self-signed", ("issuer are the same", Matches("issuer=.*node2")), ("differ", Matches("issuer=.*Galera CA"))),
-    ("tls-file-unreadable", ("no read permission", Matches("^---.* key.pem")), ("can read", Matches("^-rw.* mysql +key.pem"))),
-    ("tls-file-missing", ("No such file", Matches("No such file")), ("exists", Matches("^-rw"))),
-    ("tls-key-certificate-mismatch", ("public key differs", KeyMatchesNode(false)), ("keys match", KeyMatchesNode(true))),
+    ("tls-peer-certificate-expired", ("has expired", Matches("certificate has expired")), ("OK", Matches(": OK"))),
+    ("tls-peer-certificate-not-yet-valid", ("in the future", DateIsPast("Not Before: ", false)), ("in the past", DateIsPast("Not Before: ", true))),
+    ("tls-peer-certificate-untrusted", ("an error", Matches("error 2[01] ")), ("OK", Matches(": OK"))),
+    ("tls-peer-certificate-self-signed", ("an error", Matches("error 18 ")), ("OK", Matches(": OK"))),
+    ("tls-file-unreadable", ("lacks r", Matches("^---.* key.pem")), ("has all", Matches("^-rw.* mysql +key.pem"))),
+    ("tls-file-missing", ("No such file", Matches("No such file")), ("lists the file", Matches("^-rw"))),
+    ("tls-key-certificate-mismatch", ("key values mismatch", Matches("key values mismatch")), ("Connection refused", Matches("Connection refused"))),
     ("tls-cipher-list-invalid", ("Error in cipher list", Matches("Error in cipher list")), ("are listed", WithReplacement("AES256-STRONG", "HIGH", &Matches("Kx=")))),
     ("tls-certificate-not-pem", ("an error", Lacks("^subject")), ("a subject", Matches("^subject"))),
     ("tls-ca-file-without-certificate", ("an error", Lacks("^subject")), ("a subject", Matches("^subject"))),
     ("tls-key-not-pem", ("no key can be read", Matches("(?i)could not|unable")), ("Key is valid", Matches("Key is valid"))),
     ("tls-options-incomplete", ("is missing", Lacks("ssl_key=")), ("both are set", Matches("ssl_cert=.*ssl_key="))),
-    ("tls-own-key-too-small", ("(1024 bit)' or less", Matches(r"\(512 bit")), ("or id-ecPublicKey", Matches("id-ecPublicKey"))),
+    ("tls-own-key-too-small", ("less than 2048 bits", Matches(r"\(512 bit")), ("no key or signature", Lacks(r"\(512 bit|sha1|md5"))),
     ("peers-do-not-answer", ("times out", Matches("(?i)timed? ?out")), ("connects", Matches("succeeded|open|Connected"))),
     ("no-primary-to-join", ("no node reports Primary", Lacks("\tPrimary")), ("a node reports Primary", Matches("\tPrimary"))),
     ("cluster-name-mismatch", ("names differ", Matches("=life\n.*=live|=live\n.*=life")), ("are the same", Matches("=live\n.*=live"))),
-    ("all-peer-names-unresolved", ("does not resolve", Lacks(".")), ("resolve", WithReplacement("db1.galera.invalid", "localhost", &Matches("localhost")))),
-    ("cluster-address-without-scheme", ("not begin with gcomm://", Matches("address = 127")), ("begins with gcomm://", Matches("= gcomm://"))),
-    ("provider-option-unknown", ("contains the option", Matches("fc_limits")), ("not found", Lacks("."))),
-    ("provider-option-bad-value", ("contains the rejected value", Matches("=many")), ("is not there", Lacks("=many"))),
-    ("server-variable-unknown", ("an option file contains", Matches("wsrep_nod_name")), ("not found", Lacks("."))),
-    ("sst-method-unknown", ("no path", Lacks(".")), ("a path", WithReplacement("xtrabackup-v3", "rsync", &Matches("^/")))),
-    ("sql-port-in-use", ("is using the port", Matches("NODE2:3307")), ("is free", Lacks("NODE2:3307"))),
+    ("all-peer-names-unresolved", ("nothing", Lacks(".")), ("an address", WithReplacement("db1.galera.invalid", "localhost", &Matches("localhost")))),
+    ("cluster-address-without-scheme", ("with that value", Matches("address=127")), ("does not", Lacks("address=127"))),
+    ("provider-option-unknown", ("prints gcs.fc_limits", Matches("fc_limits")), ("nothing", Lacks("."))),
+    ("provider-option-bad-value", ("has the rejected value", Matches("=many")), ("does not have", Lacks("=many"))),
+    ("server-variable-unknown", ("prints wsrep_nod_name", Matches("wsrep_nod_name")), ("nothing", Lacks("."))),
+    ("sst-method-unknown", ("nothing", Lacks(".")), ("a path", WithReplacement("xtrabackup-v3", "rsync", &Matches("^/")))),
+    ("sql-port-in-use", ("another program", Matches("NODE2:3307")), ("only its heading", Lacks("NODE2:3307"))),
     ("gcache-no-space", ("less than gcache.size", Matches(r"16M +\S+ +[0-3]\.\dM")), ("enough free space", Matches(r"16M +\S+ +1\dM"))),
     ("nobody-bootstrapped", ("no node reports Primary", Lacks("\tPrimary")), ("a node reports Primary", Matches("\tPrimary"))),
-    ("library-missing", ("does not exist", Matches("No such file")), ("exists", Matches("^-rw"))),
+    ("library-missing", ("No such file", Matches("No such file")), ("lists the file", Matches("^-rw"))),
     ("library-invalid", ("much smaller", Matches(r" \d{1,3} [A-Z]")), ("size is normal", Matches(r" \d{7,} [A-Z]"))),
-    ("library-unreadable", ("mysql cannot access", Matches("^-rw------- root")), ("is accessible", Matches("^-rw------- mysql"))),
-    ("state-file-permission-denied", ("owner is not", Matches("root +grastate")), ("are correct", Matches("mysql +grastate"))),
+    ("library-unreadable", ("lacks r", Matches("^-rw------- root")), ("has all", Matches("^-rw------- mysql"))),
+    ("state-file-permission-denied", ("w on the last entry", Matches("root +grastate")), ("has all", Matches("mysql +grastate"))),
     ("gcache-file-not-accessible", ("does not own", Matches("root root")), ("can write", Matches("^-rw.* mysql mysql"))),
 ];
 
@@ -146,14 +144,9 @@ fn output_matches(expected: ExpectedOutput, output: &str, cluster: &TestCluster)
         }
         Lacks(pattern) => !output_matches(Matches(pattern), output, cluster),
         DateIsPast(name, is_past) => {
-            let date = output.lines().find_map(|line| line.strip_prefix(name)).unwrap_or_default();
+            let date = output.lines().find_map(|line| line.trim_start().strip_prefix(name)).unwrap_or_default();
             NaiveDateTime::parse_from_str(date, "%b %e %T %Y GMT")
                 .is_ok_and(|date| (date.and_utc() < Utc::now()) == is_past)
-        }
-        KeyMatchesNode(should_match) => {
-            let key = cluster.nodes[1].directory.join("key.pem").display().to_string();
-            output.contains("PUBLIC KEY")
-                && output.contains(&run("openssl", ["pkey", "-pubout", "-in", &key])) == should_match
         }
         WithReplacement(_, _, expected) => output_matches(*expected, output, cluster),
     }

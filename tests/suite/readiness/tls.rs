@@ -182,7 +182,7 @@ fn each_signature_of_the_guide_gives_its_causes_with_checks_and_repairs() {
             assert_eq!((output.code, causes.len()), (1, 3), "{line}");
             for command in ["--brief", "explain"] {
                 let screen = sandbox.run_with_input(&[command], line.as_bytes()).text();
-                let words = Vec::from_iter(screen.split_whitespace()).join(" ");
+                let words = Vec::from_iter(screen.replace(" \\\n", " ").split_whitespace()).join(" ");
                 for text in causes.iter().flat_map(|cause| [&cause["cause"], &cause["check"], &cause["repair"]]) {
                     assert!(
                         words.contains(text.as_str().expect("text").trim_start_matches("sudo ")),

@@ -1,4 +1,4 @@
-//! Test fixture for `verify`: a simulated node with one fault for each claim, which can be switched to a state in which
+//! Test fixture for `verify`: a simulated node with one fault for each condition, which can be switched to a state in which
 //! all faults are fixed.
 
 use std::fs::{self, Permissions};
@@ -72,60 +72,59 @@ impl VerifyFixture {
         self.sandbox.path(name)
     }
 
-    /// Returns every claim, with its arguments, that the fixture can make both true and false.
-    pub(crate) fn claims(&self) -> Vec<String> {
+    /// Returns every condition, with its arguments, that the fixture can make both unmet and met.
+    pub(crate) fn conditions(&self) -> Vec<String> {
         let root = self.path("srv").display().to_string();
         let [port, taken] = self.ports;
         let choose = |broken: &str, fixed: &str| if self.fixed { fixed.to_owned() } else { broken.to_owned() };
-        let mut claims = vec![
-            format!("address-not-local {}", choose("203.0.113.9", "127.0.0.1")),
-            "cipher-unknown AES-256-STRONG".to_owned(),
-            "clock-off".to_owned(),
-            "cluster-incomplete".to_owned(),
-            "cluster-name-differs prod prod-x".to_owned(),
-            format!("file-missing {root}/missing"),
-            format!("file-open-to-others {root}/open"),
-            format!("file-unreadable {root}/unreadable"),
-            format!("file-unwritable {root}/unwritable"),
-            format!("gcache-does-not-fit {root}/galera.cache 999999999999999"),
-            format!("name-unresolvable {}", choose("no-such-host.invalid", "localhost")),
-            "no-primary".to_owned(),
-            "option-bad evs.suspect_timeout 5s".to_owned(),
-            "option-set innodb_wrong".to_owned(),
-            "option-unknown evs.no_such".to_owned(),
-            format!("port-blocked {}", choose("255.255.255.255:4567", &format!("127.0.0.1:{port}"))),
-            format!("port-refused 127.0.0.1:{port}"),
-            format!("port-taken 127.0.0.1:{taken}"),
-            format!("port-unreachable 127.0.0.1:{port}"),
-            "program-missing frobnicate".to_owned(),
-            "sst-method-missing warp".to_owned(),
+        let mut conditions = vec![
+            "address-local 203.0.113.9".to_owned(),
+            "cluster-complete".to_owned(),
+            format!("file-exists {root}/missing"),
+            format!("file-readable {root}/unreadable"),
+            format!("file-writable {root}/unwritable"),
+            format!("gcache-fits {root}/galera.cache 999999999999999"),
+            format!("group-port-answers {}", choose("255.255.255.255:4567", &format!("127.0.0.1:{port}"))),
+            format!("group-port-free 127.0.0.1:{taken}"),
+            format!("group-port-open {}", choose("255.255.255.255:4567", &format!("127.0.0.1:{port}"))),
+            format!("name-resolves {}", choose("no-such-host.invalid", "localhost")),
+            "option-unset evs.no_such".to_owned(),
+            "option-value wsrep_cluster_name prod-x".to_owned(),
+            format!("port-free {taken}"),
+            "primary-exists".to_owned(),
+            "program-installed frobnicate".to_owned(),
+            "provider-options evs.suspect_timeout 5s".to_owned(),
+            "same-cluster-name prod prod-x".to_owned(),
+            "server-installed frobnicate".to_owned(),
+            "server-options innodb_wrong".to_owned(),
+            "sst-script-installed warp".to_owned(),
         ];
         if self.has_all_faults {
-            claims.extend(self.certificate_and_disk_claims());
+            conditions.extend(self.certificate_and_disk_conditions());
         }
-        claims
+        conditions
     }
 
-    /// Returns the claims that only a fixture from [`Self::with_all_faults`] can make both true and false.
-    pub(crate) fn certificate_and_disk_claims(&self) -> Vec<String> {
+    /// Returns the conditions that only a fixture from [`Self::with_all_faults`] can make both unmet and met.
+    pub(crate) fn certificate_and_disk_conditions(&self) -> Vec<String> {
         let root = self.path("srv").display().to_string();
         vec![
-            format!("certificate-expired {root}/expired/cert.pem"),
-            format!("certificate-malformed {root}/garbage.pem"),
-            format!("certificate-not-yet-valid {root}/early/cert.pem"),
-            format!("certificate-untrusted {root}/foreign/cert.pem {root}/ca.pem"),
-            format!("certificate-weak {root}/weak.pem"),
-            format!("certificate-wrong-usage {root}/usage.pem"),
-            format!("key-encrypted {root}/encrypted.pem"),
-            format!("key-malformed {root}/garbage.pem"),
-            format!("key-mismatch {root}/pair/cert.pem {root}/pair/other.pem"),
-            format!("disk-full {root}/disk"),
-            format!("file-system-read-only {root}/disk"),
-            format!("inodes-full {root}/disk"),
+            format!("certificate-not-expired {root}/expired/cert.pem"),
+            format!("certificate-well-formed {root}/garbage.pem"),
+            format!("certificate-already-valid {root}/early/cert.pem"),
+            format!("trusted-by-peers {root}/foreign/cert.pem {root}/ca.pem"),
+            format!("certificate-strong {root}/weak.pem"),
+            format!("certificate-for-both-roles {root}/usage.pem"),
+            format!("key-usable-without-password {root}/encrypted.pem"),
+            format!("key-well-formed {root}/garbage.pem"),
+            format!("key-matches {root}/pair/cert.pem {root}/pair/other.pem"),
+            format!("space {root}/disk"),
+            format!("file-system-writable {root}/disk"),
+            format!("inodes {root}/disk"),
         ]
     }
 
-    /// Fixes all faults or introduces them, and rewrites the rule to test all claims. The disk faults cannot be
+    /// Fixes all faults or introduces them, and rewrites the rule to test all conditions. The disk faults cannot be
     /// introduced again once they are fixed.
     pub(crate) fn set_fixed(&mut self, fixed: bool) {
         self.fixed = fixed;
@@ -140,13 +139,13 @@ impl VerifyFixture {
         for name in ["srv/open", "srv/unreadable"] {
             self.write(name, "x");
         }
-        set_mode("srv/open", 0o644, 0o600);
+        set_mode("srv/open", 0o644, 0o644);
         set_mode("srv/unreadable", 0o600, 0o644);
         set_mode("srv/unwritable", 0o755, 0o777);
-        self.install_stub(
-            "chronyc",
-            &format!("System time     : {} seconds fast of NTP time", choose("500.0", "0.0001")),
-        );
+        // A test machine may lack `ip` and `ss`.
+        self.install_stub("ip", &format!("2: eth0 inet {}/24 scope global", choose("203.0.113.8", "203.0.113.9")));
+        let listener = format!("\nLISTEN 0 1 127.0.0.1:{} *:* users:((\"nginx\",pid=9,fd=3))", self.ports[1]);
+        self.install_stub("ss", &format!("State{}", if fixed { "" } else { &listener }));
         self.install_stub(
             "mariadb",
             &format!("wsrep_cluster_size\t1\nwsrep_cluster_status\t{}", choose("non-Primary", "Primary")),
@@ -167,7 +166,7 @@ impl VerifyFixture {
         if self.has_all_faults && fixed {
             run("mount", ["-o", "remount,rw,size=64m,nr_inodes=9999", &self.path("srv/disk").display().to_string()]);
         }
-        self.write_claims_rule(&self.claims());
+        self.write_conditions_rule(&self.conditions());
     }
 
     /// Writes the keys and certificates, each either faulty or valid.
@@ -243,6 +242,12 @@ impl VerifyFixture {
         self.install_stub("systemctl", &format!("Id=mariadb.service\nLoadState=loaded\n{command}\n{properties}"));
     }
 
+    /// Installs a stub program that fails with `message`.
+    pub(crate) fn install_failing_stub(&self, name: &str, message: &str) {
+        self.install_stub(name, "");
+        self.write(&format!("bin/{name}"), &format!("#!/bin/sh\necho '{message}' >&2\nexit 1\n"));
+    }
+
     /// Replaces `my.cnf` with a group that has these lines.
     pub(crate) fn write_options(&self, lines: &str) {
         self.write("my.cnf", &format!("[mysqld]\n{lines}\n"));
@@ -254,9 +259,9 @@ impl VerifyFixture {
         self.write("bin/mariadb", "#!/bin/sh\nprintf '%s\\n' \"$@\"\n");
     }
 
-    /// Removes the `chronyc` and `mariadb` stubs, so that the real programs are run.
+    /// Removes the stubs of `ip`, `mariadb` and `ss`, so that the real programs are run.
     pub(crate) fn use_real_programs(&self) {
-        for name in ["chronyc", "mariadb"] {
+        for name in ["ip", "mariadb", "ss"] {
             fs::remove_file(self.path("bin").join(name)).expect("it was there");
         }
     }
@@ -268,12 +273,10 @@ impl VerifyFixture {
         self.path("secret")
     }
 
-    /// Replaces the rule with one that has a check for each of `claims`.
-    pub(crate) fn write_claims_rule(&self, claims: &[String]) {
-        let checks: Vec<String> = claims
-            .iter()
-            .map(|claim| format!("[[verify]]\nrun = 'true'\nconfirms = 'x'\nclaim = '{claim}'\n"))
-            .collect();
+    /// Replaces the rule with one that has a check for each of `conditions`.
+    pub(crate) fn write_conditions_rule(&self, conditions: &[String]) {
+        let checks: Vec<String> =
+            conditions.iter().map(|condition| format!("[[verify]]\ncondition = '{condition}'\n")).collect();
         self.write_rule(&format!("[[match]]\ntext = 'everything is wrong'\n{}", checks.concat()));
     }
 

@@ -1,13 +1,13 @@
 //! Learns and replaces the names in the facts about a host.
 //!
-//! The position of a cell says what it contains. In free-form text, such as a firewall rule or a path, every word that is
+//! The declaration of a fact says what each of its cells contains. In free-form text, such as a firewall rule or a path, every word that is
 //! not known to be generic counts as a name.
 
 use core::net::IpAddr;
 
 use galera_rca_log::parse::sensitive::NameKind;
 use galera_rca_log::parse::sensitive::heuristics::is_ip_address;
-use galera_rca_node::host_facts::{FirewallTool, HEADER, HostFacts, RowKind, SYSTEM_DIRECTORIES};
+use galera_rca_node::host_facts::{Content, HEADER, HostFacts};
 use galera_rca_node::layout::is_generic_path;
 
 use super::Redactor;
@@ -42,25 +42,6 @@ const WAIT_CHANNEL_WORDS: &str = "balance bio bit blk btrfs buffer commit common
 /// A name with more digits can spell an address, as `allow_10_1_2_3` and `0x0a010203` do.
 const MAX_DIGITS_IN_SYSTEM_NAME: usize = 4;
 
-/// What a cell contains.
-#[derive(Clone, Copy)]
-enum Cell {
-    /// A keyword or number of the format.
-    Fixed,
-    /// Names of this kind, separated by spaces.
-    Names(NameKind),
-    /// Text in which the words that are not generic are names of this kind.
-    Text(NameKind),
-    /// `SCHEMA` or `SCHEMA/TABLE.isl`.
-    Object,
-    /// A path of which any part can be the name of a table or a customer. It is masked, because no diagnosis needs it.
-    Private,
-    /// An option of the server.
-    Argument,
-    /// A kernel function. An unusual one is masked and not learned, because rules read the same names in kernel logs.
-    WaitChannel,
-}
-
 impl Redactor {
     /// Learns the names in the text of host facts.
     pub fn learn_from_host_facts(&mut self, text: &str) {
@@ -70,17 +51,17 @@ impl Redactor {
         self.host_addresses.extend(own.chain(resolved).filter_map(|address| address.parse::<IpAddr>().ok()));
         for (content, cell) in rows(text).flatten() {
             match content {
-                Cell::Fixed | Cell::Private | Cell::WaitChannel => {}
-                Cell::Names(kind) => cell.split_whitespace().for_each(|name| self.add_name(kind, name)),
-                Cell::Text(kind) => self.learn_from_free_text(kind, cell),
-                Cell::Object => {
+                Content::Fixed | Content::Keyword | Content::Private | Content::WaitChannel => {}
+                Content::Names(kind) => cell.split_whitespace().for_each(|name| self.add_name(kind, name)),
+                Content::Text(kind) => self.learn_from_free_text(kind, cell),
+                Content::Object => {
                     for (name, kind) in
                         cell.trim_end_matches(".isl").split('/').zip([NameKind::Schema, NameKind::Table])
                     {
                         self.add_name(kind, name);
                     }
                 }
-                Cell::Argument => {
+                Content::Argument => {
                     let Some((name, value)) = cell.trim_start_matches('-').split_once('=') else { continue };
                     self.learn_from_file(format!("{name}={value}").as_bytes());
                     self.learn_from_single_line(cell.as_bytes());
@@ -123,15 +104,17 @@ impl Redactor {
         let mut redacted = HEADER.to_owned();
         for row in rows(text) {
             let cells = row.into_iter().map(|(content, cell)| match (content, cell.strip_suffix(".isl")) {
-                (Cell::Fixed, _) => cell.to_owned(),
-                (Cell::Private, _) => "***".to_owned(),
-                (Cell::WaitChannel, _) => if consists_of(cell, WAIT_CHANNEL_WORDS) { cell } else { "***" }.to_owned(),
-                (Cell::Names(kind), _) => {
+                (Content::Fixed, _) => cell.to_owned(),
+                (Content::Private, _) => "***".to_owned(),
+                (Content::WaitChannel, _) => {
+                    if consists_of(cell, WAIT_CHANNEL_WORDS) { cell } else { "***" }.to_owned()
+                }
+                (Content::Names(kind), _) => {
                     Vec::from_iter(cell.split(' ').map(|name| self.redact_name(kind, name))).join(" ")
                 }
-                (Cell::Object, Some(table)) => replace_all(table, "/") + ".isl",
-                (Cell::Object, None) => replace_all(cell, "/"),
-                (Cell::Text(_) | Cell::Argument, _) => self.redact(cell),
+                (Content::Object, Some(table)) => replace_all(table, "/") + ".isl",
+                (Content::Object, None) => replace_all(cell, "/"),
+                (Content::Text(_) | Content::Keyword | Content::Argument, _) => self.redact(cell),
             });
             redacted += &(Vec::from_iter(cells).join("\t") + "\n");
         }
@@ -140,45 +123,18 @@ impl Redactor {
 }
 
 /// Iterates over the lines after the header, each as its cells with what they contain.
-fn rows(text: &str) -> impl Iterator<Item = Vec<(Cell, &str)>> {
+fn rows(text: &str) -> impl Iterator<Item = Vec<(Content, &str)>> {
     text.lines().skip(1).map(|line| {
         let cells = Vec::from_iter(line.split('\t'));
         Vec::from_iter(cells.iter().enumerate().map(|(column, cell)| (classify(&cells, column), *cell)))
     })
 }
 
-fn classify(cells: &[&str], column: usize) -> Cell {
-    let is_count = cells[column].strip_suffix(" found").is_some_and(|count| count.parse::<u64>().is_ok());
-    let has_known_kind = cells[0].parse::<RowKind>().is_ok() || cells[0].parse::<FirewallTool>().is_ok();
-    if is_count || (column == 0 && has_known_kind) {
-        return Cell::Fixed;
-    }
-    let Ok(kind) = cells[0].parse() else { return Cell::Text(NameKind::Host) };
-    match (kind, column) {
-        (RowKind::Address, 3) | (RowKind::Resolution, _) | (RowKind::Listener, 1) | (RowKind::Connection, 2 | 4) => {
-            Cell::Names(NameKind::Host)
-        }
-        (RowKind::Address, 1) | (RowKind::InterfaceNetwork | RowKind::AddressNetworks, _) => Cell::Text(NameKind::Host),
-        (RowKind::Listener, 3) | (RowKind::Program, 1) => Cell::Text(NameKind::File),
-        (RowKind::UnitProperty, 2) if matches!(cells[1], "User" | "Group") => Cell::Text(NameKind::User),
-        (RowKind::Path | RowKind::OptionEntry | RowKind::DataEntry, 3 | 4) => Cell::Text(NameKind::User),
-        (RowKind::UnitArgument, 1) => Cell::Argument,
-        (RowKind::UnitArgument, 2) if matches!(cells[2], "ExecStart" | "MYSQLD_OPTS") => Cell::Fixed,
-        (RowKind::UnitProperty, 2)
-        | (RowKind::UnitArgument, _)
-        | (RowKind::Path | RowKind::OptionEntry | RowKind::Mount | RowKind::FstabEntry | RowKind::LogSpace, 1) => {
-            Cell::Text(NameKind::Directory)
-        }
-        (RowKind::DataEntry, 1) if cells.get(2) == Some(&"file") || SYSTEM_DIRECTORIES.contains(&cells[1]) => {
-            Cell::Fixed
-        }
-        (RowKind::DataEntry | RowKind::LinkedTable | RowKind::DataLink, 1) => Cell::Object,
-        (RowKind::OutsideFile | RowKind::ForeignFile, _) => Cell::Private,
-        (RowKind::WaitChannel, 1) => Cell::WaitChannel,
-        (RowKind::Connection, 1 | 6) | (RowKind::UnitProperty, 1) => Cell::Fixed,
-        // A cell that is not listed here, such as one of a new fact, is kept only if it is a number or a generic word.
-        _ if is_system_name(cells[column]) && !cells[column].contains(['.', ':']) => Cell::Fixed,
-        _ => Cell::Text(NameKind::File),
+fn classify(cells: &[&str], column: usize) -> Content {
+    match Content::of_cell(cells, column) {
+        Content::Keyword if is_system_name(cells[column]) && !cells[column].contains(['.', ':']) => Content::Fixed,
+        Content::Keyword => Content::Text(NameKind::File),
+        content => content,
     }
 }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use galera_rca_log::parse::sensitive::NameKind;
-use galera_rca_node::host_facts::{HostFacts, RowKind, format_fact};
+use galera_rca_node::host_facts::{ADDRESS_NETWORKS, HostFacts, format_fact};
 use galera_rca_node::ip::{Address, Network};
 
 use super::Redactor;
@@ -12,7 +12,7 @@ use super::Redactor;
 const MAX_ADDRESSES: usize = 500;
 
 impl Redactor {
-    /// Returns the lines of [`RowKind::AddressNetworks`] for the original text of host facts. There are none if the host
+    /// Returns the lines of [`ADDRESS_NETWORKS`] for the original text of host facts. There are none if the host
     /// has neither networks nor firewall rules, or if the text has been redacted before.
     pub(super) fn describe_networks(&self, text: &str) -> String {
         let words = text.split(|character: char| !character.is_ascii_alphanumeric() && !"-.:/".contains(character));
@@ -44,7 +44,7 @@ impl Redactor {
             let list = Vec::from_iter(containing.iter().map(Network::to_string));
             rows.push(vec![pseudonym.to_string(), list.len().to_string(), list.join(" ")]);
         }
-        format_fact(RowKind::AddressNetworks.into(), &rows)
+        format_fact(ADDRESS_NETWORKS, &rows)
     }
 
     /// Returns the pseudonym of a learned address, or `None` if an earlier map has given it that of another kind of name.

@@ -4,45 +4,21 @@
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::cluster::live::{Citation, LiveFact, LiveObservation};
 use galera_rca_model::state::OperationalState;
+use galera_rca_node::gaps::{
+    GREETING_TIMEOUT, MISSING_PERMISSION, NO_LOG_LINES, NO_LOG_PREFIX, NO_SERVER_PROCESS, NO_STATUS_PREFIX,
+    POD_NOT_CREATED, SERVER_STOPPED, UNREACHABLE_PREFIX,
+};
 use galera_rca_readiness::NodeConfig;
 
 use super::CheckFinding;
 use crate::diagnose::text::history::log_position;
 
-/// Prefix of the line that says that the node could not be reached at all.
-pub const UNREACHABLE_PREFIX: &str = "not reached: ";
-
-/// Prefix of the line that says that the error log could not be fetched. Lines with neither prefix describe less
-/// important gaps.
-pub const NO_LOG_PREFIX: &str = "no log: ";
-
-/// The start of the reason after [`NO_LOG_PREFIX`] if everything could be read, but had no lines of a server.
-pub const NO_LOG_LINES: &str = "no server log lines were found";
-
-/// Part of the line that says that the node's host was reached, and that no server process was running on it.
-pub const NO_SERVER_PROCESS: &str = "no server process is running";
-
-/// Part of the line that says that a systemd socket unit listens in place of the server.
-pub const SERVER_STOPPED: &str = "the server is stopped";
-
-/// Prefix of the line that says that a running server did not answer the status query. The client's error follows it.
-pub const NO_STATUS_PREFIX: &str = "cannot query the server's status: ";
-
-/// Follows the message of a command that was denied, and could not be repeated with `sudo`.
-pub const MISSING_PERMISSION: &str = "; the user needs ";
-
 /// The start of the client's message if nothing listens on the socket (`CR_CONNECTION_ERROR`).
 const CONNECTION_ERROR: &str = "ERROR 2002 ";
-
-/// The end of the client's message if the connection was accepted, but the server's greeting timed out (`ETIMEDOUT`).
-pub const GREETING_TIMEOUT: &str = "reading initial communication packet', system error: 110";
 
 /// The start of the line that says that the client has not finished in time. A host that is lost during a collection leaves
 /// further lines.
 const NO_REPLY_PREFIX: &str = "the server: no response for ";
-
-/// The reason after [`UNREACHABLE_PREFIX`] for a pod that does not exist.
-pub const POD_NOT_CREATED: &str = "the StatefulSet has not created this pod";
 
 /// What a line of the list reports.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -19,11 +19,10 @@ use galera_rca_model::identity::id::host_of;
 use galera_rca_model::ids::logs_with_ids;
 use galera_rca_model::log::Log;
 use galera_rca_node::catalog::Catalog;
-use galera_rca_node::configuration::Configuration;
 use galera_rca_node::container::{Container, DescriptionLine};
-use galera_rca_node::host_facts::HostFacts;
 use galera_rca_node::sst_account::SstAccount;
 use galera_rca_node::state_file::{NIL_STATE_UUID, SavedView};
+pub use galera_rca_node::status::StatusInput;
 use galera_rca_node::status::{StatusSnapshot, parse_snapshots};
 use galera_rca_rules::command::platform::Platform;
 use galera_rca_rules::tables::stall::StallRuleSet;
@@ -31,7 +30,6 @@ use galera_rca_rules::tables::{Release, StartupOutcome};
 
 use super::gaps::{CollectionGap, GapKind};
 use super::status::attribution::StatusByNode;
-pub use super::status::attribution::StatusInput;
 use super::status::names::KnownNode;
 use super::status::{self, NodePosition, STATUS_FORMAT};
 use super::{
@@ -47,19 +45,8 @@ use galera_rca_plan::bootstrap::evidence::NodeStateFile;
 use galera_rca_readiness::configuration::{self, GcacheTargets};
 use galera_rca_readiness::corrections::build_patch;
 use galera_rca_readiness::tls::{self, CollectedTls, TlsEvidence, TlsFile, TlsFileSet, ValidityWindow};
+pub use galera_rca_readiness::{HostEnv, NodeOptionFiles};
 use galera_rca_readiness::{Readiness, backup_filter, cluster, joining, volumes, with_hidden_obstacles};
-
-/// Access to the host files and programs that a configuration refers to. Implementations only return bytes and facts,
-/// which keeps I/O out of the analysis.
-pub trait HostEnv {
-    /// Reads a TLS file that the node's configuration names. Returns `None` if the file is on another host.
-    fn tls_file(&self, node: &NodeConfig, path: &Path) -> Option<TlsFile>;
-
-    /// Returns the host name of the node's host, if known.
-    fn host_name(&self, _node: &NodeConfig) -> Option<String> {
-        None
-    }
-}
 
 /// A host about which nothing is known.
 pub struct UnknownHost;
@@ -97,18 +84,6 @@ pub struct CheckOptions {
     pub installed_series: Option<Series>,
 }
 
-/// The option files of one server.
-#[derive(Clone, Debug)]
-pub struct NodeOptionFiles {
-    /// The node name given by the user, if any.
-    pub node: Option<String>,
-    pub configuration: Configuration,
-    /// Whether these are the option files of the local host.
-    pub is_local: bool,
-    /// What is known about the server's host.
-    pub host: Arc<HostFacts>,
-}
-
 /// All inputs other than logs, and the options for checking them.
 #[derive(Clone, Debug, Default)]
 pub struct NodeFiles {
@@ -139,7 +114,7 @@ pub struct NodeFiles {
 }
 
 impl NodeFiles {
-    /// Runs all checks and returns their findings with what these say about the prerequisites of each node.
+    /// Runs all checks and returns their findings with what these say about the conditions of each node.
     /// The inputs, corrections, startup forecasts and missing evidence are
     /// added to `document`. `nodes` and `by_node` are the parsed option files and status inputs, and
     /// `differences` are the settings that differ and explain no fault.
@@ -245,7 +220,7 @@ impl NodeFiles {
             document.coverage.has_server_data |= input.lines > 0;
             document.inputs.push(input);
         }
-        document.inputs.extend(self.statuses.iter().map(|status| status.summary(by_node)));
+        document.inputs.extend(self.statuses.iter().map(|status| summarize_status(status, by_node)));
         document.coverage.has_server_data |= !snapshots.is_empty();
         document.inputs.sort_by(|left, right| left.name.cmp(&right.name));
         let has_forecasts = self.options.forecasts_startup && self.options.upgrade_to.is_none() && self.tls.is_empty();
@@ -499,19 +474,17 @@ fn add_forecasts(document: &mut Document, nodes: &[NodeConfig], findings: &[Chec
     document.startup.sort_by_key(|forecast| Reverse(forecast.outcome));
 }
 
-impl StatusInput {
-    /// Returns the entry for the document's list of inputs.
-    fn summary(&self, by_node: &StatusByNode) -> InputSummary {
-        let nodes: Vec<&str> =
-            by_node.nodes_by_input.get(&self.input).into_iter().flatten().map(String::as_str).collect();
-        InputSummary {
-            node: printable(nodes.join(", ").as_bytes()),
-            name: printable(self.input.as_bytes()),
-            format: STATUS_FORMAT.to_owned(),
-            lines: self.text.lines().count() as u64,
-            bytes: self.text.len() as u64,
-            ..InputSummary::default()
-        }
+/// Returns the entry for the document's list of inputs.
+fn summarize_status(status: &StatusInput, by_node: &StatusByNode) -> InputSummary {
+    let nodes: Vec<&str> =
+        by_node.nodes_by_input.get(&status.input).into_iter().flatten().map(String::as_str).collect();
+    InputSummary {
+        node: printable(nodes.join(", ").as_bytes()),
+        name: printable(status.input.as_bytes()),
+        format: STATUS_FORMAT.to_owned(),
+        lines: status.text.lines().count() as u64,
+        bytes: status.text.len() as u64,
+        ..InputSummary::default()
     }
 }
 

@@ -31,7 +31,7 @@ pub(crate) fn to_finding(values: CheckFinding, source: Source) -> Option<Finding
     let nodes_out = if is_out_of_service { observed.observed_by.clone() } else { Vec::new() };
     // Members that would refuse each other threaten the service, which is more than advice on the configuration.
     let refuses_peers = check.severity >= Severity::Error
-        && values.obstacle.as_ref().is_some_and(|obstacle| obstacle.fails.prerequisite().handshake.is_some());
+        && values.obstacle.as_ref().is_some_and(|obstacle| obstacle.fails.condition().handshake.is_some());
     let is_inconsistency = check.known_tags().contains(&Tag::Inconsistency);
     Some(Finding {
         source,

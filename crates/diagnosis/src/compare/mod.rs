@@ -23,7 +23,7 @@ pub use collection::Collection;
 use finding::{Finding, Gap, Node, Reading};
 use galera_rca_log::parse::sensitive::NameKind;
 use galera_rca_node::catalog::Catalog;
-use rows::RowSource;
+use galera_rca_node::table_rows::RowSource;
 use table::TableSelector;
 
 use galera_rca_readiness::NodeConfig;

@@ -11,12 +11,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use galera_rca_log::parse::sensitive::NameKind;
+use galera_rca_node::table_rows::{Column, Key, KeyRange, RowDigest, RowError, RowSource, Table};
 
 use super::Disclosure;
 use super::finding::{
     Finding, Gap, Node, Reading, check_access, describe_values, label_versions, object_names, objects,
 };
-use super::table::{Column, Key, KeyRange, Table, TableSelector};
+use super::table::{TableSelector, describe_key, describe_table};
 
 /// The reason for everything that was left when the user interrupted the comparison.
 pub(super) const INTERRUPTED: &str = "the comparison was interrupted";
@@ -50,78 +51,6 @@ const MAX_DIFFERENT_ROWS: usize = 1_000;
 
 /// The number of rows per table whose values are fetched on request.
 const MAX_SHOWN_ROWS: usize = 5;
-
-/// Why a query has no result.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum RowError {
-    /// The query exceeded its time limit on the server with this index.
-    Timeout(usize),
-    /// The query failed for this reason.
-    Failed(String),
-    Interrupted,
-}
-
-/// The number of rows in a range, and a hash of their contents.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Checksum {
-    pub rows: u64,
-    pub hash: String,
-}
-
-/// A row as its key and one digest for each of [`Table::columns`].
-pub type RowDigest = (Key, Vec<String>);
-
-/// Reads rows from the servers, which are identified by the indexes of their catalogs. Results are parallel to `servers`.
-///
-/// A query for several servers must return only when all have answered, and each server must first apply all write-sets
-/// that the cluster had ordered when the query began.
-pub trait RowSource {
-    /// Returns the key of row number `count` in the range, or `None` if it has fewer rows.
-    fn boundary(&mut self, server: usize, table: &Table, range: &KeyRange, count: u64)
-    -> Result<Option<Key>, RowError>;
-
-    /// Returns the checksums of a range, and how long they took.
-    fn checksums(
-        &mut self,
-        servers: &[usize],
-        table: &Table,
-        range: &KeyRange,
-    ) -> Result<(Vec<Checksum>, Duration), RowError>;
-
-    /// Returns for each server the checksums of the first `limit` rows of each table, and how long they took.
-    fn table_checksums(
-        &mut self,
-        servers: &[usize],
-        tables: &[&Table],
-        limit: u64,
-    ) -> Result<(Vec<Vec<Checksum>>, Duration), RowError>;
-
-    /// Returns the digests of the rows with these keys.
-    fn digests_by_key(
-        &mut self,
-        servers: &[usize],
-        table: &Table,
-        keys: &[&Key],
-    ) -> Result<Vec<Vec<RowDigest>>, RowError>;
-
-    /// Returns the digests of all rows in a range, in the order of their keys.
-    fn digests(&mut self, servers: &[usize], table: &Table, range: &KeyRange) -> Result<Vec<Vec<RowDigest>>, RowError>;
-
-    /// Returns the values of some columns of one row as text. The result is empty for a server without the row.
-    fn values(
-        &mut self,
-        servers: &[usize],
-        table: &Table,
-        key: &Key,
-        columns: &[&Column],
-    ) -> Result<Vec<Vec<String>>, RowError>;
-
-    /// Waits between two readings of the same rows.
-    fn pause(&mut self, duration: Duration);
-
-    /// Reports that `rows` of an estimated `total` have been compared.
-    fn report_progress(&mut self, rows: u64, total: u64);
-}
 
 /// How much has been compared.
 #[derive(Clone, Copy, Debug, Default)]
@@ -163,7 +92,7 @@ pub(super) fn compare(reading: &mut Reading<'_>, selectors: &[TableSelector], so
             names.extend(columns.iter().map(|column| (NameKind::ColumnOrKey, column.clone())));
             reading.gaps.push(Gap { names, ..Gap::new(format!("{what} of {schema}.{name}"), why) });
         };
-        match Table::from_facts(schema, name, &facts) {
+        match describe_table(schema, name, &facts) {
             Ok((table, skipped)) => {
                 if !skipped.is_empty() {
                     gap(format!("column {}", skipped.join(", ")), "its definition differs between the nodes", &skipped);
@@ -199,7 +128,7 @@ pub(super) fn compare(reading: &mut Reading<'_>, selectors: &[TableSelector], so
         names.extend(table.key.iter().map(|column| (NameKind::ColumnOrKey, column.name.clone())));
         totals.tables += u64::from(result.is_ok() && unstable.is_empty());
         if let Some(key) = unstable.first() {
-            let first = format!(", starting at {}", table.describe_key(key));
+            let first = format!(", starting at {}", describe_key(table, key));
             let what = format!("rows of {object} ({}{})", unstable.len(), reading.disclose(&first, ""));
             reading.gaps.push(Gap { names: names.clone(), ..Gap::new(what, "they kept changing") });
         }
@@ -457,7 +386,7 @@ fn describe_row(
 ) -> Option<Finding> {
     let (blame, _) = reading.vote(nodes, &row.versions, |_| true)?;
     let (object, labels) = (format!("{}.{}", table.schema, table.name), label_versions(&row.versions));
-    let (key, columns) = (table.describe_key(&row.key), row.differing_columns(table));
+    let (key, columns) = (describe_key(table, &row.key), row.differing_columns(table));
     let is_missing = row.versions.contains(&None);
     let mut subject = reading.disclose(&format!("row {key}"), "a row").to_owned();
     let mut names = object_names(&table.schema, &table.name);

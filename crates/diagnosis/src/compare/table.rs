@@ -3,6 +3,7 @@
 use std::str::FromStr;
 
 use galera_rca_node::catalog::Fact;
+use galera_rca_node::table_rows::{Column, ColumnClass, Key, Table};
 
 use super::finding::ObjectFacts;
 
@@ -29,150 +30,96 @@ impl FromStr for TableSelector {
     }
 }
 
-/// An InnoDB table with a primary key, or with a unique key of NOT NULL columns, which identifies its rows just as well.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Table {
-    pub schema: String,
-    pub name: String,
-    /// The stored columns that all nodes have. Virtual columns and the start time of a row version are left out.
-    pub columns: Vec<Column>,
-    /// The name of the index that identifies the rows.
-    pub index: String,
-    /// The columns of that index, in its order.
-    pub key: Vec<Column>,
-}
-
-/// A column of a [`Table`].
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Column {
-    pub name: String,
-    pub class: ColumnClass,
-    /// The default is an expression that yields a different value on each node.
-    pub has_volatile_default: bool,
-}
-
-/// How the values of a column are hashed and written as literals.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum ColumnClass {
-    /// An integer or decimal, whose text is exact.
-    Number,
-    /// `FLOAT` or `DOUBLE`, whose usual text is rounded.
-    Float,
-    /// `ENUM`, `SET` or `BIT`, which are ordered by their numbers.
-    Ordinal,
-    /// A date, time, UUID or IP address, whose text is exact and ASCII.
-    Formatted,
-    /// A string in this character set.
-    Text(String),
-    /// Anything else.
-    Binary,
-}
-
-/// The primary key of a row: for each column, the number for the classes `Number`, `Float` and `Ordinal`, and otherwise
-/// the bytes of its text in hexadecimal.
-pub type Key = Vec<String>;
-
-/// The rows whose keys are greater than `after`, and at most `up_to`. `None` means no limit.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct KeyRange {
-    pub after: Option<Key>,
-    pub up_to: Option<Key>,
-}
-
-impl Table {
-    /// Builds a table from its `table`, `column` and `index` facts on each node. Returns it with the names of the columns
-    /// that some nodes lack or define differently.
-    ///
-    /// # Errors
-    /// Returns the reason why the rows cannot be compared.
-    pub(super) fn from_facts(
-        schema: &str,
-        name: &str,
-        facts: &[ObjectFacts<'_>],
-    ) -> Result<(Self, Vec<String>), &'static str> {
-        let value = |facts: &ObjectFacts<'_>, kind: &str, part: &str| {
-            facts.iter().find(|fact| fact.kind == kind && fact.part == part).map(|fact| fact.value.clone())
-        };
-        for facts in facts {
-            let table = value(facts, "table", "").ok_or("the table does not exist on every node")?;
-            if !table.contains(" ENGINE=InnoDB") {
-                return Err("it is not an InnoDB table, so reading it would lock it");
-            }
+/// Builds a table from its `table`, `column` and `index` facts on each node. Returns it with the names of the columns
+/// that some nodes lack or define differently.
+///
+/// # Errors
+/// Returns the reason why the rows cannot be compared.
+pub(super) fn describe_table(
+    schema: &str,
+    name: &str,
+    facts: &[ObjectFacts<'_>],
+) -> Result<(Table, Vec<String>), &'static str> {
+    let value = |facts: &ObjectFacts<'_>, kind: &str, part: &str| {
+        facts.iter().find(|fact| fact.kind == kind && fact.part == part).map(|fact| fact.value.clone())
+    };
+    for facts in facts {
+        let table = value(facts, "table", "").ok_or("the table does not exist on every node")?;
+        if !table.contains(" ENGINE=InnoDB") {
+            return Err("it is not an InnoDB table, so reading it would lock it");
         }
-        let first = facts.first().ok_or("no node answered")?;
-        let (mut columns, mut skipped) = (Vec::new(), Vec::new());
-        for fact in facts.iter().flatten().filter(|fact| fact.kind == "column") {
-            // ADD SYSTEM VERSIONING gives the existing rows a different start time on each node.
-            let is_row_start = fact.value.starts_with("STORED ") && fact.value.ends_with(" ROW START");
-            if fact.value.starts_with("VIRTUAL ") || is_row_start || skipped.contains(&fact.part) {
-                continue;
-            }
-            let column = Column::new(&fact.part, &fact.value);
-            if columns.iter().any(|known: &Column| known.name == column.name) {
-                continue;
-            }
-            let class_on = |facts| Some(Column::new(&fact.part, &value(facts, "column", &fact.part)?).class);
-            if facts.iter().all(|facts| class_on(facts).as_ref() == Some(&column.class)) {
-                columns.push(column);
-            } else {
-                skipped.push(fact.part.clone());
-            }
-        }
-        let mut candidates: Vec<_> = first.iter().filter(|fact| identifies_rows(fact, first)).collect();
-        candidates.sort_by_key(|fact| fact.part != "PRIMARY");
-        let mut reason = "the table has neither a primary key nor a unique key of NOT NULL columns";
-        for index in candidates {
-            // A different collation gives the same range of keys different rows.
-            let is_same =
-                |kind: &str, part: &str| facts.iter().all(|facts| value(facts, kind, part) == value(first, kind, part));
-            let key_column =
-                |part: &String| columns.iter().find(|column| column.name == *part && is_same("column", part)).cloned();
-            let key: Option<Vec<Column>> = quoted_names(&index.value).iter().map(key_column).collect();
-            if let Some(key) = key.filter(|key| !key.is_empty() && is_same("index", &index.part)) {
-                let (schema, name, index) = (schema.to_owned(), name.to_owned(), index.part.clone());
-                return Ok((Self { schema, name, columns, index, key }, skipped));
-            }
-            reason = "the key that identifies the rows differs between the nodes";
-        }
-        Err(reason)
     }
-
-    /// Formats a key for a reader, as in `id=7` or `code='a', day='2026-01-02'`.
-    pub(super) fn describe_key(&self, key: &Key) -> String {
-        let cells = self.key.iter().zip(key).map(|(column, cell)| {
-            let text = match &column.class {
-                ColumnClass::Number | ColumnClass::Float | ColumnClass::Ordinal => Some(cell.clone()),
-                ColumnClass::Formatted | ColumnClass::Text(_) => decode_hex(cell).map(|text| format!("'{text}'")),
-                ColumnClass::Binary => None,
-            };
-            format!("{}={}", column.name, text.unwrap_or_else(|| format!("0x{cell}")))
-        });
-        cells.collect::<Vec<_>>().join(", ")
+    let first = facts.first().ok_or("no node answered")?;
+    let (mut columns, mut skipped) = (Vec::new(), Vec::new());
+    for fact in facts.iter().flatten().filter(|fact| fact.kind == "column") {
+        // ADD SYSTEM VERSIONING gives the existing rows a different start time on each node.
+        let is_row_start = fact.value.starts_with("STORED ") && fact.value.ends_with(" ROW START");
+        if fact.value.starts_with("VIRTUAL ") || is_row_start || skipped.contains(&fact.part) {
+            continue;
+        }
+        let column = classify_column(&fact.part, &fact.value);
+        if columns.iter().any(|known: &Column| known.name == column.name) {
+            continue;
+        }
+        let class_on = |facts| Some(classify_column(&fact.part, &value(facts, "column", &fact.part)?).class);
+        if facts.iter().all(|facts| class_on(facts).as_ref() == Some(&column.class)) {
+            columns.push(column);
+        } else {
+            skipped.push(fact.part.clone());
+        }
     }
+    let mut candidates: Vec<_> = first.iter().filter(|fact| identifies_rows(fact, first)).collect();
+    candidates.sort_by_key(|fact| fact.part != "PRIMARY");
+    let mut reason = "the table has neither a primary key nor a unique key of NOT NULL columns";
+    for index in candidates {
+        // A different collation gives the same range of keys different rows.
+        let is_same =
+            |kind: &str, part: &str| facts.iter().all(|facts| value(facts, kind, part) == value(first, kind, part));
+        let key_column =
+            |part: &String| columns.iter().find(|column| column.name == *part && is_same("column", part)).cloned();
+        let key: Option<Vec<Column>> = quoted_names(&index.value).iter().map(key_column).collect();
+        if let Some(key) = key.filter(|key| !key.is_empty() && is_same("index", &index.part)) {
+            let (schema, name, index) = (schema.to_owned(), name.to_owned(), index.part.clone());
+            return Ok((Table { schema, name, columns, index, key }, skipped));
+        }
+        reason = "the key that identifies the rows differs between the nodes";
+    }
+    Err(reason)
 }
 
-impl Column {
-    /// Classifies a column by its definition, such as `varchar(20) COLLATE latin1_bin NULL DEFAULT NULL`.
-    fn new(name: &str, definition: &str) -> Self {
-        let type_name = definition.trim_start_matches("STORED ").split(['(', ' ']).next().unwrap_or_default();
-        let class = match type_name {
-            "tinyint" | "smallint" | "mediumint" | "int" | "bigint" | "decimal" | "year" => ColumnClass::Number,
-            "float" | "double" => ColumnClass::Float,
-            "enum" | "set" | "bit" => ColumnClass::Ordinal,
-            "date" | "time" | "datetime" | "timestamp" | "uuid" | "inet4" | "inet6" => ColumnClass::Formatted,
-            _ => match definition.split_once(" COLLATE ").and_then(|(_, collation)| collation.split_once('_')) {
-                Some((charset, _)) => ColumnClass::Text(charset.replace("utf8mb3", "utf8")),
-                None => ColumnClass::Binary,
-            },
+/// Formats a key for a reader, as in `id=7` or `code='a', day='2026-01-02'`.
+pub(super) fn describe_key(table: &Table, key: &Key) -> String {
+    let cells = table.key.iter().zip(key).map(|(column, cell)| {
+        let text = match &column.class {
+            ColumnClass::Number | ColumnClass::Float | ColumnClass::Ordinal => Some(cell.clone()),
+            ColumnClass::Formatted | ColumnClass::Text(_) => decode_hex(cell).map(|text| format!("'{text}'")),
+            ColumnClass::Binary => None,
         };
-        let default = definition.split_once(" DEFAULT ").map_or("", |(_, default)| default);
-        let has_fraction = default.contains("current_timestamp(") && !default.contains("current_timestamp()");
-        let is_random = ["uuid", "rand(", "sysdate(", "sys_guid("].iter().any(|function| default.contains(function));
-        Self {
-            name: name.to_owned(),
-            class,
-            has_volatile_default: !default.starts_with('\'') && (has_fraction || is_random),
-        }
+        format!("{}={}", column.name, text.unwrap_or_else(|| format!("0x{cell}")))
+    });
+    cells.collect::<Vec<_>>().join(", ")
+}
+
+/// Classifies a column by its definition, such as `varchar(20) COLLATE latin1_bin NULL DEFAULT NULL`.
+fn classify_column(name: &str, definition: &str) -> Column {
+    let type_name = definition.trim_start_matches("STORED ").split(['(', ' ']).next().unwrap_or_default();
+    let class = match type_name {
+        "tinyint" | "smallint" | "mediumint" | "int" | "bigint" | "decimal" | "year" => ColumnClass::Number,
+        "float" | "double" => ColumnClass::Float,
+        "enum" | "set" | "bit" => ColumnClass::Ordinal,
+        "date" | "time" | "datetime" | "timestamp" | "uuid" | "inet4" | "inet6" => ColumnClass::Formatted,
+        _ => match definition.split_once(" COLLATE ").and_then(|(_, collation)| collation.split_once('_')) {
+            Some((charset, _)) => ColumnClass::Text(charset.replace("utf8mb3", "utf8")),
+            None => ColumnClass::Binary,
+        },
+    };
+    let default = definition.split_once(" DEFAULT ").map_or("", |(_, default)| default);
+    let has_fraction = default.contains("current_timestamp(") && !default.contains("current_timestamp()");
+    let is_random = ["uuid", "rand(", "sysdate(", "sys_guid("].iter().any(|function| default.contains(function));
+    Column {
+        name: name.to_owned(),
+        class,
+        has_volatile_default: !default.starts_with('\'') && (has_fraction || is_random),
     }
 }
 

@@ -9,7 +9,7 @@
 use galera_rca_document::Source;
 use galera_rca_model::thresholds::{MIN_ATTEMPTS_PER_START, SAME_EVENT_WINDOW};
 use galera_rca_rules::schema::{ResolvedBy, Role};
-use galera_rca_rules::tables::Prerequisite;
+use galera_rca_rules::tables::NodeCondition;
 use galera_rca_rules::tag::Tag;
 
 use super::fold::Fault;
@@ -95,8 +95,7 @@ fn fails_operation_of(cause: &Fault<'_>, effect: &Fault<'_>) -> bool {
             first.scope.prevents_start || (is_proven && !is_passing)
         }
         Some(Operation::Connection) => {
-            let is_refused =
-                failed_prerequisite(first).is_some_and(|failed| failed.is_mutual && !failed.is_for_transfer);
+            let is_refused = failed_condition(first).is_some_and(|failed| failed.is_mutual && !failed.is_for_transfer);
             let is_blocked = is_refused || (first.has_tag(Tag::UnansweredStart) && !later.has_tag(Tag::Crash));
             let is_blamed = |node: &str| first.observed.node.as_ref().is_some_and(|nodes| nodes.contains(node));
             let is_on_both_sides = if later.has_tag(Tag::QuorumArithmetic) {
@@ -111,7 +110,7 @@ fn fails_operation_of(cause: &Fault<'_>, effect: &Fault<'_>) -> bool {
         }
         Some(Operation::Transfer) => {
             let is_about_transfer =
-                first.scope.is_transfer || failed_prerequisite(first).is_some_and(|failed| failed.is_for_transfer);
+                first.scope.is_transfer || failed_condition(first).is_some_and(|failed| failed.is_for_transfer);
             let has_same_joiner = later.scope.nodes_out.iter().all(|node| is_kept_out(node));
             is_proven
                 && unexplained_operation(cause).is_none()
@@ -150,7 +149,7 @@ fn is_other_end(decided: &Fault<'_>, complaint: &Fault<'_>) -> bool {
     let is_about_itself = complaint.root.observed.count * MIN_ATTEMPTS_PER_START <= decided.root.observed.count;
     let is_decided =
         decided.is_corrected || !decided.confirmations.is_empty() || is_blamed_by_several || is_about_itself;
-    let is_same = failed.prerequisite().is_mutual && failed.overlaps(known) && complaint.confirmations.is_empty();
+    let is_same = failed.condition().is_mutual && failed.overlaps(known) && complaint.confirmations.is_empty();
     is_decided && is_same && complaint.root.nodes().all(|node| at_fault.contains(node))
 }
 
@@ -179,8 +178,8 @@ fn has_lasted_until(first: &Finding<'_>, later: &Finding<'_>) -> bool {
     ends.is_some_and(|((_, first), (_, later))| later - first <= SAME_EVENT_WINDOW)
 }
 
-/// Returns the prerequisite that a finding shows to have failed, whether it comes from a log or from the files.
-pub(super) fn failed_prerequisite(finding: &Finding<'_>) -> Option<&'static Prerequisite> {
+/// Returns the condition that a finding shows to have failed, whether it comes from a log or from the files.
+pub(super) fn failed_condition(finding: &Finding<'_>) -> Option<&'static NodeCondition> {
     let of_files = finding.scope.obstacle.as_ref().map(|obstacle| &obstacle.fails);
-    Some(finding.scope.fails.as_ref().or(of_files)?.prerequisite())
+    Some(finding.scope.fails.as_ref().or(of_files)?.condition())
 }

@@ -291,7 +291,7 @@ impl<'a> ClusterEffects<'a> {
     /// Returns whether a finding blocks the network of a node while the cluster has several primary components.
     fn keeps_sides_apart(&self, finding: &Finding<'_>) -> bool {
         let blocks_group =
-            |obstacle: &Obstacle| obstacle.blocks == Stage::Join && obstacle.fails.prerequisite().needs_network;
+            |obstacle: &Obstacle| obstacle.blocks == Stage::Join && obstacle.fails.condition().needs_network;
         finding.scope.obstacle.as_ref().is_some_and(blocks_group)
             && self.model.data_histories().iter().any(|(_, history)| !history.sides.is_empty())
     }

@@ -9,19 +9,16 @@ use chrono::NaiveDateTime;
 use galera_rca_document::id::{cluster_key, short_hash};
 use galera_rca_document::node_names::NodeNames;
 use galera_rca_document::timestamp::ReportTimestamp;
-use galera_rca_document::{CheckOutcome, CheckResult, ClusterInfo, DiagnosisCheck, Effect, Resolution, Source};
+use galera_rca_document::{CheckOutcome, CheckResult, ClusterInfo, Effect, Resolution, Source};
 use galera_rca_model::thresholds::{MAX_CAUSE_TO_STALL_GAP, SAME_EVENT_WINDOW};
 use galera_rca_readiness::{MissingFact, Obstacle, Readiness, Stage, Status};
 use galera_rca_rules::schema::{ResolvedBy, Role, Severity};
 use galera_rca_rules::tables::{Handshake, Proof};
 use galera_rca_rules::tag::Tag;
 
+use super::conditions::Answers;
 use super::consequences::fold_consequences;
 use crate::diagnose::matching::finding::Finding;
-use crate::verify::verdict::{combined_outcome, confirms_claim};
-
-/// Minimum confidence of a fault that a check has confirmed.
-const CONFIRMED_CONFIDENCE: f64 = 0.99;
 
 /// A root finding with the findings of other sources that belong to it. It becomes one diagnosis.
 pub(super) struct Fault<'a> {
@@ -33,11 +30,13 @@ pub(super) struct Fault<'a> {
     pub symptoms: Vec<Fault<'a>>,
     /// What the fault does to the cluster at the end of the evidence. Only an open failure has an effect.
     pub effect: Option<Effect>,
-    /// The combined result of the checks that `galera-rca verify` has run.
+    /// What the facts about its nodes say about its checks and alternatives.
+    pub answers: Answers,
+    /// The combined result of those checks. Without `galera-rca verify`, only a confirmation counts.
     pub verified: Option<CheckOutcome>,
-    /// Whether current files prove that the prerequisite which the logs show to have failed is met.
+    /// Whether current files prove that the condition which the logs show to have failed is met.
     pub is_corrected: bool,
-    /// What would decide that prerequisite, if the input does not.
+    /// What would decide that condition, if the input does not.
     pub missing_fact: Option<MissingFact>,
     /// Whether the files contradict or complete the log rule, so that the confirmations have the nodes and the cause.
     pub is_overruled: bool,
@@ -54,6 +53,7 @@ impl<'a> Fault<'a> {
             confirmations,
             symptoms,
             effect,
+            answers: Answers::default(),
             verified,
             is_corrected: false,
             missing_fact: None,
@@ -164,7 +164,7 @@ pub(super) fn fold<'a>(
         {
             finding.scope.effect = Some(Effect::MemberOut);
         }
-        if finding.scope.obstacle.as_ref().is_some_and(|obstacle| obstacle.fails.prerequisite().handshake.is_some()) {
+        if finding.scope.obstacle.as_ref().is_some_and(|obstacle| obstacle.fails.condition().handshake.is_some()) {
             add_handshake_obstacle(&mut faults, finding, readiness);
             continue;
         }
@@ -232,7 +232,7 @@ fn is_corrected(logged: &Finding<'_>, readiness: &Readiness) -> bool {
             || readiness.has_removed_cause_of(node, logged.rule)
     };
     let is_explained = |node: &str| {
-        failed.is_some_and(|failed| failed.prerequisite().is_for_transfer) && readiness.has_obstacle_to_transfer(node)
+        failed.is_some_and(|failed| failed.condition().is_for_transfer) && readiness.has_obstacle_to_transfer(node)
     };
     logged.nodes().any(is_removed) && logged.nodes().all(|node| is_removed(node) || is_explained(node))
 }
@@ -241,7 +241,7 @@ fn is_corrected(logged: &Finding<'_>, readiness: &Readiness) -> bool {
 /// logged a mismatch of their settings, and it does not matter if the nodes that logged it have changed their own.
 fn may_blame_stranger(logged: &Finding<'_>, readiness: &Readiness) -> bool {
     let is_among_members = logged.scope.fails.as_ref().is_some_and(|failed| {
-        failed.prerequisite().met_when == Some(Proof::SettingsAgree)
+        failed.condition().met_when == Some(Proof::SettingsAgree)
             && (logged.nodes().count() == readiness.node_count()
                 || logged.nodes().all(|node| readiness.has_changed_option_of(node, failed)))
     });
@@ -284,21 +284,19 @@ fn most_current<'f, 'a>(
 /// Returns whether a check shows that a node is kept out by a setting in which it must agree with the members.
 fn is_mismatch_in_force(check: &Finding<'_>) -> bool {
     let obstacle = check.scope.obstacle.as_ref().filter(|obstacle| !obstacle.is_latent);
-    obstacle.is_some_and(|obstacle| obstacle.fails.prerequisite().met_when == Some(Proof::SettingsAgree))
+    obstacle.is_some_and(|obstacle| obstacle.fails.condition().met_when == Some(Proof::SettingsAgree))
 }
 
 /// Returns whether a check of files or settings shows the same cause as a finding in the logs.
 fn has_same_cause(check: &Finding<'_>, logged: &Finding<'_>) -> bool {
     let has_same_subject = match (&check.scope.obstacle, &logged.scope.fails) {
-        (Some(obstacle), Some(failed)) if obstacle.fails.has_prerequisite_of(failed) => obstacle.fails.overlaps(failed),
+        (Some(obstacle), Some(failed)) if obstacle.fails.has_condition_of(failed) => obstacle.fails.overlaps(failed),
         _ => check.rule == logged.rule,
     };
     let is_same_cause = has_same_subject || check.scope.explains.iter().any(|rule| rule == logged.rule);
     // What a member would meet at its next join is not why it has seen a joiner fail.
     let is_only_observer = check.scope.obstacle.as_ref().is_some_and(|obstacle| {
-        obstacle.is_latent
-            && !obstacle.fails.prerequisite().is_mutual
-            && !logged.nodes().any(|node| obstacle.is_on(node))
+        obstacle.is_latent && !obstacle.fails.condition().is_mutual && !logged.nodes().any(|node| obstacle.is_on(node))
     });
     // A member does not log the name of a peer that it refuses.
     let is_unnamed_peer = logged.observed.node.is_none() && is_mismatch_in_force(check);
@@ -316,7 +314,7 @@ fn overrules(obstacle: &Obstacle, fault: &Fault<'_>, readiness: &Readiness) -> b
     let Some(failed) = logged.scope.fails.as_ref().filter(|failed| failed.overlaps(&obstacle.fails)) else {
         return false;
     };
-    let is_about_group = failed.prerequisite().is_mutual && obstacle.blocks != Stage::Transfer;
+    let is_about_group = failed.condition().is_mutual && obstacle.blocks != Stage::Transfer;
     if !is_about_group || !logged.is_open() || !fault.confirmations.is_empty() || logged.observed.node.is_none() {
         return false;
     }
@@ -359,7 +357,7 @@ fn add_handshake_obstacle<'a>(faults: &mut Vec<Fault<'a>>, check: Finding<'a>, r
 /// Returns whether an open loss of contact lasts because of refused handshakes. A node that logs those can reach its peer.
 fn is_split_by(loss: &Finding<'_>, refusal: &Finding<'_>) -> bool {
     let Some(((began, _), (_, last_refusal))) = loss.observed.latest.zip(refusal.observed.latest) else { return false };
-    let handshake = refusal.scope.fails.as_ref().and_then(|failed| failed.prerequisite().handshake);
+    let handshake = refusal.scope.fails.as_ref().and_then(|failed| failed.condition().handshake);
     let is_lost_contact = loss.scope.resolved_by == Some(ResolvedBy::Reconnect);
     // Two members that refuse each other can cost all others their quorum.
     let has_same_nodes =
@@ -381,9 +379,9 @@ fn observers_still_out(logged: &Finding<'_>, readiness: &Readiness) -> Vec<Strin
 /// Returns whether `obstacle` is the best explanation of an open finding in the logs about a refused handshake.
 fn explains_refusal(obstacle: &Obstacle, logged: &Finding<'_>, readiness: &Readiness) -> bool {
     let Some(failed) = &logged.scope.fails else { return false };
-    let Some(handshake) = failed.prerequisite().handshake else { return false };
+    let Some(handshake) = failed.condition().handshake else { return false };
     // The SST script often shares the files of the group, and the repair of those is listed only once.
-    let is_on_channel = handshake == Handshake::Sst || obstacle.fails.prerequisite().handshake == Some(handshake);
+    let is_on_channel = handshake == Handshake::Sst || obstacle.fails.condition().handshake == Some(handshake);
     let has_closer_obstacle =
         !obstacle.fails.overlaps(failed) && readiness.obstacles.iter().any(|other| other.fails.overlaps(failed));
     let is_covered = |node| obstacle.is_on(node) || readiness.is_checked(node, &obstacle.fails);
@@ -468,21 +466,5 @@ pub(super) fn assign_ids(faults: &mut [Fault<'_>], cluster: &ClusterInfo) {
         // An option file can violate the same configuration check twice, so duplicates get distinct ids.
         let occurrence = *occurrences.entry(id.clone()).and_modify(|count| *count += 1).or_insert(1);
         fault.id = if occurrence == 1 { id } else { short_hash(&[&id, &occurrence.to_string()]) };
-    }
-}
-
-/// Applies the results of `galera-rca verify`, which are keyed by the id of a fault.
-pub(super) fn apply_executed_checks(faults: &mut [Fault<'_>], executed: &BTreeMap<String, Vec<DiagnosisCheck>>) {
-    for fault in faults {
-        let Some(checks) = executed.get(&fault.id) else { continue };
-        let (observed, outcome) = (&mut fault.root.observed, combined_outcome(checks));
-        // A confirmed claim shows that the fault still exists, even if the logs suggest a recovery.
-        if checks.iter().any(confirms_claim) {
-            observed.resolved = None;
-        }
-        if outcome.as_ref().is_some_and(|outcome| outcome.result == CheckResult::Confirmed) {
-            observed.confidence = observed.confidence.max(CONFIRMED_CONFIDENCE);
-        }
-        fault.verified = outcome;
     }
 }

@@ -3,6 +3,7 @@
 //! 1. The model takes the logs and the live evidence, and each source produces its [`Finding`]s. An inconsistency
 //!    is traced back to its origin ([`inconsistency`]).
 //! 2. [`fold`] combines the findings that describe one fault, and [`consequences`] those that another one explains.
+//!    [`conditions`] lets the facts about the nodes confirm or refute each fault.
 //! 3. [`effect`] determines what each open fault does to the cluster, and adds the effects that nothing explains.
 //! 4. [`rank`] orders the faults, and [`open_faults`] chooses those that a plan repairs.
 //! 5. [`mod@write`] turns them into diagnoses and incidents, and derives the verdict. The headline is chosen last.
@@ -11,6 +12,7 @@
 //! Nothing here does IO or can fail.
 
 mod comparison;
+mod conditions;
 mod consequences;
 mod effect;
 mod fold;
@@ -29,11 +31,10 @@ mod write;
 use std::collections::{BTreeMap, BTreeSet};
 
 use chrono::NaiveDateTime;
+pub use conditions::Verification;
 use effect::ClusterEffects;
 use galera_rca_document::headline::Headline;
-use galera_rca_document::{
-    ClusterOutage, DiagnosisCheck, Document, InputCoverage, InputSummary, RangeEnd, ToolInfo, Verdict,
-};
+use galera_rca_document::{ClusterOutage, Document, InputCoverage, InputSummary, RangeEnd, ToolInfo, Verdict};
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::cluster::incidents::Incidents;
 use galera_rca_model::ids::ClusterId;
@@ -72,8 +73,8 @@ pub struct AnalysisOptions {
     pub without: Vec<String>,
     /// The number of the only incident to report. If there is no such incident, all are reported.
     pub incident: Option<usize>,
-    /// The checks that `galera-rca verify` has run, with their answers, keyed by the id of their diagnosis.
-    pub executed_checks: BTreeMap<String, Vec<DiagnosisCheck>>,
+    /// What `galera-rca verify` has gathered, if that is the command.
+    pub verification: Option<Verification>,
 }
 
 /// What reading the inputs has shown about their completeness.
@@ -180,7 +181,7 @@ pub fn analyze<'a>(
     restrict_to_range(&mut document, model, read);
     let (mut document, mut open) = analyze_nodes(document, findings, model, &incidents, inputs);
     write::merge_inputs(&mut document.inputs, &inputs.other_inputs);
-    write::write_details(&mut document, table, model, inputs);
+    write::write_details(&mut document, &mut open.unlisted, table, model, inputs);
     since::hide_history(&mut document, read);
     let mut document = with_headline(document, &open, model);
     if inputs.detail != Detail::Brief {
@@ -334,11 +335,12 @@ fn decide_and_write(
 ) -> (Document, OpenFaults) {
     let mut faults = fold::fold(findings, readiness, effects.read.until);
     fold::assign_ids(&mut faults, &document.cluster);
-    fold::apply_executed_checks(&mut faults, &options.executed_checks);
+    conditions::decide(&mut faults, readiness, effects, options.verification.as_ref());
     let is_cluster_failure = effects.assess(&mut faults);
     let has_states = document.coverage.has_server_data || effects.read.is_outside_window;
     let mut unexplained = if has_states { unexplained::faults(effects, &faults, &document) } else { Vec::new() };
     fold::assign_ids(&mut unexplained, &document.cluster);
+    conditions::decide(&mut unexplained, readiness, effects, options.verification.as_ref());
     faults.extend(unexplained);
     let (document, open) = write::write(document, faults, readiness, effects, options);
     (document, OpenFaults { is_cluster_failure, ..open })

@@ -4,10 +4,11 @@ use galera_rca_log::parse::line_prefix::parse_line_prefix;
 use galera_rca_model::burst::Hit;
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::cluster::live::{LiveFact, LiveObservation, ProcessProbe};
+use galera_rca_node::gaps::SERVER_STOPPED;
 use galera_rca_readiness::joining;
 use galera_rca_rules::table::RuleTable;
 
-use crate::check::gaps::{CollectionGap, SERVER_STOPPED};
+use crate::check::gaps::CollectionGap;
 use crate::check::live::status_observations;
 use crate::check::node_files::{HostEnv, NodeFiles};
 use crate::check::status::attribution::StatusByNode;

@@ -10,7 +10,7 @@ use galera_rca_document::node_status::NodeStatus;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{
     ConfidenceLevel, Diagnosis, Document, Effect, Evidence, EvidenceRole, FoldedSymptom, InputSummary, RemedyStep,
-    UndecidedPrerequisite, Verdict,
+    UndecidedCondition, Verdict,
 };
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::cluster::incidents::IncidentId;
@@ -113,6 +113,7 @@ pub(super) fn write(
             diagnosis.is_independent = open_faults::add(&mut open, to_repair, part, &diagnosis);
         }
         if rank > listed_count {
+            open.unlisted.push(diagnosis);
             continue;
         }
         if let Some(incident) = incident {
@@ -169,14 +170,15 @@ fn restrict_to_incident(document: &mut Document, incident: &ListedIncident<'_>, 
 }
 
 /// Writes the parts that only an analysis of logs has: commands that work as printed, the answers to checks, the
-/// highlights, and the history of the cluster and its data.
+/// highlights, and the history of the cluster and its data. The plan also needs the checks of the `unlisted` failures.
 pub(super) fn write_details(
     document: &mut Document,
+    unlisted: &mut [Diagnosis],
     table: &RuleTable,
     model: &ClusterModel<'_>,
     inputs: &AnalysisInputs<'_>,
 ) {
-    make_commands_runnable(document, inputs.configurations);
+    make_commands_runnable(document, unlisted, inputs.configurations);
     match inputs.detail {
         Detail::Brief => return,
         Detail::Recent(_) => return write_recent_details(document, table, model),
@@ -194,12 +196,8 @@ pub(super) fn write_details(
         None => document.totals = totals(table, model, document, inputs.read),
     }
     answer_checks(&mut document.diagnoses, model.logs());
+    answer_checks(unlisted, model.logs());
     highlight_matches(table, &mut document.diagnoses);
-    for diagnosis in &mut document.diagnoses {
-        if let Some(checks) = inputs.options.executed_checks.get(&diagnosis.id) {
-            diagnosis.verify.clone_from(checks);
-        }
-    }
 }
 
 /// Adds to the answer about the data what the origin of an inconsistency shows. The positions of the nodes are equal even
@@ -335,8 +333,8 @@ fn write_fault(mut fault: Fault<'_>) -> Diagnosis {
     let awaits_restart =
         effect.is_none() && fault.root.scope.obstacle.as_ref().is_some_and(|obstacle| obstacle.is_certain);
     let command = fault.missing_fact.and_then(MissingFact::command);
-    let undecided = fault.root.scope.fails.as_ref().zip(command).map(|(failed, run)| UndecidedPrerequisite {
-        requirement: failed.prerequisite().requirement.clone(),
+    let undecided = fault.root.scope.fails.as_ref().zip(command).map(|(failed, run)| UndecidedCondition {
+        requirement: failed.condition().requirement.clone(),
         run: run.to_owned(),
     });
     let intended = fault.root.scope.fails.as_ref().and_then(Requirement::intended_option);
@@ -375,6 +373,7 @@ fn write_fault(mut fault: Fault<'_>) -> Diagnosis {
         causes.dedup();
         diagnosis.cause = causes.join(" ");
     }
+    fault.answers.write(&mut diagnosis);
     for check in checks {
         diagnosis.tags.extend(check.tags.iter().filter(|tag| **tag == Tag::CopiedIdentity));
         add_supporting_lines(&mut diagnosis, check.evidence);

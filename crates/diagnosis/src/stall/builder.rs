@@ -14,8 +14,8 @@ use galera_rca_model::identity::id::host_of;
 use galera_rca_model::state::OperationalState;
 use galera_rca_rules::command::platform::Platform;
 use galera_rca_rules::schema::{CaptureType, RemedyKind, Risk, Severity};
-use galera_rca_rules::tables::condition::NodeMeasure;
 use galera_rca_rules::tables::stall::{COMMITS_BLOCKED_INDICATOR, IndicatorTarget, StallRule, StallScope};
+use galera_rca_rules::tables::stall_condition::NodeMeasure;
 use galera_rca_rules::tag::Tag;
 
 use super::evaluator::{StallEvaluator, StallMatch};

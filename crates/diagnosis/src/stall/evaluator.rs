@@ -6,8 +6,8 @@
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-use galera_rca_rules::tables::condition::{ConditionKind, IndicatorScope, Metric, StallCondition};
 use galera_rca_rules::tables::stall::{Indicator, IndicatorTarget, StallBlame, StallRule, StallRuleSet, StallScope};
+use galera_rca_rules::tables::stall_condition::{ConditionKind, IndicatorScope, Metric, StallCondition};
 
 use super::metric::{StallCitation, metric_values};
 use super::sample::{NodeSample, SampledConnection};

@@ -11,7 +11,7 @@ use galera_rca_node::activity::host::{CounterRatio, HostMetric, HostMetricValue}
 use galera_rca_node::activity::session::{HeldLock, InputPosition, Transaction};
 use galera_rca_node::configuration::ProviderOptionSet;
 use galera_rca_node::status::StatusSnapshot;
-use galera_rca_rules::tables::condition::{ConnectionColumn, Metric, NodeMeasure};
+use galera_rca_rules::tables::stall_condition::{ConnectionColumn, Metric, NodeMeasure};
 
 use super::sample::{NodeSample, SampledConnection};
 

@@ -9,11 +9,11 @@ use galera_rca_model::identity::id::host_of;
 use galera_rca_node::activity::Activity;
 use galera_rca_node::activity::session::{HeldLock, LockWait, ProcessListEntry, Transaction};
 use galera_rca_node::status::StatusSnapshot;
+use galera_rca_node::status::own_address;
 
 use crate::check::node_files::NodeFiles;
 use crate::check::status::attribution::StatusByNode;
 use crate::check::status::interval::{comparison_pair, seconds_between};
-use crate::check::status::names::own_address;
 
 keyword_enum! {
     /// What a connection is waiting for.

@@ -7,8 +7,8 @@ use std::path::{Component, Path, PathBuf};
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
-use galera_rca_diagnosis::check::gaps::{NO_LOG_LINES, NO_LOG_PREFIX, UNREACHABLE_PREFIX};
 use galera_rca_node::container::{CONTAINER_FILE, SavedContainer};
+use galera_rca_node::gaps::{NO_LOG_LINES, NO_LOG_PREFIX, UNREACHABLE_PREFIX};
 use galera_rca_node::layout::NOT_COLLECTED_FILE;
 
 use super::error::ToolError;

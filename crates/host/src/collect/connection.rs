@@ -7,7 +7,7 @@ use std::io;
 use std::path::Path;
 use std::time::Duration;
 
-use galera_rca_diagnosis::check::gaps::MISSING_PERMISSION;
+use galera_rca_node::gaps::MISSING_PERMISSION;
 use galera_rca_rules::command::check_read_only;
 
 use super::bundle::{CollectOptions, NodeBundle, TimeLimits};
@@ -363,7 +363,9 @@ impl RemoteOutput {
             "need to be root",
             "Authorization failed",
         ];
-        self.status.is_some() && DENIAL_MESSAGES.iter().any(|phrase| self.message.contains(phrase))
+        // `namei` prints its error on standard output.
+        let is_path_denied = self.has_failed() && self.text.trim_end().ends_with(" - Permission denied");
+        is_path_denied || (self.status.is_some() && DENIAL_MESSAGES.iter().any(|phrase| self.message.contains(phrase)))
     }
 
     fn is_refused_by_sudo(&self) -> bool {

@@ -4,7 +4,7 @@
 use std::io;
 use std::path::Path;
 
-use galera_rca_node::host_facts::HOST_FACTS_FILE;
+use galera_rca_node::host_facts::{HOST_FACTS_FILE, merge};
 use galera_rca_node::layout::{CLOCK_FILE, DISK_FILE};
 use galera_rca_rules::tables::deployment::kolla;
 
@@ -12,7 +12,6 @@ use super::bundle::{CollectOptions, NodeBundle};
 use super::connection::Connection;
 use super::node::{NodeCollector, ShellLocation};
 use super::shell::read_text;
-use crate::probe::host_facts::merge;
 
 /// Collects from the shell that `argv` starts on the host, and adds the result to the `bundle` of the container. `volume`
 /// is the absolute path of the data directory on the host. What cannot be read is recorded as a gap.

@@ -4,8 +4,8 @@
 use std::io;
 use std::path::Path;
 
-use galera_rca_diagnosis::check::gaps::NO_STATUS_PREFIX;
 use galera_rca_node::container::{Container, ContainerState, EngineHost, Runtime, SavedContainer};
+use galera_rca_node::gaps::NO_STATUS_PREFIX;
 use galera_rca_node::layout::{is_safe_host_name, mentions_database};
 use serde_json::Value;
 

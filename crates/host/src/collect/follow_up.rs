@@ -6,8 +6,8 @@ use std::io::{self, BufRead as _, BufReader, Seek as _};
 use std::path::Path;
 use std::time::Duration;
 
-use galera_rca_diagnosis::settings::may_have_different_definitions;
 use galera_rca_input::open_file;
+use galera_rca_node::catalog::Catalog;
 use memchr::memmem::Finder;
 
 use super::bundle::NodeBundle;
@@ -44,8 +44,9 @@ pub struct FollowUp {
 }
 
 impl FollowUp {
-    /// Decides from the results of all nodes.
-    pub fn new(nodes: &[CollectedNode<'_>]) -> Self {
+    /// Decides from the results of all nodes. `may_have_different_definitions` judges the settings in the catalogs, each of
+    /// which has the name of its node.
+    pub fn new(nodes: &[CollectedNode<'_>], may_have_different_definitions: fn(&[(&str, &Catalog)]) -> bool) -> Self {
         let collectors = Vec::from_iter(nodes.iter().filter_map(|node| match &node.0 {
             Stage::Connected(collector) => Some(collector),
             Stage::WithoutShell(_) => None,
@@ -61,8 +62,8 @@ impl FollowUp {
             .iter()
             .filter_map(|collector| Some((collector.bundle.name.as_str(), collector.server.catalog.as_ref()?)));
         let mut files = nodes.iter().flat_map(|node| node.bundle().files.values());
-        let needs_definitions =
-            lacks_definitions && (may_have_different_definitions(catalogs) || files.any(shows_inconsistency));
+        let needs_definitions = lacks_definitions
+            && (may_have_different_definitions(&Vec::from_iter(catalogs)) || files.any(shows_inconsistency));
         Self { needs_new_lines, size_after_eviction, needs_definitions }
     }
 }

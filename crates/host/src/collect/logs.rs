@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use galera_rca_input::open_file;
 use galera_rca_node::kind::MAX_SMALL_FILE_BYTES;
 use galera_rca_node::layout::{self, is_safe_host_name};
-use galera_rca_plan::RECOVERY_UNIT;
+use galera_rca_node::supervision::RECOVERY_UNIT;
 
 use super::bundle::{relative_path, temporary_file_error};
 use super::connection::RemoteCommand;

@@ -1,9 +1,10 @@
 //! Collects the load, the sizes, the versions and the facts of a node's host.
 
+use std::collections::BTreeMap;
 use std::io;
 use std::path::Path;
 
-use galera_rca_node::host_facts::HOST_FACTS_FILE;
+use galera_rca_node::host_facts::{Answer, FactCommand, HOST_FACTS_FILE, Privilege, Wait, merge};
 use galera_rca_node::kind::MAX_SMALL_FILE_BYTES;
 use galera_rca_node::layout::{CLOCK_FILE, DISK_FILE};
 
@@ -11,7 +12,7 @@ use super::commands::{AFTER_STATUS, BEFORE_STATUS, CLOCK, DATA_SIZE, MetricComma
 use super::connection::{RemoteCommand, Sudo};
 use super::node::{NodeCollector, ShellLocation};
 use super::shell::{RemoteOutput, read_text};
-use crate::probe::host_facts::{Answer, FactCommands, Question};
+use crate::probe::host_facts::FactSelection;
 
 impl NodeCollector<'_> {
     /// Collects the time, the state of the unit and the load, and prepares the first login.
@@ -34,17 +35,17 @@ impl NodeCollector<'_> {
     /// Collects the remaining metrics, the size of the data and the facts of the host in one batch. Returns whether the
     /// size was measured during a state transfer.
     pub(super) fn collect_metrics_and_facts(&mut self) -> io::Result<bool> {
-        let mut facts = FactCommands::new(&self.files.node, &self.files.datadir);
+        let mut facts = FactSelection::new(&self.files.node, &self.files.datadir);
         let process = self.supervision.process.as_ref().filter(|process| process.is_in_server_unit());
         match self.location {
             ShellLocation::Host => {
-                facts.add_host_commands(process.map(|process| &*process.control_group).filter(|unit| !unit.is_empty()));
-                self.process_id.into_iter().for_each(|id| facts.add_process_commands(id));
+                facts.add_host_facts(process.map(|process| &*process.control_group).filter(|unit| !unit.is_empty()));
+                facts.scope.process_id = self.process_id;
             }
             ShellLocation::Container => {}
             ShellLocation::ContainerHost => facts.move_to_container_host(),
             // Its programs and files are not those of the server.
-            ShellLocation::Sidecar => facts.commands.clear(),
+            ShellLocation::Sidecar => facts = FactSelection::default(),
         }
         let mut commands = Vec::from(AFTER_STATUS.map(|(_, template)| self.fill(template)));
         // Only root can reach the volumes of a container engine.
@@ -55,39 +56,47 @@ impl NodeCollector<'_> {
         for marker in SST_MARKERS {
             commands.push(RemoteCommand::new(&["ls", "-d", &self.files.datadir.join(marker).to_string_lossy()]));
         }
-        let own_count = commands.len();
-        commands.extend(facts.commands.iter().map(|(question, argv)| self.fact_command(question, argv)));
 
-        let mut answers = self.connection.run_all(&commands)?;
-        let fact_answers = Vec::from_iter(answers.drain(own_count..).map(|answer| Answer {
-            status: answer.status.filter(|_| answer.text.len() < MAX_SMALL_FILE_BYTES).map(i32::from),
-            output: answer.text,
-            error: answer.message,
-        }));
-        if fact_answers.iter().any(|answer| answer.status.is_some()) {
-            self.bundle.append_text(HOST_FACTS_FILE, &facts.to_text(&fact_answers))?;
-        }
+        let answers = self.run_with_facts(commands, &facts)?;
         self.save_metrics(&AFTER_STATUS, &answers)?;
         let [size, time, markers @ ..] = &answers[AFTER_STATUS.len()..] else { return Ok(false) };
         Ok(self.save_size(size, time)? && markers.iter().any(RemoteOutput::is_success))
     }
 
-    fn fact_command(&self, question: &Question, argv: &[String]) -> RemoteCommand {
+    /// Runs `commands` in one batch with those for the `facts`, and returns their results. The facts are saved, and replace
+    /// earlier ones of the same name.
+    pub(super) fn run_with_facts(
+        &mut self,
+        mut commands: Vec<RemoteCommand>,
+        facts: &FactSelection,
+    ) -> io::Result<Vec<RemoteOutput>> {
+        let (own_count, fact_commands) = (commands.len(), facts.commands());
+        commands.extend(fact_commands.iter().map(|command| self.to_remote_command(command)));
+        let mut results = self.connection.run_all(&commands)?;
+
+        let answers = BTreeMap::from_iter(fact_commands.into_iter().zip(results.drain(own_count..).map(to_answer)));
+        if answers.values().any(|answer| answer.status.is_some()) {
+            let earlier = self.bundle.files.remove(Path::new(HOST_FACTS_FILE)).as_ref().map(read_text);
+            let text = merge(&facts.scope.to_text(&answers), &earlier.unwrap_or_default());
+            self.bundle.append_text(HOST_FACTS_FILE, &text)?;
+        }
+        Ok(results)
+    }
+
+    fn to_remote_command(&self, command: &FactCommand) -> RemoteCommand {
         let limits = self.options.limits;
-        let (sudo, time_limit) = match question {
-            Question::Resolution(_) => (Sudo::Never, Some(limits.lookup)),
-            Question::Listeners | Question::Threads => (Sudo::Preferred, None),
-            Question::LinkedTables | Question::OutsideFiles | Question::DataLinks | Question::DataFiles => {
-                (Sudo::Optional, Some(limits.directory_scan))
-            }
-            Question::Firewall(_)
-            | Question::Path(_)
-            | Question::DataEntries
-            | Question::OpenFiles
-            | Question::LogSpace(_) => (Sudo::Optional, None),
-            _ => (Sudo::Never, None),
+        let sudo = match command.privilege {
+            Privilege::Never => Sudo::Never,
+            Privilege::IfDenied => Sudo::Optional,
+            Privilege::Preferred => Sudo::Preferred,
         };
-        RemoteCommand { sudo, time_limit, ..RemoteCommand::new(argv) }
+        let time_limit = match command.wait {
+            Wait::Nothing => None,
+            Wait::Lookup => Some(limits.lookup),
+            Wait::Connection => Some(limits.greeting),
+            Wait::DirectoryScan => Some(limits.directory_scan),
+        };
+        RemoteCommand { sudo, time_limit, ..RemoteCommand::new(&command.argv) }
     }
 
     /// Adds a second size of the data, which shows the rate of a state transfer.
@@ -149,4 +158,10 @@ impl NodeCollector<'_> {
         let argv = Vec::from_iter(shlex::Shlex::new(template).map(fill).filter(|word| !word.is_empty()));
         RemoteCommand::new(&argv).with_sudo(Sudo::Never)
     }
+}
+
+/// Converts the result of a command for a fact. An output that may have been truncated proves nothing.
+fn to_answer(output: RemoteOutput) -> Answer {
+    let status = output.status.filter(|_| output.text.len() < MAX_SMALL_FILE_BYTES).map(i32::from);
+    Answer { status, output: output.text, error: output.message }
 }

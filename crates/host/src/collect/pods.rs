@@ -4,8 +4,8 @@
 use std::collections::BTreeSet;
 use std::io;
 
-use galera_rca_diagnosis::check::gaps::POD_NOT_CREATED;
 use galera_rca_node::container::{Container, Runtime, SavedContainer};
+use galera_rca_node::gaps::POD_NOT_CREATED;
 use galera_rca_node::layout::is_safe_host_name;
 use galera_rca_node::pod::SERVER_CONTAINERS;
 use serde_json::{Value, json};

@@ -5,11 +5,11 @@ use std::io::{self, Read as _};
 use std::path::Path;
 use std::time::Duration;
 
-use galera_rca_diagnosis::check::gaps::{GREETING_TIMEOUT, NO_STATUS_PREFIX};
 use galera_rca_node::activity::Activity;
 use galera_rca_node::activity::extract::ActivityRedactor;
 use galera_rca_node::catalog::{Catalog, MAX_CATALOG_BYTES};
 use galera_rca_node::configuration::load::variables_without_secrets;
+use galera_rca_node::gaps::{GREETING_TIMEOUT, NO_STATUS_PREFIX};
 use galera_rca_node::status::parse_snapshots;
 
 use super::commands::{SECOND_STATUS_FILE, SESSIONS_QUERY, STATUS_FILE, STATUS_QUERY, VARIABLES_QUERY};

@@ -1,14 +1,18 @@
 //! Collects files from a host using the system's `ssh`, with the user's keys, jump hosts and configuration.
 
+use std::collections::BTreeSet;
 use std::io;
 
+use galera_rca_node::host_facts::Scope;
 use galera_rca_node::layout::is_safe_host_name;
+use galera_rca_readiness::conditions::{ExaminedNode, Subjects};
 
 use super::bundle::{CollectOptions, NodeBundle};
 use super::connection::Connection;
 use super::containers;
 use super::follow_up::CollectedNode;
 use super::node::{NodeCollector, ShellLocation};
+use crate::probe::host_facts::FactSelection;
 
 /// Runs `ssh` without a terminal or prompts, and without forwarding the agent, X11 or ports to the node.
 const SSH_COMMAND: &str =
@@ -41,16 +45,7 @@ impl SshTarget {
     /// # Errors
     /// Fails if a temporary file cannot be written.
     pub fn fetch<'a>(&self, ssh_config: Option<&str>, options: CollectOptions<'a>) -> io::Result<CollectedNode<'a>> {
-        let mut argv = [self.command(ssh_config), vec!["sh".to_owned()]].concat();
-        // The debug log shows whether the host has answered, so the shell limits the wait itself. The keepalive messages
-        // detect a host that vanishes during a slow command. `ssh` takes the first value of each option.
-        let settings = [
-            "LogLevel=DEBUG1".to_owned(),
-            format!("ConnectTimeout={}", options.limits.slow_command.as_secs()),
-            format!("ServerAliveInterval={}", options.limits.greeting.as_secs()),
-        ];
-        argv.splice(1..1, settings.into_iter().flat_map(|setting| ["-o".to_owned(), setting]));
-        let collector = match Connection::open(argv, options) {
+        let collector = match self.connect(ssh_config, options) {
             Ok(connection) => {
                 NodeCollector::collect(connection, ShellLocation::Host, None, options, NodeBundle::new(&self.host))
             }
@@ -68,6 +63,46 @@ impl SshTarget {
             return container.fetch(options);
         }
         Ok(collector.into())
+    }
+
+    /// Gathers the facts about the `subjects` of a collected `node`, and adds them to its `bundle`.
+    ///
+    /// # Errors
+    /// The host cannot be reached. The bundle then keeps the facts that it has.
+    pub fn examine(
+        &self,
+        ssh_config: Option<&str>,
+        options: CollectOptions<'_>,
+        (node, subjects): (&ExaminedNode, &Subjects),
+        bundle: &mut NodeBundle,
+    ) -> io::Result<()> {
+        let mut facts = FactSelection::default();
+        // The collection has the addresses and the listeners already.
+        facts.add_subjects(&Scope { needs_addresses: false, ports: BTreeSet::new(), ..subjects.facts.clone() });
+        facts.add_peers(&node.config, subjects);
+        facts.add_handshakes(&node.config, subjects);
+        if facts.commands().is_empty() {
+            return Ok(());
+        }
+
+        let connection = self.connect(ssh_config, options)?;
+        let mut host = NodeCollector::new(connection, ShellLocation::Host, options, std::mem::take(bundle));
+        let result = host.run_with_facts(Vec::new(), &facts);
+        *bundle = host.bundle;
+        result.map(drop)
+    }
+
+    fn connect<'a>(&self, ssh_config: Option<&str>, options: CollectOptions<'a>) -> io::Result<Connection<'a>> {
+        let mut argv = [self.command(ssh_config), vec!["sh".to_owned()]].concat();
+        // The debug log shows whether the host has answered, so the shell limits the wait itself. The keepalive messages
+        // detect a host that vanishes during a slow command. `ssh` takes the first value of each option.
+        let settings = [
+            "LogLevel=DEBUG1".to_owned(),
+            format!("ConnectTimeout={}", options.limits.slow_command.as_secs()),
+            format!("ServerAliveInterval={}", options.limits.greeting.as_secs()),
+        ];
+        argv.splice(1..1, settings.into_iter().flat_map(|setting| ["-o".to_owned(), setting]));
+        Connection::open(argv, options)
     }
 
     /// Returns the local command whose next argument is run by a shell on the host.

@@ -8,7 +8,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::Path;
 use std::time::Duration;
 
-use galera_rca_diagnosis::check::gaps::{NO_SERVER_PROCESS, SERVER_STOPPED};
+use galera_rca_node::gaps::{NO_SERVER_PROCESS, SERVER_STOPPED};
 
 use super::local_node::is_local_host;
 use super::process::{self, PortListener};
@@ -41,7 +41,7 @@ const TIME_LIMIT: Duration = Duration::from_secs(5);
 
 /// Why a connection must not be opened.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum ActivationError {
+pub enum ActivationError {
     #[error("{}, and a connection could start one (socket activation)", NO_SERVER_PROCESS)]
     NoServerProcess,
     /// The systemd socket unit `unit` listens in place of the server.

@@ -9,13 +9,13 @@ use std::time::Duration;
 
 use rustix::process::geteuid;
 
-use super::access::SystemUser;
 use super::activation::{self, ActivationError};
-use super::context::ProbeContext;
+use super::examine::ProbeContext;
 use super::file;
 use super::local_node::LocalNode;
 use super::program::{self, CommandOutput, CommandSpec, ProgramError};
 use super::trust::{TrustError, ensure_trusted};
+use super::user::SystemUser;
 
 /// A short connect timeout, so that an unresponsive server does not delay verification.
 const CONNECT_TIMEOUT_OPTION: &str = "--connect-timeout=3";
@@ -40,7 +40,7 @@ pub struct ClientOptions {
 
 /// Why none of the attempts of a command was run.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum AttemptError {
+pub enum AttemptError {
     #[error("the command is empty")]
     NoCommand,
     #[error(transparent)]
@@ -64,11 +64,7 @@ pub enum ClientOptionFileError {
 /// Returns the variants of a pipeline to try in order. For the `mariadb` client, a second variant with the caller's
 /// option file follows, in case the first login is refused. If the caller named a database user, only the second
 /// variant is tried.
-pub(crate) fn command_attempts(
-    node: Option<&LocalNode>,
-    stages: &[Vec<String>],
-    context: &ProbeContext,
-) -> Vec<CommandSpec> {
+pub fn command_attempts(node: Option<&LocalNode>, stages: &[Vec<String>], context: &ProbeContext) -> Vec<CommandSpec> {
     let Some((first, filters)) = stages.split_first() else { return Vec::new() };
     let build_command = |first: Vec<String>, user| {
         let stages = [first].into_iter().chain(filters.iter().cloned()).collect();
@@ -116,7 +112,7 @@ pub(crate) fn command_attempts(
 ///
 /// # Errors
 /// Fails if there is no attempt, if the last one cannot be started, or if a connection could start a stopped server.
-pub(crate) fn run_until_authorized(attempts: &[CommandSpec], timeout: Duration) -> Result<CommandOutput, AttemptError> {
+pub fn run_until_authorized(attempts: &[CommandSpec], timeout: Duration) -> Result<CommandOutput, AttemptError> {
     let mut result = Err(AttemptError::NoCommand);
     for command in attempts {
         activation::check_command(command)?;

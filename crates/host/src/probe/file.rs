@@ -4,11 +4,10 @@ use std::io::{ErrorKind, Read};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
+use chrono::{DateTime, FixedOffset, Local};
 use galera_rca_input::roots;
 use galera_rca_node::configuration::load::{FileAccessError, OptionFileSource, find_copy};
 use galera_rca_node::kind::{MAX_SMALL_FILE_BYTES, SNIFF_BYTES};
-
-use super::ProbeResult;
 
 /// The local file system, as a source of option files.
 pub struct LocalFiles;
@@ -81,16 +80,7 @@ fn read_up_to(path: &Path, max_bytes: usize) -> std::io::Result<Vec<u8>> {
     Ok(text)
 }
 
-/// Checks the claim that `path` does not exist. A dangling symbolic link counts as missing.
-pub(crate) fn check_missing(path: &Path) -> ProbeResult {
-    let display = path.display();
-    match path.metadata() {
-        Ok(metadata) if metadata.is_dir() => ProbeResult::refuted(format!("{display} exists and is a directory")),
-        Ok(metadata) => ProbeResult::refuted(format!("{display} exists ({} bytes)", metadata.len())),
-        Err(error) if error.kind() == ErrorKind::NotFound => match path.symlink_metadata() {
-            Ok(_) => ProbeResult::confirmed(format!("{display} is a broken symbolic link")),
-            Err(_) => ProbeResult::confirmed(format!("{display} does not exist")),
-        },
-        Err(error) => ProbeResult::unknown(format!("{display}: {error}")),
-    }
+/// Returns the ctime of a file in the time zone of this host.
+pub(super) fn change_time(path: &Path) -> Option<DateTime<FixedOffset>> {
+    Some(DateTime::from_timestamp(path.metadata().ok()?.ctime(), 0)?.with_timezone(&Local).fixed_offset())
 }

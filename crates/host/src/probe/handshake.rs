@@ -15,7 +15,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 pub use connection::ClientIdentity;
-use galera_rca_rules::claim::TRANSFER_PORTS;
+use galera_rca_rules::command::TRANSFER_PORTS;
 pub use outcome::{HandshakeOutcome, HandshakeReport, ServiceKind, TlsAlert, TlsParameters};
 
 use super::activation;

@@ -6,7 +6,7 @@ use std::process::Child;
 
 use chrono::{Local, NaiveDateTime};
 use galera_rca_node::configuration::load::OPTION_FILES;
-use galera_rca_plan::RECOVERY_UNIT;
+use galera_rca_node::supervision::RECOVERY_UNIT;
 
 use super::program;
 

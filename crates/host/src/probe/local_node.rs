@@ -1,22 +1,17 @@
 //! Determines which of the logged nodes run on this host, and loads their current configuration.
 
 use std::net::{IpAddr, UdpSocket};
-use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf, absolute};
 
-use chrono::{DateTime, Utc};
-use galera_rca_diagnosis::check::node_files::NodeOptionFiles;
+use chrono::{DateTime, FixedOffset};
 use galera_rca_model::facts::{LogFact, LogFacts};
 use galera_rca_model::identity::address_source;
 use galera_rca_model::identity::id::host_of;
 use galera_rca_model::log::Log;
 use galera_rca_node::configuration::load;
 use galera_rca_node::configuration::load::OPTION_FILES;
-use galera_rca_node::configuration::provider::ProviderOption;
-use galera_rca_node::host_facts::HostFacts;
 use galera_rca_readiness::NodeConfig;
 
-use super::access::SystemUser;
 use super::file::{self, LocalFiles};
 use super::process::{self, ProcessInfo};
 use super::trust::ensure_trusted;
@@ -169,56 +164,29 @@ impl LocalSettings {
         kolla::is_own(&self.config.configuration).then(kolla::datadir)?
     }
 
-    /// Returns the facts about the server's unit. All are unknown before [`LocalNode::read_unit`].
-    pub(super) fn host(&self) -> &HostFacts {
-        &self.config.host
-    }
-
-    /// Returns whether an option file or an included directory has changed since `time`, according to its ctime.
-    pub(super) fn has_changed_since(&self, time: DateTime<Utc>) -> bool {
+    /// Returns the latest ctime of the option files and the included directories.
+    pub(super) fn last_change(&self) -> Option<DateTime<FixedOffset>> {
         let configuration = &self.config.configuration;
-        let mut paths = configuration.files.iter().map(|file| &file.path).chain(&configuration.directories);
-        paths.any(|path| Path::new(path).metadata().is_ok_and(|metadata| metadata.ctime() >= time.timestamp()))
+        let paths = configuration.files.iter().map(|file| &file.path).chain(&configuration.directories);
+        paths.filter_map(|path| file::change_time(Path::new(path))).max()
     }
 
     pub(super) fn has_tls(&self) -> bool {
         self.config.has_tls()
     }
-
-    /// Returns all options set in `wsrep_provider_options`.
-    pub fn provider(&self) -> &[ProviderOption] {
-        &self.config.provider.options
-    }
 }
 
 impl LocalNode {
-    /// Returns the input of the evaluator, or `None` if the option files were not found.
-    pub(crate) fn config(&self) -> Option<NodeConfig> {
-        Some(NodeConfig { name: self.name.clone(), ..self.settings.as_ref()?.config.clone() })
+    /// Returns the option files under the name of the node. There are none if they were not found.
+    pub(super) fn config(&self) -> NodeConfig {
+        let config = self.settings.as_ref().map(|settings| settings.config.clone()).unwrap_or_default();
+        NodeConfig { name: self.name.clone(), is_local: true, ..config }
     }
 
-    /// Returns the option files of the node with the facts of this host, unless others can change those files or they do
-    /// not enable Galera.
-    pub fn with_host_facts(&self) -> Option<NodeOptionFiles> {
-        let config = &self
-            .settings
-            .as_ref()
-            .filter(|settings| settings.is_trusted && settings.config.is_galera_enabled())?
-            .config;
-        let (node, configuration) = (Some(self.name.clone()), config.configuration.clone());
-        Some(NodeOptionFiles {
-            node,
-            configuration,
-            is_local: true,
-            host: super::host_facts::gather_local(config).into(),
-        })
-    }
-
-    /// Reads the arguments with which systemd starts the server, because they override the option files.
-    pub fn read_unit(&mut self) {
-        if let Some(settings) = self.settings.as_mut().filter(|settings| settings.volume().is_none()) {
-            settings.config.host = super::host_facts::gather_local_unit().into();
-        }
+    /// Returns whether the option files enable Galera, and only root and the caller can change them. Only then do they
+    /// select what is examined, and get the configuration checks.
+    pub fn has_checkable_config(&self) -> bool {
+        self.settings.as_ref().is_some_and(|settings| settings.is_trusted && settings.config.is_galera_enabled())
     }
 
     /// Returns the value of a setting in the node's option files.
@@ -258,17 +226,6 @@ impl LocalNode {
     pub(crate) fn server_process(&self) -> Option<ProcessInfo> {
         let datadir = self.datadir().canonicalize().ok()?;
         process::trusted_servers().into_iter().find(|server| server.working_dir.as_deref() == Some(&datadir))
-    }
-
-    /// Returns the user that the server runs as: the configured one, else the owner of the data directory, else
-    /// `mysql`.
-    pub fn user(&self) -> Option<SystemUser> {
-        let configured = self.settings.as_ref().and_then(|settings| settings.get("user"));
-        let owner = || {
-            let metadata = self.datadir().metadata().ok()?;
-            SystemUser::find(&metadata.uid().to_string())
-        };
-        configured.and_then(SystemUser::find).or_else(owner).or_else(|| SystemUser::find("mysql"))
     }
 
     /// Resolves a path relative to the data directory, as the server does.

@@ -4,62 +4,30 @@ use std::io::ErrorKind;
 use std::net::{IpAddr, SocketAddr, TcpStream};
 use std::time::Duration;
 
-use galera_rca_rules::claim::TRANSFER_PORTS;
+use galera_rca_node::host_facts::PortState;
+use galera_rca_rules::command::TRANSFER_PORTS;
 
 use super::activation;
 use super::resolver::{ResolveError, resolve};
 
-/// The default port for group communication.
-pub(super) const DEFAULT_GROUP_PORT: u16 = 4567;
-
-/// The result of a connection attempt.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum PortState {
-    Open,
-    Refused,
-    /// The host's first address does not accept the connection, but a later one does. Galera connects only to the first
-    /// address of a name (`gu::net::resolve` in `gu_resolver.cpp`), so the peer runs but may still be out of its reach.
-    OpenOnOtherAddress {
-        failed: IpAddr,
-        open: IpAddr,
-    },
-    /// The attempt timed out or failed for another reason, such as no route to the host.
-    Unreachable(String),
-    /// The name does not resolve, or the port must not be probed.
-    NotAttempted(String),
-}
-
-/// Splits a group communication address such as `ssl://db1:4567`, `10.0.0.1` or `[fd00::1]:4567` into host and port.
-/// The port defaults to 4567.
-pub fn split_host_port(address: &str) -> (&str, u16) {
-    let rest = address.split_once("://").map_or(address, |(_, rest)| rest);
-    let rest = rest.split(['?', '/']).next().unwrap_or(rest);
-    let port = |text: &str| text.parse().unwrap_or(DEFAULT_GROUP_PORT);
-    match rest.strip_prefix('[').and_then(|rest| rest.split_once(']')) {
-        Some((host, after)) => (host, port(after.trim_start_matches(':'))),
-        None if rest.matches(':').count() > 1 => (rest, DEFAULT_GROUP_PORT),
-        None => rest.split_once(':').map_or((rest, DEFAULT_GROUP_PORT), |(host, after)| (host, port(after))),
-    }
-}
-
-/// Connects to the IP addresses of `address` in turn, until one accepts. State transfer ports are never probed, because
+/// Connects to the IP addresses of `host` in turn, until one accepts. State transfer ports are never probed, because
 /// they accept only the transfer's own connection.
-pub(crate) fn probe_port(address: &str, timeout: Duration) -> PortState {
-    let (host, port) = split_host_port(address);
+pub(crate) fn probe_port(host: &str, port: u16, timeout: Duration) -> PortState {
     if TRANSFER_PORTS.contains(&port) {
-        return PortState::NotAttempted(format!("port {port} is reserved for state transfers, so it was not tested"));
+        return PortState::Unknown(format!("port {port} is reserved for state transfers, so it was not tested"));
     }
     let addresses = match resolve_host(host, timeout) {
         Ok(addresses) => addresses,
-        Err(why) => return PortState::NotAttempted(format!("{host} does not resolve: {why}")),
+        Err(why) => return PortState::Unknown(format!("{host} does not resolve: {why}")),
     };
     probe_addresses(host, &addresses, port, timeout)
 }
 
-/// Returns the state of the first address, unless it fails and another one accepts.
+/// Returns the state of the first address, unless it fails and another one accepts. Galera connects only to the first
+/// address of a name (`gu::net::resolve` in `gu_resolver.cpp`), so the peer then runs but may still be out of its reach.
 fn probe_addresses(host: &str, addresses: &[IpAddr], port: u16, timeout: Duration) -> PortState {
     let Some((&first, others)) = addresses.split_first() else {
-        return PortState::NotAttempted(format!("{host} has no address"));
+        return PortState::Unknown(format!("{host} has no address"));
     };
     let state = try_connect(SocketAddr::new(first, port), timeout);
     if matches!(state, PortState::Refused | PortState::Unreachable(_)) {
@@ -67,7 +35,7 @@ fn probe_addresses(host: &str, addresses: &[IpAddr], port: u16, timeout: Duratio
         for &other in others {
             let timeout_share = timeout.div_f64(others.len() as f64);
             if try_connect(SocketAddr::new(other, port), timeout_share) == PortState::Open {
-                return PortState::OpenOnOtherAddress { failed: first, open: other };
+                return PortState::Unknown(format!("it accepts connections at {other}, but not at {first}"));
             }
         }
     }
@@ -76,7 +44,7 @@ fn probe_addresses(host: &str, addresses: &[IpAddr], port: u16, timeout: Duratio
 
 fn try_connect(address: SocketAddr, timeout: Duration) -> PortState {
     if let Err(error) = activation::check_address(address) {
-        return PortState::NotAttempted(error.to_string());
+        return PortState::Unknown(error.to_string());
     }
     match TcpStream::connect_timeout(&address, timeout) {
         Ok(_) => PortState::Open,
@@ -104,23 +72,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn all_address_forms_are_split() {
-        assert_eq!(split_host_port("ssl://db1:4570"), ("db1", 4570));
-        assert_eq!(split_host_port("10.0.0.1"), ("10.0.0.1", 4567));
-        assert_eq!(split_host_port("tcp://[fd00::1]:4567?gmcast.segment=1"), ("fd00::1", 4567));
-        assert_eq!(split_host_port("fd00::1"), ("fd00::1", 4567));
-        assert_eq!(split_host_port("10.0.0.1:"), ("10.0.0.1", 4567));
-    }
-
-    #[test]
     fn open_and_refused_ports_are_detected() {
         let second = Duration::from_secs(1);
         let listener = TcpListener::bind("127.0.0.1:0").expect("a free port");
-        let address = listener.local_addr().expect("an address").to_string();
-        assert_eq!(probe_port(&address, second), PortState::Open);
+        let port = listener.local_addr().expect("an address").port();
+        assert_eq!(probe_port("127.0.0.1", port, second), PortState::Open);
         drop(listener);
-        assert_eq!(probe_port(&address, second), PortState::Refused);
-        assert!(matches!(probe_port("127.0.0.1:4568", second), PortState::NotAttempted(_)));
+        assert_eq!(probe_port("127.0.0.1", port, second), PortState::Refused);
+        assert!(matches!(probe_port("127.0.0.1", 4568, second), PortState::Unknown(_)));
     }
 
     #[test]
@@ -131,7 +90,7 @@ mod tests {
         let port = listener.local_addr().expect("an address").port();
         assert_eq!(
             probe_addresses("db1", &[ipv6, ipv4], port, second),
-            PortState::OpenOnOtherAddress { failed: ipv6, open: ipv4 }
+            PortState::Unknown("it accepts connections at 127.0.0.1, but not at ::1".to_owned())
         );
         assert_eq!(probe_addresses("db1", &[ipv4, ipv6], port, second), PortState::Open);
     }

@@ -14,9 +14,9 @@ use std::time::{Duration, Instant};
 use galera_rca_text::quote::single_quote;
 use rustix::process::{Pid, Signal, kill_process_group};
 
-use super::access::SystemUser;
 use super::container::is_container_tool;
 use super::trust::{TrustError, ensure_trusted};
+use super::user::SystemUser;
 
 /// A command that prints more than this is killed, and its output is truncated.
 const MAX_OUTPUT_BYTES: usize = 64 << 10;

@@ -80,6 +80,31 @@ impl ClusterAddress {
     }
 }
 
+/// The default port for group communication.
+pub const DEFAULT_GROUP_PORT: u16 = 4567;
+
+/// Splits a group communication address such as `ssl://db1:4567`, `10.0.0.1` or `[fd00::1]:4567` into host and port.
+/// The port defaults to 4567.
+pub fn split_host_port(address: &str) -> (&str, u16) {
+    let rest = address.split_once("://").map_or(address, |(_, rest)| rest);
+    let rest = rest.split(['?', '/']).next().unwrap_or(rest);
+    let port = |text: &str| text.parse().unwrap_or(DEFAULT_GROUP_PORT);
+    match rest.strip_prefix('[').and_then(|rest| rest.split_once(']')) {
+        Some((host, after)) => (host, port(after.trim_start_matches(':'))),
+        None if rest.matches(':').count() > 1 => (rest, DEFAULT_GROUP_PORT),
+        None => rest.split_once(':').map_or((rest, DEFAULT_GROUP_PORT), |(host, after)| (host, port(after))),
+    }
+}
+
+/// Returns the addresses in a value such as `gcomm://a,b:4567?option=x`.
+pub fn parse_cluster_address(list: &str) -> Vec<String> {
+    let list = list.split_once("://").map_or(list, |(_, list)| list).split('?').next().unwrap_or_default();
+    list.split(',')
+        .map(|address| address.trim().trim_end_matches(':').to_owned())
+        .filter(|address| !address.is_empty())
+        .collect()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -95,6 +120,15 @@ mod tests {
         assert_eq!(HostAndPort::parse("[fd00::3]:4567"), member("fd00::3", Some(4567)));
         assert_eq!(HostAndPort::parse("fd00::3"), member("fd00::3", None));
         assert_eq!(["", "a b", "db1:x", "db1;db2"].map(HostAndPort::parse), [None, None, None, None]);
+    }
+
+    #[test]
+    fn all_address_forms_are_split() {
+        assert_eq!(split_host_port("ssl://db1:4570"), ("db1", 4570));
+        assert_eq!(split_host_port("10.0.0.1"), ("10.0.0.1", 4567));
+        assert_eq!(split_host_port("tcp://[fd00::1]:4567?gmcast.segment=1"), ("fd00::1", 4567));
+        assert_eq!(split_host_port("fd00::1"), ("fd00::1", 4567));
+        assert_eq!(split_host_port("10.0.0.1:"), ("10.0.0.1", 4567));
     }
 
     #[test]

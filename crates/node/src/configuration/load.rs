@@ -77,6 +77,8 @@ pub struct Configuration {
     pub problems: Vec<OptionFileProblem>,
     /// Referenced files and directories that were not among the copied files.
     pub not_provided: Vec<String>,
+    /// The files and directories that exist, but could not be read.
+    pub unreadable: Vec<String>,
     /// The included files that lack their first header, and the readable files in included directories for which
     /// [`is_misnamed_option_file`] is true.
     pub ignored_files: Vec<IgnoredFile>,
@@ -276,6 +278,9 @@ impl<F: OptionFileSource> OptionFileLoader<'_, F> {
         path: &Path,
         fatal: bool,
     ) {
+        if matches!(error, FileAccessError::Unreadable(_)) {
+            self.configuration.unreadable.push(path.to_string_lossy().into_owned());
+        }
         let shown = path.display();
         match error {
             FileAccessError::Missing => {

@@ -81,7 +81,7 @@ fn insert_repairs(repairs: &Repairs, earlier: &[Step], planned: Vec<Step>) -> Ve
 fn is_in_the_way(obstacle: &Obstacle, step: &Step, is_on_member: bool) -> bool {
     let is_own = step.nodes.iter().any(|node| obstacle.is_on(node));
     let is_kept_out = step.nodes.iter().any(|node| obstacle.keeps_out.contains(node));
-    let is_mutual = obstacle.fails.prerequisite().is_mutual;
+    let is_mutual = obstacle.fails.condition().is_mutual;
     let needs_restart = obstacle.repair.takes_effect == TakesEffect::AtNextStart;
     match step.action {
         _ if admits_clients(&obstacle.repair.change) => false,
@@ -90,7 +90,7 @@ fn is_in_the_way(obstacle: &Obstacle, step: &Step, is_on_member: bool) -> bool {
         Action::Wait => !needs_restart && !is_mutual && (is_kept_out || (is_own && !obstacle.is_latent)),
         // A person chooses the node, so it can be any.
         Action::Bootstrap if step.nodes.is_empty() => {
-            obstacle.blocks == Stage::Start || needs_restart || obstacle.fails.prerequisite().needs_network
+            obstacle.blocks == Stage::Start || needs_restart || obstacle.fails.condition().needs_network
         }
         // The first member cannot be restarted until another has joined, so it must be able to accept one.
         Action::Bootstrap => {

@@ -48,7 +48,7 @@ fn needs_reload(obstacle: &Obstacle) -> bool {
 /// Returns the obstacles to handshakes that a running server can lose, and whatever would make their reloads fail.
 fn selected_obstacles(repairs: &Repairs) -> Vec<&Obstacle> {
     let is_in_handshake = |obstacle: &Obstacle| {
-        obstacle.fails.prerequisite().handshake.is_some() && obstacle.repair.takes_effect != TakesEffect::AtNextStart
+        obstacle.fails.condition().handshake.is_some() && obstacle.repair.takes_effect != TakesEffect::AtNextStart
     };
     let is_reloaded = |node: &String| {
         repairs

@@ -2,7 +2,7 @@
 
 use galera_rca_model::facts::LogFact;
 use galera_rca_model::state::OperationalState;
-use galera_rca_node::configuration::address::{HostAndPort, is_ipv6, is_loopback};
+use galera_rca_node::configuration::address::{DEFAULT_GROUP_PORT, HostAndPort, is_ipv6, is_loopback};
 use galera_rca_rules::tables::config_check;
 
 use super::member::{Member, format_address, has_address, is_same_address, possible_donors, resolve};
@@ -12,7 +12,6 @@ use crate::repair::Change;
 const CLUSTER_ADDRESS: &str = "wsrep_cluster_address";
 const LISTEN_ADDRESS: &str = "gmcast.listen_addr";
 const MULTICAST_ADDRESS: &str = "gmcast.mcast_addr";
-const DEFAULT_GROUP_PORT: u16 = 4567;
 
 pub(super) fn findings(member: &Member<'_>, members: &[Member<'_>]) -> Vec<CheckFinding> {
     let checks = [check_cluster_address, check_address_family, check_listen_address, check_multicast];

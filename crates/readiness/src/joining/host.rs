@@ -15,7 +15,7 @@ use crate::node_config::DEFAULT_DATADIR;
 use crate::repair::Change;
 
 /// The directories that `ProtectHome` hides from a unit (`systemd.exec(5)`).
-const HOME_DIRECTORIES: [&str; 3] = ["/home", "/root", "/run/user"];
+pub(crate) const HOME_DIRECTORIES: [&str; 3] = ["/home", "/root", "/run/user"];
 /// Write permission for the group. An access control list shows in this bit too.
 const WRITABLE_BY_GROUP: u32 = 0o020;
 const WRITABLE_BY_OTHERS: u32 = 0o002;

@@ -18,6 +18,7 @@ mod transfer;
 pub use client_port::{is_client_port_closed, is_server_listening, lacks_client_listener};
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_node::sst_account::SstAccount;
+pub(crate) use host::HOME_DIRECTORIES;
 pub use host::ignored_option_file;
 use member::Member;
 pub use storage::has_lost_its_data;

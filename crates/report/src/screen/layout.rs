@@ -32,6 +32,8 @@ pub(super) enum Priority {
     Fact,
     /// A command that the runbook or the full report also has. It may take the last row of the terminal.
     Shortcut,
+    /// A check, or the output that it must have. It is always shown, and takes rows only from what follows here.
+    Check,
     /// It helps to interpret a fact.
     Explanation,
     /// It is nearly the same for every incident, or repeats a fact.
@@ -165,9 +167,7 @@ impl ScreenLayout {
     /// Removes the remarks that do not fit.
     pub(super) fn fit(&mut self) {
         let mut by_priority = Vec::from_iter(self.blocks.iter().enumerate());
-        // If only one command fits, it is the repair.
-        by_priority
-            .sort_by_key(|(_, block)| (block.priority, block.priority == Priority::Shortcut && block.label != "FIX"));
+        by_priority.sort_by_key(|(_, block)| block.priority);
         let (mut rows, mut shown) = (self.headline_rows(REFERENCE).len(), Vec::new());
         let mut labels_without_command = Vec::new();
         for (index, block) in by_priority {
@@ -176,7 +176,7 @@ impl ScreenLayout {
                 continue;
             }
             let max_rows = MAX_ROWS + usize::from(block.priority == Priority::Shortcut);
-            if block.priority == Priority::Fact || rows + block.height() <= max_rows {
+            if matches!(block.priority, Priority::Fact | Priority::Check) || rows + block.height() <= max_rows {
                 rows += block.height();
                 shown.push(index);
             } else if block.priority == Priority::Shortcut {

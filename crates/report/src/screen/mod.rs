@@ -1,7 +1,7 @@
 //! Renders the first screen: the state of the cluster, the causes of its incident, and the changes that repair it.
 //!
-//! A single fault on three nodes fits a terminal of 80 by 24. No fact is left out to make room; see [`layout`]. The CHECK
-//! section only ever shows a read-only command. Anything that changes the system is under FIX.
+//! A single fault on three nodes fits a terminal of 80 by 24, apart from its check. No fact is left out to make room; see
+//! [`layout`]. The CHECK section only ever shows a read-only command. Anything that changes the system is under FIX.
 
 mod layout;
 
@@ -15,16 +15,18 @@ use galera_rca_document::invocation::Inputs;
 use galera_rca_document::node_status::{Answer, Liveness, NodeStatus};
 use galera_rca_document::printable::truncate_chars;
 use galera_rca_document::timestamp::ReportTimestamp;
-use galera_rca_document::{ConfidenceLevel, Diagnosis, DiagnosisCheck, Document, Effect, Verdict};
+use galera_rca_document::{
+    CheckResult, CommandKind, Diagnosis, DiagnosisCheck, Document, Effect, Verdict, run_on_label,
+};
 use galera_rca_log::parse::line_prefix::Level;
 use galera_rca_model::log::UNNAMED_NODE;
 use galera_rca_model::state::OperationalState;
 use galera_rca_plan::{Action, OutlineItem};
-use galera_rca_rules::schema::{RemedyKind, Risk, Severity};
+use galera_rca_rules::schema::{RemedyKind, Risk, RunOn, Severity};
 use galera_rca_rules::tag::Tag;
 use galera_rca_text::prose::format_name_list;
 use galera_rca_text::quote::node_argument;
-use layout::Priority::{Explanation, Fact, Shortcut, Stock};
+use layout::Priority::{Check, Explanation, Fact, Shortcut, Stock};
 pub(crate) use layout::REFERENCE_WIDTH;
 use layout::{Paragraph, ScreenLayout, TextKind};
 
@@ -434,7 +436,12 @@ impl<'a> FirstScreen<'a> {
             && !diagnosis.is_resolved()
             && diagnosis.verified.is_none();
         if let Some(answer) = &diagnosis.verified {
-            self.layout.add_text("RESULT", Fact, answer.summary());
+            let repeats_cause = answer.result == CheckResult::Confirmed && diagnosis.cause.starts_with(&answer.why);
+            let result =
+                if repeats_cause { "Confirmed: the present facts show this cause".into() } else { answer.summary() };
+            self.layout.add_text("RESULT", Fact, result);
+        } else if let Some(observation) = find_observation(diagnosis) {
+            self.layout.add_text("RESULT", Fact, format!("This is no longer so: {observation}"));
         }
         if diagnosis.is_refuted() {
             return;
@@ -447,8 +454,7 @@ impl<'a> FirstScreen<'a> {
         if let Some(check) =
             self.document.next_check().filter(|_| !diagnosis.is_resolved() || self.document.has_only_logs())
         {
-            let is_settled = diagnosis.confidence_level != ConfidenceLevel::Low || diagnosis.is_resolved();
-            self.add_check(check, is_settled && self.document.fix.is_some());
+            self.add_check(check);
         } else if let Some(check) = &self.document.success_check {
             let command = Paragraph::command(&summary::introduce_success_check(check), &check.run);
             self.layout.add("CHECK", Explanation, command);
@@ -488,12 +494,15 @@ impl<'a> FirstScreen<'a> {
         let mut repairs = Vec::new();
         for (likely, number) in diagnosis.alternatives.iter().zip(1..) {
             let lead_in = format!("{number}. {} On {}:", likely.cause, describe_location(&likely.on));
-            self.layout.add("CHECK", Fact, Paragraph::command(&lead_in, &likely.check));
+            self.layout.add("CHECK", Check, Paragraph::command(&lead_in, &likely.check));
+            if !likely.confirms.is_empty() {
+                self.layout.add_text("CHECK", Check, format!("Confirmed if {}.", likely.confirms));
+            }
             repairs.push(Paragraph::new(TextKind::Prose, format!("{number}. "), &likely.repair));
         }
         if let Some(likely) = diagnosis.alternatives.iter().find(|likely| !likely.lookup_command.is_empty()) {
             let lookup = Paragraph::command("To find the missing values, run:", &likely.lookup_command);
-            self.layout.add("CHECK", Explanation, lookup);
+            self.layout.add("CHECK", Check, lookup);
         }
         self.layout.add("FIX", Fact, repairs);
     }
@@ -616,22 +625,26 @@ impl<'a> FirstScreen<'a> {
         (is_down && !seqnos.is_empty()).then(|| format!("Last known seqnos: {}.", seqnos.join(", ")))
     }
 
-    /// Adds a read-only command, how to fill in its missing values, and how to interpret its output. The check of a
-    /// cause that `is_settled` gives way to the facts.
-    fn add_check(&mut self, check: &DiagnosisCheck, is_settled: bool) {
+    /// Adds a read-only command with the output that confirms the cause, and how to fill in its missing values.
+    fn add_check(&mut self, check: &DiagnosisCheck) {
         let markers = Vec::from_iter(check.missing.iter().map(|name| format!("<{name}>")));
         let hint = match markers[..] {
             [] if check.node_variants.is_empty() => String::new(),
             [] => " (adapt the names)".to_owned(),
             _ => format!(" (replace {})", markers.join(", ")),
         };
-        let lead_in = format!("On {}{hint}:", describe_location(&check.on));
-        self.layout.add("CHECK", if is_settled { Shortcut } else { Fact }, Paragraph::command(&lead_in, &check.run));
-        self.layout.add_text("CHECK", Explanation, check.confirmation());
+        // With socket activation, a client would start a stopped server.
+        let has_stopped_node = self.document.now.iter().any(|node| node.state.has_ended());
+        let avoids_stopped =
+            check.kind == CommandKind::Sql && check.on == run_on_label(RunOn::Every) && has_stopped_node;
+        let place = if avoids_stopped { "every running node".into() } else { describe_location(&check.on) };
+        let lead_in = format!("On {place}{hint}:");
+        self.layout.add("CHECK", Check, Paragraph::command(&lead_in, &check.run));
+        self.layout.add_text("CHECK", Check, check.confirmation());
         self.layout.add_text("CHECK", Stock, check.refutation());
         if !check.lookup_command.is_empty() {
             let lead_in = if markers.len() == 1 { "To find the value, run:" } else { "To find the values, run:" };
-            self.layout.add("CHECK", Explanation, Paragraph::command(lead_in, &check.lookup_command));
+            self.layout.add("CHECK", Check, Paragraph::command(lead_in, &check.lookup_command));
         }
     }
 
@@ -689,8 +702,8 @@ impl<'a> FirstScreen<'a> {
                 "If no server is running, it stopped after the end of this log or was killed. Check the kernel log for \
                  the OOM killer."
             };
-            self.layout.add("CHECK", Fact, Paragraph::command(&format!("On {name}:"), &node.run));
-            self.layout.add_text("CHECK", Explanation, meaning);
+            self.layout.add("CHECK", Check, Paragraph::command(&format!("On {name}:"), &node.run));
+            self.layout.add_text("CHECK", Check, meaning);
         }
         if node.state.has_ended() || node.state == OperationalState::Disconnected {
             let is_down = self.document.is_cluster_down();
@@ -822,6 +835,14 @@ impl<'a> FirstScreen<'a> {
             self.layout.add_text("NOTE", Fact, truncate_chars(problem, MAX_SENTENCE_CHARS));
         }
     }
+}
+
+/// Returns what a collection shows about a fault whose conditions are all met now.
+fn find_observation(diagnosis: &Diagnosis) -> Option<&str> {
+    let mut answers = diagnosis.verify.iter().filter_map(|check| check.answer.as_ref());
+    let observation = answers.find(|answer| answer.result == CheckResult::Refuted)?;
+    let is_complete = diagnosis.verify.iter().all(|check| check.answer.is_some() || check.condition.is_none());
+    is_complete.then_some(&observation.why)
 }
 
 /// Quotes a message after its citation, `place`. `label` precedes the message. The message is

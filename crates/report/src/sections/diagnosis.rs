@@ -144,6 +144,9 @@ fn alternative_items(diagnosis: &Diagnosis) -> Vec<Item<'_>> {
         if !alternative.check.is_empty() {
             items.extend(command_on(&alternative.on, &alternative.check));
         }
+        if !alternative.confirms.is_empty() && alternative.answer.is_none() {
+            items.push(Item::Text(format!("Confirmed if {}.", alternative.confirms)));
+        }
         let lookup = &alternative.lookup_command;
         if !lookup.is_empty() && diagnosis.verify.first().is_none_or(|first| first.lookup_command != *lookup) {
             items.extend([Item::Lead("To find the missing values, run:".to_owned()), Item::Command(lookup.clone())]);

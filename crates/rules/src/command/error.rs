@@ -37,7 +37,7 @@ pub enum CommandError {
     #[error("'mariadb' needs exactly one -e option that contains all statements")]
     ExecuteOptionCount,
     /// The output would include the password in this option or environment variable.
-    #[error("the output would reveal {setting}; append | grep -viE 'auth|pass'")]
+    #[error("the output would reveal {setting}; append | grep -viE 'auth|pass|secret'")]
     PrintsPassword { setting: &'static str },
 }
 

@@ -6,8 +6,7 @@ use std::ops::RangeInclusive;
 
 use super::error::CommandError;
 use super::programs::{AllowedProgram, PROGRAMS};
-use super::sql;
-use crate::claim::TRANSFER_PORTS;
+use super::{TRANSFER_PORTS, sql};
 
 /// Whether an allowed option takes a value.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -214,6 +213,8 @@ fn check_special_values(program: &str, parsed: &ParsedArguments<'_>) -> Result<(
         "tail" => operands.find(|word| word.starts_with('+')),
         // `rpm` expands `%` macros.
         "rpm" => operands.find(|word| word.contains('%')),
+        // Other addresses of `socat` write files or run programs.
+        "socat" => operands.find(|word| socat_port(word).is_none_or(|port| TRANSFER_PORTS.contains(&port))),
         "ping" => find_out_of_range(parsed, "-c", 1.0..=100.0).or(find_out_of_range(parsed, "-i", 0.2..=10.0)),
         _ => None,
     };
@@ -221,6 +222,15 @@ fn check_special_values(program: &str, parsed: &ParsedArguments<'_>) -> Result<(
         Some(word) => Err(forbidden_argument(program, word)),
         None => Ok(()),
     }
+}
+
+/// Returns the port of an address of the form `TCP:HOST:PORT,connect-timeout=3`, or `None` for any other address.
+fn socat_port(address: &str) -> Option<u16> {
+    let (host, port) = address.strip_prefix("TCP:")?.strip_suffix(",connect-timeout=3")?.rsplit_once(':')?;
+    let is_name = host.chars().all(|letter| letter.is_ascii_alphanumeric() || "-_.".contains(letter));
+    let ipv6 = host.strip_prefix('[').and_then(|host| host.strip_suffix(']'));
+    let is_address = ipv6.is_some_and(|address| address.parse::<core::net::Ipv6Addr>().is_ok());
+    port.parse().ok().filter(|_| is_name || is_address)
 }
 
 /// Returns the first value of `option` that is not a number within `range`.

@@ -14,6 +14,10 @@ mod sql;
 
 pub use error::{CommandError, ShellSyntaxError, SqlError};
 
+/// The default ports for SST (4444) and IST (4568). Each listener accepts a single connection, and a stray one can
+/// abort the transfer or the server. This tool therefore never connects to them and never suggests doing so.
+pub const TRANSFER_PORTS: [u16; 2] = [4444, 4568];
+
 /// A command that was validated as read-only.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ReadOnlyCommand {

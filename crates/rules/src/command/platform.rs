@@ -90,6 +90,8 @@ pub struct AdaptedCommand {
     pub expected_output: Option<ExpectedOutput<'static>>,
     /// Whether the command is an SQL statement for the client program.
     pub is_sql: bool,
+    /// Whether it reads a log or a journal, which also shows a fault that is over.
+    pub reads_history: bool,
     /// Its program, if minimal hosts usually lack it.
     pub optional_program: Option<&'static str>,
     /// Whether the command queries the server, or the processes in its container.
@@ -346,7 +348,8 @@ impl Platform {
     pub fn adapt(&self, template: &str) -> AdaptedCommand {
         let program = program(template);
         let optional_program = OPTIONAL_PROGRAMS.into_iter().find(|optional| *optional == program);
-        AdaptedCommand { is_sql: program == "mariadb", optional_program, ..self.rewrite(template) }
+        let reads_history = matches!(program, "journalctl" | "last") || template.contains("{log}");
+        AdaptedCommand { is_sql: program == "mariadb", reads_history, optional_program, ..self.rewrite(template) }
     }
 
     fn rewrite(&self, template: &str) -> AdaptedCommand {

@@ -65,6 +65,7 @@ pub(crate) const PROGRAMS: &[AllowedProgram] = &[
     automatic("getent", "", "ahosts NAME|group NAME...|hosts NAME...|passwd NAME...|services NAME..."),
     automatic("grep", GREP_OPTIONS, "WORD..."),
     automatic("head", "-c: -n: -q -v", "FILE..."),
+    automatic("id", "-G -n", "USER"),
     automatic("iostat", "-c -d -h -k -m -t -x -y -z", "|SECONDS COUNT"),
     automatic(
         "ip",
@@ -92,6 +93,7 @@ pub(crate) const PROGRAMS: &[AllowedProgram] = &[
     automatic("lsblk", "-a -b -d -f -m -o: -p", "FILE..."),
     automatic("lscpu", "", ""),
     automatic("mariadb", "!-e: -B -E -N -t --batch --skip-column-names --table --vertical", ""),
+    manual("mariadb", "!-e: !-p !-u:", "", "it asks for a password"),
     automatic("mariadb-backup --version", "", ""),
     manual("mariadb-upgrade --check-if-upgrade-is-needed", "", "", "it logs in as an administrator"),
     manual("mariadbd --help", "--verbose", "", "it loads the server's plugins"),
@@ -112,7 +114,7 @@ pub(crate) const PROGRAMS: &[AllowedProgram] = &[
     automatic("openssl pkey", "!-in: !-pubout -inform:", ""),
     automatic(
         "openssl s_client",
-        "-brief -CAfile: -connect: -host: -port: -servername: -showcerts -tls1_2 -tls1_3 -verify_return_error",
+        "-brief -CAfile: -cert: -cert_chain: -cipher: -connect: -host: -key: -port: -servername: -showcerts -tls1_2 -tls1_3 -verify_return_error",
         "",
     ),
     // Without `-certs`, a private key in the file would be printed.
@@ -139,6 +141,7 @@ pub(crate) const PROGRAMS: &[AllowedProgram] = &[
     automatic("rsync --version", "", ""),
     automatic("sha256sum", "-b", "FILE..."),
     automatic("socat -V", "", ""),
+    manual("socat -u /dev/null", "", "ADDRESS", "it connects to another host"),
     automatic("sort", "-b -d -f -g -h -i -M -n -r -R -s -u -V -k: -t:", "FILE..."),
     automatic("ss", "-4 -6 -a -e -H -i -l -m -n -o -O -p -s -t -u -x", "FILTER..."),
     automatic("stat", "-c: -f -L -t --format=", "FILE..."),
@@ -158,6 +161,7 @@ pub(crate) const PROGRAMS: &[AllowedProgram] = &[
     automatic("uptime", "-p -s", ""),
     automatic("vmstat", "-S: -t -w", "|SECONDS COUNT"),
     automatic("wc", "-c -l -L -m -w", "FILE..."),
+    automatic("whereis", "!-b", "NAME..."),
     automatic("xtrabackup --version", "", ""),
     manual("zgrep", GREP_OPTIONS, "WORD...", "it is a shell script"),
 ];

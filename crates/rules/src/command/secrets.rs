@@ -7,10 +7,11 @@ use super::error::CommandError;
 use super::{grammar, search};
 
 /// Typical password lines from option files and container environments, which a pipeline must filter out.
-const SAMPLE_LINES: [&str; 4] = [
+const SAMPLE_LINES: [&str; 5] = [
     "wsrep_sst_auth=mariabackup:geheim",
     "--wsrep-sst-auth=mariabackup:geheim",
     "password = geheim",
+    "--s3_secret_key=geheim",
     "- MARIADB_ROOT_PASSWORD=geheim",
 ];
 

@@ -28,6 +28,9 @@ grep -n -B20 -e one -e 'two' error.log
 grep -rn wsrep_cluster_name /etc/mysql /etc/my.cnf
 grep -rnoE 'wsrep.sst.auth *= *[^: ]*' /etc/mysql /etc/my.cnf
 head -n5 x
+id -G -n mysql
+openssl storeutl -noout -text -certs x.pem
+whereis -b mariadbd
 iostat -x 1 3
 ip -br addr
 ip route get 10.0.0.1
@@ -46,7 +49,7 @@ mariadb -e 'SELECT a.x FROM mysql.a a JOIN mysql.b b ON a.x = b.x WHERE a.y IN (
 mariadb-backup --version
 mariadbd --version
 my_print_defaults --mysqld | grep datadir
-my_print_defaults sst mysqld | grep -viE 'auth|pass'
+my_print_defaults sst mysqld | grep -viE 'auth|pass|secret'
 namei -l /srv
 nc -vz -w3 x 4567
 nft list ruleset
@@ -98,15 +101,17 @@ xtrabackup --version
 
 /// Read-only commands that a person must run.
 const MANUAL: &str = r#"
+mariadb -u sst -p -e 'SELECT 1'
+socat -u /dev/null TCP:[fd00::1]:4567,connect-timeout=3
 mariadb -e 'SELECT 1 FROM mysql.db `where`, shop.stock'
 crm_mon -1 --output-as=xml
 crm_node -n
-docker inspect x | grep -viE 'auth|pass'
+docker inspect x | grep -viE 'auth|pass|secret'
 docker logs --tail 50 x
 docker ps -a
 galera_recovery
 iptables -S
-kubectl describe pod x | grep -viE 'auth|pass'
+kubectl describe pod x | grep -viE 'auth|pass|secret'
 kubectl get pods -A -o wide
 kubectl logs x --previous
 ldd -r x
@@ -118,7 +123,7 @@ mariadb -e 'SELECT 1 FROM mysql.a WHERE 1 UNION SELECT 1 FROM mysql.b, shop.orde
 mariadb -e 'SELECT 1 FROM mysql.a STRAIGHT_JOIN shop.orders'
 mariadb-upgrade --check-if-upgrade-is-needed
 mariadbd --help --verbose
-podman inspect x | grep -viE 'auth|pass'
+podman inspect x | grep -viE 'auth|pass|secret'
 podman logs x
 podman ps
 tcpdump -c 20 -ni any port 4567
@@ -245,6 +250,10 @@ namei --x y
 nc x 4567
 nc -l 4567
 nc -vz x 4444
+socat -u /dev/null TCP:x:4444,connect-timeout=3
+socat -u /dev/null TCP:x:4567,fork,connect-timeout=3
+socat -u /dev/null OPEN:x
+mariadb -u sst -pword -e 'SELECT 1'
 nc -z x 4000-5000
 nc -z -e /bin/true x 1
 nc -ze/bin/true x 1

@@ -1,12 +1,12 @@
-//! Lints the check commands of a rule. Commands declared read-only must pass the allowlist, claims must exist and have
+//! Lints the check commands of a rule. Commands declared read-only must pass the allowlist, conditions must exist and have
 //! the right number of arguments, and the regexes for the expected output must compile.
 
 use super::diagnostic::{FileDiagnostics, RuleLintContext};
-use crate::claim::{CLAIMS, find_claim};
+use super::tables::check_condition_exists;
 use crate::command::parse_read_only;
-use crate::nearest::hint;
 use crate::placeholder::{TemplateSegment, parse_template};
 use crate::schema::{CommandClass, SettledBy, Verify};
+use crate::tables::{ManualCheck, parse_condition};
 
 /// Lints the commands in the `verify` and `alternative` entries of a rule.
 pub(super) fn check(context: &mut RuleLintContext<'_>) {
@@ -25,6 +25,14 @@ pub(super) fn check(context: &mut RuleLintContext<'_>) {
         if let Some(check) = &alternative.check {
             check_read_only(&mut context.output, &format!("alternative.{index}.check"), check);
         }
+        if let Some(text) = &alternative.condition {
+            let key_path = format!("alternative.{index}.condition");
+            let run = alternative.check.as_deref().unwrap_or_default();
+            check_condition(&mut context.output, &key_path, text, [run, &alternative.confirms]);
+            if parse_condition(text).is_some_and(|(_, known, _)| known.title.is_none() || known.repair.is_none()) {
+                context.output.report(&key_path, "", "this condition has no title and repair, so it cannot be a cause");
+            }
+        }
         let searches_log =
             alternative.check.as_ref().is_some_and(|run| run.starts_with("grep") && run.ends_with("{log}"));
         if matches!(alternative.settled_by, Some(SettledBy::Lines | SettledBy::Absence)) && !searches_log {
@@ -39,11 +47,11 @@ pub(super) fn check(context: &mut RuleLintContext<'_>) {
 
 /// Lints one `verify` entry of a rule or a configuration check. `key_path` locates the entry in its TOML file.
 pub(crate) fn check_verify(output: &mut FileDiagnostics, key_path: &str, verify: &Verify) {
-    if verify.class == CommandClass::ReadOnly {
-        check_read_only(output, &format!("{key_path}.run"), &verify.run);
+    if let Some(text) = &verify.condition {
+        check_condition(output, &format!("{key_path}.condition"), text, [&verify.run, &verify.confirms]);
     }
-    if let Some(claim) = &verify.claim {
-        check_claim(output, &format!("{key_path}.claim"), claim);
+    if verify.class == CommandClass::ReadOnly && (verify.condition.is_none() || !verify.run.is_empty()) {
+        check_read_only(output, &format!("{key_path}.run"), &verify.run);
     }
     let selects = verify.run.starts_with("mariadb ") && verify.run.contains("SELECT");
     if selects && verify.reads.is_none() && !verify.run.contains("wsrep_dirty_reads") {
@@ -88,17 +96,21 @@ fn fill_placeholders(template: &str, has_values: bool) -> String {
     out
 }
 
-fn check_claim(output: &mut FileDiagnostics, key_path: &str, template: &str) {
-    let mut words = template.split_ascii_whitespace();
-    let name = words.next().unwrap_or_default();
-    let Some(claim) = find_claim(name) else {
-        let hint = hint(name, CLAIMS.iter().map(|claim| claim.name));
-        return output.report(key_path, name, &format!("unknown claim '{name}'{hint}"));
+/// Lints the use of a condition. `command` is the command and its confirming output after the expansion.
+fn check_condition(output: &mut FileDiagnostics, key_path: &str, text: &str, command: [&str; 2]) {
+    let Some((id, condition, arguments)) = parse_condition(text) else {
+        return check_condition_exists(output, key_path, text.split_ascii_whitespace().next().or(Some("")));
     };
-    let argument_count = words.count();
-    if !claim.accepts_argument_count(argument_count) {
-        let wanted = if claim.arguments.is_empty() { "nothing".to_owned() } else { claim.arguments.join(" ") };
-        output.report(key_path, name, &format!("'{name}' takes {wanted}, but has {argument_count} arguments"));
+    if !condition.accepts_argument_count(arguments.len()) {
+        let wanted = if condition.arguments.is_empty() { "nothing".to_owned() } else { condition.arguments.join(" ") };
+        output.report(key_path, id, &format!("'{id}' takes {wanted}, but has {} arguments", arguments.len()));
+    }
+    match ManualCheck::of_condition(text) {
+        None => output.report(key_path, id, &format!("'{id}' has no command, so only 'fails' can name it")),
+        Some(check) if command != [&check.run, &check.confirms] => {
+            output.report(key_path, id, &format!("'{id}' supplies the command and its outcomes; remove the others"));
+        }
+        Some(_) => {}
     }
 }
 
@@ -109,11 +121,11 @@ fn check_output_regexes(output: &mut FileDiagnostics, key_path: &str, verify: &V
         if let Err(error) = regex::Regex::new(expression) {
             output.report(&key_path, "", &format!("invalid regex: {error}"));
         }
-        if verify.claim.is_some() {
+        if verify.condition.is_some() {
             output.report(
                 &key_path,
                 "",
-                "a claim is probed instead of running the command, so there is no output to match",
+                "facts decide a condition without its command, so there is no output to match",
             );
         }
     }

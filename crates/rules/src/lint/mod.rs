@@ -45,7 +45,7 @@ pub fn lint_rules(rules: &[LoadedRule], shared_files: &[FragmentFile]) -> Result
         titles::check(&mut context);
         step_targets::check(&mut context);
         repairs::check_remedies(&mut context.output, "remedy", &loaded.rule.remedy);
-        tables::check_prerequisite(&mut context.output, "fails", loaded.rule.fails.as_deref());
+        tables::check_condition_exists(&mut context.output, "fails", loaded.rule.fails.as_deref());
         placeholders::check(&mut context);
         commands::check(&mut context);
         fragments::check(&mut context, &fragments);

@@ -143,10 +143,11 @@ fn templates(rule: &Rule) -> Vec<RuleTemplate<'_>> {
     for (index, alternative) in rule.alternatives.iter().enumerate() {
         add(format!("alternative.{index}.cause"), &alternative.cause, false);
         add(format!("alternative.{index}.check"), alternative.check.as_deref().unwrap_or_default(), true);
+        add(format!("alternative.{index}.confirms"), &alternative.confirms, false);
     }
     for (index, verify) in rule.verify.iter().enumerate() {
         add(format!("verify.{index}.run"), &verify.run, true);
-        add(format!("verify.{index}.claim"), verify.claim.as_deref().unwrap_or_default(), false);
+        add(format!("verify.{index}.condition"), verify.condition.as_deref().unwrap_or_default(), false);
         add(format!("verify.{index}.confirms"), &verify.confirms, false);
         add(format!("verify.{index}.if_confirmed"), &verify.if_confirmed, false);
         add(format!("verify.{index}.refutes"), &verify.refutes, false);

@@ -29,7 +29,6 @@ fn check_diagnostic_rule(context: &mut RuleLintContext<'_>) {
         context.report("role", "", "a symptom has several possible causes; list them as [[alternative]]");
     }
     let required_sections = [
-        (!rule.verify.is_empty(), "[[verify]]: a command that confirms the diagnosis"),
         (!rule.remedy.is_empty(), "[[remedy]]: how to fix the problem"),
         (!rule.sources.is_empty(), "[[source]]: where the server prints the line"),
     ];
@@ -37,7 +36,7 @@ fn check_diagnostic_rule(context: &mut RuleLintContext<'_>) {
         context.report("id", "", &format!("there is no {missing}"));
     }
     for (index, verify) in rule.verify.iter().enumerate() {
-        if verify.confirms.trim().is_empty() {
+        if verify.confirms.trim().is_empty() && verify.condition.is_none() {
             context.report(
                 &format!("verify.{index}"),
                 "",

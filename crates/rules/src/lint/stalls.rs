@@ -7,8 +7,8 @@ use super::diagnostic::{FileDiagnostics, LintDiagnostic, LintSource};
 use super::{commands, repairs};
 use crate::nearest::hint;
 use crate::placeholder::{TemplateSegment, parse_template};
-use crate::tables::condition::{Comparison, ConditionKind, Metric, StallCondition};
 use crate::tables::stall::{Indicator, IndicatorTarget, PLACEHOLDERS, StallRule, StallRuleSet};
+use crate::tables::stall_condition::{Comparison, ConditionKind, Metric, StallCondition};
 
 /// Lints the stall rules and indicators of one `file`. They may refer to any indicator in `merged`, the union of all
 /// loaded files.

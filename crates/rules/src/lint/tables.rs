@@ -15,7 +15,7 @@ use crate::nearest::hint;
 use crate::read::LoadedRule;
 use crate::schema::Risk;
 use crate::tables::read::{
-    AREA_TAGS, COMPARE, CONFIG_CHECKS, DEPLOYMENTS, DOCKER, EVENTS, KUBERNETES, MANAGERS, PREREQUISITES, PREVENTION,
+    AREA_TAGS, COMPARE, CONFIG_CHECKS, DEPLOYMENTS, DOCKER, EVENTS, KUBERNETES, MANAGERS, NODE_CONDITIONS, PREVENTION,
     PROCEDURES, PROGRAMS, PROVIDER_OPTIONS, RELEASES, SETTINGS, STALLS, SYSTEMD, TableFile, VARIABLES,
 };
 use crate::tables::stall::StallRuleSet;
@@ -45,9 +45,9 @@ pub fn lint_tables(rules: &[LoadedRule]) -> Vec<LintDiagnostic> {
             repairs::check_remedies(output, &format!("rule.{index}.remedy"), &rule.remedy);
         }
     }));
-    diagnostics.extend(lint_file(&PREREQUISITES, |output, table| {
-        for (id, prerequisite) in table {
-            for rule in &prerequisite.symptoms {
+    diagnostics.extend(lint_file(&NODE_CONDITIONS, |output, table| {
+        for (id, condition) in table {
+            for rule in &condition.symptoms {
                 check_exists(output, &format!("{id}.symptoms"), "rule", rule, &names.rules);
             }
         }
@@ -100,10 +100,10 @@ fn check_exists(output: &mut FileDiagnostics, key_path: &str, kind: &str, name: 
     }
 }
 
-/// Reports the id of a prerequisite that the table lacks.
-pub(super) fn check_prerequisite(output: &mut FileDiagnostics, key_path: &str, id: Option<&str>) {
-    let (Some(id), Ok(table)) = (id, PREREQUISITES.parse()) else { return };
-    check_exists(output, key_path, "prerequisite", id, &table.keys().map(String::as_str).collect());
+/// Reports the id of a condition that the table lacks.
+pub(super) fn check_condition_exists(output: &mut FileDiagnostics, key_path: &str, id: Option<&str>) {
+    let (Some(id), Ok(table)) = (id, NODE_CONDITIONS.parse()) else { return };
+    check_exists(output, key_path, "condition", id, &table.keys().map(String::as_str).collect());
 }
 
 /// Lints configuration checks and adds their ids to `names`.
@@ -119,7 +119,7 @@ fn check_config_checks<'a>(output: &mut FileDiagnostics, checks: &'a [ConfigChec
         for rule in logged.chain(&check.symptoms) {
             check_exists(output, &key_path("explains"), "rule", rule, &names.rules);
         }
-        check_prerequisite(output, &key_path("fails"), check.fails.as_deref());
+        check_condition_exists(output, &key_path("fails"), check.fails.as_deref());
         repairs::check_remedy(output, &format!("check.{index}"), &check.remedy());
         repairs::check_command(output, &key_path("command"), &check.command);
         if !(0.0..=1.0).contains(&check.confidence) {

@@ -19,10 +19,10 @@ pub struct ConfigCheck {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub tags: Vec<Tag>,
     pub severity: Severity,
-    /// The id of the prerequisite to which a finding is an obstacle. A plan removes it before it starts the node.
+    /// The id of the condition to which a finding is an obstacle. A plan removes it before it starts the node.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fails: Option<String>,
-    /// What fails that prerequisite, if several things can at once, such as `{variable|}`. Empty text means unknown.
+    /// What fails that condition, if several things can at once, such as `{variable|}`. Empty text means unknown.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub subject: String,
     /// What the problem means for the node's next startup. If it is not set, an error may keep the node from joining,
@@ -61,7 +61,7 @@ pub struct ConfigCheck {
     /// The checks of option files whose findings on the same node this check of the host makes more exact.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub replaces: Vec<String>,
-    /// The log rules that this obstacle causes, in addition to the `symptoms` of its prerequisite.
+    /// The log rules that this obstacle causes, in addition to the `symptoms` of its condition.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub symptoms: Vec<String>,
     /// A shell command that fixes the problem, if one does. Values are inserted as quoted words.
@@ -75,7 +75,7 @@ pub struct ConfigCheck {
     /// under that failure.
     #[serde(default)]
     pub is_symptom: bool,
-    /// The log rules whose diagnoses this finding supports. A check with `fails` has those of its prerequisite.
+    /// The log rules whose diagnoses this finding supports. A check with `fails` has those of its condition.
     #[serde(default)]
     pub explains: Vec<String>,
 }

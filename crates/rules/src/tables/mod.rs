@@ -2,18 +2,18 @@
 //! procedures, prevention, event descriptions, the glossary, provider options, server variables and settings, releases,
 //! upgrade obstacles and the commands for each platform.
 
-pub mod condition;
 pub mod deployment;
 mod descriptions;
 pub mod maintenance;
+mod node_condition;
 mod option;
 pub mod platform;
-mod prerequisite;
 mod prevention;
 pub(super) mod read;
 mod release;
 mod setting;
 pub mod stall;
+pub mod stall_condition;
 mod step;
 pub mod value;
 mod variable;
@@ -21,12 +21,14 @@ mod variable;
 pub use descriptions::{
     CompareRule, ConfigCheck, EventDescription, FixPlacement, GlossaryEntry, Normality, StartupOutcome,
 };
+pub use node_condition::{
+    Decider, Handshake, LoggedOption, ManualCheck, NodeCondition, Proof, TakesEffect, TlsAspect, parse_condition,
+};
 pub use option::{OptionRestriction, ProviderOptionSpec, Uniformity};
-pub use prerequisite::{Handshake, LoggedOption, Prerequisite, Proof, TakesEffect};
 pub use prevention::{PreventedEffect, PreventionTable};
 pub use read::{
     TableTexts, advice_sources, compare_rules, config_check, config_checks, event_description, glossary,
-    glossary_entry, install, prerequisites, prevention, procedures, procedures_against, provider_option_specs,
+    glossary_entry, install, node_conditions, prevention, procedures, procedures_against, provider_option_specs,
     releases, settings, stalls, variable_notes,
 };
 pub use release::{Release, UpgradeObstacle};

@@ -12,9 +12,9 @@ use serde::de::DeserializeOwned;
 
 use super::deployment::DeploymentTable;
 use super::descriptions::{CompareRule, ConfigCheck, EventDescription, GlossaryEntry};
+use super::node_condition::NodeCondition;
 use super::option::ProviderOptionSpec;
 use super::platform::{Manager, ManagerTable, PlatformTable, ProgramNames};
-use super::prerequisite::Prerequisite;
 use super::prevention::PreventionTable;
 use super::release::Release;
 use super::setting::SettingTable;
@@ -116,8 +116,8 @@ pub(crate) static COMPARE: TableFile<CompareRulesFile> = TableFile::new("rules/t
 /// Step-by-step procedures for planned work.
 pub(crate) static PROCEDURES: TableFile<ProceduresFile> = TableFile::new("rules/tables/procedures.toml");
 /// What a node needs in order to start and join.
-pub(crate) static PREREQUISITES: TableFile<BTreeMap<String, Prerequisite>> =
-    TableFile::new("rules/tables/prerequisites.toml");
+pub(crate) static NODE_CONDITIONS: TableFile<BTreeMap<String, NodeCondition>> =
+    TableFile::new("rules/tables/conditions.toml");
 /// The tags that everything in an area has.
 pub(crate) static AREA_TAGS: TableFile<BTreeMap<String, Vec<Tag>>> = TableFile::new("rules/tables/areas.toml");
 /// The lasting measures against causes and effects.
@@ -174,9 +174,9 @@ pub(crate) struct CompareRulesFile {
     pub rule: Vec<CompareRule>,
 }
 
-/// Returns the prerequisites of a node by their id.
-pub fn prerequisites() -> &'static BTreeMap<String, Prerequisite> {
-    PREREQUISITES.expect_valid()
+/// Returns the conditions of a node by their id.
+pub fn node_conditions() -> &'static BTreeMap<String, NodeCondition> {
+    NODE_CONDITIONS.expect_valid()
 }
 
 /// Returns the rules of `compare`.
@@ -203,6 +203,7 @@ pub fn advice_sources() -> impl Iterator<Item = &'static str> {
     let others = [
         PROCEDURES.text(),
         PREVENTION.text(),
+        NODE_CONDITIONS.text(),
         SETTINGS.text(),
         SYSTEMD.text(),
         DOCKER.text(),

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::condition::{ConnectionColumn, StallCondition};
+use super::stall_condition::{ConnectionColumn, StallCondition};
 use crate::schema::{Alternative, Remedy, Role, Severity, Source, Verify};
 use crate::tag::Tag;
 

@@ -11,19 +11,9 @@ use galera_rca_model::log::UNNAMED_NODE;
 use galera_rca_node::activity::session::InputPosition;
 use galera_rca_node::activity::{Activity, parse_maxscale_report};
 use galera_rca_node::layout::{parse_node_dir_name, snapshot_node_name};
-use galera_rca_node::status::{StatusSnapshot, parse_snapshots};
+use galera_rca_node::status::{StatusInput, StatusSnapshot, parse_snapshots};
 
 use super::names::{KnownNode, assign_node_names, known_node_name};
-
-/// The unparsed output of SQL or host commands from one or more running nodes.
-#[derive(Clone, Debug)]
-pub struct StatusInput {
-    /// The node name given by the user, if any.
-    pub node: Option<String>,
-    /// Path of the input, or `-` for standard input.
-    pub input: String,
-    pub text: String,
-}
 
 /// The parsed status inputs, attributed to nodes.
 #[derive(Debug, Default)]

@@ -1,7 +1,7 @@
 //! Determines which node a status snapshot belongs to, since status variables do not include the node name.
 
 use galera_rca_model::identity::id::{host_of, is_same_id};
-use galera_rca_node::status::StatusSnapshot;
+use galera_rca_node::status::{StatusSnapshot, own_address};
 
 /// A node that is known from another input, such as a log or an option file.
 #[derive(Clone, Debug, Default)]
@@ -42,14 +42,6 @@ pub(crate) fn assign_node_names(
 fn node_key(snapshot: &StatusSnapshot) -> Option<String> {
     let name = snapshot.text("wsrep_node_name").map(str::to_owned);
     name.or_else(|| own_address(snapshot)).or_else(|| snapshot.text("wsrep_gcomm_uuid").map(str::to_owned))
-}
-
-/// Returns the node's own client address: the entry of `wsrep_incoming_addresses` at `wsrep_local_index`.
-pub fn own_address(snapshot: &StatusSnapshot) -> Option<String> {
-    let index = snapshot.seqno("wsrep_local_index")?;
-    let addresses = snapshot.text("wsrep_incoming_addresses")?;
-    let address = addresses.split(',').nth(usize::try_from(index).ok()?)?.trim();
-    snapshot.incoming_addresses().find(|member| *member == address).map(str::to_owned)
 }
 
 /// Returns the name of the first known node whose UUID or host matches the snapshot.

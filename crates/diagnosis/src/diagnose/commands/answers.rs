@@ -45,10 +45,12 @@ pub(crate) fn answer_checks(diagnoses: &mut [Diagnosis], logs: &[Log]) {
         logs.iter().map(|log| SearchableLog { log, lines: OnceCell::new() }).collect();
     for diagnosis in diagnoses.iter_mut().take(MAX_ANSWERED_DIAGNOSES) {
         let fault = FaultLogSearch { logs: &searchable_logs, period: fault_period(diagnosis) };
-        for check in &mut diagnosis.verify {
-            check.answer = fault.search(&check.spec).map(|matches| fault.to_answer(&matches));
+        for check in diagnosis.verify.iter_mut().filter(|check| !check.is_answered()) {
+            check.answer = fault.search(&check.spec).map(|matches| fault.to_answer(&matches)).or(check.answer.take());
         }
-        diagnosis.verify.sort_by_key(|check| check.answer.is_some());
+        diagnosis
+            .verify
+            .sort_by_key(|check| check.answer.as_ref().is_some_and(|answer| answer.result == CheckResult::Found));
         for mut alternative in std::mem::take(&mut diagnosis.alternatives) {
             let matches = fault.search(&alternative.spec);
             alternative.answer = matches.as_ref().map(|matches| fault.to_answer(matches));

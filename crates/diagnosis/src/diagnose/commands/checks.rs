@@ -4,15 +4,16 @@
 //! from that node's log. An unknown value stays as a placeholder and, where possible, comes with a command that prints
 //! it.
 
-use galera_rca_document::check::{CheckSpec, ClaimArgument, FilledClaim, NodeCommand};
+use galera_rca_document::check::{CheckSpec, NodeCommand};
 use galera_rca_document::command::PendingCommand;
 use galera_rca_document::{AlternativeCause, CommandKind, DiagnosisCheck};
 use galera_rca_log::parse::version::Version;
 use galera_rca_model::ids::LogId;
-use galera_rca_rules::claim::{self, Claim};
+use galera_rca_readiness::conditions::{Argument, BoundCondition};
 use galera_rca_rules::command::platform::{AdaptedCommand, ExpectedOutput, Platform};
 use galera_rca_rules::placeholder::{TemplateSegment, parse_template};
 use galera_rca_rules::schema::{self, CaptureType, CommandClass, RunOn};
+use galera_rca_rules::tables::parse_condition;
 
 use galera_rca_text::fill::{self, FilledCommand, PlaceholderLookup, resolve_placeholder};
 
@@ -30,7 +31,7 @@ const LOOKUP_COMMANDS: &[(&str, &str)] = &[
     ("provider", "my_print_defaults --mysqld | grep provider="),
     ("method", "my_print_defaults --mysqld | grep sst.method"),
     ("cipher", "my_print_defaults --mysqld | grep -o 'ssl_cipher[^;]*'"),
-    ("path", "my_print_defaults --mysqld | grep =/ | grep -viE 'auth|pass'"),
+    ("path", "my_print_defaults --mysqld | grep =/ | grep -viE 'auth|pass|secret'"),
 ];
 
 /// Supplies the values for the placeholders in rule text and commands.
@@ -149,6 +150,11 @@ impl CommandTarget {
         }
     }
 
+    /// Gives the condition that `text` names the values of the target's log.
+    fn bind_condition(&self, text: Option<&str>, values: &dyn Placeholders) -> Option<BoundCondition> {
+        bind_condition(text?, &|name| values.get(name, self.primary.log))
+    }
+
     /// Builds the data that is needed to evaluate a check automatically, including the command as it runs inside the
     /// container.
     fn check_spec(&self, template: &str, on: RunOn, values: &dyn Placeholders) -> CheckSpec {
@@ -183,12 +189,16 @@ pub(crate) fn build_alternative(definition: &schema::Alternative, values: &dyn P
             ..target.check_spec("", definition.on, values)
         },
     };
+    let spec = CheckSpec { condition: target.bind_condition(definition.condition.as_deref(), values), ..spec };
     let check = fill_pending(&spec.source).text;
+    let confirms = spec.source.template.expected_output.map_or(&*definition.confirms, |expected| expected.confirms);
     AlternativeCause {
         cause: values.render_text(&definition.cause),
         on: target.describe_for(&check),
         lookup_command: lookup_command(&spec),
         check,
+        condition: spec.condition.as_ref().map(|condition| condition.id.to_owned()),
+        confirms: values.render_text(confirms),
         repair: String::new(),
         answer: None,
         spec,
@@ -214,18 +224,14 @@ fn build_check(definition: &schema::Verify, values: &dyn Placeholders) -> Diagno
         let source = node.command(&definition.run, values);
         NodeCommand { on: node.name.clone(), run: fill_pending(&source).text, source }
     };
-    let lookup: &PlaceholderLookup<'_> = &|name| values.get(name, target.primary.log);
-    let claim = definition
-        .claim
-        .as_deref()
-        .and_then(claim::parse_claim)
-        .map(|(claim, words)| fill_claim(claim, &words, lookup));
+    let condition = target.bind_condition(definition.condition.as_deref(), values);
     let (confirmed_by, refuted_by) = (definition.confirmed_by.clone(), definition.refuted_by.clone());
     DiagnosisCheck {
         kind: if spec.source.template.is_sql { CommandKind::Sql } else { CommandKind::Shell },
         on: target.describe_for(&run.text),
         node_variants: target.others.iter().map(on_node).filter(|other| other.run != run.text).collect(),
         run: run.text,
+        condition: condition.as_ref().map(|bound| bound.id.to_owned()),
         safe: definition.class == CommandClass::ReadOnly,
         confirms: values.render_text(expected.confirms),
         if_confirmed: values.render_text(expected.if_confirmed),
@@ -237,7 +243,7 @@ fn build_check(definition: &schema::Verify, values: &dyn Placeholders) -> Diagno
         spec: CheckSpec {
             reads: definition.reads,
             is_first_if_together: definition.first_if_together,
-            claim,
+            condition,
             confirmed_by,
             refuted_by,
             ..spec
@@ -245,19 +251,22 @@ fn build_check(definition: &schema::Verify, values: &dyn Placeholders) -> Diagno
     }
 }
 
-fn fill_claim(claim: &'static Claim, words: &[&str], lookup: &PlaceholderLookup<'_>) -> FilledClaim {
+fn bind_condition(text: &str, lookup: &PlaceholderLookup<'_>) -> Option<BoundCondition> {
+    let (id, _, words) = parse_condition(text)?;
     let arguments = words.iter().map(|word| fill_argument(word, lookup)).collect();
-    FilledClaim { claim, arguments, option: lookup("option").map(|(value, _)| value) }
+    Some(BoundCondition { id, arguments, option: lookup("option").map(|(value, _)| value) })
 }
 
-/// Resolves one word of a claim. A placeholder becomes its value or default, and any other word is taken literally.
-fn fill_argument(word: &str, lookup: &PlaceholderLookup<'_>) -> ClaimArgument {
+/// Resolves one argument of a condition. A placeholder becomes its value or default, and any other word is taken literally.
+fn fill_argument(word: &str, lookup: &PlaceholderLookup<'_>) -> Argument {
     match parse_template(word).as_slice() {
         [TemplateSegment::Placeholder { name, part, fallback }] => {
             let known = resolve_placeholder(name, *part, lookup).map(|(value, _)| value);
-            ClaimArgument { name: (*name).to_owned(), value: known.or_else(|| fallback.map(str::to_owned)) }
+            // A default such as `--total` only keeps the command usable.
+            let default = fallback.filter(|text| !text.starts_with('-'));
+            Argument { name: (*name).to_owned(), value: known.or_else(|| default.map(str::to_owned)) }
         }
-        _ => ClaimArgument { name: String::new(), value: Some(word.to_owned()) },
+        _ => Argument { name: String::new(), value: Some(word.to_owned()) },
     }
 }
 
@@ -272,11 +281,10 @@ mod tests {
     }
 
     #[test]
-    fn claim_value_with_spaces_is_one_argument() {
-        let (claim, words) = claim::parse_claim("certificate-untrusted {ssl_cert} {ssl_ca}").expect("a claim");
-        let filled = fill_claim(claim, &words, &lookup);
+    fn value_with_spaces_is_one_argument() {
+        let filled = bind_condition("trusted-by-peers {ssl_cert} {ssl_ca}", &lookup).expect("a condition");
         let argument =
-            |name: &str, value: Option<&str>| ClaimArgument { name: name.into(), value: value.map(str::to_owned) };
+            |name: &str, value: Option<&str>| Argument { name: name.into(), value: value.map(str::to_owned) };
         assert_eq!(filled.arguments, [argument("ssl_cert", Some("/srv/my cert.pem")), argument("ssl_ca", None)]);
     }
 }

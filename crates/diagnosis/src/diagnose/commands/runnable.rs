@@ -6,7 +6,7 @@
 
 use galera_rca_document::check::{CheckSpec, NodeCommand};
 use galera_rca_document::command::PendingCommand;
-use galera_rca_document::{DiagnosisCheck, Document};
+use galera_rca_document::{Diagnosis, DiagnosisCheck, Document};
 use galera_rca_rules::command::platform::AdaptedCommand;
 use galera_rca_rules::schema::{CaptureType, RunOn};
 use galera_rca_text::fill::CommandValues;
@@ -18,13 +18,29 @@ use galera_rca_text::sudo::with_sudo;
 /// Where the copy of a pod is offered for a check.
 const IN_COPY_OF_POD: &str = "a copy of the pod, if the container is not running (delete the copy afterward)";
 
-/// Writes all commands of the diagnoses and node states. `configurations` are the option files of the nodes.
-pub(crate) fn make_commands_runnable(document: &mut Document, configurations: &[NodeConfig]) {
+/// Defines a shell function that prints the configured path of the provider's `cert`, `key` or `ca` file.
+const TLS_PATH_FUNCTION: &str =
+    r#"tls() { sudo my_print_defaults --mysqld | grep -oP "socket.ssl_$1 *= *\K[^; ]+" | tail -n 1; }"#;
+
+/// The logs of `mariadb-backup` in the data directory, and the tag that each has in the journal instead if the SST script
+/// logs to syslog, as it does with Debian's option files (`wsrep_sst_mariabackup`).
+const BACKUP_LOGS: [(&str, &str); 3] = [
+    ("/mariabackup.backup.log", "-innobackupex-backup"),
+    ("/mariabackup.prepare.log", "-innobackupex-apply"),
+    ("/mariabackup.move.log", "-innobackupex-move"),
+];
+
+/// Writes all commands of the diagnoses, including the `unlisted` ones, and of the node states. `configurations` are the option files of the nodes.
+pub(crate) fn make_commands_runnable(
+    document: &mut Document,
+    unlisted: &mut [Diagnosis],
+    configurations: &[NodeConfig],
+) {
     let writer = CommandWriter {
         stopped: document.now.iter().filter(|node| node.state.has_ended()).map(|node| &node.node).collect(),
         copies: document.inputs.iter().map(|input| &input.name).filter(|name| !name.starts_with("/var/")).collect(),
     };
-    for diagnosis in &mut document.diagnoses {
+    for diagnosis in document.diagnoses.iter_mut().chain(unlisted) {
         let is_open = !diagnosis.is_resolved();
         // A command for every node is written for the node that logged the fault.
         let observer = diagnosis.observed_by.first();
@@ -42,6 +58,10 @@ pub(crate) fn make_commands_runnable(document: &mut Document, configurations: &[
             check.lookup_command = writer.write_lookups(&check.spec, node.as_ref());
             for variant in &mut check.node_variants {
                 variant.run = writer.write(&variant.source, &check.spec, Some(&variant.on));
+            }
+            if diagnosis.platform.is_host() && !diagnosis.platform.is_mysql && !diagnosis.platform.is_arbitrator {
+                look_up_tls_paths(check);
+                add_journal_fallback(check);
             }
             if must_wait(check) {
                 check.on.push_str(" (once the server is running)");
@@ -90,6 +110,38 @@ impl CommandWriter<'_> {
     fn template_for<'t>(&self, template: &'t AdaptedCommand, node: Option<&String>) -> &'t str {
         let is_stopped = node.is_some_and(|node| self.stopped.contains(&node));
         template.when_stopped.as_ref().filter(|_| is_stopped).unwrap_or(&template.run)
+    }
+}
+
+/// Lets a check read the paths of the provider's TLS files from the option files, if it lacks nothing else. Few log lines
+/// show those paths.
+fn look_up_tls_paths(check: &mut DiagnosisCheck) {
+    let is_tls_path = |name: &String| matches!(name.as_str(), "ssl_cert" | "ssl_key" | "ssl_ca");
+    if check.missing.is_empty() || !check.missing.iter().all(is_tls_path) {
+        return;
+    }
+
+    // Without a CA file, the provider uses the certificate file.
+    let is_missing = |name: &str| check.missing.iter().any(|missing| missing.strip_prefix("ssl_") == Some(name));
+    let mut prelude = TLS_PATH_FUNCTION.to_owned();
+    for (name, value) in [("cert", "$cert"), ("key", "$key"), ("ca", "${ca:-$cert}")] {
+        if is_missing(name) || (name == "cert" && is_missing("ca")) {
+            prelude += &format!("; {name}=$(tls {name})");
+            check.run = check.run.replace(&format!("'<ssl_{name}>'"), &format!("\"{value}\""));
+        }
+    }
+    check.run = format!("{prelude}; {}", check.run);
+    check.missing.clear();
+    check.lookup_command.clear();
+}
+
+/// Lets a check that shows the end of a log of `mariadb-backup` read the journal if that file does not exist.
+fn add_journal_fallback(check: &mut DiagnosisCheck) {
+    let template = &check.spec.source.template.run;
+    if let Some((_, tag)) =
+        BACKUP_LOGS.iter().find(|(file, _)| template.starts_with("tail ") && template.contains(file))
+    {
+        check.run += &format!(" || sudo journalctl --no-pager -n 40 --identifier={tag}");
     }
 }
 

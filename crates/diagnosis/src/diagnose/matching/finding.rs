@@ -4,6 +4,7 @@
 //! [`crate::pipeline`] folds and ranks findings by these values alone. Their text is written afterward.
 
 use chrono::NaiveDateTime;
+use galera_rca_document::check::CheckSpec;
 use galera_rca_document::node_names::NodeNames;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{Diagnosis, Effect, Evidence, FoldedSymptom, Resolution, Source};
@@ -34,6 +35,22 @@ pub(crate) struct Finding<'a> {
 pub(crate) trait FindingText {
     /// Fills the text of the rule with `observed` and with the values that the source has captured.
     fn write(&self, observed: ObservedFault) -> Diagnosis;
+
+    /// Returns the checks and alternatives that name a condition. Only log rules have such.
+    fn conditions(&self) -> RuleConditions {
+        RuleConditions::default()
+    }
+}
+
+/// The conditions that a rule names, each with the nodes on which it is decided.
+#[derive(Default)]
+pub(crate) struct RuleConditions {
+    /// Those that are unmet if the usual cause is present.
+    pub checks: Vec<CheckSpec>,
+    /// Those that are unmet if another cause is.
+    pub alternatives: Vec<CheckSpec>,
+    /// Whether the message names no usual cause, and the alternatives are the likely ones.
+    pub has_no_usual_cause: bool,
 }
 
 /// The data observed for one finding. Most fields are copied to the fields of the same name in [`Diagnosis`]. Node
@@ -113,7 +130,7 @@ pub(crate) struct Scope<'a> {
     pub errors: Vec<Errno>,
     /// The tags of the log rule.
     pub tags: Vec<Tag>,
-    /// The prerequisite that the lines of a log rule show to have been unmet.
+    /// The condition that the lines of a log rule show to have been unmet.
     pub fails: Option<Requirement>,
     /// The obstacle that a check has found in the files.
     pub obstacle: Option<Obstacle>,

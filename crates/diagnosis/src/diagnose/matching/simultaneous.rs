@@ -14,9 +14,9 @@ use galera_rca_model::ids::ClusterId;
 use galera_rca_model::thresholds::{EvsTimeouts, SAME_EVENT_WINDOW};
 use galera_rca_rules::schema::{Blame, CaptureType, Maturity, Rule, Severity};
 
-use super::finding::{Finding, FindingText, ObservedFault, Scope};
+use super::finding::{Finding, FindingText, ObservedFault, RuleConditions, Scope};
 use super::rule_match::RuleMatch;
-use crate::diagnose::commands::checks::{Placeholders, build_checks};
+use crate::diagnose::commands::checks::{Placeholders, build_alternative, build_checks};
 use crate::diagnose::commands::remedy::for_several_nodes;
 use crate::diagnose::text::crash;
 use crate::diagnose::text::diagnosis::{DiagnosisTemplate, MAX_EVIDENCE_LINES, build_diagnosis};
@@ -202,6 +202,19 @@ impl FindingText for LogText<'_> {
         self.answers.explain(&mut diagnosis, self.rule, &self.lines);
         crash::explain(&mut diagnosis, self.rule, &self.lines, self.model);
         diagnosis
+    }
+
+    fn conditions(&self) -> RuleConditions {
+        let mut checks = build_checks(&self.rule.verify, &self.values);
+        for (node, values) in &self.others {
+            add_checks(&mut checks, node, build_checks(&self.rule.verify, values));
+        }
+        let alternatives = self.rule.alternatives.iter().filter(|alternative| alternative.condition.is_some());
+        RuleConditions {
+            checks: checks.into_iter().map(|check| check.spec).filter(|spec| spec.condition.is_some()).collect(),
+            alternatives: alternatives.map(|alternative| build_alternative(alternative, &self.values).spec).collect(),
+            has_no_usual_cause: self.rule.alternatives.iter().any(|alternative| alternative.remedy.is_some()),
+        }
     }
 }
 

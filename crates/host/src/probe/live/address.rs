@@ -8,15 +8,15 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use galera_rca_model::identity::id::host_of;
+use galera_rca_node::configuration::address::parse_cluster_address;
 use galera_rca_node::layout::is_safe_host_name;
 
 use super::queries::with_timeout;
-use crate::probe::access::SystemUser;
 use crate::probe::client;
 use crate::probe::container::{ContainerShell, client_argv};
 use crate::probe::local_node::{LocalNode, is_local_host};
-use crate::probe::peer::parse_cluster_address;
 use crate::probe::program::{self, CommandSpec};
+use crate::probe::user::SystemUser;
 
 const DEFAULT_PORT: u16 = 3306;
 

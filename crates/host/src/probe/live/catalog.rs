@@ -7,9 +7,9 @@ use std::hash::{BuildHasher, RandomState};
 use std::sync::LazyLock;
 use std::time::Duration;
 
-use galera_rca_diagnosis::compare::sql::qualified;
 use galera_rca_node::catalog::{Catalog, format_row, split_row};
 use galera_rca_rules::tables::{SettingClass, settings};
+use galera_rca_text::sql::qualified;
 
 /// The schemas that the server maintains itself, and directories in the data directory that are not schemas.
 const USER_SCHEMA: &str = "NOT RLIKE '^(information_schema|performance_schema|mysql|sys|lost[+]found|#mysql50#.*)$'";

@@ -15,11 +15,9 @@ use std::thread;
 use std::time::Duration;
 
 pub use address::{ConnectOptions, ServerAddress};
-use galera_rca_diagnosis::check::node_files::StatusInput;
-use galera_rca_diagnosis::check::status::names::own_address;
 use galera_rca_node::activity::NO_ANSWER;
 use galera_rca_node::kind::MAX_SMALL_FILE_BYTES;
-use galera_rca_node::status::{StatusSnapshot, parse_snapshots};
+use galera_rca_node::status::{StatusInput, StatusSnapshot, own_address, parse_snapshots};
 use queries::{COUNTER_QUERIES, END_MARKER, LOCK_QUERIES, PRIVILEGE_CHECK, build_script};
 pub use reader::{CatalogText, ClusterReader};
 

@@ -4,17 +4,17 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use galera_rca_diagnosis::compare::rows::{Checksum, RowDigest, RowError, RowSource};
-use galera_rca_diagnosis::compare::table::{Column, Key, KeyRange, Table};
 use galera_rca_model::identity::id::host_of;
 use galera_rca_node::activity::NO_ANSWER;
 use galera_rca_node::catalog::{Catalog, MAX_CATALOG_BYTES, format_row, split_row};
+use galera_rca_node::configuration::address::parse_cluster_address;
+use galera_rca_node::table_rows::{Checksum, RowDigest, RowError, RowSource};
+use galera_rca_node::table_rows::{Column, Key, KeyRange, Table};
 
 use super::catalog::{self, SYNC_PREFIX};
 use super::{
     ConnectOptions, LivePoller, MAX_NODES, PolledServer, ServerAddress, connect, is_disconnected, row_queries,
 };
-use crate::probe::peer::parse_cluster_address;
 use crate::probe::program::{InteractiveProcess, ProgramError};
 
 /// How much longer than a statement's time limit the client waits, so that the server reports the timeout itself.

@@ -5,8 +5,8 @@
 //! each string is hashed on its own, NULL has a marker, floats are widened, and each row's CRC is multiplied by an odd
 //! constant before the XOR.
 
-use galera_rca_diagnosis::compare::sql::{identifier, qualified};
-use galera_rca_diagnosis::compare::table::{Column, ColumnClass, Key, KeyRange, Table};
+use galera_rca_node::table_rows::{Column, ColumnClass, Key, KeyRange, Table};
+use galera_rca_text::sql::{identifier, qualified};
 
 /// Limits the characters of a value that are fetched for display.
 const MAX_VALUE_CHARS: usize = 100;

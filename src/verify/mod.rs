@@ -1,0 +1,256 @@
+//! `galera-rca verify`: analyzes logs, gathers the facts that decide the conditions of each diagnosis, and analyzes again.
+
+mod commands;
+mod remote;
+
+use std::collections::BTreeMap;
+use std::io::{self, IsTerminal, Write};
+use std::path::PathBuf;
+use std::time::Duration;
+
+use anyhow::{Result, bail};
+use chrono::Utc;
+use clap::Args;
+use galera_rca_diagnosis::pipeline::Verification;
+use galera_rca_diagnosis::verify::{CheckMethod, NodeLocations, PlannedCheck, plan};
+use galera_rca_document::{CheckResult, DiagnosisCheck, Document};
+use galera_rca_host::host::LocalHost;
+use galera_rca_host::probe::client::command_attempts;
+use galera_rca_host::probe::examine::ProbeContext;
+use galera_rca_host::probe::local_node::{LocalNode, NodeHints, find_local_nodes};
+use galera_rca_host::probe::program::CommandSpec;
+use galera_rca_readiness::NodeOptionFiles;
+use galera_rca_readiness::conditions::{ExaminedNode, Subjects};
+use galera_rca_report::verify as report;
+use galera_rca_text::printable::sanitize;
+
+use super::logs::{Analysis, AnalysisArgs};
+use super::options::{DetailArgs, FailOnArgs, OutputArgs, load_rule_table, parse_named_file};
+use super::polling::ClientArgs;
+use super::terminal::{self, EXIT_ERROR};
+use super::time_spec::parse_wait;
+
+const AFTER_HELP: &str = "\
+Exit status:
+  0  No problems at or above the --fail-on severity, or all were ruled out
+  1  Problems at or above the --fail-on severity, such as a member that is
+     still out of service after its cause was ruled out
+  2  Usage error, unreadable input, or confirmation declined
+
+Examples:
+  galera-rca verify /var/log/mysql/error.log
+  galera-rca verify --ssh db1 --ssh db2 --ssh admin@db3
+  galera-rca verify --dry-run node1.log node2.log node3.log
+  galera-rca verify -y --on db1 --config /etc/mysql/my.cnf db1.log db2.log";
+
+/// The options of `verify`.
+#[derive(Debug, Args)]
+#[command(after_long_help = AFTER_HELP)]
+pub(crate) struct VerifyArgs {
+    /// Run the checks without asking.
+    #[arg(short, long)]
+    pub yes: bool,
+    /// List the checks without running them.
+    #[arg(long, conflicts_with = "yes")]
+    pub dry_run: bool,
+    /// Collect from HOST over SSH, and examine it (repeatable).
+    ///
+    /// The logs are collected too, as by 'galera-rca collect', so no other input can be given.
+    #[arg(long = "ssh", value_name = "[USER@]HOST")]
+    #[arg(conflicts_with_all = ["inputs", "nodes", "on", "config", "user", "socket", "defaults_file"])]
+    pub hosts: Vec<String>,
+    /// Use FILE instead of ~/.ssh/config.
+    #[arg(short = 'F', long, value_name = "FILE", requires = "hosts")]
+    #[arg(conflicts_with_all = ["inputs", "nodes", "on", "config", "user", "socket", "defaults_file"])]
+    pub ssh_config: Option<String>,
+    /// Treat this host as NODE (repeatable).
+    ///
+    /// All other nodes are treated as remote. By default, local nodes are detected from the logs.
+    #[arg(long, value_name = "NODE")]
+    pub on: Vec<String>,
+    /// Option file of the local server (repeatable).
+    ///
+    /// If several nodes run on this host, put the node name before each file, as in db1=/etc/mysql/db1.cnf.
+    #[arg(long, value_name = "[NAME=]FILE", value_parser = parse_optionally_named_file)]
+    pub config: Vec<(Option<String>, PathBuf)>,
+    /// Time limit for each probe or command.
+    #[arg(long, alias = "limit", value_name = "DURATION", default_value = "5s", value_parser = parse_wait)]
+    pub timeout: Duration,
+    #[command(flatten)]
+    pub client: ClientArgs,
+    #[command(flatten)]
+    pub analysis: AnalysisArgs,
+    #[command(flatten)]
+    pub exit_policy: FailOnArgs,
+    #[command(flatten)]
+    pub output: OutputArgs,
+    #[command(flatten)]
+    pub detail: DetailArgs,
+}
+
+/// Shows what will be examined, gathers the facts once the user agrees, and prints the report that they give. Returns its
+/// exit status, or 2 if consent is not given.
+pub(crate) fn run(options: &VerifyArgs) -> Result<u8> {
+    if !options.hosts.is_empty() {
+        return remote::run(options);
+    }
+
+    let mut analysis = options.analysis.analyze()?;
+    let hints = NodeHints { local_names: options.on.clone(), option_files: options.config.clone() };
+    let context = ProbeContext {
+        local_nodes: find_local_nodes(&analysis.scanned.logs, &hints),
+        now: Utc::now(),
+        timeout: options.timeout,
+        client: options.client.to_options(),
+    };
+    let local = BTreeMap::from_iter(context.local_nodes.iter().map(|node| (sanitize(&node.name), node)));
+    // One server would answer for all of the nodes, which could confirm or refute the wrong diagnosis.
+    if context.client.socket.is_some() && local.len() > 1 {
+        bail!("--socket is ambiguous because several nodes run on this host; select one with --on NODE");
+    }
+
+    let (document, names) = (&analysis.document, || local.keys().cloned().collect());
+    let checks = plan(document, &analysis.scanned.logs, &NodeLocations { local: names(), examined: names() });
+    let commands = Vec::from_iter(checks.iter().map(|check| commands_for(document, check, &local, &context)));
+    let shown = checks.iter().zip(&commands).map(|(check, own)| (check, own.iter().map(describe_command).collect()));
+    let mut plan_text = Vec::new();
+    report::write_plan(
+        &mut plan_text,
+        document,
+        &Vec::from_iter(shown),
+        terminal::text_options(&options.output.terminal),
+    )?;
+    let has_probes = checks.iter().any(|check| !matches!(check.method, CheckMethod::Skip(_)));
+    if !ask_for_consent(options, &plan_text, has_probes)? {
+        return Ok(if options.dry_run { analysis.exit_status(false) } else { EXIT_ERROR });
+    }
+
+    let mut verification = Verification::default();
+    for (check, commands) in checks.iter().zip(&commands) {
+        let own = check_of(document, check);
+        let answer = match &check.method {
+            CheckMethod::Run { stages, .. } => commands::run_commands(&context, own, stages, commands),
+            CheckMethod::Skip(reason) if own.spec.condition.is_none() => {
+                commands::make_answer(CheckResult::NotRun, reason)
+            }
+            // The analysis answers every check that names a condition.
+            CheckMethod::Skip(_) | CheckMethod::Decide { .. } => continue,
+        };
+        let id = document.diagnoses[check.diagnosis_index].id.clone();
+        verification.commands.entry(id).or_default().push((own.spec.clone(), answer));
+    }
+    let mut option_files = Vec::new();
+    for node in local.values().filter(|_| has_probes || options.yes) {
+        let examined = node.examine(&subjects_of(&node.before_examination(), document, &checks), &context);
+        option_files.extend(node.has_checkable_config().then(|| NodeOptionFiles {
+            node: Some(node.name.clone()),
+            configuration: examined.config.configuration.clone(),
+            is_local: true,
+            host: examined.config.host.clone(),
+        }));
+        verification.nodes.push(examined);
+    }
+
+    // A certificate expires without a line in the log, so a quiet log does not show that the node could connect again.
+    let is_quiet = document.diagnoses.iter().all(|diagnosis| diagnosis.effect.is_none());
+    let files = &mut analysis.scanned.node_files;
+    if files.configurations.is_empty() && is_quiet {
+        files.options.now = Some(context.now);
+        files.tls.extend(context.local_nodes.iter().filter_map(LocalNode::configured_tls_files));
+    }
+    // The log shows only the first obstacle to a start, and the files and facts of this host show the others.
+    if files.configurations.is_empty() && files.tls.is_empty() && (has_probes || options.yes) {
+        (files.options.only_obstacles, files.configurations) = (true, option_files);
+    }
+    print_report(options, analysis, verification)
+}
+
+/// Shows the plan, and returns whether it may be carried out. A plan without probes needs no consent.
+fn ask_for_consent(options: &VerifyArgs, plan_text: &[u8], has_probes: bool) -> Result<bool> {
+    let must_ask = has_probes && !options.yes;
+    if options.dry_run || (must_ask && !can_prompt()) {
+        io::stdout().lock().write_all(plan_text)?;
+        if !options.dry_run {
+            terminal::print_message(
+                "no checks were run because there is no terminal to ask for confirmation; use --yes to run them",
+            );
+        }
+        return Ok(false);
+    }
+
+    io::stderr().lock().write_all(plan_text)?;
+    let has_agreed = !must_ask || terminal::confirm("Run these checks?")?;
+    if !has_agreed {
+        terminal::print_message("no checks were run");
+    }
+    Ok(has_agreed)
+}
+
+/// Analyzes the inputs again with what was gathered, prints the report, and returns its exit status.
+fn print_report(options: &VerifyArgs, mut analysis: Analysis, verification: Verification) -> Result<u8> {
+    analysis.scanned.options.verification = Some(verification);
+    let table = load_rule_table(&options.analysis.rules)?;
+    let document = analysis.scanned.document(&table, &LocalHost);
+    let document = Document { invocation: analysis.document.invocation, ..document };
+    options.output.print(&document, options.detail)?;
+    Ok(options.output.exit_status(&document, options.exit_policy.exit_status(&document)))
+}
+
+fn check_of<'a>(document: &'a Document, planned: &PlannedCheck) -> &'a DiagnosisCheck {
+    &document.diagnoses[planned.diagnosis_index].verify[planned.check_index]
+}
+
+/// Returns what must be examined on `node` for `checks`, and for the alternative causes of their diagnoses.
+fn subjects_of(node: &ExaminedNode, document: &Document, checks: &[PlannedCheck]) -> Subjects {
+    let (name, mut subjects) = (sanitize(node.name()), Subjects::default());
+    for check in checks {
+        let CheckMethod::Decide { nodes } = &check.method else { continue };
+        let alternatives = document.diagnoses[check.diagnosis_index].alternatives.iter().map(|other| &other.spec);
+        let alternatives = alternatives.filter(|spec| spec.nodes.is_empty() || spec.nodes.contains(&name));
+        let own = nodes.contains(&name).then(|| &check_of(document, check).spec);
+        for condition in own.into_iter().chain(alternatives).filter_map(|spec| spec.condition.as_ref()) {
+            condition.add_subjects(node, &mut subjects);
+        }
+    }
+    subjects
+}
+
+/// Returns the commands that run on this host for a check. `local` has the nodes by their escaped names.
+fn commands_for(
+    document: &Document,
+    check: &PlannedCheck,
+    local: &BTreeMap<String, &LocalNode>,
+    context: &ProbeContext,
+) -> Vec<CommandSpec> {
+    let mut commands = Vec::new();
+    match &check.method {
+        CheckMethod::Decide { .. } => {
+            for node in local.values() {
+                let subjects = subjects_of(&node.before_examination(), document, std::slice::from_ref(check));
+                commands.extend(node.planned_commands(&subjects, context));
+            }
+        }
+        CheckMethod::Run { stages, node } => {
+            commands = command_attempts(node.as_ref().and_then(|name| local.get(name).copied()), stages, context);
+        }
+        CheckMethod::Skip(_) => {}
+    }
+    commands
+}
+
+fn describe_command(command: &CommandSpec) -> String {
+    let user = command.user.as_ref().map_or_else(String::new, |user| format!("as {}: ", user.name));
+    user + &command.to_shell_string()
+}
+
+fn can_prompt() -> bool {
+    io::stdin().is_terminal() && io::stderr().is_terminal()
+}
+
+/// Parses `[NAME=]FILE`.
+fn parse_optionally_named_file(text: &str) -> Result<(Option<String>, PathBuf), String> {
+    match text.split_once('=') {
+        Some(_) => parse_named_file(text).map(|(name, file)| (Some(name), file)),
+        None => Ok((None, PathBuf::from(text))),
+    }
+}
