@@ -305,6 +305,15 @@ impl<'a> Collector<'a> {
         // Every member logs the error text of each voter, so a signature found in that text describes another node.
         let vote_error = if let [Event::Vote { error, .. }, ..] = events { error.clone() } else { None };
         for (index, event) in events.iter_mut().enumerate() {
+            let is_serving =
+                |process: &ServerProcess| process.synced && process.is_running() && process.absence.is_none();
+            if is_server_start
+                && self.log.processes.last().is_some_and(is_serving)
+                && auxiliary::is_locked_out(record.text)
+            {
+                self.script_server = ScriptServer::LockedOut;
+                continue;
+            }
             if self.script_server.skips(event)
                 || self.log.processes.last().is_some_and(|process| process.is_duplicate_shutdown(event, time))
             {

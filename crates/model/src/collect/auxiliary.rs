@@ -1,4 +1,4 @@
-//! Recognizes the servers that a script starts without Galera and stops again, so that their start and shutdown are not
+//! Recognizes the servers that a script or a person starts without Galera and stops again, so that their start and shutdown are not
 //! mistaken for those of the node.
 
 use galera_rca_log::parse::event::Event;
@@ -15,13 +15,25 @@ pub(crate) enum ScriptServer {
     TemporaryAnnounced,
     /// The server that a container's entrypoint runs before the real one. It is recorded as an auxiliary process.
     Temporary,
+    /// A position recovery beside the running server, which shares its log and finds the data locked. It is not recorded
+    /// as a process.
+    LockedOut,
+}
+
+/// Returns whether the line after the start line of a server says that another process has locked its data. `record` begins
+/// with the start line. A server with Galera loads its provider first.
+pub(super) fn is_locked_out(record: &[u8]) -> bool {
+    let next_line = record.split(|byte| *byte == b'\n').nth(1).unwrap_or_default();
+    memchr::memmem::find(next_line, b"Can't lock aria control file").is_some()
+        && memchr::memmem::find(next_line, b"error: 11.").is_some()
 }
 
 impl ScriptServer {
     /// Updates the state from `event`, and returns whether the event says nothing about the node and must be skipped.
     ///
     /// A script that fails does not announce the end of its server, so any event that only the node's own server can
-    /// cause ends the run too. An abort or a crash is not skipped, because the node's startup fails with it.
+    /// cause ends the run too. The abort or crash of a script's server is not skipped, because the node's startup fails
+    /// with it.
     #[inline(always)]
     pub(crate) fn skips(&mut self, event: &Event) -> bool {
         let (next, is_skipped) = match (*self, event) {
@@ -36,7 +48,7 @@ impl ScriptServer {
             (Self::PostProcessing | Self::Temporary, Event::ProviderLoad { path, .. }) if path == "none" => {
                 (*self, true)
             }
-            (Self::PostProcessing, Event::ShutdownComplete) => (Self::None, true),
+            (Self::PostProcessing, Event::ShutdownComplete) | (Self::LockedOut, Event::Aborting) => (Self::None, true),
             (
                 _,
                 Event::PostProcessing { .. }
