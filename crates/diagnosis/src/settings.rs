@@ -24,7 +24,7 @@ const NOT_LOADED: &str = "not loaded";
 /// Stands for the value of a node whose option files do not set it, if nothing shows that value.
 const DEFAULT: &str = "the default";
 /// Stands for a text that may be a secret.
-const HIDDEN: &str = "another value";
+pub(crate) const HIDDEN: &str = "another value";
 
 /// The settings that each node may choose, but that are usually equal, and that can make a start or a transfer fail.
 const CHOSEN_PER_NODE: [&str; 7] =

@@ -10,6 +10,7 @@ use galera_rca_log::parse::line_prefix::{Level, parse_line_prefix};
 use galera_rca_log::parse::stack::Frame;
 use galera_rca_rules::schema::{Role, Rule, Severity};
 use galera_rca_rules::table::RuleTable;
+use memchr::memmem;
 
 use crate::collect::matches_text;
 use crate::log::Log;
@@ -17,7 +18,7 @@ use crate::process::{EvidenceLine, LinePosition};
 use crate::template::template;
 
 /// The parts of words with which programs report a failure, in lower case.
-const FAILURE_WORDS: [&str; 24] = [
+const FAILURE_WORDS: [&str; 28] = [
     "abort",
     "assert",
     "can't",
@@ -28,6 +29,7 @@ const FAILURE_WORDS: [&str; 24] = [
     "denied",
     "error:",
     "exception",
+    "exited, status=2",
     "failed",
     "failure",
     "fatal",
@@ -39,6 +41,9 @@ const FAILURE_WORDS: [&str; 24] = [
     "not found",
     "not permitted",
     "refused",
+    "being skipped",
+    "skipped because",
+    "skipped due to",
     "terminate",
     "timed out",
     "unable",
@@ -46,6 +51,9 @@ const FAILURE_WORDS: [&str; 24] = [
 
 /// The tags of the rules for the messages with which every failed start, transfer or connection ends.
 const FINAL_MESSAGE_TAGS: [&str; 5] = ["non-primary", "peer-lost", "process-died", "start-failed", "transfer-failed"];
+
+/// `galera_recovery` prints the output of a failed run of the server after this text (`scripts/galera_recovery.sh`).
+const RECOVERY_OUTPUT: &[u8] = b" for wsrep recovery: '";
 
 /// How much a line can tell about a cause, from the most to the least.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -85,6 +93,16 @@ pub struct UnusualLine {
     pub level: Option<Level>,
     /// The message with its variable parts masked.
     pub template: String,
+    /// Whether the time in its position is its own, and not that of an earlier line.
+    pub is_dated: bool,
+}
+
+impl UnusualLine {
+    /// Returns the line without its prefix.
+    pub fn message(&self) -> &[u8] {
+        let text = server_output(&self.line.text).unwrap_or(&self.line.text);
+        parse_line_prefix(text).map_or(text, |prefix| prefix.message)
+    }
 }
 
 /// Tells the unusual lines of the inputs from those that healthy servers log.
@@ -111,11 +129,52 @@ impl<'a> UnusualLines<'a> {
 
     /// Returns the unusual lines that `log` has from the cluster time `since` on, oldest first, and each message only once.
     pub fn of(&self, log: &Log, since: Option<NaiveDateTime>) -> Vec<UnusualLine> {
-        let mut seen = BTreeSet::new();
         let is_in_period = |position: LinePosition| log.cluster_time(position.time).is_none_or(|at| Some(at) >= since);
-        let lines = alarming_lines(self.table, log, is_in_period);
+        self.without_usual(alarming_lines(self.table, log, is_in_period))
+    }
+
+    /// Works like [`Self::of`], but leaves out the lines before the last attempt to start the server. That attempt may have
+    /// failed before the first line of the server.
+    pub fn of_last_start(&self, log: &Log, since: Option<NaiveDateTime>) -> Vec<UnusualLine> {
+        let mut later_lines = BTreeSet::new();
+        for (file, line, text) in log.recent.lines() {
+            if begins_start(text) {
+                later_lines.clear();
+            }
+            later_lines.insert((file, line));
+        }
+
+        let is_later = |position: LinePosition| later_lines.contains(&(position.file, position.line));
+        let is_in_period = |found: &UnusualLine| {
+            !found.is_dated || log.cluster_time(found.line.position.time).is_none_or(|at| Some(at) >= since)
+        };
+        let mut lines = Vec::from_iter(alarming_lines(self.table, log, is_later));
+        // A line without a time of its own is as old as the next one that has a time, or older.
+        lines.drain(..lines.iter().rposition(|found| !is_in_period(found)).map_or(0, |last_old| last_old + 1));
+        self.without_usual(lines.into_iter())
+    }
+
+    fn without_usual(&self, lines: impl Iterator<Item = UnusualLine>) -> Vec<UnusualLine> {
+        let mut seen = BTreeSet::new();
         lines.filter(|found| !self.usual.contains(&found.template) && seen.insert(found.template.clone())).collect()
     }
+}
+
+/// Returns whether a line is the first of a server, or the one with which systemd begins to start the server.
+pub fn begins_start(line: &[u8]) -> bool {
+    let Some(index) = memmem::find(line, b"tarting ") else { return false };
+    let rest = String::from_utf8_lossy(&line[index..]);
+    let is_of_unit = line.starts_with(b"systemd[")
+        && ["tarting mariadb", "tarting mysql", "tarting MariaDB", "tarting MySQL"]
+            .iter()
+            .any(|own| rest.starts_with(own))
+        && !rest.contains("exporter");
+    is_of_unit || rest.contains(" as process ")
+}
+
+/// Returns the line of the server that a line of `galera_recovery` quotes.
+fn server_output(line: &[u8]) -> Option<&[u8]> {
+    Some(&line[memmem::find(line, RECOVERY_OUTPUT)? + RECOVERY_OUTPUT.len()..])
 }
 
 /// Iterates over the alarming lines among those that are kept verbatim, or else over the latest errors.
@@ -133,8 +192,10 @@ fn alarming_lines(
         if class == Some(LineClass::Harmless) || !is_wanted(position) || !log.window.admits(position.time) {
             return None;
         }
-        let prefix = parse_line_prefix(text);
-        let (level, message) = prefix.as_ref().map_or((None, text), |prefix| (prefix.level, prefix.message));
+        // The quoted line is the first of the failed run, so it does not follow an error.
+        let (own_text, class) = server_output(text).map_or((text, class), |quoted| (quoted, Some(LineClass::Known)));
+        let prefix = parse_line_prefix(own_text);
+        let (level, message) = prefix.as_ref().map_or((None, own_text), |prefix| (prefix.level, prefix.message));
         let is_alarming = match level {
             Some(Level::Error | Level::Warning) => true,
             _ => has_failure_word(message),
@@ -147,11 +208,13 @@ fn alarming_lines(
             class: class.unwrap_or(LineClass::Unknown),
             level,
             template: template(message.trim_ascii()),
+            is_dated: class.is_some(),
         })
     })
 }
 
-fn has_failure_word(message: &[u8]) -> bool {
+/// Returns whether a message has a word with which programs report a failure.
+pub fn has_failure_word(message: &[u8]) -> bool {
     let message = String::from_utf8_lossy(message).to_ascii_lowercase();
     FAILURE_WORDS.iter().any(|word| message.contains(word))
 }

@@ -165,7 +165,9 @@ fn check_variable(
             let text = finding.clone().with_text("variable", name).render(text);
             finding.needs_decision.then_some(Change::Manual { text, paste: String::new() })
         });
-        CheckFinding { change, ..finding }.with_text("variable", name).with_fix(fix)
+        let finding = CheckFinding { change, ..finding }.with_text("variable", name);
+        // The value of a peer may not fit the files of this node.
+        if effect == SettingEffect::Startup && !name.starts_with("wsrep") { finding } else { finding.with_fix(fix) }
     };
     // If no file has the variable, its running value may come from the command line.
     let is_in_files = nodes.iter().any(|node| node.server.get(name).is_some());

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use chrono::NaiveDateTime;
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::state::OperationalState;
 use galera_rca_node::configuration::option_file::normalize_option_name;
@@ -14,7 +15,7 @@ use galera_rca_text::printable::sanitize;
 use crate::configuration::spelling::intended_name;
 use crate::finding::fix_text;
 use crate::hidden::add_exact_changes;
-use crate::last_start::changed_options;
+use crate::last_start::{changed_options, is_unchanged_since_last_start};
 use crate::node_config::collected_path;
 use crate::repair::{Change, Repair};
 use crate::tls::{TlsPurpose, TrustTable};
@@ -95,6 +96,8 @@ pub struct Obstacle {
     pub keeps_out: Vec<String>,
     /// Whether it harms nobody yet, because its nodes are in service and would notice it only at their next join.
     pub is_latent: bool,
+    /// The cluster time from which the errors of its nodes are its consequences, if it was found through the first of them.
+    pub explains_since: Option<NaiveDateTime>,
     pub repair: Repair,
 }
 
@@ -118,7 +121,6 @@ impl Obstacle {
 
     /// Returns `None` if the finding's check names no condition.
     fn of(finding: &CheckFinding, nodes: &[NodeConfig], model: &ClusterModel<'_>) -> Option<Self> {
-        use StartupOutcome::{DoesNotJoin, DoesNotStart, MayNotStart, Standalone};
         let check = config_check(finding.check_id)?;
         let mut fails = Requirement::new(check.fails.as_deref()?, &finding.render(&check.subject))?;
         // The same checks examine the files of the SST script, which reads them anew for each transfer.
@@ -126,12 +128,11 @@ impl Obstacle {
         if is_for_sst && fails.condition().handshake.is_some() {
             fails = Requirement::new("sst-certificates", "")?;
         }
-        let outcome = finding.startup_outcome();
-        let blocks = match outcome {
-            _ if is_for_sst => Stage::Transfer,
-            Some(DoesNotStart | MayNotStart | Standalone) => Stage::Start,
-            _ if fails.condition().is_for_transfer => Stage::Transfer,
-            _ => Stage::Join,
+        let blocks = match () {
+            () if is_for_sst => Stage::Transfer,
+            () if finding.prevents_galera_start() => Stage::Start,
+            () if fails.condition().is_for_transfer => Stage::Transfer,
+            () => Stage::Join,
         };
         let node = nodes.iter().find(|node| finding.node.single() == Some(&node.name));
         let mut repair = Repair {
@@ -154,7 +155,8 @@ impl Obstacle {
             cause: finding.render(&check.cause),
             fails,
             blocks,
-            is_certain: outcome >= Some(DoesNotJoin),
+            is_certain: finding.startup_outcome() >= Some(StartupOutcome::DoesNotJoin),
+            explains_since: finding.explains_since,
             repair,
         })
     }
@@ -226,6 +228,8 @@ struct NodeFacts {
     /// The files were fetched together with the log, the server can read them, and no container or unit adds options
     /// to them.
     is_current: bool,
+    /// No option file and none of their directories has changed since its last start.
+    is_unchanged: bool,
     is_stopped: bool,
     /// Its server is still joining, so no statement can have set an option.
     is_joining: bool,
@@ -265,6 +269,7 @@ impl Readiness {
                     && own.host.unit_options().next().is_none()
                     && own.host.environment_file().is_none()
                     && !own.has_unreadable_file(),
+                is_unchanged: model.log_of(node).is_some_and(|log| is_unchanged_since_last_start(own, log)),
                 is_stopped: node.live.is_not_running(),
                 is_joining: node.current().is_some_and(|current| current.state == OperationalState::Joining),
                 option_names: names.map(|name| normalize_option_name(name).into_owned()).collect(),
@@ -306,6 +311,8 @@ impl Readiness {
         let uses_known_files = |name: &str| self.trust.using_files.contains(name);
         let subject = &requirement.subject;
         let is_proven = met_when.is_some_and(|proof| match proof {
+            // The server has not read what these files appear to say, so the fault is one that they do not show.
+            Proof::FileRead | Proof::GaleraEnabled | Proof::OptionRemoved if facts.is_unchanged => false,
             Proof::FileRead => is_known(facts) && facts.file_paths.contains(subject),
             // The server accepts prefixes and abbreviations, and may log the name without them.
             Proof::OptionRemoved => {

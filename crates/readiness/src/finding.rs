@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use chrono::NaiveDateTime;
 use galera_rca_node::configuration::ServerSetting;
 use galera_rca_node::configuration::load::FileLine;
 use galera_rca_rules::command::platform::Platform;
@@ -58,6 +59,9 @@ pub struct CheckFinding {
     pub needs_decision: bool,
     /// Whether the problem keeps the server from running at all, so that it explains what the peers log about the node.
     pub prevents_start: bool,
+    /// The cluster time at which the failed operation began whose first error the problem has caused. That error is the
+    /// first evidence.
+    pub explains_since: Option<NaiveDateTime>,
 }
 
 /// A change to one key of `wsrep_provider_options`.
@@ -90,6 +94,12 @@ impl CheckFinding {
     pub fn startup_outcome(&self) -> Option<StartupOutcome> {
         let of_check = self.startup.or(config_check(self.check_id)?.startup);
         of_check.or(self.is_error().then_some(StartupOutcome::MayNotJoin))
+    }
+
+    /// Returns whether the server may not start with Galera because of the problem.
+    pub(crate) fn prevents_galera_start(&self) -> bool {
+        use StartupOutcome::{DoesNotStart, MayNotStart, Standalone};
+        matches!(self.startup_outcome(), Some(DoesNotStart | MayNotStart | Standalone))
     }
 
     /// Returns the id of the condition that its check fails.

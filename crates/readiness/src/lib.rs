@@ -12,6 +12,7 @@
 //! assert_eq!(Readiness::default().status("db1", &requirement), Status::Unknown(MissingFact::OwnFiles));
 //! ```
 
+pub mod access;
 pub mod backup_filter;
 pub mod cluster;
 pub mod conditions;
@@ -24,6 +25,7 @@ pub mod joining;
 mod last_start;
 mod node_config;
 pub mod repair;
+pub mod setting_line;
 pub mod tls;
 pub mod volumes;
 

@@ -7,6 +7,7 @@ use galera_rca_text::printable::is_invisible;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::access::Access;
 use crate::node_config::{CitedFileLine, NodeConfig, collected_path};
 
 /// One change on some nodes. It never starts or stops a server. All text is escaped, and has no secret.
@@ -46,8 +47,12 @@ pub enum Change {
     RenameFile { from: String, to: String },
     /// `user` becomes the owner of the directory `path` and of everything in it.
     SetOwner { path: String, user: String },
-    /// A drop-in turns off `ProtectHome` for a systemd unit.
-    AllowHomeDirectories { unit: String },
+    /// The one file or directory `path` gets an `owner` for `chown`, if any, and a `mode` for `chmod`, so that `user` has
+    /// the `access`.
+    GrantAccess { path: String, user: String, access: Access, owner: Option<String>, mode: String },
+    /// A drop-in lets a systemd unit use `paths`, which the directive `despite` hides in a home directory (`is_home`) or
+    /// makes read-only. That directive still applies to all other paths.
+    AdmitPaths { unit: String, paths: Vec<String>, despite: String, is_home: bool },
     /// A unit file or drop-in no longer passes `argument` to the server.
     RemoveUnitArgument { file: String, argument: String },
     /// `filter` accepts new TCP connections to `ports` from or to the addresses `peers`, and no others.
@@ -275,7 +280,14 @@ impl Change {
             Self::LoadOptions => "Keep the corrected option files, which the running server has not read.".to_owned(),
             Self::RenameFile { from, to } => format!("Rename {from} to {to}."),
             Self::SetOwner { path, user } => format!("Make {user} the owner of {path} and its files."),
-            Self::AllowHomeDirectories { unit } => format!("Set ProtectHome=false in a drop-in for {unit}."),
+            Self::GrantAccess { path, user, access, owner, mode } => {
+                let chown = owner.as_ref().map(|owner| format!("chown {owner}, ")).unwrap_or_default();
+                format!("Let {user} {} {path} ({chown}chmod {mode}).", access.verb())
+            }
+            Self::AdmitPaths { unit, paths, despite, is_home } => {
+                let directives = if *is_home { "ProtectHome=tmpfs and BindPaths" } else { "ReadWritePaths" };
+                format!("Exempt {} from {despite}, with {directives} in a drop-in for {unit}.", paths.join(", "))
+            }
             Self::RemoveUnitArgument { file, argument } => format!("Remove {argument} from {file}."),
             Self::OpenPorts { ports, peers, direction, filter } => {
                 format!(

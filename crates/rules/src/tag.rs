@@ -43,6 +43,8 @@ pub enum Tag {
     KeepsContact,
     /// If it is a symptom, an unrecognized line next to it has the reason.
     ReasonNearby,
+    /// Its lines have several causes, and its text names the usual one. The confidence is low until facts confirm that.
+    SeveralCauses,
     /// It reports that a node is outside the primary component.
     NonPrimary,
     /// It reports that a component has lost its quorum.

@@ -26,7 +26,7 @@ use galera_rca_node::storage::Storage;
 use galera_rca_node::supervision::SUPERVISION_FILE;
 use galera_rca_node::tls_facts::TLS_FACTS_FILE;
 use galera_rca_readiness::NodeConfig;
-use galera_rca_readiness::joining::ignored_option_file;
+use galera_rca_readiness::joining::{has_broken_option_link, ignored_option_file};
 use galera_rca_readiness::tls::{CollectedTls, TlsFile};
 
 use super::text_files::{DAMAGED_DESCRIPTION, TextFiles};
@@ -115,6 +115,10 @@ impl DiscoveredFiles {
             let facts = Arc::new(HostFacts::parse(source, &String::from_utf8_lossy(self.texts.content(source))));
             user_databases = self.user_databases(&facts);
             state_file_modified = facts.data_file(STATE_FILE).map(|metadata| metadata.modified);
+            if servers.is_empty() && name.is_some() && has_broken_option_link(&facts) {
+                let (configuration, host) = Default::default();
+                servers.push(NodeOptionFiles { node: name.map(str::to_owned), configuration, is_local: false, host });
+            }
             servers.iter_mut().for_each(|server| server.host = Arc::clone(&facts));
         }
         node_files.configurations.extend(servers.into_iter().filter(|server| is_galera_config(server, log)));
@@ -250,7 +254,8 @@ fn is_galera_config(files: &NodeOptionFiles, log: Option<&Log>) -> bool {
     let ignored = node.configuration.ignored_files.iter().flat_map(|file| &file.options);
     let mentions_galera =
         node.configuration.options.iter().chain(ignored).any(|option| option.name.starts_with("wsrep"));
-    node.is_galera_enabled() || (!was_member && (mentions_galera || ignored_option_file(&files.host).is_some()))
+    let lacks_file = ignored_option_file(&files.host).is_some() || has_broken_option_link(&files.host);
+    node.is_galera_enabled() || (!was_member && (mentions_galera || lacks_file))
 }
 
 /// A host environment in which a discovered configuration refers to files in its own node directory, never to files on

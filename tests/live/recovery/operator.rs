@@ -419,7 +419,8 @@ impl<'a> Operator<'a> {
                 | Change::AddGroupHeader { .. }
                 | Change::RenameFile { .. }
                 | Change::SetOwner { .. }
-                | Change::AllowHomeDirectories { .. }
+                | Change::GrantAccess { .. }
+                | Change::AdmitPaths { .. }
                 | Change::RemoveUnitArgument { .. }
                 | Change::OpenPorts { .. }
                 | Change::GrantSstPrivileges { .. },

@@ -34,6 +34,11 @@ const SYSTEM_WORDS: &str = "accept active addr addrtype adm admin administrative
     track trusted type udp ufw unlimited unreachable untracked user vfat vmap with work xfs xt xtrabackup yes zfs \
     zone zones";
 
+/// Further words, of the files that a start uses and of the values of unit directives.
+const START_WORDS: &str = "aarch af alternatives append aria cache control dat debian frm full gnu grastate gvwstate \
+    hosts ib ibd ibdata ibtmp index infinity info journal linux logfile mad mai master multi netlink nsswitch opts path \
+    pid plugin recovery resolv sh sock start tmpdir true false unix wsrep xxxxxx";
+
 /// The words of the kernel functions in which threads usually wait for a disk, a lock or a frozen file system.
 const WAIT_CHANNEL_WORDS: &str = "balance bio bit blk btrfs buffer commit common completion dio dirty down ext folio \
     for force get iomap jbd killable lock log nfs page pages percpu qos read rpc rwsem schedule slowpath submit sync tag \
@@ -107,7 +112,7 @@ impl Redactor {
                 (Content::Fixed, _) => cell.to_owned(),
                 (Content::Private, _) => "***".to_owned(),
                 (Content::WaitChannel, _) => {
-                    if consists_of(cell, WAIT_CHANNEL_WORDS) { cell } else { "***" }.to_owned()
+                    if consists_of(cell, &[WAIT_CHANNEL_WORDS]) { cell } else { "***" }.to_owned()
                 }
                 (Content::Names(kind), _) => {
                     Vec::from_iter(cell.split(' ').map(|name| self.redact_name(kind, name))).join(" ")
@@ -140,7 +145,7 @@ fn classify(cells: &[&str], column: usize) -> Content {
 
 /// Returns whether a name, such as `ufw6-before-input`, consists of numbers, single letters and generic words.
 fn is_system_name(name: &str) -> bool {
-    consists_of(name, SYSTEM_WORDS)
+    consists_of(name, &[SYSTEM_WORDS, START_WORDS])
 }
 
 fn may_spell_address(name: &str) -> bool {
@@ -150,10 +155,10 @@ fn may_spell_address(name: &str) -> bool {
 }
 
 /// Returns whether each word of `name` is generic or among the space-separated `known_words`.
-fn consists_of(name: &str, known_words: &str) -> bool {
+fn consists_of(name: &str, known_words: &[&str]) -> bool {
     name.split(|character: char| !character.is_alphabetic()).all(|word| {
         word.len() < 2
-            || known_words.split(' ').any(|known| known.eq_ignore_ascii_case(word))
+            || known_words.iter().flat_map(|list| list.split(' ')).any(|known| known.eq_ignore_ascii_case(word))
             || is_generic_name(word)
             || is_generic_path(word)
     })

@@ -15,6 +15,7 @@ use galera_rca_log::parse::version::Series;
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::cluster::live::{LiveFact, LiveObservation};
 use galera_rca_model::facts::LogFact;
+use galera_rca_model::failed_operation::FailedOperation;
 use galera_rca_model::identity::id::host_of;
 use galera_rca_model::ids::logs_with_ids;
 use galera_rca_model::log::Log;
@@ -117,11 +118,11 @@ impl NodeFiles {
     /// Runs all checks and returns their findings with what these say about the conditions of each node.
     /// The inputs, corrections, startup forecasts and missing evidence are
     /// added to `document`. `nodes` and `by_node` are the parsed option files and status inputs, and
-    /// `differences` are the settings that differ and explain no fault.
+    /// `differences` are the settings that differ and explain no fault. `operations` are those that have failed.
     pub(crate) fn check(
         &self,
         nodes: &[NodeConfig],
-        differences: &[Difference],
+        (differences, operations): (&[Difference], &[FailedOperation<'_>]),
         by_node: &StatusByNode,
         model: &ClusterModel<'_>,
         host_env: &dyn HostEnv,
@@ -211,6 +212,7 @@ impl NodeFiles {
         let (tls_findings, trust) =
             tls::nodes::analyze(evidence, ValidityWindow { now: now.unwrap_or_default(), min_validity });
         findings.extend(tls_findings);
+        joining::add_causes_of_errors(&mut findings, nodes, operations, model);
         nodes.iter().for_each(|node| configuration::share_pasted_provider_options(node, &mut findings));
         document.tls = trust.channels.iter().any(|channel| channel.has_refusal()).then(|| trust.clone());
         missing.dedup();

@@ -9,7 +9,7 @@ use chrono::NaiveDateTime;
 use galera_rca_document::id::{cluster_key, short_hash};
 use galera_rca_document::node_names::NodeNames;
 use galera_rca_document::timestamp::ReportTimestamp;
-use galera_rca_document::{CheckOutcome, CheckResult, ClusterInfo, Effect, Resolution, Source};
+use galera_rca_document::{CheckOutcome, CheckResult, ClusterInfo, Effect, Evidence, Resolution, Source};
 use galera_rca_model::thresholds::{MAX_CAUSE_TO_STALL_GAP, SAME_EVENT_WINDOW};
 use galera_rca_readiness::{MissingFact, Obstacle, Readiness, Stage, Status};
 use galera_rca_rules::schema::{ResolvedBy, Role, Severity};
@@ -116,6 +116,13 @@ impl<'a> Fault<'a> {
         self.add_confirmation(check);
     }
 
+    /// Makes the error through which a check has found its obstacle the first evidence, unless the rule cites that line.
+    fn quote_error_of(&mut self, check: &Finding<'_>) {
+        if let Some(error) = cited_error(check).filter(|_| !cites_same_error(&self.root, check)) {
+            self.root.observed.evidence.insert(0, error.clone());
+        }
+    }
+
     /// Returns a key that is greater for the fault that is more likely to be in force.
     pub(super) fn currency(&self) -> impl Ord + use<> {
         let Finding { role, observed, precedence, .. } = &self.root;
@@ -171,6 +178,7 @@ pub(super) fn fold<'a>(
         let is_overruled = |other: &mut Fault<'_>| {
             let Some(obstacle) = &finding.scope.obstacle else { return false };
             overrules(obstacle, other, readiness)
+                || follows_error_of(other, obstacle)
                 || (is_symptom_of_obstacle(other, obstacle, readiness) && !finding.scope.prevents_start)
         };
         let mut overruled = Vec::from_iter(faults.extract_if(.., is_overruled));
@@ -187,10 +195,19 @@ pub(super) fn fold<'a>(
         }
         overruled.sort_by_key(|Fault { root, .. }| {
             let is_involved = finding.nodes().any(|node| root.involves(node));
-            (root.is_open(), root.severity, is_involved, (root.precedence * 100.0) as i64, root.observed.last_seen)
+            let precedence = (root.precedence * 100.0) as i64;
+            (
+                cites_same_error(root, &finding),
+                root.is_open(),
+                root.severity,
+                is_involved,
+                precedence,
+                root.observed.last_seen,
+            )
         });
         if let Some(mut fault) = overruled.pop() {
             fault.root.observed.resolved = None;
+            fault.quote_error_of(&finding);
             fault.replace_cause(finding);
             overruled.into_iter().for_each(|symptom| fault.add_symptom(symptom));
             faults.push(fault);
@@ -271,6 +288,35 @@ fn is_symptom_of_obstacle(fault: &Fault<'_>, obstacle: &Obstacle, readiness: &Re
         && (blamed.len() < 2
             || logged.scope.tags.contains(&Tag::QuorumArithmetic)
             || blamed.into_iter().all(is_explained))
+}
+
+/// Returns whether an open fault in the logs belongs to the failed operation whose first error `obstacle` has caused. Data
+/// that differs is a fault of its own, and a fault with the same condition is confirmed instead.
+fn follows_error_of(fault: &Fault<'_>, obstacle: &Obstacle) -> bool {
+    let (logged, Some(since)) = (&fault.root, obstacle.explains_since) else { return false };
+    let has_same_condition = logged.scope.fails.as_ref().is_some_and(|failed| failed.has_condition_of(&obstacle.fails));
+    let has_diverged = logged.scope.difference.is_some()
+        || matches!(
+            logged.scope.resolved_by,
+            Some(ResolvedBy::SharedHistory | ResolvedBy::Resync | ResolvedBy::History)
+        );
+
+    logged.source == Source::Log
+        && logged.is_open_error()
+        && logged.observed.latest.is_some_and(|(_, last_line)| last_line >= since)
+        && logged.nodes().all(|node| obstacle.affects(node))
+        && fault.obstacle().is_none()
+        && !(has_same_condition || has_diverged)
+}
+
+/// Returns the line of the error through which a check has found its obstacle.
+fn cited_error<'f>(check: &'f Finding<'_>) -> Option<&'f Evidence> {
+    check.scope.obstacle.as_ref()?.explains_since.and(check.observed.evidence.first())
+}
+
+fn cites_same_error(logged: &Finding<'_>, check: &Finding<'_>) -> bool {
+    let lines = cited_error(check).zip(logged.observed.evidence.first());
+    lines.is_some_and(|(error, own)| (&error.input, error.line) == (&own.input, own.line))
 }
 
 /// Returns the fault that is most likely to be in force among those whose root satisfies `predicate`.

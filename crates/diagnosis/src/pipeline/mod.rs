@@ -37,6 +37,7 @@ use galera_rca_document::headline::Headline;
 use galera_rca_document::{ClusterOutage, Document, InputCoverage, InputSummary, RangeEnd, ToolInfo, Verdict};
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::cluster::incidents::Incidents;
+use galera_rca_model::failed_operation::FailedOperation;
 use galera_rca_model::ids::ClusterId;
 use galera_rca_model::log::Log;
 use galera_rca_plan::from_model::Sources;
@@ -179,7 +180,9 @@ pub fn analyze<'a>(
         ..InputCoverage::default()
     };
     restrict_to_range(&mut document, model, read);
-    let (mut document, mut open) = analyze_nodes(document, findings, model, &incidents, inputs);
+    let has_files = !inputs.nodes.configurations.is_empty() && read.until.is_none();
+    let operations = if has_files { FailedOperation::find_all(table, model) } else { Vec::new() };
+    let (mut document, mut open) = analyze_nodes(document, findings, &operations, model, &incidents, inputs);
     write::merge_inputs(&mut document.inputs, &inputs.other_inputs);
     write::write_details(&mut document, &mut open.unlisted, table, model, inputs);
     since::hide_history(&mut document, read);
@@ -236,7 +239,7 @@ pub fn analyze_node_files(files: &NodeFiles, host_env: &dyn HostEnv, options: &A
     let mut document = Document::empty(ToolInfo::with_rules(0));
     document.now = node_state::node_states(&model, &BTreeMap::new());
     let inputs = AnalysisInputs::new(&nodes, options);
-    let (document, open) = analyze_nodes(document, Vec::new(), &model, &model.incidents(), &inputs);
+    let (document, open) = analyze_nodes(document, Vec::new(), &[], &model, &model.incidents(), &inputs);
     let document = with_headline(document, &open, &model);
     with_plan(document, open, &model)
 }
@@ -268,6 +271,7 @@ fn conclude(
 fn analyze_nodes(
     mut document: Document,
     log_findings: Vec<Finding<'_>>,
+    operations: &[FailedOperation<'_>],
     model: &ClusterModel<'_>,
     incidents: &Incidents<'_>,
     inputs: &AnalysisInputs<'_>,
@@ -290,8 +294,14 @@ fn analyze_nodes(
         &mut differences,
         &inconsistency::Sources { model, nodes: &node_settings, platforms: platforms.clone() },
     );
-    let (checked, readiness) =
-        nodes.files.check(&nodes.configurations, &differences, &nodes.statuses, model, nodes.host_env, &mut document);
+    let (checked, readiness) = nodes.files.check(
+        &nodes.configurations,
+        (&differences, operations),
+        &nodes.statuses,
+        model,
+        nodes.host_env,
+        &mut document,
+    );
     findings.extend(checked);
     findings.extend(stalls.findings(&mut document));
     findings.extend(comparison.to_findings(&platforms));

@@ -6,9 +6,11 @@ use std::io::{self, Read as _, Seek as _, SeekFrom};
 use std::path::{Path, PathBuf};
 
 use galera_rca_input::open_file;
+use galera_rca_log::parse::syscall::FailedCall;
 use galera_rca_node::kind::MAX_SMALL_FILE_BYTES;
 use galera_rca_node::layout::{self, is_safe_host_name};
 use galera_rca_node::supervision::RECOVERY_UNIT;
+use galera_rca_readiness::joining::failed_calls_in;
 
 use super::bundle::{relative_path, temporary_file_error};
 use super::connection::RemoteCommand;
@@ -25,6 +27,9 @@ const MAX_LOGS_PER_DIR: usize = 30;
 
 /// The length of the end of a copy by which its place in a later output is found.
 const OVERLAP_BYTES: u64 = 2 << 10;
+
+/// The length of the end of a log in which failed calls are sought. A start logs about half of that.
+const SEARCHED_BYTES: u64 = 96 << 10;
 
 /// The number of the latest journal entries in which the new ones are sought. A change of the view takes about a hundred.
 const NEW_JOURNAL_ENTRIES: usize = 1_000;
@@ -198,7 +203,8 @@ impl NodeCollector<'_> {
     /// the last run, however old. `units` lists the units in the journal.
     fn collect_journals(&mut self, units: &str) -> io::Result<()> {
         let query = |range: &str, matches: &[String]| {
-            let mut command = RemoteCommand::large(&["journalctl", "--no-pager", "-o", "short-iso", range]);
+            // Some fatal messages begin with a BEL character, and would appear as `blob data` without `--all`.
+            let mut command = RemoteCommand::large(&["journalctl", "--no-pager", "--all", "-o", "short-iso", range]);
             command.argv.extend_from_slice(matches);
             command
         };
@@ -261,6 +267,18 @@ impl NodeCollector<'_> {
             matches.push("SYSLOG_IDENTIFIER=pacemaker-controld".to_owned());
         }
         matches
+    }
+
+    /// Returns the latest failed calls in the collected logs to which the server may still write.
+    pub(super) fn latest_failed_calls(&self) -> Vec<FailedCall> {
+        let mut text = Vec::new();
+        for log in self.logs.0.iter().rev() {
+            let Some(mut copy) = self.bundle.files.get(&relative_path(Path::new(&log.path))) else { continue };
+            let start = copy.metadata().map_or(0, |metadata| metadata.len().saturating_sub(SEARCHED_BYTES));
+            // A copy that cannot be read only gives fewer paths.
+            let _ = copy.seek(SeekFrom::Start(start)).and_then(|_| copy.read_to_end(&mut text));
+        }
+        failed_calls_in(text.split(|byte| *byte == b'\n'))
     }
 
     /// Adds the lines that the server has logged since its logs were collected.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::io;
 use std::path::Path;
 
-use galera_rca_node::host_facts::{Answer, FactCommand, HOST_FACTS_FILE, Privilege, Wait, merge};
+use galera_rca_node::host_facts::{Answer, FactCommand, HOST_FACTS_FILE, HostFacts, Privilege, Wait, merge};
 use galera_rca_node::kind::MAX_SMALL_FILE_BYTES;
 use galera_rca_node::layout::{CLOCK_FILE, DISK_FILE};
 
@@ -40,6 +40,7 @@ impl NodeCollector<'_> {
         match self.location {
             ShellLocation::Host => {
                 facts.add_host_facts(process.map(|process| &*process.control_group).filter(|unit| !unit.is_empty()));
+                facts.add_paths_of_start(&self.files.node, &self.files.datadir, &self.latest_failed_calls());
                 facts.scope.process_id = self.process_id;
             }
             ShellLocation::Container => {}
@@ -59,8 +60,16 @@ impl NodeCollector<'_> {
 
         let answers = self.run_with_facts(commands, &facts)?;
         self.save_metrics(&AFTER_STATUS, &answers)?;
+        self.collect_facts_for_drop_ins()?;
         let [size, time, markers @ ..] = &answers[AFTER_STATUS.len()..] else { return Ok(false) };
         Ok(self.save_size(size, time)? && markers.iter().any(RemoteOutput::is_success))
+    }
+
+    /// Examines the paths that the drop-ins of the unit name. That takes another round trip, unless there is none.
+    fn collect_facts_for_drop_ins(&mut self) -> io::Result<()> {
+        let Some(text) = self.bundle.files.get(Path::new(HOST_FACTS_FILE)).map(read_text) else { return Ok(()) };
+        let facts = FactSelection::for_drop_ins(&self.files.node, HostFacts::parse(HOST_FACTS_FILE, &text));
+        if facts.commands().is_empty() { Ok(()) } else { self.run_with_facts(Vec::new(), &facts).map(drop) }
     }
 
     /// Runs `commands` in one batch with those for the `facts`, and returns their results. The facts are saved, and replace

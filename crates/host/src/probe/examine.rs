@@ -58,9 +58,14 @@ impl LocalNode {
     /// Gathers the facts about the node and its `subjects`, with the permissions of the caller.
     pub fn examine(&self, subjects: &Subjects, context: &ProbeContext) -> ExaminedNode {
         let mut node = self.before_examination();
-        let mut facts = FactSelection::for_local_node(&node.config, self.has_checkable_config(), &subjects.facts);
+        let mut facts = FactSelection::for_local_node(
+            &node.config,
+            self.has_checkable_config(),
+            &subjects.facts,
+            &self.failed_calls,
+        );
         facts.add_handshakes(&node.config, subjects);
-        node.config.host = facts.gather_locally(context.timeout).into();
+        node.config.host = facts.gather_with_drop_ins(&node.config, context.timeout).into();
         node.config = node.config.with_group_suffix();
         node.listed_ports = facts.scope.ports;
 

@@ -7,12 +7,14 @@ use std::path::{Path, PathBuf};
 use std::thread;
 use std::time::Duration;
 
+use galera_rca_log::parse::syscall::FailedCall;
 use galera_rca_node::configuration::address::{DEFAULT_GROUP_PORT, HostAndPort};
-use galera_rca_node::host_facts::{Answer, FIREWALL_TOOLS, FactCommand, HostFacts, Scope};
+use galera_rca_node::host_facts::{Answer, FIREWALL_TOOLS, FactCommand, HostFacts, Scope, merge};
 use galera_rca_node::layout::is_safe_host_name;
 use galera_rca_readiness::NodeConfig;
 use galera_rca_readiness::conditions::Subjects;
 use galera_rca_readiness::configuration::{listening_ports, required_files};
+use galera_rca_readiness::joining::{add_error_subjects, add_start_subjects, add_unit_subjects};
 use galera_rca_rules::command::check_read_only;
 use galera_rca_rules::tables::deployment::tools;
 
@@ -77,8 +79,9 @@ impl FactSelection {
         Self { scope }
     }
 
-    /// Selects the facts for a server on this host. Its option files select them only if `is_checkable`.
-    pub(super) fn for_local_node(node: &NodeConfig, is_checkable: bool, asked: &Scope) -> Self {
+    /// Selects the facts for a server on this host. Its option files and the failed `calls` in its log select
+    /// them only if `is_checkable`.
+    pub(super) fn for_local_node(node: &NodeConfig, is_checkable: bool, asked: &Scope, calls: &[FailedCall]) -> Self {
         let datadir = Path::new("/").join(node.server.value("datadir").unwrap_or(default_datadir()));
         let is_kolla = kolla::is_own(&node.configuration);
         let datadir = kolla::datadir().filter(|_| is_kolla).unwrap_or(&datadir);
@@ -86,7 +89,10 @@ impl FactSelection {
         facts.add_subjects(asked);
         match (is_kolla, is_checkable) {
             (true, _) => facts.move_to_container_host(),
-            (false, true) => facts.add_host_facts(None),
+            (false, true) => {
+                facts.add_host_facts(None);
+                facts.add_paths_of_start(node, datadir, calls);
+            }
             (false, false) => facts.add_unit(None),
         }
         facts
@@ -105,6 +111,20 @@ impl FactSelection {
         scope.measured_paths.extend(absolute_paths(&asked.measured_paths));
         scope.mounted_paths.extend(absolute_paths(&asked.mounted_paths));
         scope.allocated_files.extend(absolute_paths(&asked.allocated_files));
+    }
+
+    /// Adds the paths that a start of `node` uses, and those of the `calls` that have failed in its log.
+    pub(crate) fn add_paths_of_start(&mut self, node: &NodeConfig, datadir: &Path, calls: &[FailedCall]) {
+        add_start_subjects(node, &mut self.scope);
+        add_error_subjects(calls, datadir, &mut self.scope);
+        self.scope.users = safe_names(&self.scope.users);
+    }
+
+    /// Selects what the facts about the unit of `node` call for. Most units need nothing.
+    pub(crate) fn for_drop_ins(node: &NodeConfig, facts: HostFacts) -> Self {
+        let mut scope = Scope::default();
+        add_unit_subjects(&NodeConfig { host: facts.into(), ..node.clone() }, &mut scope);
+        Self { scope: Scope { users: safe_names(&scope.users), ..scope } }
     }
 
     /// Adds the connections to the peers, for a host that is reached through a shell.
@@ -152,8 +172,15 @@ impl FactSelection {
         commands
     }
 
+    /// Works like [`Self::gather_locally`], and adds what the drop-ins of the unit of `node` call for.
+    pub(super) fn gather_with_drop_ins(&self, node: &NodeConfig, time_limit: Duration) -> HostFacts {
+        let first = self.gather_locally(time_limit);
+        let second = Self::for_drop_ins(node, first.clone()).gather_locally(time_limit);
+        HostFacts::parse(LOCAL_INPUT, &merge(&first.text, &second.text))
+    }
+
     /// Runs all commands on this host at the same time, with the permissions of the caller.
-    pub(super) fn gather_locally(&self, time_limit: Duration) -> HostFacts {
+    fn gather_locally(&self, time_limit: Duration) -> HostFacts {
         let answers = thread::scope(|threads| {
             let run =
                 |command: FactCommand| threads.spawn(move || (command.clone(), run_locally(&command, time_limit)));
@@ -166,7 +193,7 @@ impl FactSelection {
 
 /// Gathers the facts for a server on this host, with the permissions of the caller.
 pub fn gather_local(node: &NodeConfig) -> HostFacts {
-    FactSelection::for_local_node(node, true, &Scope::default()).gather_locally(LOCAL_TIME_LIMIT)
+    FactSelection::for_local_node(node, true, &Scope::default(), &[]).gather_with_drop_ins(node, LOCAL_TIME_LIMIT)
 }
 
 /// Gathers only the facts that a condition has `asked` for, on this host.

@@ -49,7 +49,7 @@ pub fn is_at_limit(text: &[u8]) -> bool {
 /// Fails if no trusted `journalctl` is found, or if it cannot be started or read.
 pub fn follow() -> io::Result<(Vec<u8>, Child)> {
     // Without `--merge`, following is limited to the current boot.
-    let spawn_with = |options: &[&str]| spawn(&[&["--merge", "--all", TEXT_FORMAT], options].concat());
+    let spawn_with = |options: &[&str]| spawn(&[&["--merge", TEXT_FORMAT], options].concat());
     let mut recent = spawn_with(&["--show-cursor", "--lines=10000"])?.wait_with_output()?.stdout;
     let last_line = recent.trim_ascii_end().iter().rposition(|byte| *byte == b'\n').map_or(0, |newline| newline + 1);
     let start = match recent[last_line..].strip_prefix(b"-- cursor: ") {
@@ -95,7 +95,9 @@ fn reverse_entries(text: &[u8]) -> Vec<u8> {
 
 fn spawn(options: &[&str]) -> io::Result<Child> {
     let matches = journal_matches(&SERVER_UNITS);
-    let arguments = ["-q"].into_iter().chain(options.iter().copied()).chain(matches.iter().map(String::as_str));
+    // Some fatal messages begin with a BEL character, and would appear as `blob data` without `--all`.
+    let arguments =
+        ["-q", "--all"].into_iter().chain(options.iter().copied()).chain(matches.iter().map(String::as_str));
     program::spawn_streaming("journalctl", arguments)
 }
 

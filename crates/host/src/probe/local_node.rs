@@ -4,6 +4,7 @@ use std::net::{IpAddr, UdpSocket};
 use std::path::{Path, PathBuf, absolute};
 
 use chrono::{DateTime, FixedOffset};
+use galera_rca_log::parse::syscall::FailedCall;
 use galera_rca_model::facts::{LogFact, LogFacts};
 use galera_rca_model::identity::address_source;
 use galera_rca_model::identity::id::host_of;
@@ -11,6 +12,7 @@ use galera_rca_model::log::Log;
 use galera_rca_node::configuration::load;
 use galera_rca_node::configuration::load::OPTION_FILES;
 use galera_rca_readiness::NodeConfig;
+use galera_rca_readiness::joining::failed_calls_in;
 
 use super::file::{self, LocalFiles};
 use super::process::{self, ProcessInfo};
@@ -28,6 +30,8 @@ pub struct LocalNode {
     pub name: String,
     /// The most recent facts from the node's log.
     pub facts: LogFacts,
+    /// The latest failed calls in that log.
+    pub failed_calls: Vec<FailedCall>,
     /// The current configuration, or `None` if it was not found.
     pub settings: Option<LocalSettings>,
 }
@@ -66,7 +70,13 @@ pub fn find_local_nodes(logs: &[Log], hints: &NodeHints) -> Vec<LocalNode> {
             [] => explicit_file.is_some() || is_local_log(log, settings.as_ref()),
             names => names.iter().any(matches_name),
         };
-        is_local.then(|| LocalNode { name: log.name().to_owned(), facts: log.facts.clone(), settings })
+        let failed_calls = || failed_calls_in(Vec::from_iter(log.recent.lines().map(|(_, _, text)| text)).into_iter());
+        is_local.then(|| LocalNode {
+            name: log.name().to_owned(),
+            facts: log.facts.clone(),
+            failed_calls: failed_calls(),
+            settings,
+        })
     };
     logs.iter().filter_map(to_local_node).collect()
 }

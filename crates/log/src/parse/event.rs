@@ -15,8 +15,8 @@ use super::errno::Errno;
 use super::vocabulary::{
     ClockDirection, ClusterViewStatus, ComponentStatus, ExchangeStep, ExitReason, GcacheOutcome, JoinerStep,
     MemberState, PeerState, ProcessEnding, ProgramKind, ScriptStep, ServerStatus, ServerViewStatus, SstMethod,
-    SyscallReporter, TlsChannel, TlsReason, TlsSide, TlsStep, TransferKind, TransferOutcome, TransferRole, ViewStatus,
-    VoteStep,
+    SyscallReporter, SystemOperation, TlsChannel, TlsReason, TlsSide, TlsStep, TransferKind, TransferOutcome,
+    TransferRole, ViewStatus, VoteStep,
 };
 
 /// A Galera identifier as printed: a full UUID, or the shortened form that group communication (gcomm) prints.
@@ -191,6 +191,7 @@ macro_rules! value_by_word {
 value_by_word!(
     CompactString,
     SyscallReporter,
+    SystemOperation,
     ClockDirection,
     ClusterViewStatus,
     ComponentStatus,
@@ -953,10 +954,13 @@ events! {
     /// "No space left on device")`.
     "call-failed" => CallFailed {
         by: SyscallReporter,
+        operation: SystemOperation,
         errno: Errno,
         /// glibc's English text for the errno, regardless of how the line prints it.
         reason: CompactString,
         path: Option<CompactString>,
+        /// The address or host name of a socket, with its port if the line has one.
+        address: Option<CompactString>,
     },
     /// A program exited with an error: `mariadb.service: Main process exited, code=exited, status=203/EXEC`, `rsync
     /// returned code 137`.

@@ -39,8 +39,34 @@ keyword_enum! {
         Provider,
         /// A file utility such as `mkdir` or `chown`.
         Tool,
+        /// The shell of a start script or an SST script: `/bin/sh: 1: /usr/bin/galera_recovery: Permission denied`.
+        Script,
+        /// The dynamic loader: `…: cannot open shared object file: …`.
+        Loader,
+        /// systemd, about a unit of the server: `mariadb.service: Failed at step EXEC spawning …`.
+        Systemd,
         /// An error or warning in an unknown format that no rule or event parser matched.
         Unknown,
+    }
+}
+
+keyword_enum! {
+    /// What a failed system call was meant to do. Each name is a verb that fits `cannot … PATH`.
+    pub enum SystemOperation {
+        Read,
+        /// Creating, changing, renaming or deleting a file.
+        Write,
+        /// Reading or writing; the message does not say which.
+        Open,
+        Execute,
+        /// Loading a shared library.
+        Load,
+        Mount,
+        /// Creating a socket, binding it or listening on it.
+        Bind,
+        Resolve,
+        /// The message names no operation.
+        Access,
     }
 }
 

@@ -1,16 +1,25 @@
 //! The facts that decide whether a user can access a path.
+//!
+//! A log can name any path, so only metadata is read. All paths share one command, and so one time limit.
 
-use std::path::Path;
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
 
 use chrono::{DateTime, FixedOffset};
 use galera_rca_log::parse::sensitive::NameKind;
 
 use super::HostFacts;
-use super::declaration::{Answer, Content, Examined, Fact, FactCommand, Rows, Scope, row, rows_by_path, subject_row};
+use super::declaration::{Answer, Content, Examined, Fact, FactCommand, Privilege, Rows, Scope, row, subject_row};
 use super::files::MISSING;
 
 /// The cell that ends the components of a path that exists.
 const COMPLETE: &str = "complete";
+
+/// The cell of a symbolic link. Its name and its target follow.
+const LINK: &str = "link";
+
+/// Linux follows no more links than this in one path (`path_resolution(7)`).
+const MAX_LINKS: usize = 40;
 
 /// The cell of a path that has an access control list, or has one on a parent.
 const WITH_ACL: &str = "acl";
@@ -21,21 +30,42 @@ pub(super) const FACTS: &[Fact] = &[
     Fact {
         name: "path-component",
         commands: |scope| {
-            scope.accessed_paths.iter().map(|path| FactCommand::on_paths(&["namei", "-l"], [&**path])).collect()
+            // `namei` prints a refusal on its standard output, where it is not recognized.
+            let walk = FactCommand::on_paths(&["namei", "-l"], scope.accessed_paths.iter().map(PathBuf::as_path));
+            walk.privileged(Privilege::Preferred).only_if(!scope.accessed_paths.is_empty())
         },
-        rows: components,
+        rows: |scope, answers| {
+            Some(scope.accessed_paths.iter().flat_map(|path| components(path, answers[0])).collect())
+        },
         store: |facts, lines| facts.path_steps = lines.parse(|cells| Examined::parse(cells, parse_step)),
-        contents: |_| &[Content::PATH, Content::Fixed, Content::PATH, Content::USER, Content::USER],
+        contents: |cells| match cells {
+            [_, LINK, ..] => &[Content::PATH, Content::Fixed, Content::PATH, Content::PATH],
+            _ => &[Content::PATH, Content::Fixed, Content::PATH, Content::USER, Content::USER],
+        },
     },
     Fact {
         name: "path-change",
         commands: |scope| {
             let words = ["ls", "-ldLc", &format!("--time-style=+{TIME_FORMAT}")];
-            scope.accessed_paths.iter().map(|path| FactCommand::on_paths(&words, path.ancestors())).collect()
+            let paths = BTreeSet::from_iter(scope.accessed_paths.iter().flat_map(|path| path.ancestors()));
+            FactCommand::on_paths(&words, paths).only_if(!scope.accessed_paths.is_empty())
         },
-        rows: |scope, answers| rows_by_path(&scope.accessed_paths, answers, changes),
+        rows: |scope, answers| {
+            let to_row = |path: &PathBuf| subject_row(path, changes(path, answers[0]), answers[0]);
+            Some(scope.accessed_paths.iter().map(to_row).collect())
+        },
         store: |facts, lines| facts.path_changes = lines.parse(|cells| Examined::parse(cells, parse_changes)),
         contents: |_| &[Content::PATH, Content::Fixed, Content::Fixed],
+    },
+    Fact {
+        name: "immutable-path",
+        commands: |scope| {
+            let paths = scope.protected_paths.iter().map(PathBuf::as_path);
+            FactCommand::on_paths(&["lsattr", "-d"], paths).only_if(!scope.protected_paths.is_empty())
+        },
+        rows: |_, answers| answers[0].status.map(|_| immutable_paths(&answers[0].output)),
+        store: |facts, lines| facts.immutable_paths = lines.parse(super::parse_text),
+        contents: |_| &[Content::PATH],
     },
     Fact {
         name: "user-groups",
@@ -50,16 +80,34 @@ pub(super) const FACTS: &[Fact] = &[
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Component {
     pub name: String,
+    /// Its absolute path without links.
+    pub path: PathBuf,
     /// The type and the permissions, as in `-rw-r-----`.
     pub mode: String,
     pub owner: String,
     pub group: String,
 }
 
+impl Component {
+    /// Returns whether it is a directory.
+    pub fn is_directory(&self) -> bool {
+        self.mode.starts_with('d')
+    }
+}
+
+/// A symbolic link on the way to a file.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Link {
+    pub path: PathBuf,
+    /// The absolute path to which it refers.
+    pub target: PathBuf,
+}
+
 /// The components of a path, as far as they could be examined.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PathWalk {
     pub components: Vec<Component>,
+    pub links: Vec<Link>,
     pub end: WalkEnd,
 }
 
@@ -78,6 +126,8 @@ pub enum WalkEnd {
 #[derive(Clone, Debug)]
 pub enum PathStep {
     Component(Component),
+    /// The name of a link, and its target as it is written.
+    Link(String, String),
     End(WalkEnd),
 }
 
@@ -96,10 +146,18 @@ impl HostFacts {
     /// Not even the root directory was examined.
     pub fn walk(&self, path: &Path) -> Result<PathWalk, String> {
         Examined::find(&self.path_steps, path)?;
-        let mut walk = PathWalk { components: Vec::new(), end: WalkEnd::Unexamined(String::new()) };
+        let mut walk = PathWalk { components: Vec::new(), links: Vec::new(), end: WalkEnd::Unexamined(String::new()) };
         for step in Examined::all(&self.path_steps, path) {
+            let directory = walk.components.last().map_or(Path::new("/"), |last| &last.path);
             match step {
-                Ok(PathStep::Component(component)) => walk.components.push(component.clone()),
+                Ok(PathStep::Component(component)) => {
+                    let path = join_lexically(directory, &component.name);
+                    walk.components.push(Component { path, ..component.clone() });
+                }
+                Ok(PathStep::Link(name, target)) => {
+                    let (path, target) = (directory.join(name), join_lexically(directory, target));
+                    walk.links.push(Link { path, target });
+                }
                 Ok(PathStep::End(end)) => walk.end = end.clone(),
                 Err(reason) => walk.end = WalkEnd::Unexamined(reason.clone()),
             }
@@ -124,25 +182,48 @@ impl HostFacts {
     }
 }
 
-/// Reads lines of `namei -l`, such as `drwxr-xr-x root root etc`. The last line of each path says how its walk has ended.
-fn components(scope: &Scope, answers: &[&Answer]) -> Option<Rows> {
-    let mut rows = Rows::new();
-    for (path, answer) in scope.accessed_paths.iter().zip(answers) {
-        let mut end = (answer.status == Some(0)).then(|| row([COMPLETE]));
-        for line in answer.output.lines().filter(|_| answer.status.is_some()) {
-            let words = Vec::from_iter(line.split_whitespace());
-            if let Some(name) = line.trim_start().strip_suffix(" - No such file or directory") {
-                end = end.or(Some(row([MISSING, name])));
-            } else if let [mode, owner, group, name @ ..] = &words[..]
-                && is_mode(mode)
-                && !line.starts_with([' ', 'l'])
-            {
-                rows.push(subject_row(path, Some(row([mode, &name.join(" "), owner, group])), answer));
-            }
+/// Appends `path` to `directory`, and removes `.` and `..` without regard to links. An absolute `path` replaces `directory`.
+pub fn join_lexically(directory: &Path, path: &str) -> PathBuf {
+    let mut joined = PathBuf::new();
+    for part in directory.join(path).components() {
+        match part {
+            std::path::Component::ParentDir => _ = joined.pop(),
+            part => joined.push(part),
         }
-        rows.push(subject_row(path, end, answer));
     }
-    Some(rows)
+    joined
+}
+
+/// Reads the lines of `namei -l` for one path, such as `drwxr-xr-x root root etc`. The last row says how the walk has ended.
+fn components(path: &Path, answer: &Answer) -> Rows {
+    let heading = format!("f: {}", path.display());
+    let mut lines = answer.output.lines().filter(|_| answer.status.is_some()).skip_while(|line| *line != heading);
+    let mut end = lines.next().map(|_| row([COMPLETE]));
+
+    let (mut rows, mut link_count) = (Rows::new(), 0);
+    for line in lines.take_while(|line| !line.starts_with("f: ")) {
+        let words = Vec::from_iter(line.split_whitespace());
+        let cells = match &words[..] {
+            [mode, owner, group, name @ ..] if is_mode(mode) && !line.starts_with(' ') => {
+                row([mode, &name.join(" "), owner, group])
+            }
+            [_, _, _, link @ ..] if line.starts_with("lrwx") && link_count < MAX_LINKS => {
+                link_count += 1;
+                let link = link.join(" ");
+                let (name, target) = link.split_once(" -> ").unwrap_or_default();
+                row([LINK, name, target])
+            }
+            _ => {
+                let missing = line.trim_start().strip_suffix(" - No such file or directory");
+                let below_file = line.trim_start().strip_suffix(" - Not a directory");
+                end = missing.or(below_file).map(|name| row([MISSING, name]));
+                break;
+            }
+        };
+        rows.push(subject_row(path, Some(cells), answer));
+    }
+    rows.push(subject_row(path, end, answer));
+    rows
 }
 
 fn is_mode(word: &str) -> bool {
@@ -151,12 +232,25 @@ fn is_mode(word: &str) -> bool {
         && word.bytes().skip(1).all(|byte| b"rwxsStT-".contains(&byte))
 }
 
-/// Reads the lines of `ls -l` for a path and its parents.
-fn changes(_: &Path, answer: &Answer) -> Option<Vec<String>> {
-    let time_of = |line: &str| line.split(' ').find_map(|word| DateTime::parse_from_str(word, TIME_FORMAT).ok());
-    let last_change = answer.output.lines().filter_map(time_of).max()?;
-    let has_list = answer.output.lines().any(|line| line.get(10..11) == Some("+"));
-    Some(row([&last_change.format(TIME_FORMAT).to_string(), if has_list { WITH_ACL } else { "" }]))
+/// Reads the lines of `ls -l` that are about a path or its parents.
+fn changes(path: &Path, answer: &Answer) -> Option<Vec<String>> {
+    let (mut last_change, mut has_list) = (None, false);
+    for line in answer.output.lines() {
+        let Some((details, listed)) = line.find(" /").map(|index| line.split_at(index)) else { continue };
+        let time = details.rsplit(' ').next().and_then(|word| DateTime::parse_from_str(word, TIME_FORMAT).ok());
+        if time.is_some() && path.starts_with(&listed[1..]) {
+            last_change = last_change.max(time);
+            has_list |= line.get(10..11) == Some("+");
+        }
+    }
+    Some(row([&last_change?.format(TIME_FORMAT).to_string(), if has_list { WITH_ACL } else { "" }]))
+}
+
+/// Returns the paths that have the attribute `i` or `a` in lines of `lsattr`, such as `----i---------e------- /etc/hosts`.
+fn immutable_paths(output: &str) -> Rows {
+    let lines = output.lines().filter_map(|line| line.split_once(' '));
+    let is_immutable = |flags: &str| flags.contains('-') && flags.contains(['i', 'a']);
+    lines.filter(|(flags, _)| is_immutable(flags)).map(|(_, path)| row([path])).collect()
 }
 
 fn groups(scope: &Scope, answers: &[&Answer]) -> Option<Rows> {
@@ -171,8 +265,10 @@ fn parse_step(cells: &[&str]) -> Option<PathStep> {
     Some(match *cells {
         [COMPLETE] => PathStep::End(WalkEnd::Complete),
         [MISSING, name] => PathStep::End(WalkEnd::Missing(name.into())),
+        [LINK, name, target] => PathStep::Link(name.into(), target.into()),
         [mode, name, owner, group] if is_mode(mode) => PathStep::Component(Component {
             name: name.into(),
+            path: PathBuf::new(),
             mode: mode.into(),
             owner: owner.into(),
             group: group.into(),
@@ -194,7 +290,7 @@ mod tests {
     #[test]
     fn a_link_is_replaced_by_its_target() {
         let path = Path::new("/var/run/a b");
-        let output = "f: /var/run/a b\ndrwxr-xr-x root root /\nlrwxrwxrwx root root run -> /run\n\
+        let output = "f: /var/run/a b\ndrwxr-xr-x root root /\nlrwxrwxrwx root root run -> ../run\n\
                       drwx------ root root   run\n                     a b - No such file or directory\n";
         let scope = Scope { accessed_paths: [path.into()].into(), ..Scope::default() };
         let answer = Answer { status: Some(1), output: output.into(), error: String::new() };
@@ -203,6 +299,7 @@ mod tests {
         let walk = facts.walk(path).expect("a walk");
         assert_eq!(Vec::from_iter(walk.components.iter().map(|part| &*part.mode)), ["drwxr-xr-x", "drwx------"]);
         assert_eq!(walk.end, WalkEnd::Missing("a b".into()));
+        assert_eq!(walk.links, [Link { path: "/run".into(), target: "/run".into() }]);
         assert!(facts.changes(path).is_err(), "a command that did not run proves nothing");
     }
 }

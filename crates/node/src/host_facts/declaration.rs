@@ -105,11 +105,13 @@ pub struct Scope {
     pub markers: BTreeSet<PathBuf>,
     /// The paths for which every component is examined.
     pub accessed_paths: BTreeSet<PathBuf>,
+    /// The paths for which it is needed whether an attribute forbids changing them.
+    pub protected_paths: BTreeSet<PathBuf>,
     /// The users whose groups are needed.
     pub users: BTreeSet<String>,
     /// The paths whose file systems are measured. They need not exist.
     pub measured_paths: BTreeSet<PathBuf>,
-    /// The paths for which it is needed whether their file systems are read-only.
+    /// The paths for which the mode of their file systems is needed.
     pub mounted_paths: BTreeSet<PathBuf>,
     /// The files whose allocated size is needed.
     pub allocated_files: BTreeSet<PathBuf>,

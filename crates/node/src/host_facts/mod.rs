@@ -13,6 +13,7 @@
 mod access;
 mod data_directory;
 mod declaration;
+mod directives;
 mod files;
 mod firewall;
 mod handshake;
@@ -21,10 +22,11 @@ mod process;
 mod unit;
 mod volumes;
 
-pub use self::access::{Component, PathChanges, PathStep, PathWalk, WalkEnd};
+pub use self::access::{Component, Link, PathChanges, PathStep, PathWalk, WalkEnd, join_lexically};
 pub use self::data_directory::{SYSTEM_DIRECTORIES, linked_table_name};
 use self::declaration::Fact;
 pub use self::declaration::{Answer, Content, Examined, FactCommand, Privilege, Scope, Wait};
+pub use self::directives::UnitDirective;
 pub use self::files::{FileEntry, FileMetadata, INSTALLED, MISSING, Program};
 pub use self::firewall::{FIREWALL_TOOLS, Firewall, FirewallTool};
 pub use self::handshake::{Handshake, HandshakeAttempt};
@@ -33,7 +35,7 @@ pub use self::network::{
     Resolution,
 };
 pub use self::unit::{UnitArgument, UnitProperty};
-pub use self::volumes::{Mount, Space, Usage};
+pub use self::volumes::{Mount, MountMode, Space, Usage};
 use crate::configuration::load::FileLine;
 use crate::ip::{Address, Network};
 
@@ -43,11 +45,16 @@ pub const HOST_FACTS_FILE: &str = "host-facts.tsv";
 /// The first line of the facts. The number is the version of the format.
 pub const HEADER: &str = "# galera-rca host facts 1\n";
 
+/// The facts whose lines are about the subject in their first cell, so that two collections of them add up.
+const FACTS_BY_SUBJECT: [&str; 8] =
+    ["program", "path", "resolution", "path-component", "path-change", "user-groups", "usage", "mount-mode"];
+
 /// Iterates over the declarations, in the order in which the facts are saved.
 fn all_facts() -> impl Iterator<Item = &'static Fact> {
     let subjects = [
         network::FACTS,
         unit::FACTS,
+        directives::FACTS,
         files::FACTS,
         data_directory::FACTS,
         volumes::FACTS,
@@ -78,6 +85,8 @@ pub struct HostFacts {
     pub unit_properties: Option<FactList<UnitProperty>>,
     /// The options that the unit passes to the server. The files in its property `EnvironmentFiles` are not read.
     pub unit_arguments: Option<FactList<UnitArgument>>,
+    /// The directives in the drop-ins of the unit, in the order in which systemd reads them.
+    pub unit_directives: Option<FactList<UnitDirective>>,
     /// The SST script, the programs that SST scripts use, and the firewall tools. One that is not listed is unknown.
     pub programs: Option<FactList<Program>>,
     /// The provider, the notification command, and the data directory with its ancestors. A path that is not listed is
@@ -107,7 +116,7 @@ pub struct HostFacts {
     pub open_files: Option<FactList<u64>>,
     /// The wait channels in which its threads are in uninterruptible sleep.
     pub wait_channels: Option<FactList<String>>,
-    /// The results of dialing the group ports of peers. Only `verify` asks for this and the following facts.
+    /// The results of dialing the group ports of peers. Only `verify` asks for them.
     pub peer_ports: Option<FactList<PeerPort>>,
     /// The results of TLS handshakes with those ports.
     pub handshakes: Option<FactList<Handshake>>,
@@ -115,12 +124,14 @@ pub struct HostFacts {
     pub path_steps: Option<FactList<Examined<PathStep>>>,
     /// See [`Self::changes`].
     pub path_changes: Option<FactList<Examined<PathChanges>>>,
+    /// Those of the examined paths that have the attribute "immutable" or "append only".
+    pub immutable_paths: Option<FactList<String>>,
     /// See [`Self::groups`].
     pub user_groups: Option<FactList<Examined<String>>>,
     /// See [`Self::usage`].
     pub usages: Option<FactList<Examined<Usage>>>,
-    /// See [`Self::is_mounted_writable`].
-    pub writable_mounts: Option<FactList<Examined<bool>>>,
+    /// See [`Self::mount_mode`].
+    pub mount_modes: Option<FactList<Examined<MountMode>>>,
     /// See [`Self::allocated_bytes`].
     pub allocations: Option<FactList<Examined<u64>>>,
     /// The text that was parsed, from which redaction learns the names.
@@ -213,6 +224,11 @@ impl HostFacts {
         self.unit_properties.as_ref()?.items.iter().find(|item| item.value.name == name)
     }
 
+    /// Iterates over the directives in the drop-ins of the unit.
+    pub fn directives(&self) -> impl DoubleEndedIterator<Item = &Cited<UnitDirective>> {
+        self.unit_directives.iter().flat_map(|list| &list.items)
+    }
+
     /// Iterates over the arguments of the unit that set a server option, and so override the option files.
     pub fn unit_options(&self) -> impl DoubleEndedIterator<Item = &UnitArgument> {
         let arguments = self.unit_arguments.iter().flat_map(|list| &list.items).map(|item| &item.value);
@@ -260,8 +276,8 @@ pub fn format_fact(kind: &str, rows: &[Vec<String>]) -> String {
     text
 }
 
-/// Returns the text of the `preferred` facts, together with the `other` facts that it lacks. Of programs, paths and host
-/// names, it also has those that only `other` lists.
+/// Returns the text of the `preferred` facts, together with the `other` facts that it lacks. Of programs, paths, users and
+/// host names, it also has those that only `other` lists.
 pub fn merge(preferred: &str, other: &str) -> String {
     let mut facts: Vec<(&str, Vec<Vec<String>>)> = Vec::new();
     for text in [preferred, other] {
@@ -271,7 +287,7 @@ pub fn merge(preferred: &str, other: &str) -> String {
             let mut rows =
                 Vec::from_iter(section[1..].iter().map(|(_, cells)| cells.split('\t').map(str::to_owned).collect()));
             match facts.iter_mut().find(|(known, _)| *known == kind) {
-                Some(("program" | "path" | "resolution", known)) => {
+                Some((kind, known)) if FACTS_BY_SUBJECT.contains(kind) => {
                     rows.retain(|row: &Vec<String>| known.iter().all(|known| known.first() != row.first()));
                     known.extend(rows);
                 }

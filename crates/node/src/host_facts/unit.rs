@@ -6,9 +6,9 @@ use super::nonempty;
 use crate::container::command::{split_option, without_secrets};
 
 /// The option that selects the arguments and the sandbox of a unit.
-const PROPERTIES: &str = "--property=Id,LoadState,NeedDaemonReload,User,Group,DropInPaths,Environment,\
+pub(super) const PROPERTIES: &str = "--property=Id,LoadState,NeedDaemonReload,User,Group,DropInPaths,Environment,\
     EnvironmentFiles,ExecStart,ProtectHome,ProtectSystem,PrivateNetwork,PrivateTmp,ReadWritePaths,ReadOnlyPaths,\
-    InaccessiblePaths,BindPaths,LimitNOFILE,LimitFSIZE,LimitAS,MemoryMax,MemoryHigh,CPUQuotaPerSecUSec,TimeoutStartUSec,\
+    InaccessiblePaths,NoExecPaths,BindPaths,LimitNOFILE,LimitFSIZE,LimitAS,MemoryMax,MemoryHigh,CPUQuotaPerSecUSec,TimeoutStartUSec,\
     IPAddressDeny,NoNewPrivileges,UMask";
 
 /// The unit sets this variable itself before each start.
@@ -73,13 +73,13 @@ impl UnitArgument {
     }
 }
 
-fn systemctl(scope: &Scope, words: &[&str]) -> Vec<FactCommand> {
+pub(super) fn systemctl(scope: &Scope, words: &[&str]) -> Vec<FactCommand> {
     let units = Vec::from_iter(scope.units.iter().map(String::as_str));
     FactCommand::new(&[&["systemctl"], words, &units].concat()).only_if(!units.is_empty())
 }
 
 /// Returns the properties of the first unit that exists.
-fn first_loaded(answer: &Answer) -> Option<&str> {
+pub(super) fn first_loaded(answer: &Answer) -> Option<&str> {
     answer.if_successful()?.split("\n\n").find(|unit| property(unit, "LoadState") == Some("loaded"))
 }
 
@@ -132,7 +132,7 @@ fn file_with<'a>(files: &'a str, setting: &str, option: &str) -> &'a str {
     found
 }
 
-fn property<'a>(text: &'a str, name: &str) -> Option<&'a str> {
+pub(super) fn property<'a>(text: &'a str, name: &str) -> Option<&'a str> {
     text.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix('='))
 }
 

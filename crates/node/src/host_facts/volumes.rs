@@ -55,11 +55,13 @@ pub(super) const FACTS: &[Fact] = &[
         name: "mount-mode",
         commands: |scope| {
             let paths = scope.mounted_paths.iter();
-            paths.map(|path| FactCommand::on_paths(&["findmnt", "-n", "-o", "OPTIONS", "-T"], [&**path])).collect()
+            paths
+                .map(|path| FactCommand::on_paths(&["findmnt", "-n", "-o", "OPTIONS,TARGET", "-T"], [&**path]))
+                .collect()
         },
         rows: |scope, answers| rows_by_path(&scope.mounted_paths, answers, mount_mode),
-        store: |facts, lines| facts.writable_mounts = lines.parse(|cells| Examined::parse(cells, parse_mount_mode)),
-        contents: |_| &[Content::PATH],
+        store: |facts, lines| facts.mount_modes = lines.parse(|cells| Examined::parse(cells, parse_mount_mode)),
+        contents: |_| &[Content::PATH, Content::Keyword, Content::Keyword, Content::PATH],
     },
     Fact {
         name: "allocation",
@@ -84,6 +86,15 @@ pub struct Mount {
     pub kind: String,
     /// The flags that every file system has, such as `rw,noatime`.
     pub flags: String,
+}
+
+/// What a file system allows.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct MountMode {
+    pub is_writable: bool,
+    pub allows_execution: bool,
+    /// The mount point. An older collection lacks it.
+    pub target: Option<String>,
 }
 
 /// The space on the file system of a directory, in KiB.
@@ -114,12 +125,13 @@ impl HostFacts {
         Examined::find(&self.usages, path)
     }
 
-    /// Returns whether the file system of a path is mounted read-write.
+    /// Returns how the file system of a path is mounted. That of its directory counts if the path does not exist.
     ///
     /// # Errors
-    /// The path does not exist, or was not examined.
-    pub fn is_mounted_writable(&self, path: &Path) -> Result<bool, String> {
-        Examined::find(&self.writable_mounts, path).copied()
+    /// Neither of them exists, or they were not examined.
+    pub fn mount_mode(&self, path: &Path) -> Result<&MountMode, String> {
+        let of_directory = || Examined::find(&self.mount_modes, path.parent()?).ok();
+        Examined::find(&self.mount_modes, path).or_else(|reason| of_directory().ok_or(reason))
     }
 
     /// Returns the bytes that a file occupies, which is zero if it does not exist.
@@ -178,11 +190,14 @@ fn usage(path: &Path, answer: &Answer) -> Option<Vec<String>> {
     None
 }
 
-/// Keeps only the first option, `rw` or `ro`, because the others can have credentials. Unlike the flags of the mount, it also
-/// shows a file system that the kernel has made read-only after an error.
+/// Keeps only `rw` or `ro`, and `noexec`, because other options can have credentials. Unlike the flags of the mount, they also
+/// show a file system that the kernel has made read-only after an error.
 fn mount_mode(_: &Path, answer: &Answer) -> Option<Vec<String>> {
     // The last of several file systems at one mount point hides the others.
-    Some(row([answer.if_successful()?.lines().last()?.trim().split(',').next()?]))
+    let line = answer.if_successful()?.lines().last()?.trim();
+    let (options, target) = line.rfind(" /").map_or((line, ""), |index| line.split_at(index));
+    let mut options = options.trim().split(',');
+    Some(row([options.next()?, options.find(|option| *option == "noexec").unwrap_or_default(), target.trim()]))
 }
 
 fn allocation(_: &Path, answer: &Answer) -> Option<Vec<String>> {
@@ -201,9 +216,10 @@ fn parse_space(cells: &[&str]) -> Option<Space> {
     Some(Space { directory: directory.into(), used: used.parse().ok()?, free: free.parse().ok()? })
 }
 
-fn parse_mount_mode(cells: &[&str]) -> Option<bool> {
-    let [mode @ ("rw" | "ro")] = *cells else { return None };
-    Some(mode == "rw")
+fn parse_mount_mode(cells: &[&str]) -> Option<MountMode> {
+    let [mode @ ("rw" | "ro"), ref rest @ ..] = *cells else { return None };
+    let target = rest.get(1).and_then(|target| super::nonempty(target));
+    Some(MountMode { is_writable: mode == "rw", allows_execution: rest.first() != Some(&"noexec"), target })
 }
 
 fn parse_usage(cells: &[&str]) -> Option<Usage> {

@@ -80,9 +80,26 @@ impl Steps<'_> {
             Change::SetOwner { path, user } => {
                 changing(step, Operation::SetOwner, Operation::VerifyOwner, paths([("path", path), ("user", user)]))
             }
-            Change::AllowHomeDirectories { unit } => {
-                let values = paths([("directory", &format!("/etc/systemd/system/{unit}.d")), ("service", unit)]);
-                changing(step, Operation::AllowHomeDirectories, Operation::VerifyHomeDirectories, values)
+            Change::GrantAccess { path, user, access, owner, mode } => {
+                let mut values = paths([("path", path), ("user", user), ("mode", mode), ("test", access.letter())]);
+                let mut step = step;
+                if let Some(owner) = owner {
+                    values.extend(paths([("owner", owner)]));
+                    step = step.then(&shell, Operation::SetFileOwner, values.clone());
+                }
+                changing(step, Operation::SetFileMode, Operation::VerifyFileAccess, values)
+            }
+            Change::AdmitPaths { unit, paths: admitted, is_home, .. } => {
+                let (operation, property) = match is_home {
+                    true => (Operation::AdmitHomePaths, "BindPaths"),
+                    false => (Operation::AdmitWritablePaths, "ReadWritePaths"),
+                };
+                let (directory, first) =
+                    (format!("/etc/systemd/system/{unit}.d"), admitted.first().map_or("", String::as_str));
+                let mut values =
+                    paths([("directory", &directory), ("service", unit), ("property", property), ("path", first)]);
+                values.insert("paths".to_owned(), (admitted.join(" "), CaptureType::Text));
+                changing(step, operation, Operation::VerifyUnitProperty, values)
             }
             Change::RemoveUnitArgument { file, argument } => {
                 let values = paths([

@@ -11,49 +11,14 @@ use galera_rca_text::timestamp::ReportTimestamp;
 
 use super::node::is_since;
 use super::{BoundCondition, Decision, ExaminedNode, Outcome};
+use crate::access::{Access, Denial, find_denial, find_restriction};
 use crate::configuration::sst::sst_method;
-use crate::joining::HOME_DIRECTORIES;
 
 /// A server deletes a file that it could not finish, so less room than this does not rule out the error that it logged.
 const MIN_FREE_BYTES: u64 = 8 << 20;
 const MIN_FREE_INODES: u64 = 16;
 
 const DEFAULT_GCACHE_SIZE: &str = "128M";
-
-/// The directories that `ProtectSystem=full` mounts read-only for a unit (`systemd.exec(5)`).
-const SYSTEM_DIRECTORIES: [&str; 4] = ["/usr", "/boot", "/efi", "/etc"];
-
-/// What a user does with a component of a path.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Access {
-    Read,
-    Write,
-    Enter,
-}
-
-impl Access {
-    fn verb(self) -> &'static str {
-        match self {
-            Self::Read => "read",
-            Self::Write => "write to",
-            Self::Enter => "enter",
-        }
-    }
-
-    /// Returns whether `mode` grants it to the class whose three letters begin at the index `class`.
-    fn is_in(self, mode: &str, class: usize) -> bool {
-        let letters = mode.as_bytes().get(class..class + 3).unwrap_or_default();
-        matches!(
-            (self, letters),
-            (Self::Read, [b'r', ..]) | (Self::Write, [_, b'w', _]) | (Self::Enter, [.., b'x' | b's' | b't'])
-        )
-    }
-}
-
-/// The indexes of the three classes of users in a mode such as `-rw-r-----`.
-const OWNER: usize = 1;
-const GROUP: usize = 4;
-const OTHERS: usize = 7;
 
 pub(super) fn add_subjects(decider: Decider, condition: &BoundCondition, node: &ExaminedNode, scope: &mut Scope) {
     if matches!(decider, Decider::ProgramInstalled | Decider::SstScriptInstalled) {
@@ -119,39 +84,17 @@ pub fn decide_readable(host: &HostFacts, path: &Path, user: &str) -> Decision {
 }
 
 fn decide_access(host: &HostFacts, path: &Path, user: &str, access: Access) -> Outcome {
-    let (walk, groups, shown) = (host.walk(path)?, host.groups(user)?, path.display());
-    let has_access_control_list = host.changes(path)?.has_access_control_list;
+    let (walk, shown) = (host.walk(path)?, path.display());
     let describe = |part: &Component| format!("({}, owner {}, group {})", part.mode, part.owner, part.group);
 
-    // A file that does not exist yet is created in its directory.
-    let is_new_file = matches!(&walk.end, WalkEnd::Missing(name) if access == Access::Write && path.ends_with(name));
-    let mut steps = Vec::from_iter(walk.components.iter().map(|part| (part, Access::Enter)));
-    if walk.end == WalkEnd::Complete {
-        steps.pop();
-    }
-    steps.extend(
-        walk.components.last().filter(|_| walk.end == WalkEnd::Complete || is_new_file).map(|last| (last, access)),
-    );
-
-    for (index, &(part, needed)) in steps.iter().enumerate() {
-        let class = match () {
-            () if part.owner == user => OWNER,
-            () if groups.contains(&part.group.as_str()) => GROUP,
-            () => OTHERS,
-        };
-        if user == "root" || needed.is_in(&part.mode, class) {
-            continue;
-        }
-        // The permissions of the group are the most that an access control list can grant.
-        if has_access_control_list && class != OWNER && needed.is_in(&part.mode, GROUP) {
-            return Err(format!("an access control list decides whether {user} can {} {shown}", access.verb()).into());
-        }
-        let is_file_itself = walk.end == WalkEnd::Complete && index + 1 == steps.len();
+    if let Some(Denial { component, access }) = find_denial(host, path, user, access)? {
+        let is_file_itself = walk.end == WalkEnd::Complete && walk.components.last() == Some(&component);
         let subject =
-            if is_file_itself { shown.to_string() } else { format!("the directory {} in {shown}", part.name) };
-        return Ok(Decision::Unmet(format!("{user} cannot {} {subject} {}", needed.verb(), describe(part))));
+            if is_file_itself { shown.to_string() } else { format!("the directory {} in {shown}", component.name) };
+        return Ok(Decision::Unmet(format!("{user} cannot {} {subject} {}", access.verb(), describe(&component))));
     }
 
+    let is_new_file = matches!(&walk.end, WalkEnd::Missing(name) if access == Access::Write && path.ends_with(name));
     let last = walk.components.last().map(describe).unwrap_or_default();
     Ok(match walk.end {
         WalkEnd::Complete => Decision::Met(format!("{user} can {} {shown} {last}", access.verb())),
@@ -166,27 +109,18 @@ fn decide_access(host: &HostFacts, path: &Path, user: &str, access: Access) -> O
 
 /// Returns the property with which the unit may keep its server from a path that other processes can access, as a clause.
 fn find_sandbox(host: &HostFacts, path: &Path, access: Access) -> Option<String> {
-    let is_below = |directories: &[&str]| directories.iter().any(|directory| path.starts_with(directory));
-    let mut properties = host.unit_properties.iter().flat_map(|list| &list.items).map(|item| &item.value);
-    let property = properties.find(|property| match (property.name.as_str(), property.value.as_str(), access) {
-        (_, "no", _) => false,
-        ("ProtectHome", ..) => is_below(&HOME_DIRECTORIES),
-        ("PrivateTmp", ..) => is_below(&["/tmp", "/var/tmp"]),
-        ("ProtectSystem", level, Access::Write) => level == "strict" || is_below(&SYSTEM_DIRECTORIES),
-        ("InaccessiblePaths", hidden, _) | ("ReadOnlyPaths", hidden, Access::Write) => {
-            is_below(&[hidden.trim_start_matches(['-', '+'])])
-        }
-        _ => false,
-    })?;
+    let property = find_restriction(host, path, access)?.property;
     Some(format!("the unit has {}={}", property.name, property.value))
 }
 
-/// Decides whether the unit lets its server see a path. With `ProtectHome=tmpfs`, further directives can show it again.
+/// Decides whether the unit lets its server see a path in a home directory.
 pub(super) fn is_visible(condition: &BoundCondition, node: &ExaminedNode) -> Outcome {
     let (path, host) = (node.path_of(condition, 0)?, &node.config.host);
-    let protection = host.unit_property("ProtectHome").ok_or_else(|| "the unit was not examined".to_owned())?;
-    if protection.value.value == "yes" && HOME_DIRECTORIES.iter().any(|directory| path.starts_with(directory)) {
-        return Ok(Decision::Unmet(format!("the unit has ProtectHome=yes, which hides {}", path.display())));
+    host.unit_property("ProtectHome").ok_or_else(|| "the unit was not examined".to_owned())?;
+
+    let restriction = find_restriction(host, &path, Access::Read);
+    if let Some(own) = restriction.map(|own| own.property).filter(|own| own.name == "ProtectHome") {
+        return Ok(Decision::Unmet(format!("the unit has ProtectHome={}, which hides {}", own.value, path.display())));
     }
     let doubt = find_sandbox(host, &path, Access::Read);
     Ok(Decision::Met(format!("ProtectHome does not hide {}", path.display())).unless(doubt))
@@ -201,10 +135,10 @@ pub(super) fn is_mounted_writable(condition: &BoundCondition, node: &ExaminedNod
     let (path, host) = (node.path_of(condition, 0)?, &node.config.host);
     // The mounts in a collection can show a read-only file system, but miss one that the kernel has switched.
     let data_mount = host.mounts.as_ref().filter(|_| path == node.datadir).and_then(|mounts| mounts.items.last());
-    let is_writable = match mount_candidates(&path).find_map(|path| host.is_mounted_writable(&path).ok()) {
-        Some(is_writable) => is_writable,
-        None if data_mount.is_some_and(|mount| mount.value.flags.split(',').any(|flag| flag == "ro")) => false,
-        None => host.is_mounted_writable(&path)?,
+    let is_writable = match host.mount_mode(&path) {
+        Ok(mode) => mode.is_writable,
+        Err(_) if data_mount.is_some_and(|mount| mount.value.flags.split(',').any(|flag| flag == "ro")) => false,
+        Err(reason) => return Err(reason.into()),
     };
 
     let mode = if is_writable { "read-write" } else { "read-only" };

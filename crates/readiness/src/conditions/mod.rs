@@ -17,6 +17,7 @@ use galera_rca_text::printable::sanitize;
 use galera_rca_text::timestamp::ReportTimestamp;
 pub use node::{ExaminedNode, ServerState, Subjects, TlsProbe};
 
+use crate::access::Access;
 use crate::{Readiness, Requirement, Status};
 
 /// Whether a condition is met, with the observation or the missing fact as a clause. The clause is not escaped.
@@ -135,8 +136,8 @@ impl BoundCondition {
         let last_seen = circumstances.last_seen;
         let outcome = match decider {
             Decider::FileExists => files::exists(self, node),
-            Decider::FileReadable => files::is_accessible(self, node, files::Access::Read, last_seen),
-            Decider::FileWritable => files::is_accessible(self, node, files::Access::Write, last_seen),
+            Decider::FileReadable => files::is_accessible(self, node, Access::Read, last_seen),
+            Decider::FileWritable => files::is_accessible(self, node, Access::Write, last_seen),
             Decider::FileSystemWritable => files::is_mounted_writable(self, node),
             Decider::PathVisible => files::is_visible(self, node),
             Decider::Space => files::has_space(self, node, circumstances.is_transfer),

@@ -18,7 +18,13 @@ struct PortUse<'a> {
 
 /// Returns a finding for each pair of listeners that would bind the same port and address.
 pub(crate) fn findings(node: &NodeConfig) -> Vec<CheckFinding> {
-    let ports = port_uses(node);
+    let mut ports = port_uses(node);
+    if let Some(extra) = node.server.get("extra_port") {
+        let (purpose, host) = ("administrators (extra_port)", ports[0].host.clone());
+        let port = extra.value.parse().ok().filter(|port| *port != 0);
+        ports.extend(port.map(|port| PortUse { port, purpose, host, line: Some(extra) }));
+    }
+
     let pairs = ports
         .iter()
         .enumerate()
@@ -31,7 +37,11 @@ pub(crate) fn findings(node: &NodeConfig) -> Vec<CheckFinding> {
             let lines = if lines.is_empty() { node.provider_options_setting().into_iter().collect() } else { lines };
             let finding =
                 CheckFinding::new("ports-clash", &node.name).with_settings(lines).with_text("port", first.port);
-            finding.with_text("one", first.purpose).with_text("other", second.purpose)
+            let finding = finding.with_text("one", first.purpose).with_text("other", second.purpose);
+            match second.line.filter(|line| line.name == "extra_port") {
+                Some(_) => finding.with_fix(format!("extra_port = {}", first.port.saturating_add(1))),
+                None => finding,
+            }
         })
         .collect()
 }

@@ -34,6 +34,7 @@ pub(super) fn findings(member: &Member<'_>, members: &[Member<'_>], model: &Clus
         findings.extend(advertised(member).iter().filter_map(|address| check_address(member, address, members)));
     }
     findings.extend(check_name(member, members, model));
+    findings.extend(check_bind_address(member));
     findings
 }
 
@@ -118,7 +119,9 @@ fn check_address(member: &Member<'_>, advertised: &Advertised, members: &[Member
     if advertised.source.is_none() && is_ipv6(address) {
         return Some(finding("node-address-needs-brackets"));
     }
-    if !is_bound || is_local != Some(false) {
+    // If the peers see the node at an address of its host, no gateway translates its addresses.
+    let is_seen_directly = member.seen_at.is_some_and(|seen| has_address(config, seen) == Some(true));
+    if is_local != Some(false) || !(is_bound || (is_seen_directly && !member.is_serving)) {
         return None;
     }
     if is_own == Some(true) {
@@ -157,6 +160,15 @@ fn describe(member: &Member<'_>, advertised: &Advertised, check_id: &'static str
         _ => Change::set_option(config, option, &format!("{option} = {right}")),
     };
     CheckFinding { change, ..finding }
+}
+
+/// Reports a `bind_address` that the host lacks. The server listens on it without an error (`IP_FREEBIND`).
+fn check_bind_address(member: &Member<'_>) -> Option<CheckFinding> {
+    let setting = member.config.server.get("bind_address").filter(|_| member.is_serving)?;
+    let address = setting.value.as_str();
+    let is_specific = looks_like_ip_address(address) && !is_wildcard(address) && !is_loopback(address);
+    let finding = member.finding("bind-address-not-on-host").with_settings([setting]).with_text("address", address);
+    (is_specific && has_address(member.config, address) == Some(false)).then_some(finding)
 }
 
 /// Reports a `wsrep_node_name` that was copied from the node that is known by that name.

@@ -11,11 +11,10 @@ use galera_rca_rules::schema::CaptureType;
 use super::has_lost_its_data;
 use super::member::Member;
 use crate::CheckFinding;
+use crate::access::{Access, HOME_DIRECTORIES};
 use crate::node_config::DEFAULT_DATADIR;
 use crate::repair::Change;
 
-/// The directories that `ProtectHome` hides from a unit (`systemd.exec(5)`).
-pub(crate) const HOME_DIRECTORIES: [&str; 3] = ["/home", "/root", "/run/user"];
 /// Write permission for the group. An access control list shows in this bit too.
 const WRITABLE_BY_GROUP: u32 = 0o020;
 const WRITABLE_BY_OTHERS: u32 = 0o002;
@@ -86,7 +85,13 @@ fn check_sandbox(member: &Member<'_>) -> Option<CheckFinding> {
         }
         _ => return None,
     };
-    Some(finding.with_repair(Change::AllowHomeDirectories { unit: unit.clone() }))
+    let (unit, paths, despite) = (unit.clone(), vec![setting.value.clone()], "ProtectHome".to_owned());
+    let is_plain = !setting.value.contains([' ', ':', '%', '\\', '"', '\'']);
+    Some(if is_plain {
+        finding.with_repair(Change::AdmitPaths { unit, paths, despite, is_home: true })
+    } else {
+        finding
+    })
 }
 
 /// Reports a redo log that has disappeared from the data directory of a former member.
@@ -122,6 +127,12 @@ fn check_owner(member: &Member<'_>) -> Option<CheckFinding> {
     // With other contents than the server's files, the option may name a directory whose owner must not change.
     let is_recreated = listing.is_empty() && Path::new(datadir) == Path::new(DEFAULT_DATADIR);
     let directory = host.path(Path::new(datadir)).filter(|_| is_recreated || !entries.is_empty());
+    let is_only_foreign = |entry: &Cited<FileEntry>| {
+        let mut others = listing.iter().chain(directory).filter(|other| other.value.path != entry.value.path);
+        others.all(|other| {
+            other.value.path == "lost+found" || other.value.metadata.as_ref().is_some_and(|own| own.owner == user)
+        })
+    };
     directory.into_iter().chain(entries).find_map(|entry| {
         let metadata = entry.value.metadata.as_ref()?;
         // The server creates its files with mode 660, which they keep if root takes them over.
@@ -136,8 +147,19 @@ fn check_owner(member: &Member<'_>) -> Option<CheckFinding> {
             return Some(finding.with_value("path", datadir, CaptureType::Path).with_text("owner", &metadata.owner));
         }
         let finding = member.finding("datadir-wrong-owner").with_line(&entry.line).with_text("user", user);
-        let finding = finding.with_text("path", Path::new(datadir).join(&entry.value.path).display());
-        let change = Change::SetOwner { path: datadir.to_owned(), user: user.to_owned() };
+        let (path, user) = (Path::new(datadir).join(&entry.value.path).display().to_string(), user.to_owned());
+        let finding = finding.with_text("path", &path);
+        let change = if !metadata.is_directory && is_only_foreign(entry) {
+            Change::GrantAccess {
+                path,
+                owner: Some(user.clone()),
+                user,
+                access: Access::Write,
+                mode: "u+rw".to_owned(),
+            }
+        } else {
+            Change::SetOwner { path: datadir.to_owned(), user }
+        };
         Some(finding.with_text("owner", &metadata.owner).with_repair(change))
     })
 }

@@ -7,6 +7,7 @@
 mod addresses;
 mod client_port;
 mod donor;
+mod failed_operation;
 mod firewall;
 mod group;
 mod host;
@@ -16,9 +17,12 @@ mod storage;
 mod transfer;
 
 pub use client_port::{is_client_port_closed, is_server_listening, lacks_client_listener};
+pub use failed_operation::{
+    add_causes_of_errors, add_error_subjects, add_start_subjects, add_unit_subjects, failed_calls_in,
+    has_broken_option_link,
+};
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_node::sst_account::SstAccount;
-pub(crate) use host::HOME_DIRECTORIES;
 pub use host::ignored_option_file;
 use member::Member;
 pub use storage::has_lost_its_data;

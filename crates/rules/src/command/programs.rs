@@ -80,7 +80,7 @@ pub(crate) const PROGRAMS: &[AllowedProgram] = &[
     automatic("iptables-save", "", ""),
     automatic(
         "journalctl",
-        "-k -q -r -x -b --boot[=] --list-boots -F: -g: --grep= -n: --lines= -o: --output= -p: --priority= -t: -u: --unit= --no-pager --since= \
+        "-k -q -r -x -b --all --boot[=] --list-boots -F: -g: --grep= -n: --lines= -o: --output= -p: --priority= -t: -u: --unit= --no-pager --since= \
          --until= --identifier=",
         "FIELD...",
     ),
@@ -90,6 +90,7 @@ pub(crate) const PROGRAMS: &[AllowedProgram] = &[
     automatic("last", "-a -F -i -n: -w -x", "NAME..."),
     manual("ldd", "-d -r -u -v", "FILE...", "it may run the file"),
     automatic("ls", "-1 -a -A -c -d -F -h -i -l -L -n -p -r -R -s -S -t -u -Z --time-style=", "FILE..."),
+    automatic("lsattr", "!-d", "FILE..."),
     automatic("lsblk", "-a -b -d -f -m -o: -p", "FILE..."),
     automatic("lscpu", "", ""),
     automatic("mariadb", "!-e: -B -E -N -t --batch --skip-column-names --table --vertical", ""),

@@ -7,7 +7,7 @@ use galera_rca_log::parse::errno::Errno;
 use galera_rca_log::parse::event::Event;
 use galera_rca_log::parse::line_prefix::Level;
 use galera_rca_log::parse::vocabulary::{
-    ExitReason, ProgramKind, SyscallReporter, TlsChannel, TlsReason, TlsSide, TlsStep,
+    ExitReason, ProgramKind, SyscallReporter, SystemOperation, TlsChannel, TlsReason, TlsSide, TlsStep,
 };
 use strum::VariantNames;
 
@@ -107,6 +107,7 @@ fn allowed_values(kind: &str, field: &str) -> Option<&'static [&'static str]> {
         ("tls-failed", "by") => Some(TlsSide::VARIANTS),
         ("tls-failed", "reason") => Some(TlsReason::VARIANTS),
         ("call-failed", "by") => Some(SyscallReporter::VARIANTS),
+        ("call-failed", "operation") => Some(SystemOperation::VARIANTS),
         ("exited", "program") => Some(ProgramKind::VARIANTS),
         ("exited" | "sst-script-failed", "reason") => Some(ExitReason::VARIANTS),
         (_, "errno") => Some(&ERRNO_SYMBOLS),

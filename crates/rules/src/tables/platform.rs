@@ -137,10 +137,18 @@ pub enum Operation {
     SetOwner,
     /// Prints `changed` if `{user}` can write to `{path}`.
     VerifyOwner,
-    /// Turns off `ProtectHome` in a drop-in in `{directory}`.
-    AllowHomeDirectories,
-    /// Prints `changed` if the unit `{service}` can access home directories.
-    VerifyHomeDirectories,
+    /// Gives the one file or directory `{path}` the `{owner}`, as `chown` takes it.
+    SetFileOwner,
+    /// Changes the mode of that one `{path}` by `{mode}`, as `chmod` takes it.
+    SetFileMode,
+    /// Prints `changed` if `{user}` passes the `test` with the letter `{test}` for `{path}`.
+    VerifyFileAccess,
+    /// Shows a unit only the `{paths}` of the home directories, with a drop-in in `{directory}`.
+    AdmitHomePaths,
+    /// Lets a unit write to the `{paths}`, with a drop-in in `{directory}`.
+    AdmitWritablePaths,
+    /// Prints `changed` if the `{property}` of the unit `{service}` has `{path}`.
+    VerifyUnitProperty,
     /// Applies the `sed` command `{edit}` to the unit file `{file}`, and keeps the old file.
     RemoveUnitArgument,
     /// Prints `changed` if `{file}` does not contain `{old}`.

@@ -51,6 +51,9 @@ const MAX_EVIDENCE_LINES_PER_NODE: usize = 4;
 /// The confidence in a crash that the server has logged itself, however well the rule for its signal is proven.
 const LOGGED_CRASH_CONFIDENCE: f64 = 0.95;
 
+/// The highest confidence in the usual one of several causes, which is reported as low.
+const USUAL_CAUSE_CONFIDENCE: f64 = 0.65;
+
 /// Returns the findings of the logs. `parents` holds, for each rule match, the id of the root match that explains
 /// it, if there is one. A fault that belongs to no outage is added to `incidents`.
 pub(crate) fn log_findings<'a>(
@@ -299,7 +302,8 @@ impl<'a> FindingBuilder<'a> {
             return (best.confidence.max(LOGGED_CRASH_CONFIDENCE), None);
         }
         let maturity = compiled.rule.maturity();
-        let confidence = (best.confidence - maturity.map_or(0.0, Maturity::confidence_penalty)).max(0.0);
+        let limit = if compiled.rule.has_tag(Tag::SeveralCauses) { USUAL_CAUSE_CONFIDENCE } else { 1.0 };
+        let confidence = (best.confidence - maturity.map_or(0.0, Maturity::confidence_penalty)).clamp(0.0, limit);
         (if lacks_member_log { coverage::without_peer_log(compiled, confidence) } else { confidence }, maturity)
     }
 

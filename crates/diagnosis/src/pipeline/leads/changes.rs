@@ -1,12 +1,14 @@
 //! Finds what has changed on a node since its last good start. Its log has most of that at every start.
 
-use chrono::{DateTime, TimeDelta};
+use std::collections::BTreeSet;
+
 use galera_rca_document::lead::{Lead, LeadKind};
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_model::cluster::NodeHistory;
 use galera_rca_model::facts::LogFact;
 use galera_rca_model::log::{GoodStart, Log};
 use galera_rca_model::process::ServerProcess;
+use galera_rca_readiness::setting_line::is_modified_since_good_start;
 
 use super::differences::{MAX_ITEMS, logged_options};
 use super::{Failure, new_lead};
@@ -29,7 +31,7 @@ pub(super) fn find(failure: &Failure<'_>) -> Vec<Lead> {
         let Some(log) = failure.model.log_of(node) else { continue };
         let Some(good) = log.good_start.as_deref() else { continue };
         let mut changes = logged_changes(log, good);
-        changes.extend(newer_option_files(failure, node, good));
+        changes.extend(newer_files(failure, node));
         let later_runs = log.processes.iter().filter(|process| process.number >= good.process);
         changes.extend(
             later_runs.into_iter().any(ServerProcess::is_followed_by_boot).then(|| "the host was booted".to_owned()),
@@ -74,18 +76,12 @@ fn logged_changes(log: &Log, good: &GoodStart) -> Vec<String> {
     changes
 }
 
-fn newer_option_files(failure: &Failure<'_>, node: &NodeHistory<'_>, good: &GoodStart) -> Vec<String> {
-    let entries = failure.configuration(node).and_then(|files| files.host.option_entries.as_ref());
-    let (Some(entries), Some(started)) = (entries, good.line.time) else { return Vec::new() };
-    // A server that logs no time zone uses that of its host.
-    let Some(offset) = started.offset.or_else(|| node.live.collection?.at?.offset) else { return Vec::new() };
-    let started = started.time - TimeDelta::seconds(offset.into());
-    let mut changes = Vec::new();
-    for entry in &entries.items {
-        let modified = entry.value.metadata.as_ref().and_then(|file| DateTime::from_timestamp(file.modified, 0));
-        if modified.is_some_and(|modified| modified.naive_utc() > started) && entry.value.path.ends_with(".cnf") {
-            changes.push(format!("{} was modified", entry.value.path));
-        }
-    }
-    changes
+fn newer_files(failure: &Failure<'_>, node: &NodeHistory<'_>) -> Vec<String> {
+    let Some(files) = failure.configuration(node) else { return Vec::new() };
+    let included = files.host.option_entries.iter().flat_map(|list| &list.items).map(|entry| &entry.value.path);
+    let drop_ins = files.host.directives().map(|directive| &directive.value.file);
+
+    let mut paths = BTreeSet::from_iter(included.filter(|path| path.ends_with(".cnf")).chain(drop_ins));
+    paths.retain(|path| is_modified_since_good_start(path, files, node, failure.model) == Some(true));
+    paths.into_iter().map(|path| format!("{path} was modified")).collect()
 }

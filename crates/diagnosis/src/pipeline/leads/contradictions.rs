@@ -76,7 +76,8 @@ fn log_that_has_stopped(model: &ClusterModel<'_>, node: &NodeHistory<'_>) -> Opt
     Some(new_lead(LeadKind::Contradiction, node.name, &statement, Some((&place.input, place.line, "a later view"))))
 }
 
-fn inspection(node: &NodeHistory<'_>, text: &str, command: &str, path: &str) -> RemedyStep {
+/// Returns a read-only step on `node`, whose `command` has the placeholder `{path}`.
+pub(super) fn inspection(node: &NodeHistory<'_>, text: &str, command: &str, path: &str) -> RemedyStep {
     let run = vec![command.to_owned()];
     let values = bind(&run, &|_| Some((path.to_owned(), CaptureType::Path)));
     let step = RemedyStep::new(RemedyKind::Investigate, Risk::None, text.to_owned());

@@ -9,9 +9,11 @@ use galera_rca_node::configuration::provider::ProviderOptionSet;
 use galera_rca_node::host_facts::{FileMetadata, HostFacts};
 use galera_rca_readiness::NodeConfig;
 use galera_rca_readiness::cluster::normalize;
+use galera_rca_readiness::setting_line::{SettingKind, SettingLine};
 use galera_rca_rules::tables::provider_option_specs;
 use galera_rca_text::prose::format_name_list;
 
+use super::own_settings::OwnSetting;
 use super::{Failure, new_lead};
 use crate::settings;
 
@@ -19,7 +21,7 @@ use crate::settings;
 pub(super) const MAX_ITEMS: usize = 4;
 
 /// The parts of the provider options that name a host, a file or a secret.
-const SPECIFIC_OPTIONS: [&str; 9] =
+pub(super) const SPECIFIC_OPTIONS: [&str; 9] =
     ["addr", "base_", "bind", "dir", ".name", "password", "ssl_ca", "ssl_cert", "ssl_key"];
 
 /// The prefixes of the provider options that concern a state transfer, and of those that concern a connection.
@@ -52,23 +54,30 @@ type Facts = Option<BTreeMap<String, String>>;
 
 /// Returns one lead for each source of facts in which a node of the failure differs. If there is none, returns the provider
 /// options that differ from their defaults and concern the failed operation.
-pub(super) fn find(failure: &Failure<'_>) -> Vec<Lead> {
+pub(super) fn find(failure: &Failure<'_>, written: &[OwnSetting<'_>]) -> Vec<Lead> {
     let nodes = Vec::from_iter(failure.model.nodes().filter(|node| !node.is_arbitrator));
     let of_host =
         |read: fn(&HostFacts) -> Facts| move |node: &NodeHistory<'_>| read(&failure.configuration(node)?.host);
     let compare = |source: &str, facts: &dyn Fn(&NodeHistory<'_>) -> Facts| {
         let known = Vec::from_iter(nodes.iter().filter_map(|node| Some((node.name, facts(node)?))));
-        to_lead(failure, source, &differing(failure, &known))
+        to_lead(failure, source, &with_places(differing(failure, &known), written, |_| false))
     };
+    let units =
+        Vec::from_iter(nodes.iter().filter_map(|node| Some((node.name, unit(&failure.configuration(node)?.host)?))));
+    let is_option = |line: &SettingLine<'_>| line.kind == SettingKind::Option;
     let mut leads = Vec::from_iter(
         [
             compare("provider options", &|node| provider_options(failure, node)),
-            to_lead(failure, "server settings", &server_settings(failure)),
+            to_lead(failure, "server settings", &with_places(server_settings(failure), written, is_option)),
+            to_lead(
+                failure,
+                "systemd units",
+                &with_places(differing(failure, &units), written, |line| line.is_in_unit()),
+            ),
             compare("options of the SST", &|node| Some(sst_options(failure.configuration(node)?))),
             compare("file permissions", &of_host(permissions)),
             compare("status counters", &|node| rising_counters(failure, node)),
             compare("logged versions", &|node| versions(&failure.model.log_of(node)?.facts)),
-            compare("systemd units", &of_host(unit)),
             compare("process limits", &of_host(limits)),
             compare("data volumes", &of_host(data_volume)),
             compare("network interfaces", &of_host(interfaces)),
@@ -84,8 +93,30 @@ pub(super) fn find(failure: &Failure<'_>) -> Vec<Lead> {
     leads
 }
 
-/// Describes each fact for which no peer has the value of a node of the failure.
-fn differing(failure: &Failure<'_>, known: &[(&str, BTreeMap<String, String>)]) -> Vec<String> {
+/// Returns the descriptions of the named `items`. Those that somebody has `written` come first and have their places. A
+/// written setting that is no item is added if it `belongs` to them.
+fn with_places(
+    mut items: Vec<(String, String)>,
+    written: &[OwnSetting<'_>],
+    belongs: fn(&SettingLine<'_>) -> bool,
+) -> Vec<String> {
+    let mut descriptions = Vec::new();
+    for OwnSetting { node, line, .. } in written {
+        let item = items.iter().position(|(name, _)| *name == line.name).map(|index| items.remove(index).1);
+        match item.filter(|text| {
+            line.kind != SettingKind::Directive && (line.shown_value().is_none() || !text.contains(settings::HIDDEN))
+        }) {
+            Some(text) => descriptions.push(format!("{text} ({})", line.place())),
+            None if belongs(line) => descriptions.push(format!("only {} has {}", node.name, line.describe())),
+            None => {}
+        }
+    }
+    descriptions.extend(items.into_iter().map(|(_, text)| text));
+    descriptions
+}
+
+/// Describes each fact for which no peer has the value of a node of the failure. Returns the names with the descriptions.
+fn differing(failure: &Failure<'_>, known: &[(&str, BTreeMap<String, String>)]) -> Vec<(String, String)> {
     let mut items = Vec::new();
     for name in BTreeSet::from_iter(known.iter().flat_map(|(_, facts)| facts.keys())) {
         let mut groups: BTreeMap<String, (&str, Vec<&str>)> = BTreeMap::new();
@@ -97,7 +128,7 @@ fn differing(failure: &Failure<'_>, known: &[(&str, BTreeMap<String, String>)]) 
         groups.sort_by_key(|(_, nodes)| nodes.len());
         if groups.len() > 1 && groups.iter().any(|(_, nodes)| sets_apart(failure, nodes)) {
             let values = groups.iter().map(|(value, nodes)| format!("{value} on {}", nodes.join(", ")));
-            items.push(format!("{name} is {}", Vec::from_iter(values).join(", but ")));
+            items.push((name.clone(), format!("{name} is {}", Vec::from_iter(values).join(", but "))));
         }
     }
     items
@@ -153,7 +184,7 @@ fn changed_defaults(failure: &Failure<'_>) -> Option<Lead> {
     (!options.is_empty()).then(|| new_lead(LeadKind::Difference, node.name, &statement, None))
 }
 
-fn server_settings(failure: &Failure<'_>) -> Vec<String> {
+fn server_settings(failure: &Failure<'_>) -> Vec<(String, String)> {
     let catalogs = failure.evidence.files.catalogs.iter().map(|(name, catalog)| (name.as_str(), &**catalog));
     let mut differences = settings::compare_all(&settings::of_nodes(&failure.evidence.configurations, catalogs));
     differences.retain(|difference| {
@@ -163,7 +194,7 @@ fn server_settings(failure: &Failure<'_>) -> Vec<String> {
     // A line that somebody has written is more telling than a value that the server has derived from it.
     differences.sort_by_key(|difference| !difference.is_in_option_file());
     let describe = |difference: &settings::Difference| difference.describe_values().replace("; ", ", but ");
-    differences.iter().map(|difference| format!("{} is {}", difference.name, describe(difference))).collect()
+    differences.iter().map(|own| (own.name.clone(), format!("{} is {}", own.name, describe(own)))).collect()
 }
 
 /// Returns the options that the SST scripts and the backup program read. A value that may be a secret is only called set.
@@ -211,6 +242,11 @@ fn unit(host: &HostFacts) -> Facts {
     for property in &host.unit_properties.as_ref()?.items {
         let values = facts.entry(property.value.name.clone()).or_default();
         *values = format!("{values} {}", property.value.value).trim_start().to_owned();
+    }
+    // The directives say more than the names of their files.
+    if host.unit_directives.is_some() {
+        facts.remove("DropInPaths");
+        return Some(facts);
     }
     // An argument can have a secret, or the name of the node.
     let arguments = host.unit_arguments.iter().flat_map(|arguments| &arguments.items);

@@ -9,6 +9,7 @@ use galera_rca_log::parse::vocabulary::ProcessEnding;
 use galera_rca_model::cluster::{ClusterModel, NodeHistory};
 use galera_rca_model::log::Log;
 use galera_rca_model::process::ServerProcess;
+use galera_rca_model::state::OperationalState;
 use galera_rca_model::thresholds::SAME_EVENT_WINDOW;
 use galera_rca_model::unusual::{LineClass, UnusualLine, UnusualLines};
 use galera_rca_rules::tag::Tag;
@@ -38,7 +39,8 @@ pub(super) fn find(failure: &Failure<'_>, document: &Document, unusual: &Unusual
     let mut found = Vec::new();
     for log in model.logs() {
         let is_bystander = !failure.participants().any(|node| node.name == log.name());
-        let mut lines = unusual.of(log, since);
+        let has_failed_start = failure.nodes.iter().any(|node| node.name == log.name() && has_ended(node));
+        let mut lines = if has_failed_start { unusual.of_last_start(log, since) } else { unusual.of(log, since) };
         let follows_error = |line: &UnusualLine| line.class == LineClass::FollowsError;
         lines.sort_by_key(follows_error);
         for (turn, line) in lines.into_iter().enumerate() {
@@ -58,6 +60,11 @@ pub(super) fn find(failure: &Failure<'_>, document: &Document, unusual: &Unusual
         templates.push(line.template);
     }
     leads
+}
+
+/// Returns whether the last start of a node is over. While one is in progress, the previous one has the error.
+fn has_ended(node: &NodeHistory<'_>) -> bool {
+    node.present_state() == Some(OperationalState::Aborted)
 }
 
 /// Returns the latest errors that no rule knows.

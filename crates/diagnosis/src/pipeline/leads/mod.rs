@@ -3,7 +3,7 @@
 //! 1. Which facts contradict each other? See [`contradictions`].
 //! 2. What did the failed operation log first that healthy servers do not log? See [`lines`].
 //! 3. What has changed since the last good start? See [`changes`].
-//! 4. How does the node differ from its peers? See [`differences`].
+//! 4. How does the node differ from its peers? See [`differences`] and [`own_settings`].
 //!
 //! A lead may add a read-only check to the plan, but no change. Missing facts only give fewer leads.
 
@@ -11,6 +11,7 @@ mod changes;
 mod contradictions;
 mod differences;
 mod lines;
+mod own_settings;
 
 use galera_rca_document::lead::{Lead, LeadKind};
 use galera_rca_document::node_status::Answer;
@@ -52,6 +53,10 @@ impl<'a> Failure<'a> {
         self.evidence.configurations.iter().find(|files| files.name == node.name)
     }
 
+    fn has_failed(&self, node: &NodeHistory<'_>) -> bool {
+        self.nodes.iter().any(|failed| failed.name == node.name)
+    }
+
     /// Iterates over the failed nodes, and then over their partners.
     fn participants(&self) -> impl Iterator<Item = &'a NodeHistory<'a>> {
         self.nodes.iter().chain(&self.partners).copied()
@@ -78,15 +83,21 @@ pub(super) fn add_leads<'a>(
     lines::doubt_failures_beside_unknown_errors(document, model, &unusual);
     let Some(failure) = find_failure(document, model, evidence) else {
         if let Some(failure) = find_failure_with_likely_cause(document, model, evidence) {
-            document.leads = differences::find(&failure);
+            let settings = own_settings::find(&failure);
+            document.leads = differences::find(&failure, &settings);
             document.leads.truncate(MAX_LEADS);
+            open.inspections.extend(own_settings::to_check(&failure, &settings));
         }
         return;
     };
-    let (mut leads, checks) = contradictions::find(&failure);
+    let (mut leads, mut checks) = contradictions::find(&failure);
+    let settings = own_settings::find(&failure);
+    if checks.is_empty() {
+        checks.extend(own_settings::to_check(&failure, &settings));
+    }
     let mut lines = lines::find(&failure, document, &unusual);
     let further_lines = lines.split_off(lines.len().min(PLACES_FOR_LINES));
-    leads.extend(lines.into_iter().chain(changes::find(&failure)).chain(differences::find(&failure)));
+    leads.extend(lines.into_iter().chain(changes::find(&failure)).chain(differences::find(&failure, &settings)));
     let free_places = MAX_LEADS.saturating_sub(leads.len());
     let end_of_lines =
         leads.partition_point(|lead| matches!(lead.kind, LeadKind::Contradiction | LeadKind::UnusualLine));

@@ -1,0 +1,131 @@
+//! Finds the errors with which the last start of a node has failed, or with which the node has left the cluster.
+//!
+//! A server stops at the first error that it cannot tolerate, and logs the consequences within seconds. An earlier error is
+//! one that it has survived, so only the last group of errors counts.
+
+use chrono::{NaiveDateTime, TimeDelta};
+use galera_rca_log::parse::line_prefix::Level;
+use galera_rca_log::parse::syscall::FailedCall;
+use galera_rca_rules::table::RuleTable;
+
+use crate::cluster::{ClusterModel, NodeHistory};
+use crate::log::Log;
+use crate::state::OperationalState;
+use crate::thresholds::SAME_EVENT_WINDOW;
+use crate::unusual::{LineClass, UnusualLine, UnusualLines};
+
+/// The longest time between an error and the next line about the same failure.
+const MAX_GAP: TimeDelta = TimeDelta::seconds(5);
+
+/// The number of lines after the first error in which its path or its errno may follow.
+const MAX_LINES_OF_CALL: usize = 5;
+
+/// The errors of one node during a failed start or state transfer.
+#[derive(Clone, Debug)]
+pub struct FailedOperation<'a> {
+    /// The node that has logged the errors.
+    pub node: &'a str,
+    /// The node that is out of service because of them, if that is another one. `node` is then its possible donor.
+    pub joiner: Option<&'a str>,
+    pub log: &'a Log,
+    /// The cluster time of the earliest line that has one.
+    pub began: Option<NaiveDateTime>,
+    /// Oldest first. Never empty.
+    lines: Vec<UnusualLine>,
+}
+
+impl<'a> FailedOperation<'a> {
+    /// Returns the failed operation of each node that is failing, and those of the members that it has asked for a transfer.
+    pub fn find_all(table: &RuleTable, model: &'a ClusterModel<'_>) -> Vec<Self> {
+        let failing = Vec::from_iter(model.nodes().filter(|node| model.is_failing(node) && !node.is_arbitrator));
+        if failing.is_empty() {
+            return Vec::new();
+        }
+
+        let (unusual, mut operations) = (UnusualLines::new(table, model.logs()), Vec::new());
+        for node in failing {
+            let Some(own) = Self::of_failing_node(node, model, &unusual) else { continue };
+            let since = own.began.filter(|_| model.has_requested_transfer(node)).map(|began| began - SAME_EVENT_WINDOW);
+            for member in model.nodes().filter(|member| member.is_serving() && since.is_some()) {
+                let Some(log) = model.log_of(member) else { continue };
+                let of_member = Self::new(member.name, log, unusual.of(log, since));
+                operations.extend(of_member.map(|operation| Self { joiner: Some(node.name), ..operation }));
+            }
+            operations.push(own);
+        }
+        operations
+    }
+
+    fn of_failing_node(
+        node: &NodeHistory<'a>,
+        model: &'a ClusterModel<'_>,
+        unusual: &UnusualLines<'_>,
+    ) -> Option<Self> {
+        let log = model.log_of(node)?;
+        let out_since = node.open_outage()?.start.at;
+        let mut lines = unusual.of_last_start(log, out_since.map(|at| at - SAME_EVENT_WINDOW));
+        let time = |found: &UnusualLine| log.cluster_time(found.line.position.time).filter(|_| found.is_dated);
+
+        let last_error = lines.iter().rposition(|found| found.class != LineClass::FollowsError).unwrap_or(0);
+        let (mut first, mut next_time) = (last_error, lines.get(last_error..)?.iter().find_map(time));
+        for (index, found) in lines[..last_error].iter().enumerate().rev() {
+            if time(found).zip(next_time).is_some_and(|(own, next)| next - own > MAX_GAP) {
+                break;
+            }
+            (first, next_time) = (index, time(found).or(next_time));
+        }
+
+        // An error that neither the end of the server nor a change of its state follows is not why the node is out.
+        let logged = lines.get(last_error).and_then(time);
+        let is_near = |at: Option<NaiveDateTime>| logged.zip(at).is_some_and(|(own, at)| (at - own).abs() <= MAX_GAP);
+        let failed_state = node.current().filter(|current| current.state != OperationalState::Stopped);
+        let has_effect = lines
+            .iter()
+            .any(|found| found.class == LineClass::FollowsError && (logged.is_none() || is_near(time(found))))
+            || is_near(failed_state.and_then(|current| current.start.at))
+            || (logged > out_since && node.live.is_not_running() && is_near(log.end_time()));
+        Self::new(node.name, log, lines.split_off(first)).filter(|_| has_effect)
+    }
+
+    fn new(node: &'a str, log: &'a Log, lines: Vec<UnusualLine>) -> Option<Self> {
+        let dated = lines.iter().filter(|found| found.is_dated);
+        let began = dated.filter_map(|found| log.cluster_time(found.line.position.time)).min();
+        (!lines.is_empty()).then_some(Self { node, joiner: None, log, began, lines })
+    }
+
+    /// Returns its unusual lines, oldest first.
+    pub fn lines(&self) -> &[UnusualLine] {
+        &self.lines
+    }
+
+    /// Returns the line that says best what has failed: the first error, else the first warning, else the first line.
+    pub fn first_error(&self) -> &UnusualLine {
+        &self.lines[self.index_of_first_error()]
+    }
+
+    /// Returns what the first error says about a system call. The next lines supply a missing path or errno.
+    pub fn failed_call(&self) -> FailedCall {
+        let mut call = FailedCall::read(self.first_error().message());
+        let later_lines = self.lines[self.index_of_first_error() + 1..].iter().take(MAX_LINES_OF_CALL);
+        for found in later_lines.take_while(|found| found.class != LineClass::FollowsError) {
+            let later = FailedCall::read(found.message());
+            match (&call.path, call.errno) {
+                (None, Some(errno)) if later.path.is_some() && later.errno.is_none_or(|own| own == errno) => {
+                    (call.operation, call.path) = (later.operation, later.path);
+                }
+                (Some(_), None) if later.path.is_none() => call.errno = later.errno,
+                _ => {}
+            }
+        }
+        call
+    }
+
+    fn index_of_first_error(&self) -> usize {
+        let rank = |found: &UnusualLine| match (found.class, found.level) {
+            (LineClass::FollowsError, _) => 2,
+            (_, Some(Level::Error) | None) => 0,
+            _ => 1,
+        };
+        (0..self.lines.len()).min_by_key(|index| rank(&self.lines[*index])).unwrap_or_default()
+    }
+}

@@ -1,0 +1,143 @@
+//! Joins the first error of a failed start or transfer with the path, the option or the directive that it is about.
+//!
+//! Invariant: a difference from the peers is never a cause by itself. The error must name it, or the facts about a path
+//! must show a fault that gives the logged errno. Every other difference stays a lead.
+
+mod directives;
+mod options;
+mod path_fault;
+mod path_repair;
+mod subjects;
+
+use galera_rca_log::block::file_line_number;
+use galera_rca_model::cluster::ClusterModel;
+use galera_rca_model::failed_operation::FailedOperation;
+use galera_rca_rules::tables::StartupOutcome;
+use galera_rca_text::prose::format_name_list;
+pub use path_fault::has_broken_option_link;
+pub use subjects::{add_error_subjects, add_start_subjects, add_unit_subjects, failed_calls_in};
+
+use super::member::Member;
+use crate::setting_line::{SettingLine, is_modified_since_good_start};
+use crate::{CheckFinding, CitedFileLine, NodeConfig};
+
+/// A node with what the service on it can see, and with the settings of its peers.
+struct Service<'a> {
+    member: &'a Member<'a>,
+    model: &'a ClusterModel<'a>,
+    /// The user that the server runs as.
+    user: &'a str,
+    settings: Vec<SettingLine<'a>>,
+    /// The other members that are in service, with their settings.
+    peers: Vec<(&'a Member<'a>, Vec<SettingLine<'a>>)>,
+}
+
+/// Adds the obstacle that each of the `operations` has met, and those of the option files that a stopped or standalone
+/// server cannot read. An obstacle that the other `findings` have shown already takes precedence.
+pub fn add_causes_of_errors(
+    findings: &mut Vec<CheckFinding>,
+    nodes: &[NodeConfig],
+    operations: &[FailedOperation<'_>],
+    model: &ClusterModel<'_>,
+) {
+    let members = Member::all(nodes, &[], model);
+    for member in &members {
+        let service = Service::new(member, &members, model);
+        let operation = operations.iter().find(|operation| operation.node == member.name());
+        let of_option_files = path_fault::check_option_files(&service).filter(|_| !member.is_serving);
+        let Some(mut finding) = of_option_files.or_else(|| service.explain(operation?)) else { continue };
+
+        if let Some(operation) = operation {
+            finding.explains_since = operation.began;
+            finding.evidence.insert(0, cite_first_error(operation));
+            finding.keeps_out.extend(operation.joiner.map(str::to_owned));
+            finding.startup = operation.joiner.map(|_| StartupOutcome::MayNotJoin);
+        }
+
+        let is_in_transfer =
+            !finding.keeps_out.is_empty() || member.history.is_some_and(|node| model.has_requested_transfer(node));
+        let is_better = |other: &CheckFinding| {
+            let is_on_node =
+                other.node.contains(member.name()) || other.keeps_out.iter().any(|name| name == member.name());
+            let is_obstacle = other.is_error() && other.condition().is_some() && !finding.supersedes(other);
+            is_on_node && is_obstacle && (is_in_transfer || other.prevents_galera_start())
+        };
+        if !findings.iter().any(is_better) {
+            findings.retain(|other| !finding.supersedes(other));
+            findings.push(finding);
+        }
+    }
+}
+
+/// Returns the user that the unit or else the option files give to the server.
+fn service_user(node: &NodeConfig) -> &str {
+    let of_unit = node.host.unit_property("User").map(|property| property.value.value.as_str());
+    of_unit.filter(|user| *user != "root").or(node.server.value("user")).unwrap_or("mysql")
+}
+
+fn cite_first_error(operation: &FailedOperation<'_>) -> CitedFileLine {
+    let line = &operation.first_error().line;
+    let input = operation.log.files.get(line.position.file).map(|file| file.path.clone()).unwrap_or_default();
+    let text = String::from_utf8_lossy(&line.text).into_owned();
+    CitedFileLine { input, line: file_line_number(line.position.line), text }
+}
+
+impl<'a> Service<'a> {
+    fn new(member: &'a Member<'a>, members: &'a [Member<'a>], model: &'a ClusterModel<'a>) -> Self {
+        let peers = member.peers(members).filter(|peer| peer.is_serving);
+        let peers = peers.map(|peer| (peer, SettingLine::all(peer.config))).collect();
+        Self { member, model, user: service_user(member.config), settings: SettingLine::all(member.config), peers }
+    }
+
+    /// Returns the finding for what the first error of an operation is about. The settings of a donor have let it start.
+    fn explain(&self, operation: &FailedOperation<'_>) -> Option<CheckFinding> {
+        if operation.joiner.is_some() {
+            return path_fault::check_failed_call(self, operation);
+        }
+        directives::check(self, operation)
+            .or_else(|| path_fault::check_failed_call(self, operation))
+            .or_else(|| path_fault::check_resolver(self, operation))
+            .or_else(|| options::check(self, operation))
+    }
+
+    fn config(&self) -> &'a NodeConfig {
+        self.member.config
+    }
+
+    /// Returns whether the server is run by its unit as the facts show it.
+    fn uses_unit(&self) -> bool {
+        let supervision = self.member.history.and_then(|node| node.live.supervision);
+        let is_outdated =
+            self.config().host.unit_property("NeedDaemonReload").is_some_and(|own| own.value.value == "yes");
+        !is_outdated && supervision.is_none_or(|supervision| supervision.pacemaker.is_none())
+    }
+
+    /// Returns whether the value of a setting may be what has gone wrong: no member in service has it, and the node is not
+    /// known to have started well with it. Without such a member, it must be known to be new.
+    fn is_suspect(&self, setting: &SettingLine<'_>) -> bool {
+        let is_new = |node| is_modified_since_good_start(setting.file, self.config(), node, self.model);
+        match self.member.history.and_then(is_new) {
+            Some(false) => false,
+            is_new => !self.is_shared(setting) && (is_new.is_some() || !self.peers.is_empty()),
+        }
+    }
+
+    fn is_shared(&self, setting: &SettingLine<'_>) -> bool {
+        self.peers.iter().flat_map(|(_, settings)| settings).any(|other| setting.is_same(other))
+    }
+
+    /// Adds a setting to a finding, with a sentence on whether the members in service have it.
+    fn with_setting(&self, finding: CheckFinding, setting: &SettingLine<'_>) -> CheckFinding {
+        let names = format_name_list(&Vec::from_iter(self.peers.iter().map(|(peer, _)| peer.name())));
+        let comparison = match self.peers.len() {
+            0 => String::new(),
+            _ if self.is_shared(setting) => "A member in service has the same setting.".to_owned(),
+            1 => format!("{names} does not have this setting."),
+            _ => format!("{names} do not have this setting."),
+        };
+        let reload = if setting.is_in_unit() { "After an edit, run sudo systemctl daemon-reload." } else { "" };
+
+        let finding = finding.with_text("name", &setting.name).with_text("setting", setting.describe());
+        finding.with_text("comparison", comparison).with_text("reload", reload).with_line(setting.cited)
+    }
+}

@@ -1,0 +1,221 @@
+//! Finds the fault of a path that gives the errno of a failed call.
+
+use std::path::{Path, PathBuf};
+
+use galera_rca_log::parse::errno::Errno;
+use galera_rca_log::parse::syscall::FailedCall;
+use galera_rca_log::parse::vocabulary::SystemOperation;
+use galera_rca_model::failed_operation::FailedOperation;
+use galera_rca_node::configuration::load::OPTION_FILES;
+use galera_rca_node::host_facts::{Component, HostFacts, WalkEnd};
+use galera_rca_node::storage::is_full;
+
+use super::subjects::{RESOLVER_FILES, paths_of};
+use super::{Service, path_repair};
+use crate::CheckFinding;
+use crate::access::{Access, Denial, MissingPart, Restriction, find_denial, find_missing_part, find_restriction};
+use crate::node_config::collected_path;
+use crate::setting_line::SettingLine;
+
+/// The options without which a server starts outside its cluster.
+const GALERA_OPTIONS: [&str; 3] = ["wsrep_on", "wsrep_provider", "wsrep_cluster_address"];
+
+/// Why the server cannot use a path.
+pub(super) enum PathFault<'a> {
+    Restricted(Restriction<'a>),
+    Denied(Denial),
+    Missing(MissingPart),
+    /// This is a directory and should be a file, or the reverse.
+    WrongType(Component),
+    /// The file system at `target` is mounted with `option`, which is `ro` or `noexec`.
+    Mounted {
+        target: PathBuf,
+        option: &'static str,
+    },
+    /// An attribute forbids changing this path.
+    Immutable(PathBuf),
+    /// The file system at `target` lacks `resource`, which is `space` or `inodes`.
+    Full {
+        target: PathBuf,
+        resource: &'static str,
+    },
+}
+
+/// The use of a path that has failed.
+#[derive(Clone, Copy)]
+pub(super) struct FailedUse<'a> {
+    pub path: &'a Path,
+    pub access: Access,
+    /// `None` if any fault would explain the error.
+    pub errno: Option<Errno>,
+    /// Whether it must not be a directory.
+    pub is_file: bool,
+}
+
+impl FailedUse<'_> {
+    /// Returns the fault that the facts show, if it gives the errno.
+    pub(super) fn find_fault<'a>(self, service: &Service<'a>) -> Option<PathFault<'a>> {
+        let (host, Self { path, access, errno, .. }) = (&*service.config().host, self);
+        let fits = |symbols: &str| errno.is_none_or(|errno| errno.matches_any(symbols));
+        let is_logged = |symbols: &str| errno.is_some_and(|errno| errno.matches_any(symbols));
+        let (walk, mount) = (host.walk(path).ok()?, host.mount_mode(path).ok());
+        let target = || Path::new(mount.and_then(|mount| mount.target.as_deref()).unwrap_or_default()).to_owned();
+        let existing = walk.components.last().filter(|_| walk.end == WalkEnd::Complete);
+
+        if is_logged("EROFS") && mount.is_some_and(|mount| !mount.is_writable) {
+            return Some(PathFault::Mounted { target: target(), option: "ro" });
+        }
+        let restriction = find_restriction(host, path, access).filter(|own| match own.property.name.as_str() {
+            _ if !service.uses_unit() => false,
+            "PrivateTmp" => fits("ENOENT") && existing.is_some() && path.components().count() > 3,
+            "NoExecPaths" => fits("EACCES"),
+            _ => fits(if own.hides { "EACCES|ENOENT|EROFS" } else { "EROFS" }),
+        });
+        if let Some(restriction) = restriction {
+            return Some(PathFault::Restricted(restriction));
+        }
+
+        if let Some(directory) = existing.filter(|last| last.is_directory() && (self.is_file || is_logged("EISDIR"))) {
+            return Some(PathFault::WrongType(directory.clone()));
+        }
+        if let Some(denial) = find_denial(host, path, service.user, access).ok().flatten().filter(|_| fits("EACCES")) {
+            return Some(PathFault::Denied(denial));
+        }
+        match find_missing_part(host, path) {
+            Some(MissingPart { in_place_of_directory: Some(file), .. }) if fits("ENOTDIR|ENOENT") => {
+                return Some(PathFault::WrongType(file));
+            }
+            // The server creates a file to which it writes.
+            Some(part) if fits("ENOENT") && !(part.is_last && access == Access::Write) => {
+                return Some(PathFault::Missing(part));
+            }
+            _ => {}
+        }
+
+        if self.is_file && fits("EACCES|EPERM") && mount.is_some_and(|mount| !mount.allows_execution) {
+            return Some(PathFault::Mounted { target: target(), option: "noexec" });
+        }
+        let mut immutable = host.immutable_paths.iter().flat_map(|list| &list.items).map(|item| Path::new(&item.value));
+        if let Some(own) =
+            immutable.rfind(|own| is_logged("EPERM") && path.ancestors().take(2).any(|near| near == *own))
+        {
+            return Some(PathFault::Immutable(own.to_owned()));
+        }
+        let usage = host.usage(path).ok().filter(|_| is_logged("ENOSPC") && mount.is_some())?;
+        let lacks_inodes = usage.inodes.is_some_and(|(used, free)| used > 0 && is_full(used, free));
+        let resource = if lacks_inodes { "inodes" } else { "space" };
+        (lacks_inodes || is_full(usage.used_bytes, usage.free_bytes))
+            .then(|| PathFault::Full { target: target(), resource })
+    }
+}
+
+/// Checks the path in the first error of an operation.
+pub(super) fn check_failed_call(service: &Service<'_>, operation: &FailedOperation<'_>) -> Option<CheckFinding> {
+    // The errno after a quoted command line is the exit status of that command.
+    if String::from_utf8_lossy(operation.first_error().message()).contains("' --") {
+        return None;
+    }
+
+    let (call, datadir) = (operation.failed_call(), Path::new(service.config().datadir()));
+    let candidates = paths_of(&call, datadir);
+    for path in &candidates {
+        let setting = find_setting_of(service, path);
+        let is_file = matches!(call.operation, SystemOperation::Execute | SystemOperation::Load);
+        // The loader reports a library that it may not read as missing.
+        let errno = call.errno.filter(|errno| call.operation != SystemOperation::Load || errno.as_str() != "ENOENT");
+        let mut uses = accesses(service, &call, path, setting).into_iter();
+        let Some(fault) = uses.find_map(|access| FailedUse { path, access, errno, is_file }.find_fault(service)) else {
+            continue;
+        };
+
+        // The rules know better what a missing file means for the data, and the server looks for some that need not exist.
+        if let PathFault::Missing(MissingPart { path: missing, link: None, .. }) = &fault {
+            let is_data = missing.starts_with(datadir) || datadir.starts_with(missing);
+            let is_certain = candidates.len() == 1 && call.errno.is_some() && !is_data;
+            if !is_certain && setting.is_none_or(|setting| !service.is_suspect(setting) || missing.starts_with(datadir))
+            {
+                continue;
+            }
+        }
+        return Some(path_repair::to_finding(service, path, &fault, setting));
+    }
+    None
+}
+
+/// Returns the accesses of which one has failed. The wording of the server is less reliable than the purpose of an option.
+fn accesses(service: &Service<'_>, call: &FailedCall, path: &Path, setting: Option<&SettingLine<'_>>) -> Vec<Access> {
+    match (call.operation, setting.map(SettingLine::access)) {
+        (SystemOperation::Execute, _) => vec![Access::Execute, Access::Read],
+        (SystemOperation::Load | SystemOperation::Read, _) | (_, Some(Access::Read | Access::Execute)) => {
+            vec![Access::Read]
+        }
+        (SystemOperation::Write, _) => vec![Access::Write],
+        _ if setting.is_some() || path_repair::belongs_to_server(service, path) => vec![Access::Write, Access::Read],
+        _ => vec![Access::Read],
+    }
+}
+
+/// Returns the setting that names `path`, its directory or the beginning of its name, as `log_bin` does.
+fn find_setting_of<'s, 'a>(service: &'s Service<'a>, path: &Path) -> Option<&'s SettingLine<'a>> {
+    let mut found = Vec::new();
+    for setting in &service.settings {
+        // The sandbox lists paths that the server uses for other reasons.
+        if setting.name.ends_with("Paths") || setting.name == "basedir" || setting.value.starts_with("PATH=") {
+            continue;
+        }
+        let is_named = |named: &&PathBuf| path.starts_with(named) || path.with_extension("") == **named;
+        found.extend(setting.paths.iter().filter(is_named).map(|named| (named.as_os_str().len(), setting)));
+    }
+    found.into_iter().max_by_key(|(length, setting)| (*length, service.is_suspect(setting))).map(|(_, setting)| setting)
+}
+
+/// Checks the files of the resolver after a failed lookup. One that no member in service can read either is not needed.
+pub(super) fn check_resolver(service: &Service<'_>, operation: &FailedOperation<'_>) -> Option<CheckFinding> {
+    let mut calls = operation.lines().iter().map(|line| FailedCall::read(line.message()));
+    calls.find(|call| call.operation == SystemOperation::Resolve)?;
+
+    for path in RESOLVER_FILES.map(Path::new) {
+        let is_readable = |host: &HostFacts| {
+            host.walk(path).is_ok_and(|walk| walk.end == WalkEnd::Complete)
+                && matches!(find_denial(host, path, service.user, Access::Read), Ok(None))
+        };
+        let fault = FailedUse { path, access: Access::Read, errno: None, is_file: true }.find_fault(service);
+        if let Some(fault) = fault.filter(|_| service.peers.iter().any(|(peer, _)| is_readable(&peer.config.host))) {
+            return Some(path_repair::to_deeper_finding(service, "resolver-file-unusable", path, &fault));
+        }
+    }
+    None
+}
+
+/// Checks that the server can read its Galera options. It skips a file without an error (`mysys/my_default.c`).
+pub(super) fn check_option_files(service: &Service<'_>) -> Option<CheckFinding> {
+    let config = service.config();
+    // A server that root starts reads its options before it changes its user.
+    config.host.unit_property("User").filter(|user| user.value.value != "root" && service.uses_unit())?;
+
+    let on_node = |input: &str| PathBuf::from(collected_path(input).unwrap_or(input));
+    let mut needed = Vec::new();
+    for setting in GALERA_OPTIONS.iter().filter_map(|name| config.server.get(name)) {
+        let earlier = config.configuration.files.iter().take_while(|file| file.path != setting.position.file);
+        let files = earlier.map(|file| on_node(&file.path)).chain([on_node(&setting.position.file)]);
+        needed.extend(files.filter(|file| OPTION_FILES.iter().any(|top| file == Path::new(top))).last());
+        needed.push(on_node(&setting.position.file));
+    }
+    needed.extend(broken_option_link(&config.host).filter(|_| !config.is_galera_enabled()).map(PathBuf::from));
+
+    needed.iter().find_map(|path| {
+        let fault = FailedUse { path, access: Access::Read, errno: None, is_file: true }.find_fault(service)?;
+        Some(path_repair::to_deeper_finding(service, "option-file-not-read", path, &fault))
+    })
+}
+
+/// Returns whether a default option file is a symbolic link to a file that does not exist.
+pub fn has_broken_option_link(host: &HostFacts) -> bool {
+    broken_option_link(host).is_some()
+}
+
+fn broken_option_link(host: &HostFacts) -> Option<&'static str> {
+    OPTION_FILES
+        .into_iter()
+        .find(|file| find_missing_part(host, Path::new(file)).is_some_and(|part| part.link.is_some()))
+}
