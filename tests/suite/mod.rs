@@ -89,6 +89,7 @@ mod simulated_plans;
 mod split_brain;
 mod stall;
 mod suggested_commands;
+mod sweep;
 mod tail;
 mod ticket;
 mod ticket_safety;

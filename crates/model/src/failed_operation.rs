@@ -51,6 +51,12 @@ impl<'a> FailedOperation<'a> {
                 let of_member = Self::new(member.name, log, unusual.of(log, since));
                 operations.extend(of_member.map(|operation| Self { joiner: Some(node.name), ..operation }));
             }
+            tracing::info!(
+                "the first error of {} is in line {}: {:?}",
+                own.node,
+                own.first_error().line.position.line,
+                own.failed_call()
+            );
             operations.push(own);
         }
         operations
@@ -98,7 +104,8 @@ impl<'a> FailedOperation<'a> {
         &self.lines
     }
 
-    /// Returns the line that says best what has failed: the first error, else the first warning, else the first line.
+    /// Returns the line that says best what has failed: the first error, else the first unknown line of a script, else
+    /// the first warning, else the first line.
     pub fn first_error(&self) -> &UnusualLine {
         &self.lines[self.index_of_first_error()]
     }
@@ -106,8 +113,9 @@ impl<'a> FailedOperation<'a> {
     /// Returns what the first error says about a system call. The next lines supply a missing path or errno.
     pub fn failed_call(&self) -> FailedCall {
         let mut call = FailedCall::read(self.first_error().message());
+        // Only the server and its engines divide one error among several lines.
         let later_lines = self.lines[self.index_of_first_error() + 1..].iter().take(MAX_LINES_OF_CALL);
-        for found in later_lines.take_while(|found| found.class != LineClass::FollowsError) {
+        for found in later_lines.filter(|found| found.level.is_some()) {
             let later = FailedCall::read(found.message());
             match (&call.path, call.errno) {
                 (None, Some(errno)) if later.path.is_some() && later.errno.is_none_or(|own| own == errno) => {
@@ -122,9 +130,11 @@ impl<'a> FailedOperation<'a> {
 
     fn index_of_first_error(&self) -> usize {
         let rank = |found: &UnusualLine| match (found.class, found.level) {
-            (LineClass::FollowsError, _) => 2,
-            (_, Some(Level::Error) | None) => 0,
-            _ => 1,
+            (LineClass::FollowsError, Some(Level::Error)) if FailedCall::read(found.message()).errno.is_some() => 0,
+            (LineClass::FollowsError, _) => 3,
+            (_, Some(Level::Error)) | (LineClass::Known, None) => 0,
+            (_, None) => 1,
+            _ => 2,
         };
         (0..self.lines.len()).min_by_key(|index| rank(&self.lines[*index])).unwrap_or_default()
     }

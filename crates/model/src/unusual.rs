@@ -81,7 +81,11 @@ impl LineClass {
             _ if rule.follows_error => Self::FollowsError,
             _ => Self::Known,
         };
-        rules.map(class_of).max().unwrap_or(Self::Unknown)
+        // A rule that only adds a note, such as the state of a container, does not make the line of a cause harmless.
+        let rules = Vec::from_iter(rules);
+        let is_cause = rules.iter().any(|rule| rule.role == Role::Cause && rule.severity > Severity::Info);
+        let is_note = |rule: &&Rule| is_cause && rule.role == Role::Cause && rule.severity == Severity::Info;
+        rules.into_iter().filter(|rule| !is_note(rule)).map(class_of).max().unwrap_or(Self::Unknown)
     }
 }
 

@@ -156,7 +156,7 @@ impl Obstacle {
             fails,
             blocks,
             is_certain: finding.startup_outcome() >= Some(StartupOutcome::DoesNotJoin),
-            explains_since: finding.explains_since,
+            explains_since: finding.first_error.as_ref().map(|(_, began)| *began),
             repair,
         })
     }

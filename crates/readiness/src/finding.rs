@@ -59,9 +59,8 @@ pub struct CheckFinding {
     pub needs_decision: bool,
     /// Whether the problem keeps the server from running at all, so that it explains what the peers log about the node.
     pub prevents_start: bool,
-    /// The cluster time at which the failed operation began whose first error the problem has caused. That error is the
-    /// first evidence.
-    pub explains_since: Option<NaiveDateTime>,
+    /// The first error of a failed operation, if the problem has caused it, and the cluster time at which that operation began.
+    pub first_error: Option<(CitedFileLine, NaiveDateTime)>,
 }
 
 /// A change to one key of `wsrep_provider_options`.

@@ -3,7 +3,7 @@
 //!
 //! The sources can overlap in any way. Their records are ordered by time, and a record that several sources have in the
 //! same second is kept once. Each line is still cited by its own file and line number. A line of another program is
-//! kept only if a rule matches it.
+//! kept only if a rule matches it, or if it shows how a start has failed before the first line of the server.
 
 use std::collections::{HashMap, VecDeque};
 use std::hash::{DefaultHasher, Hasher as _};
@@ -14,6 +14,7 @@ use galera_rca_log::format::LineOrigin;
 use galera_rca_log::parse::line_prefix::{Producer, parse_line_prefix};
 use galera_rca_log::parse::server::host_boot;
 use galera_rca_log::parse::timestamp::Timestamp;
+use galera_rca_model::unusual::{begins_start, has_failure_word};
 use galera_rca_node::layout::mentions_database;
 use galera_rca_node::pod::PodEvent;
 use galera_rca_scan::block::ScanScratch;
@@ -53,6 +54,8 @@ pub(crate) struct MergeSourceReader<'a> {
     keeps_record: Option<bool>,
     /// Whether the last line with a prefix came from another program.
     follows_other_program: bool,
+    /// Whether systemd is starting the server, which has not logged anything yet.
+    is_starting: bool,
     /// Whether the lines so far show that Pacemaker was stopped, and not started again.
     has_pacemaker_stopped: bool,
     /// How often this source had each record in the current second, keyed by fingerprint.
@@ -91,6 +94,7 @@ impl<'a> MergeSourceReader<'a> {
             second,
             keeps_record: None,
             follows_other_program: false,
+            is_starting: false,
             has_pacemaker_stopped: false,
             record_counts,
             is_new_file: true,
@@ -170,6 +174,22 @@ impl<'a> MergeSourceReader<'a> {
             memchr::memmem::find(other, &own[..own.len().min(COMPARED_BYTES)])
         };
         find_offset().is_some_and(|at| at > 0)
+    }
+
+    /// Returns whether the current line of another program begins a start of the server's unit, or is an error of the script
+    /// that runs before the server. The output of that script has no prefix.
+    fn is_part_of_start(&mut self) -> bool {
+        let line = self.current_line();
+        let has_time = self.current_metadata().envelope_time.is_some();
+        if !line.starts_with(b"systemd[") {
+            return self.is_starting && has_time && parse_line_prefix(line).is_none() && has_failure_word(line);
+        }
+
+        if mentions_database(line) {
+            self.is_starting = begins_start(line);
+            return self.is_starting && has_time;
+        }
+        false
     }
 
     /// Classifies the current line and advances the source's time to it.
@@ -394,9 +414,15 @@ impl<'a> LogMerger<'a> {
             MergeLineKind::Continuation => {}
             MergeLineKind::OtherProgram if is_system_log => {
                 self.open[index].keeps_record = Some(false);
-                return !self.is_long_before_server_log(index) && self.matches_rule(index) && self.record_if_new(index);
+                let is_part_of_start = self.open[index].is_part_of_start();
+                return !self.is_long_before_server_log(index)
+                    && (self.matches_rule(index) || is_part_of_start)
+                    && self.record_if_new(index);
             }
-            _ => self.open[index].keeps_record = Some(self.record_if_new(index)),
+            _ => {
+                self.open[index].is_starting = false;
+                self.open[index].keeps_record = Some(self.record_if_new(index));
+            }
         }
         self.open[index].keeps_record == Some(true)
     }

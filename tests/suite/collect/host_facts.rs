@@ -47,8 +47,18 @@ Id=mariadb.service
 LoadState=loaded
 DropInPaths=/etc/systemd/system/mariadb.service.d/zorgfirst.conf"#;
 
-const UNIT_FILES: &str =
-    "# /etc/systemd/system/mariadb.service.d/zorgfirst.conf\n[Service]\nEnvironment=MYSQLD_OPTS=--wsrep-new-cluster";
+const UNIT_FILES: &str = r#"# /etc/systemd/system/mariadb.service.d/zorgfirst.conf
+[Service]
+Environment=MYSQLD_OPTS=--wsrep-new-cluster
+Environment=ZORG_TOKEN=hunter22 "TMPDIR=/srv/zorgtmp" "OTHER=a hunter22"
+# Password=hunter22
+ExecStartPre=/opt/zorgcheck --token hunter22 \
+  User=hunter22
+ExecStartPost=-/bin/sh -c "mariadb -phunter22"
+SetCredential=zorgkey:hunter22
+StandardInputText=hunter22
+ZorgOwner=hunter22
+ReadWritePaths=/srv/zorgdata"#;
 
 const IGNORED_OPTIONS: &str = "[galera]\n# hunter22\nwsrep_sst_auth = sst:hunter22\nwsrep_cluster_name = zorgunread\n";
 
@@ -136,6 +146,14 @@ fn the_facts_reach_the_configuration_of_their_node() {
     let bootstrap = &values(&facts.unit_arguments)[0];
     assert_eq!((&*bootstrap.argument, &*bootstrap.setting), ("--wsrep-new-cluster", "MYSQLD_OPTS"));
     assert_eq!(bootstrap.file.as_ref(), Some(&facts.unit_property("DropInPaths").unwrap().value.value));
+    let directives = values(&facts.unit_directives).into_iter();
+    let directives = directives.map(|own| format!("{}:{}={}", own.line, own.name, own.value.unwrap_or_default()));
+    assert_eq!(
+        Vec::from_iter(directives).join(" "),
+        "2:Environment=MYSQLD_OPTS 3:Environment=ZORG_TOKEN 3:Environment=TMPDIR=/srv/zorgtmp 3:Environment=OTHER \
+         5:ExecStartPre=/opt/zorgcheck 7:ExecStartPost=/bin/sh 8:SetCredential= 9:StandardInputText= 10:ZorgOwner= \
+         11:ReadWritePaths=/srv/zorgdata"
+    );
     let cited = &facts.unit_property("ProtectHome").unwrap().line;
     assert!(cited.file.ends_with("db1.node/host-facts.tsv") && cited.text == "unit-property: ProtectHome yes");
     assert_eq!(facts.text.lines().nth(cited.line as usize - 1), Some("unit-property\tProtectHome\tyes"));

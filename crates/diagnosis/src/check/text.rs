@@ -19,12 +19,13 @@ use galera_rca_readiness::finding::fix_text;
 /// Returns the finding for the pipeline, or `None` if the check ID is unknown. A test ensures that none is.
 pub(crate) fn to_finding(values: CheckFinding, source: Source) -> Option<Finding<'static>> {
     let check = config_check(values.check_id)?;
+    let lines = values.first_error.iter().map(|(line, _)| line).chain(&values.evidence);
     let observed = ObservedFault {
         confidence: check.confidence,
         node: Some(values.node.escaped()),
         observed_by: values.command_target(RunOn::This).nodes,
         count: 1,
-        evidence: values.evidence.iter().take(MAX_EVIDENCE_LINES).map(|line| to_evidence(&values, line)).collect(),
+        evidence: lines.take(MAX_EVIDENCE_LINES).map(|line| to_evidence(&values, line)).collect(),
         ..ObservedFault::default()
     };
     let is_out_of_service = check.is_symptom && check.severity >= Severity::Error;

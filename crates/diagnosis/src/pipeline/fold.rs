@@ -116,10 +116,12 @@ impl<'a> Fault<'a> {
         self.add_confirmation(check);
     }
 
-    /// Makes the error through which a check has found its obstacle the first evidence, unless the rule cites that line.
+    /// Makes the error through which a check has found its obstacle the first evidence, unless the rule cites that line. A
+    /// line that only follows an error gives way to any evidence of the check.
     fn quote_error_of(&mut self, check: &Finding<'_>) {
-        if let Some(error) = cited_error(check).filter(|_| !cites_same_error(&self.root, check)) {
-            self.root.observed.evidence.insert(0, error.clone());
+        let any_line = check.observed.evidence.first().filter(|_| self.root.observed.follows_error);
+        if let Some(line) = cited_error(check).or(any_line).filter(|_| !cites_same_error(&self.root, check)) {
+            self.root.observed.evidence.insert(0, line.clone());
         }
     }
 

@@ -398,7 +398,7 @@ fn adopt_cause(diagnosis: &mut Diagnosis, checks: &mut [Diagnosis], nodes: NodeN
     if others.iter().any(|node| !diagnosis.cause.contains(node)) {
         diagnosis.cause += &format!(" The same fault is on {}.", format_name_list(&others));
     }
-    (diagnosis.impact, diagnosis.verify) = (first.impact, first.verify);
+    (diagnosis.impact, diagnosis.verify, diagnosis.maturity) = (first.impact, first.verify, first.maturity);
     (diagnosis.node, diagnosis.node_known) = (nodes, true);
     diagnosis.alternatives.clear();
     diagnosis.remedy.clear();

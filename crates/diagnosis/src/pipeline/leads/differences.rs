@@ -215,6 +215,10 @@ fn permissions(host: &HostFacts) -> Facts {
     let mut facts = BTreeMap::new();
     for entry in host.option_entries.as_ref()?.items.iter().chain(&host.paths.as_ref()?.items) {
         let Some(FileMetadata { owner, group, mode, .. }) = &entry.value.metadata else { continue };
+        // The lead about the unit has the drop-ins.
+        if host.directives().any(|directive| directive.value.file == entry.value.path) {
+            continue;
+        }
         facts.insert(entry.value.path.clone(), format!("{owner}:{group} with the mode {mode:o}"));
     }
     Some(facts)

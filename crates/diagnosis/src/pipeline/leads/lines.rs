@@ -64,7 +64,7 @@ pub(super) fn find(failure: &Failure<'_>, document: &Document, unusual: &Unusual
 
 /// Returns whether the last start of a node is over. While one is in progress, the previous one has the error.
 fn has_ended(node: &NodeHistory<'_>) -> bool {
-    node.present_state() == Some(OperationalState::Aborted)
+    node.current().is_some_and(|current| current.state == OperationalState::Aborted)
 }
 
 /// Returns the latest errors that no rule knows.

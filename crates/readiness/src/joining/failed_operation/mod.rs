@@ -33,7 +33,8 @@ struct Service<'a> {
 }
 
 /// Adds the obstacle that each of the `operations` has met, and those of the option files that a stopped or standalone
-/// server cannot read. An obstacle that the other `findings` have shown already takes precedence.
+/// server cannot read. An obstacle that the other `findings` have shown already takes precedence, and
+/// explains the error if it has the same line or path.
 pub fn add_causes_of_errors(
     findings: &mut Vec<CheckFinding>,
     nodes: &[NodeConfig],
@@ -48,8 +49,7 @@ pub fn add_causes_of_errors(
         let Some(mut finding) = of_option_files.or_else(|| service.explain(operation?)) else { continue };
 
         if let Some(operation) = operation {
-            finding.explains_since = operation.began;
-            finding.evidence.insert(0, cite_first_error(operation));
+            finding.first_error = operation.began.map(|began| (cite_first_error(operation), began));
             finding.keeps_out.extend(operation.joiner.map(str::to_owned));
             finding.startup = operation.joiner.map(|_| StartupOutcome::MayNotJoin);
         }
@@ -62,9 +62,16 @@ pub fn add_causes_of_errors(
             let is_obstacle = other.is_error() && other.condition().is_some() && !finding.supersedes(other);
             is_on_node && is_obstacle && (is_in_transfer || other.prevents_galera_start())
         };
-        if !findings.iter().any(is_better) {
+        let Some(better) = findings.iter_mut().find(|other| is_better(other)) else {
             findings.retain(|other| !finding.supersedes(other));
             findings.push(finding);
+            continue;
+        };
+        let has_same_line = better.evidence.iter().any(|line| finding.evidence.contains(line));
+        if has_same_line
+            || finding.value("path").is_some_and(|(path, _)| better.value("path").is_some_and(|own| own.0 == path))
+        {
+            better.first_error = finding.first_error;
         }
     }
 }

@@ -14,7 +14,9 @@ use super::Service;
 use super::path_fault::PathFault;
 use super::subjects::RESOLVER_FILES;
 use crate::CheckFinding;
-use crate::access::{Access, Denial, Restriction, TEMPORARY_DIRECTORIES, find_restriction, listed_path};
+use crate::access::{
+    Access, Denial, Restriction, TEMPORARY_DIRECTORIES, find_missing_part, find_restriction, listed_path,
+};
 use crate::repair::Change;
 use crate::setting_line::{SettingKind, SettingLine};
 
@@ -101,6 +103,11 @@ fn describe(service: &Service<'_>, path: &Path, fault: &PathFault<'_>) -> CheckF
     };
     match fault {
         PathFault::Restricted(restriction) => {
+            // The name of a temporary file says nothing.
+            let is_new_file =
+                !restriction.hides || TEMPORARY_DIRECTORIES.iter().any(|own| path.parent() == Some(Path::new(own)));
+            let is_missing = find_missing_part(&service.config().host, path).is_some_and(|part| part.is_last);
+            let path = path.parent().filter(|_| is_new_file && is_missing).unwrap_or(path);
             with_restriction(about("path-closed-by-unit", path), service, path, *restriction)
         }
         PathFault::Denied(denial @ Denial { component, access }) => {

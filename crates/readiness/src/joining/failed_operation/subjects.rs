@@ -106,7 +106,12 @@ fn usable(paths: impl IntoIterator<Item = PathBuf>) -> BTreeSet<PathBuf> {
     let is_usable = |path: &PathBuf| {
         let text = path.to_string_lossy();
         let is_special = ["/proc", "/sys", "/dev"].iter().any(|directory| path.starts_with(directory));
-        path.is_absolute() && !is_special && text.len() <= MAX_PATH_BYTES && !text.contains(char::is_control)
+        let is_search_path = text.contains(":/");
+        path.is_absolute()
+            && !is_special
+            && !is_search_path
+            && text.len() <= MAX_PATH_BYTES
+            && !text.contains(char::is_control)
     };
     paths.into_iter().filter(is_usable).take(MAX_CONFIGURED_PATHS).map(|path| path.components().collect()).collect()
 }
