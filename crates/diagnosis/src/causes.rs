@@ -25,6 +25,7 @@ const MIN_FAILURES_IN_LOOP: usize = 10;
 /// Adds the causes and the other events to a document that has its diagnoses, its headline and its plan.
 pub(crate) fn add_causes(document: &mut Document) {
     let faults = faults_in_force(document);
+    let leading_rank = faults.first().map(|first| first.rank);
     let mut events = notable_events(document, &faults);
     let (outcomes, faults): (Vec<&Diagnosis>, Vec<&Diagnosis>) =
         faults.into_iter().partition(|fault| is_outcome(fault));
@@ -37,9 +38,9 @@ pub(crate) fn add_causes(document: &mut Document) {
     }
     let mut causes = Vec::from_iter(groups.iter().map(|(first, further)| of_same_fault(document, first, further)));
     let mut losses = losses_of_members(document, &mut events, &faults);
-    // The outcome of a loss of members is told with that loss. Beside other causes, the headline is enough, unless it
-    // reports a missing bootstrap that they do not explain.
-    let headline = outcomes.iter().find(|outcome| Some(outcome.rank) == document.headline.diagnosis);
+    // The outcome of a loss of members is told with that loss. Beside other causes, STATUS is enough, unless the outcome
+    // is a missing bootstrap that they do not explain.
+    let leading = outcomes.iter().find(|outcome| Some(outcome.rank) == leading_rank);
     let is_needed = |outcome: &&&Diagnosis| {
         causes.is_empty()
             || losses.is_some()
@@ -50,10 +51,12 @@ pub(crate) fn add_causes(document: &mut Document) {
                     .iter()
                     .any(|fault| fault.tags.contains(&Tag::Bootstrap) || fault.tags.contains(&Tag::Departure)))
     };
-    if let Some(outcome) = headline.filter(is_needed) {
+    if let Some(outcome) = leading.filter(is_needed) {
         let lost = losses.take().unwrap_or_default();
         let mut cause = of_diagnosis(document, outcome);
         cause.nodes = Vec::from_iter(BTreeSet::from_iter(cause.nodes.into_iter().chain(lost.nodes)));
+        let death = document.headline_diagnosis().filter(|headline| is_told_by_event(document, headline));
+        cause.further_diagnoses.extend(death.map(|death| death.rank).filter(|rank| *rank != outcome.rank));
         if lost.events.is_empty() && !lost.statement.is_empty() {
             cause.statement = format!("{} {}", lost.statement, cause.statement);
         }
@@ -85,7 +88,8 @@ fn summarize_causes(document: &Document, causes: &[Cause]) -> Option<String> {
         [] => None,
         [only] => {
             let fault = document.diagnosis_with_rank(only.diagnosis?)?;
-            (fault.rank != headline.rank).then(|| format!(". {}", fault.title))
+            let is_headline = fault.rank == headline.rank || only.further_diagnoses.contains(&headline.rank);
+            (!is_headline).then(|| format!(". {}", fault.title))
         }
         several => Some(format!(" ({} faults)", several.len())),
     }
@@ -99,20 +103,40 @@ fn chain_of(document: &Document) -> &[KeyEvent] {
     document.headline_incident().or(last_outage).map_or(&[][..], |incident| &incident.events)
 }
 
-/// Returns the diagnosis of the headline and, if that is an open failure, the other independent faults, by rank.
+/// Returns the diagnosis of the headline and, if that is an open failure, the other independent faults, by rank. The result
+/// of [`state_to_explain`] precedes them.
 fn faults_in_force(document: &Document) -> Vec<&Diagnosis> {
-    let mut faults = Vec::from_iter(document.headline_diagnosis());
-    if faults.first().is_some_and(|first| first.effect.is_some()) {
-        // The event says all that such a diagnosis does, in one line.
-        let is_told_by_event = |fault: &Diagnosis| {
-            fault.tags.contains(&Tag::ServerDeath)
-                && !fault.is_obstacle()
-                && chain_of(document).iter().any(|event| event.diagnosis == Some(fault.rank))
-        };
-        faults.extend(document.further_faults().filter(|fault| !is_told_by_event(fault)));
-        faults.extend(document.diagnoses.iter().filter(|warning| hinders_recovery(document, warning)));
+    let Some(headline) = document.headline_diagnosis() else { return Vec::new() };
+    if headline.effect.is_none() {
+        return vec![headline];
     }
+
+    let leading = state_to_explain(document, headline).unwrap_or(headline);
+    let others = [headline].into_iter().chain(document.further_faults());
+    let mut faults = vec![leading];
+    faults.extend(others.filter(|fault| fault.rank != leading.rank && !is_told_by_event(document, fault)));
+    faults.extend(document.diagnoses.iter().filter(|warning| hinders_recovery(document, warning)));
     faults
+}
+
+/// Returns the resulting state without which the `headline` does not explain the outage: one that has a worse effect, or
+/// the wait of a server that was started after its death.
+fn state_to_explain<'d>(document: &'d Document, headline: &Diagnosis) -> Option<&'d Diagnosis> {
+    let is_death = is_told_by_event(document, headline);
+    if is_outcome(headline) && !is_death {
+        return None;
+    }
+    document
+        .further_faults()
+        .filter(|state| state.tags.contains(&Tag::MembersAbsent) && is_outcome(state))
+        .find(|state| state.effect > headline.effect || (is_death && state.tags.contains(&Tag::WaitsForSavedView)))
+}
+
+/// Returns whether a diagnosis reports a death that an event tells too, in one line.
+fn is_told_by_event(document: &Document, fault: &Diagnosis) -> bool {
+    fault.tags.contains(&Tag::ServerDeath)
+        && !fault.is_obstacle()
+        && chain_of(document).iter().any(|event| event.diagnosis == Some(fault.rank))
 }
 
 /// Returns whether a diagnosis says only that members are out of service, or what their absence does to the others.

@@ -47,6 +47,26 @@ pub(crate) fn summarize_nodes(nodes: &[NodeStatus], logs_end: Option<ReportTimes
     describe_node_groups(nodes, logs_end).join("; ")
 }
 
+/// Describes the groups of nodes at the end of the evidence. An arbitrator that has outlasted all data nodes comes last.
+/// It is Synced, but that word would suggest that it serves clients.
+pub(crate) fn describe_present_groups(document: &Document) -> Vec<String> {
+    let is_lone_arbitrator = |node: &NodeStatus| {
+        let reports_it = |found: &Diagnosis| {
+            found.effect.is_some() && found.tags.contains(&Tag::MembersAbsent) && found.node.contains(&node.node)
+        };
+        node.is_arbitrator
+            && node.displayed_state().is_available()
+            && document.is_cluster_down()
+            && document.diagnoses.iter().any(reports_it)
+    };
+    let (alone, others): (Vec<_>, Vec<_>) = document.now.iter().cloned().partition(is_lone_arbitrator);
+
+    let mut groups = describe_node_groups(&others, document.end_time());
+    groups
+        .extend(alone.iter().map(|node| format!("{}: an arbitrator, left alone in the primary component", node.node)));
+    groups
+}
+
 /// States the nodes' states at the time of `--until`, or returns `None` if that is not before the end of the logs.
 pub(crate) fn describe_range_end(document: &Document) -> Option<String> {
     let RangeEnd { at, nodes } = document.range_end.as_ref()?;
@@ -54,7 +74,7 @@ pub(crate) fn describe_range_end(document: &Document) -> Option<String> {
 }
 
 /// Groups the nodes by state, with the worst state first, and describes each group, as in `node1, node2: Synced`.
-pub(crate) fn describe_node_groups(nodes: &[NodeStatus], logs_end: Option<ReportTimestamp>) -> Vec<String> {
+fn describe_node_groups(nodes: &[NodeStatus], logs_end: Option<ReportTimestamp>) -> Vec<String> {
     let mut nodes: Vec<&NodeStatus> = nodes.iter().collect();
     let group_key = |node: &NodeStatus| {
         let is_unseen = !node.own_log && node.state == OperationalState::Unknown;

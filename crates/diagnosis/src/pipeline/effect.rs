@@ -134,13 +134,27 @@ impl<'a> ClusterEffects<'a> {
                 && scope.fails.is_some()
                 && scope.resolved_by == Some(ResolvedBy::Setting)
                 && explained.iter().any(|node| is_at_fault(node));
-            if hinders_return
-                || (is_about_membership && scope.nodes_out.iter().any(|node| is_at_fault(node) && needs_cause(node)))
-            {
+            let is_only_report =
+                is_about_membership && scope.nodes_out.iter().any(|node| is_at_fault(node) && needs_cause(node));
+            if hinders_return || (is_only_report && !self.blames_synced_donors(&fault.root)) {
                 fault.effect = Some(self.outage_effect(&fault.root));
                 fault.root.severity = Severity::Error;
             }
         }
+    }
+
+    /// Returns whether a finding says that the candidates for a donor are busy, although their status shows them Synced.
+    fn blames_synced_donors(&self, finding: &Finding<'_>) -> bool {
+        if !finding.has_tag(Tag::NoDonor) {
+            return false;
+        }
+        let Some(wait) = self.model.donor_waits().pop().filter(|wait| !wait.candidates.is_empty()) else {
+            return false;
+        };
+        wait.candidates.iter().all(|(name, activity)| {
+            let status = self.model.node(wait.cluster, name).and_then(|candidate| candidate.live.status());
+            activity.is_none() && status.is_some_and(|status| status.state == OperationalState::Synced)
+        })
     }
 
     fn assess_error(&self, fault: &mut Fault<'_>) {

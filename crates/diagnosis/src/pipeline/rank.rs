@@ -6,12 +6,15 @@ use std::collections::BTreeMap;
 use chrono::NaiveDateTime;
 use galera_rca_document::node_names::NodeNames;
 use galera_rca_document::{CheckResult, Effect, Source};
-use galera_rca_model::cluster::incidents::{IncidentId, Incidents};
+use galera_rca_model::cluster::ClusterModel;
+use galera_rca_model::cluster::incidents::IncidentId;
+use galera_rca_model::cluster::quorum::{Disagreement, LossKind};
 use galera_rca_model::thresholds::{CLOCK_SKEW, INCIDENT_GAP};
 use galera_rca_rules::schema::{ResolvedBy, Role, Severity};
 use galera_rca_rules::tables::{StartupOutcome, config_check};
 use galera_rca_rules::tag::Tag;
 
+use super::effect::ClusterEffects;
 use super::fold::Fault;
 use crate::diagnose::matching::finding::Finding;
 
@@ -28,7 +31,7 @@ pub(super) struct RankKey {
     role: RoleOrder,
     /// The files show that the cause has been removed.
     is_corrected: bool,
-    /// The fault cut off single members, which were then shut down. Repairing it would not bring them back.
+    /// The fault is about single members that were shut down cleanly. They need a start, and no repair of this fault.
     is_on_stopped_nodes: bool,
     /// The fault is over, and another cause of its incident began earlier.
     follows_first_cause: bool,
@@ -65,6 +68,10 @@ enum Urgency {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum RoleOrder {
     Cause,
+    /// A symptom, a check or the model shows a fault that has led to a resulting state, such as the death of a server.
+    FaultBehindState,
+    /// The absence of members has led to it, and another diagnosis says why they are absent.
+    ResultingState,
     Symptom,
     /// The line only reports that an earlier step failed.
     FollowsError,
@@ -72,6 +79,72 @@ enum RoleOrder {
     Check,
     /// The model shows an effect, but no cause.
     Effect,
+}
+
+/// The part of an open failure in an outage that has both a resulting state and a fault behind it.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum OutagePart {
+    /// It says why a member is out of service.
+    Fault,
+    /// It says what the absence of members does to the others, as a lost quorum or a lone arbitrator does.
+    State,
+}
+
+impl OutagePart {
+    /// Returns the part that a fault can have. `down_since` is the start of the open outage of the whole cluster.
+    fn of(fault: &Fault<'_>, model: &ClusterModel<'_>, down_since: Option<NaiveDateTime>) -> Option<Self> {
+        let root = &fault.root;
+        if !matches!(fault.effect, Some(Effect::MemberOut | Effect::ClusterDown)) || fault.is_refuted() {
+            return None;
+        }
+
+        let is_shown_by_check = fault.is_overruled || fault.obstacle().is_some();
+        let is_death = root.has_tag(Tag::ServerDeath);
+        let is_state = match root.source {
+            Source::Model => fault.effect == Some(Effect::ClusterDown) && !is_death,
+            _ => {
+                root.has_tag(Tag::MembersAbsent) || (root.role == Some(Role::Symptom) && root.has_tag(Tag::NonPrimary))
+            }
+        };
+        // A majority survives the loss of a member, so the reason for which it has not is a fault of its own.
+        let has_own_reason = root.has_tag(Tag::QuorumLost) && has_known_disagreement(model);
+        if is_state && !is_shown_by_check && !has_own_reason {
+            return Some(Self::State);
+        }
+
+        let names_fault = root.role == Some(Role::Cause) || is_death || is_shown_by_check;
+        let is_secondary = root.observed.follows_error || fault.is_consequence || root.source == Source::Compare;
+        let is_in_force = !fault.is_corrected && !root.scope.is_on_stopped_nodes;
+        // The cluster has kept serving without this member, so something else has ended its service.
+        let was_survived =
+            root.observed.latest.zip(down_since).is_some_and(|((_, end), down)| down - end > INCIDENT_GAP);
+        (names_fault && is_in_force && !is_secondary && !was_survived).then_some(Self::Fault)
+    }
+
+    /// Returns the part of each fault. All are `None` unless there is both a state and a fault behind it.
+    fn of_all(faults: &[Fault<'_>], cluster: &ClusterEffects<'_>) -> Vec<Option<Self>> {
+        let down_since = cluster.last_of_down_cluster.and_then(|last| last.open_outage()?.start.at);
+        let mut parts = Vec::from_iter(faults.iter().map(|fault| Self::of(fault, cluster.model, down_since)));
+        let with_part =
+            |part| faults.iter().zip(&parts).filter(move |(_, own)| **own == Some(part)).map(|(fault, _)| &fault.root);
+
+        // A later fault prolongs the wait of a running member, but cannot have produced the outage itself.
+        let is_much_later = |fault: &Finding<'_>| {
+            fault.observed.began.zip(down_since).is_some_and(|(began, down)| began - down > INCIDENT_GAP)
+        };
+        let has_wait = with_part(Self::State).any(|state| state.source != Source::Model);
+        let has_fault = with_part(Self::Fault).any(|fault| has_wait || !is_much_later(fault));
+        if !has_fault || with_part(Self::State).next().is_none() {
+            parts.fill(None);
+        }
+        parts
+    }
+}
+
+/// Returns whether the last loss of quorum was that of a majority, and the logs show why its members did not agree.
+fn has_known_disagreement(model: &ClusterModel<'_>) -> bool {
+    let last = model.quorum_losses().pop();
+    last.is_some_and(|loss| matches!(loss.kind, LossKind::Disagreement(reason) if reason != Disagreement::Unexplained))
 }
 
 impl Urgency {
@@ -119,6 +192,10 @@ impl RankKey {
             (self.effect != next.effect, "the cause of the worse effect comes first"),
             (self.newer_incidents != next.newer_incidents, "a newer incident precedes an older one"),
             (self.is_superseded != next.is_superseded, "a much later fault of the same incident comes first"),
+            (
+                self.role != next.role && next.role == RoleOrder::ResultingState,
+                "a fault precedes the state that it has led to",
+            ),
             (self.role != next.role, "a cause precedes a symptom, and both precede checks and unexplained effects"),
             (self.is_corrected != next.is_corrected, "a cause that has been corrected comes later"),
             (
@@ -144,8 +221,10 @@ impl RankKey {
 /// What the key of a fault needs to know about the other faults, so that thousands of them are not compared in pairs.
 struct RankContext<'f, 'a> {
     faults: &'f [Fault<'a>],
-    /// The result of [`ranked_effect`] for each fault.
+    /// The effect by which each fault ranks.
     effects: Vec<Option<Effect>>,
+    /// The result of [`OutagePart::of_all`].
+    parts: Vec<Option<OutagePart>>,
     /// The start of each incident, and the indexes of its faults.
     by_incident: BTreeMap<Option<IncidentId>, (Option<NaiveDateTime>, Vec<usize>)>,
     /// The sorted, distinct starts of the incidents that have a fault of each urgency and effect.
@@ -155,18 +234,35 @@ struct RankContext<'f, 'a> {
 }
 
 impl<'f, 'a> RankContext<'f, 'a> {
-    fn new(faults: &'f [Fault<'a>], incidents: &Incidents<'_>) -> Self {
+    fn new(faults: &'f [Fault<'a>], cluster: &ClusterEffects<'_>) -> Self {
         let mut by_incident = BTreeMap::new();
         for (index, fault) in faults.iter().enumerate() {
             let incident = fault.root.scope.incident;
-            let start = incident.and_then(|id| incidents.get(id).from);
+            let start = incident.and_then(|id| cluster.incidents.get(id).from);
             by_incident.entry(incident).or_insert((start, Vec::new())).1.push(index);
         }
-        let (mut effects, mut incident_starts, mut last_failure) = (Vec::new(), BTreeMap::<_, Vec<_>>::new(), None);
+
+        let mut effects = Vec::new();
         for fault in faults {
-            let (start, related) = &by_incident[&fault.root.scope.incident];
-            let effect = ranked_effect(fault, related.iter().map(|index| &faults[*index]));
-            effects.push(effect);
+            let (_, related) = &by_incident[&fault.root.scope.incident];
+            effects.push(ranked_effect(fault, related.iter().map(|index| &faults[*index])));
+        }
+
+        // If each fault has only taken a member out of service, they have the effect of the state together.
+        let parts = OutagePart::of_all(faults, cluster);
+        let worst_effect_of = |part| {
+            parts.iter().zip(&effects).filter(|(own, _)| **own == Some(part)).filter_map(|(_, effect)| *effect).max()
+        };
+        let (of_faults, of_states) = (worst_effect_of(OutagePart::Fault), worst_effect_of(OutagePart::State));
+        for (effect, part) in effects.iter_mut().zip(&parts) {
+            if *part == Some(OutagePart::Fault) && of_faults < of_states {
+                *effect = of_states;
+            }
+        }
+
+        let (mut incident_starts, mut last_failure) = (BTreeMap::<_, Vec<_>>::new(), None);
+        for (fault, &effect) in faults.iter().zip(&effects) {
+            let (start, _) = &by_incident[&fault.root.scope.incident];
             incident_starts.entry((Urgency::of(&fault.root), effect)).or_default().extend(*start);
             if fault.root.severity >= Severity::Error {
                 last_failure = last_failure.max(*start);
@@ -176,15 +272,14 @@ impl<'f, 'a> RankContext<'f, 'a> {
             starts.sort();
             starts.dedup();
         }
-        Self { faults, effects, by_incident, incident_starts, last_failure }
+        Self { faults, effects, parts, by_incident, incident_starts, last_failure }
     }
 }
 
 /// Returns the faults in rank order, each with its key.
-pub(super) fn rank<'a>(faults: Vec<Fault<'a>>, incidents: &Incidents<'_>) -> Vec<(RankKey, Fault<'a>)> {
-    let context = RankContext::new(&faults, incidents);
-    let keys =
-        Vec::from_iter(faults.iter().zip(&context.effects).map(|(fault, effect)| rank_key(fault, *effect, &context)));
+pub(super) fn rank<'a>(faults: Vec<Fault<'a>>, cluster: &ClusterEffects<'_>) -> Vec<(RankKey, Fault<'a>)> {
+    let context = RankContext::new(&faults, cluster);
+    let keys = Vec::from_iter((0..faults.len()).map(|index| rank_key(index, &context)));
     let mut ranked = Vec::from_iter(keys.into_iter().zip(faults));
     ranked.sort_by(|(left, _), (right, _)| left.cmp(right));
     ranked
@@ -230,8 +325,9 @@ pub(super) fn has_ended_observers(death: &Finding<'_>, symptom: &Finding<'_>) ->
         && symptom.nodes().all(|node| death.involves(node))
 }
 
-/// Returns the key of a fault that ranks by `effect`.
-fn rank_key(fault: &Fault<'_>, effect: Option<Effect>, context: &RankContext<'_, '_>) -> RankKey {
+/// Returns the key of the fault at `index` in `context`.
+fn rank_key(index: usize, context: &RankContext<'_, '_>) -> RankKey {
+    let (fault, effect, part) = (&context.faults[index], context.effects[index], context.parts[index]);
     let root = &fault.root;
     let precedes_failure = root.observed.latest.is_some_and(|(_, end)| context.last_failure > Some(end));
     let is_event = root.scope.resolved_by == Some(ResolvedBy::Time);
@@ -252,7 +348,10 @@ fn rank_key(fault: &Fault<'_>, effect: Option<Effect>, context: &RankContext<'_,
                 continue;
             }
             let Some(((_, end), (other_began, _))) = root.observed.latest.zip(other.observed.latest) else { continue };
-            is_superseded |= root.is_open() && (other_began - end > INCIDENT_GAP || has_ended_observers(other, root));
+            // However long after a fault somebody starts a server, its wait and its symptoms are no new fault.
+            let is_much_later =
+                other_began - end > INCIDENT_GAP && (part != Some(OutagePart::Fault) || context.parts[index] == part);
+            is_superseded |= root.is_open() && (is_much_later || has_ended_observers(other, root));
             // The loss of contact with a node is often only the first sign of a fault that a later finding names,
             // and several losses of contact are stages of one network fault.
             let is_lost_contact = other.scope.resolved_by == Some(ResolvedBy::Reconnect);
@@ -273,6 +372,11 @@ fn rank_key(fault: &Fault<'_>, effect: Option<Effect>, context: &RankContext<'_,
         Some(Role::Cause) => RoleOrder::Cause,
         Some(_) => RoleOrder::Symptom,
         None => RoleOrder::Check,
+    };
+    let role = match part {
+        Some(OutagePart::Fault) => role.min(RoleOrder::FaultBehindState),
+        Some(OutagePart::State) => role.max(RoleOrder::ResultingState),
+        None => role,
     };
     let check = if root.source == Source::Check { config_check(root.rule) } else { None };
     let logged_symptoms = root.observed.explains.iter().filter(|symptom| symptom.count > 0).count();

@@ -12,7 +12,7 @@ use galera_rca_model::cluster::{Basis, ClusterModel, Moment, NodeHistory};
 use galera_rca_model::ids::ClusterId;
 use galera_rca_model::state::OperationalState;
 use galera_rca_plan::describe_progress;
-use galera_rca_rules::schema::Role;
+use galera_rca_rules::schema::{Role, Severity};
 
 use super::effect::ClusterEffects;
 use super::fold::Fault;
@@ -64,10 +64,7 @@ pub(super) fn faults<'a>(effects: &ClusterEffects<'a>, faults: &[Fault<'_>], doc
         let check = if dead.is_empty() {
             describe_cluster_outage(&members, effects)
         } else {
-            let names = format_name_list(&Vec::from_iter(dead.iter().map(|member| member.node.name)));
-            finding_for("member-died-unnoticed", &dead, effects.model)
-                .with_text("node", names)
-                .with_text("circumstances", describe_deaths(&dead, effects.model))
+            describe_deaths(&dead, effects.model)
         };
         result.extend(to_fault(check, Effect::ClusterDown, &members, effects));
     }
@@ -126,6 +123,17 @@ pub(super) fn faults<'a>(effects: &ClusterEffects<'a>, faults: &[Fault<'_>], doc
             continue;
         }
 
+        if !has_refuted_cause && group.iter().all(|member| has_died_unnoticed(member.node)) {
+            if let Some(mut fault) =
+                to_fault(describe_deaths(&group, effects.model), Effect::MemberOut, &group, effects)
+            {
+                // Only the outage of the whole cluster is critical.
+                fault.root.severity = Severity::Error;
+                result.push(fault);
+            }
+            continue;
+        }
+
         let unexplained = if has_refuted_cause { REFUTED_CAUSE } else { describe_missing_cause(&group) };
         let check = finding_for("member-out-of-service", &group, effects.model)
             .with_text("node", format_name_list(&Vec::from_iter(group.iter().map(|member| member.node.name))))
@@ -167,7 +175,7 @@ fn replaced_data<'a>(member: FailingMember<'_>, effects: &ClusterEffects<'a>) ->
         ),
     };
     let mut fault = to_fault(check, Effect::MemberOut, &[member], effects)?;
-    fault.root.role = Some(Role::Cause);
+    (fault.root.role, fault.root.scope.is_on_stopped_nodes) = (Some(Role::Cause), false);
     Some(fault)
 }
 
@@ -231,6 +239,8 @@ fn describe_cluster_outage(members: &[FailingMember<'_>], effects: &ClusterEffec
     let mut check = finding_for("cluster-out-of-service", members, effects.model);
     if effects.model.service_of_cluster(ClusterId::MAIN) != Answer::No {
         check = check.with_text("down", "probably down").with_text("in_service", "known to be in service");
+    } else if effects.last_of_down_cluster.and_then(NodeHistory::open_outage).is_some_and(|outage| outage.is_planned) {
+        check = check.with_text("down", "down after a clean shutdown");
     }
     // An outage begins with a start if the log has lost the end of the server before.
     let Some(last) = effects.last_of_down_cluster.filter(|node| node.departure() != Some(OperationalState::Joining))
@@ -243,8 +253,8 @@ fn describe_cluster_outage(members: &[FailingMember<'_>], effects: &ClusterEffec
     check.with_text("last", last.name)
 }
 
-/// Says in complete sentences what else is known about deaths that nothing noticed.
-fn describe_deaths(dead: &[FailingMember<'_>], model: &ClusterModel<'_>) -> String {
+/// Creates the finding about deaths that no log shows.
+fn describe_deaths(dead: &[FailingMember<'_>], model: &ClusterModel<'_>) -> CheckFinding {
     let mut sentences = Vec::from_iter(dead.iter().filter_map(|member| describe_lost_tail(model, member.node)));
     let has_booted = |member: &FailingMember<'_>| {
         model.log_of(member.node).and_then(|log| log.processes.last()).is_some_and(|last| last.is_followed_by_boot())
@@ -255,7 +265,10 @@ fn describe_deaths(dead: &[FailingMember<'_>], model: &ClusterModel<'_>) -> Stri
         _ => "The journals continue with a new boot, so the hosts went down.",
     };
     sentences.push(cause.to_owned());
-    sentences.join(" ")
+
+    finding_for("member-died-unnoticed", dead, model)
+        .with_text("node", format_name_list(&Vec::from_iter(dead.iter().map(|member| member.node.name))))
+        .with_text("circumstances", sentences.join(" "))
 }
 
 /// Returns whether a failure accounts for the absence of a member.
@@ -306,7 +319,8 @@ fn to_fault<'a>(
     let began = starts.min().flatten();
     finding.role = Some(Role::Symptom);
     let is_unproven = effect == Effect::ClusterDown && effects.model.service_of_cluster(ClusterId::MAIN) != Answer::No;
-    if is_unproven || members.iter().any(|member| member.status.state != OperationalState::Stopped) {
+    finding.scope.is_on_stopped_nodes = members.iter().all(|member| member.status.state == OperationalState::Stopped);
+    if is_unproven || !finding.scope.is_on_stopped_nodes {
         finding.observed.confidence = finding.observed.confidence.min(UNEXPLAINED_CONFIDENCE);
     }
     finding.observed.first_seen = members.iter().filter_map(|member| member.status.since).min();
@@ -341,8 +355,6 @@ fn describe_missing_cause(group: &[FailingMember<'_>]) -> &'static str {
         "Only other members have a log in the input, so the cause is uncertain."
     } else if group[0].status.state == OperationalState::Stopped {
         "The logs show no later start."
-    } else if group.iter().all(|member| has_died_unnoticed(member.node)) {
-        "The logs end without a shutdown or an error, as after a kill or a power failure, and show no later start."
     } else if group.iter().any(|member| has_died_unnoticed(member.node)) {
         "The logs show no error that explains this."
     } else {

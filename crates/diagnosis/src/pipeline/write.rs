@@ -80,7 +80,7 @@ pub(super) fn write(
         );
     }
 
-    let ranked = rank(faults, effects.incidents);
+    let ranked = rank(faults, effects);
     let mut reasons = Vec::new();
     for (pair, rank) in ranked.windows(2).zip(1..) {
         let [(key, fault), (next_key, next)] = pair else { continue };
@@ -93,7 +93,7 @@ pub(super) fn write(
     }
     let mut reasons = reasons.into_iter();
     let listed_count = ranked.len();
-    let ranked = Vec::from_iter(ranked.into_iter().chain(rank(hidden, effects.incidents)).map(|(_, fault)| fault));
+    let ranked = Vec::from_iter(ranked.into_iter().chain(rank(hidden, effects)).map(|(_, fault)| fault));
     let mut open = OpenFaults {
         obstacles: readiness.obstacles.iter().filter(|obstacle| !is_ignored(obstacle.check_id)).cloned().collect(),
         unsafe_to_restart: document.tls.iter().flat_map(|table| table.unsafe_to_restart.clone()).collect(),

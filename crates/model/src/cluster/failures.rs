@@ -33,7 +33,7 @@ impl<'a> ClusterModel<'a> {
             OperationalState::Joining if self.awaits_primary(node) && self.are_peers_stopped(node) => true,
             OperationalState::Joining => {
                 self.current_donor_wait(node)
-                    .is_some_and(|wait| wait >= MAX_RETRY_TIME || self.are_donors_still_desynced(node))
+                    .is_some_and(|wait| wait >= MAX_RETRY_TIME || self.is_donor_wait_endless(node))
                     || self.log_of(node).and_then(Log::primary_component_wait) >= Some(MAX_CONNECT_TIME)
             }
             _ => false,

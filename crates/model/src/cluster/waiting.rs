@@ -186,19 +186,28 @@ impl<'a> ClusterModel<'a> {
         self.logs.iter().filter(|log| log.cluster == node.cluster).filter_map(wait_in).max()
     }
 
-    /// Returns whether all candidates for the joiner's donor were desynced at its last refusal, and still are in the
-    /// snapshots that were taken after the logs. Unlike a transfer to another joiner, that does not end by itself.
-    pub(super) fn are_donors_still_desynced(&self, node: &NodeHistory<'_>) -> bool {
+    /// Returns whether the snapshots that were taken after the logs show that waiting will not give the joiner a donor.
+    /// Each candidate is either still desynced, or was passed over although it has been Synced all the time. Unlike a
+    /// transfer to another joiner, neither ends by itself.
+    pub(super) fn is_donor_wait_endless(&self, node: &NodeHistory<'_>) -> bool {
         let waits = self.donor_waits();
         let Some(wait) = waits.iter().rfind(|wait| wait.cluster == node.cluster && wait.joiner == node.name) else {
             return false;
         };
-        let is_still_desynced = |(name, activity): &(&str, Option<MemberActivity>)| {
-            let status = self.node(node.cluster, name).and_then(|candidate| candidate.live.status());
-            *activity == Some(MemberActivity::Desynced)
-                && status.is_some_and(|status| status.follows_logs && status.state == OperationalState::Donor)
+        let stays_unavailable = |(name, activity): &(&str, Option<MemberActivity>)| {
+            let Some(candidate) = self.node(node.cluster, name) else { return false };
+            let Some(status) = candidate.live.status().filter(|status| status.follows_logs) else { return false };
+            match (activity, status.state) {
+                (Some(MemberActivity::Desynced), OperationalState::Donor) => true,
+                (None, OperationalState::Synced) => {
+                    let logged = candidate.intervals.iter().rfind(|interval| interval.basis == Basis::OwnLog);
+                    let synced = logged.filter(|interval| interval.state == OperationalState::Synced);
+                    self.is_refused_a_donor(node) && synced.is_some_and(|since| since.start.at <= wait.span.first.at)
+                }
+                _ => false,
+            }
         };
-        !wait.candidates.is_empty() && wait.candidates.iter().all(is_still_desynced)
+        !wait.candidates.is_empty() && wait.candidates.iter().all(stays_unavailable)
     }
 
     /// Returns the nodes that are waiting for `pc.recovery` when their logs end, if the logs show the saved view.

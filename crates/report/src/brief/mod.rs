@@ -52,7 +52,7 @@ pub fn brief(document: &Document, index: usize) -> Value {
         "cluster": document.cluster.label.as_ref().or(document.cluster.name.as_ref()),
         "verdict": document.verdict,
         "headline": format!("{}: {}", document.headline.label.as_str(), document.headline.text),
-        "now": summary::summarize_nodes(&document.now, document.end_time()),
+        "now": summary::describe_present_groups(document).join("; "),
         "cluster_outage": summary::describe_outage(document),
         "service": document.service,
         "causes": causes(&screen),

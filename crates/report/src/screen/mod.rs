@@ -257,7 +257,7 @@ impl<'a> FirstScreen<'a> {
             let later = format!("At the end of the logs: {}", summary::summarize_nodes(&document.now, logs_end));
             self.layout.add_text("STATUS", Fact, later);
         } else {
-            let groups = summary::describe_node_groups(&document.now, logs_end);
+            let groups = summary::describe_present_groups(document);
             self.layout.add("STATUS", Fact, groups.into_iter().map(Paragraph::prose).collect());
         }
         self.add_restart_loop();

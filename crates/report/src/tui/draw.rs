@@ -85,7 +85,7 @@ impl Viewer<'_> {
         };
         StyledRow::new(&format!(" {} ", document.headline.label.as_str()), color.bold().reversed())
             .with_text(if document.is_fully_read() { " " } else { " incomplete input: " }, WARNING.bold())
-            .with_text(&summary::summarize_nodes(&document.now, document.end_time()), PLAIN)
+            .with_text(&summary::describe_present_groups(document).join("; "), PLAIN)
     }
 
     /// Returns the bottom row: the prompt if one is open, else the current notice, else as many key hints as fit.

@@ -118,7 +118,7 @@ pub(crate) struct Scope<'a> {
     pub observed_until: Option<NaiveDateTime>,
     /// The cluster time of the rule's own last line. Its consequences can be logged much later. Only log rules have one.
     pub last_own_line: Option<NaiveDateTime>,
-    /// The fault is a loss of contact, and its nodes have since been shut down cleanly.
+    /// The fault is a loss of contact or only an absence, and its nodes have been shut down cleanly.
     pub is_on_stopped_nodes: bool,
     /// The fault is the silent end of a server, which is dated by the last line before it.
     pub is_silent_end: bool,
