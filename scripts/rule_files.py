@@ -22,6 +22,10 @@ def read_rules():
     for path in sorted((ROOT / "rules").glob("*/*.toml")):
         if path.parent.name not in ("shared", "tables", "releases"):
             rule = expand(tomllib.loads(path.read_text()), shared["families"]) | {"path": path}
+            for row in shared["internal_errors"].get(rule.get("internal_errors"), []):
+                if row["severity"] == rule["severity"]:
+                    rule.setdefault("match", []).append(row)
+                    rule.setdefault("example", []).extend([row["example"]] if "example" in row else [])
             for key, stem in FRAGMENT_FILES.items():
                 rule[key] = [expand(table, shared[stem]) for table in rule.get(key, [])]
             rules[path.stem] = rule

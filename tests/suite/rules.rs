@@ -1,18 +1,20 @@
 //! Tests rule loading and the rule linter: the built-in rules pass, and each kind of mistake is reported at its line
 //! and column.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use assert_cmd::Command;
 use assert_cmd::assert::OutputAssertExt as _;
+use galera_rca_report::explain::explain_query;
 use galera_rca_rules::directory::read_rule;
 use galera_rca_rules::fragments::Fragments;
 use galera_rca_rules::frequency::NgramFrequencies;
 use galera_rca_rules::lint::{self, LintDiagnostic};
 use galera_rca_rules::read::LoadedRule;
 use galera_rca_rules::schema::{Rule, Severity};
+use galera_rca_scan::scanner::Scanner;
 use galera_rca_session::rule_tests;
 use tempfile::TempDir;
 
@@ -188,6 +190,32 @@ fn every_example_passes_and_is_counted_once() {
         .sum();
     let results = rule_tests::run_examples(rules, &[]).expect("a test");
     assert_eq!(results.passed, count, "{}", format_diagnostics(&results.failed));
+}
+
+/// A row is lost without any error if no rule has its component and severity.
+#[test]
+fn every_internal_error_is_in_one_rule_and_is_explained_with_its_severity() {
+    let text = fs::read_to_string("rules/shared/internal_errors.toml").expect("a readable file");
+    let components: BTreeMap<String, Vec<toml::Table>> = toml::from_str(&text).expect("lists of rows");
+    let rules = builtin_rules();
+    let scanner = Scanner::new(galera_rca_builtin::rule_table(&[]).expect("the rules")).expect("a scanner");
+
+    for row in components.values().flatten() {
+        let severity: Severity = row["severity"].clone().try_into().expect("a severity");
+        let pattern = row.get("text").or(row.get("regex")).and_then(toml::Value::as_str).expect("a pattern");
+        let has_pattern = |rule: &&Rule| {
+            rule.matches.iter().any(|entry| entry.text.as_deref().or(entry.regex.as_deref()) == Some(pattern))
+        };
+        let owners = Vec::from_iter(rules.iter().map(|loaded| &loaded.rule).filter(has_pattern));
+        let [owner] = owners[..] else { panic!("{} rules have the pattern {pattern}", owners.len()) };
+        assert_eq!(owner.severity, severity, "{pattern}");
+
+        let Some(example) = row.get("example") else { continue };
+        let log = example["log"].as_str().expect("a log line");
+        let explanation = explain_query(&scanner, log.as_bytes());
+        let mut meanings = explanation.messages.iter().flat_map(|message| &message.meanings);
+        assert!(meanings.any(|meaning| meaning.rule.as_ref() == Some(&owner.id)), "{}: {log}", owner.id);
+    }
 }
 
 #[test]

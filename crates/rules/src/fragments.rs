@@ -4,6 +4,9 @@
 //! selects the fragment file: `[[remedy]]` uses `shared/remedies.toml`, and the top level of a rule uses
 //! `shared/families.toml`. Expansion happens during parsing, so the result is the same as if the rule had been written
 //! in full.
+//!
+//! `shared/internal_errors.toml` is a table of messages, listed by component. A rule with `internal_errors = "component"`
+//! gets the patterns and examples of those rows of that component that have the rule's severity.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -34,6 +37,9 @@ pub(crate) const FRAGMENT_KINDS: &[(&str, &str)] = &[
 
 /// The stem of the file whose fragments apply to a whole rule.
 const FAMILIES: &str = "families";
+
+/// The stem of the file that lists internal errors by component, and the key with which a rule names a component.
+pub(crate) const INTERNAL_ERRORS: &str = "internal_errors";
 
 /// The key that refers to a fragment.
 const USE_KEY: &str = "use";
@@ -98,7 +104,7 @@ pub(crate) fn is_fragment_file(path: &Path) -> bool {
 }
 
 fn is_kind(stem: &str) -> bool {
-    stem == FAMILIES || FRAGMENT_KINDS.iter().any(|(_, file)| *file == stem)
+    stem == FAMILIES || stem == INTERNAL_ERRORS || FRAGMENT_KINDS.iter().any(|(_, file)| *file == stem)
 }
 
 impl<'t> Fragments<'t> {
@@ -134,6 +140,7 @@ impl<'t> Fragments<'t> {
     /// A fragment does not exist, is a list where a table is needed or the reverse, or is part of a cycle.
     pub(crate) fn expand(&self, rule: &mut DeTable<'t>) -> Result<(), FragmentError> {
         self.expand_table(rule, FAMILIES)?;
+        self.insert_internal_errors(rule)?;
         for (key, kind) in FRAGMENT_KINDS {
             match rule.get_mut(*key).map(Spanned::get_mut) {
                 Some(DeValue::Table(table)) => self.expand_table(table, kind)?,
@@ -148,6 +155,29 @@ impl<'t> Fragments<'t> {
                 }
                 _ => {}
             }
+        }
+        Ok(())
+    }
+
+    /// Adds a match for each internal error that has the component and the severity of `rule`, and its example if it has
+    /// one. A row is a match with the further keys `severity` and `example`.
+    fn insert_internal_errors(&self, rule: &mut DeTable<'t>) -> Result<(), FragmentError> {
+        let Some(component) = rule.remove(INTERNAL_ERRORS) else { return Ok(()) };
+        let DeValue::Array(rows) = &self.lookup(&component, INTERNAL_ERRORS)?.value else {
+            let (kind, name) = (INTERNAL_ERRORS.into(), name_text(&component).into());
+            return Err(error_at(&component, FragmentProblem::ExpectedList { kind, name }));
+        };
+
+        for row in rows.iter() {
+            let mut row = with_span(row.get_ref(), &component.span());
+            let Some(keys) = as_table_mut(&mut row) else { continue };
+            if keys.remove("severity").as_ref().map(name_text) != rule.get("severity").map(name_text) {
+                continue;
+            }
+            if let Some(example) = keys.remove("example") {
+                append(rule, "example", example);
+            }
+            append(rule, "match", row);
         }
         Ok(())
     }
@@ -222,6 +252,16 @@ fn as_table_mut<'v, 't>(entry: &'v mut Spanned<DeValue<'t>>) -> Option<&'v mut D
     match entry.get_mut() {
         DeValue::Table(table) => Some(table),
         _ => None,
+    }
+}
+
+/// Appends `entry` to the list `key` of a rule, and creates that list if necessary. A value of another type is left for
+/// the deserializer to report.
+fn append<'t>(rule: &mut DeTable<'t>, key: &'static str, entry: Spanned<DeValue<'t>>) {
+    let empty = Spanned::new(entry.span(), DeValue::Array(DeArray::new()));
+    let value = rule.entry(Spanned::new(entry.span(), Cow::Borrowed(key))).or_insert(empty);
+    if let DeValue::Array(list) = value.get_mut() {
+        list.push(entry);
     }
 }
 

@@ -9,6 +9,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use crate::fragments::INTERNAL_ERRORS;
 use crate::tag::Tag;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -145,10 +146,11 @@ impl Rule {
 }
 
 /// Returns the JSON Schema for rule files before fragment expansion. A table with a `use` key may omit any required
-/// key.
+/// key, and so may a rule with the key `internal_errors`.
 pub fn rule_file_schema() -> schemars::Schema {
     let mut schema = schemars::schema_for!(Rule);
     allow_use_key(&mut schema);
+    allow_internal_errors_key(&mut schema);
     for name in TABLES_WITH_USE {
         let table = schema.get_mut("$defs").and_then(|tables| tables.get_mut(name));
         if let Some(table) = table.and_then(|table| <&mut schemars::Schema>::try_from(table).ok()) {
@@ -179,6 +181,19 @@ fn allow_use_key(table: &mut schemars::Schema) {
     }
     if let Some(required) = table.remove("required") {
         table.insert("anyOf".to_owned(), serde_json::json!([{ "required": required }, { "required": ["use"] }]));
+    }
+}
+
+/// Adds the `internal_errors` property to the schema of a rule, as a further alternative to the required keys.
+fn allow_internal_errors_key(rule: &mut schemars::Schema) {
+    let description = "A component in rules/shared/internal_errors.toml. Its rows with the rule's severity are added \
+                       to the matches and examples.";
+    if let Some(properties) = rule.get_mut("properties").and_then(|properties| properties.as_object_mut()) {
+        let property = serde_json::json!({ "description": description, "type": "string" });
+        properties.insert(INTERNAL_ERRORS.to_owned(), property);
+    }
+    if let Some(alternatives) = rule.get_mut("anyOf").and_then(|alternatives| alternatives.as_array_mut()) {
+        alternatives.push(serde_json::json!({ "required": [INTERNAL_ERRORS] }));
     }
 }
 
