@@ -845,8 +845,14 @@ impl Planner<'_> {
         self.remove_bootstrap_settings(&is_selected);
         // A repair could bring the two sides together, and the server would then make the choice.
         if self.situation == Situation::Undecided && !state.is_comparison {
-            // The correction of a setting starts no server, and is needed whichever data is kept.
-            for fault in self.faults.iter().filter(|fault| fault.difference.is_some()) {
+            // The correction of a setting starts no server, and is needed whichever data is kept. The same is true of space
+            // on a node that has left the cluster.
+            let has_left = |name: &String| {
+                state.nodes.iter().any(|node| node.name == *name && node.condition == Condition::Detached)
+            };
+            let is_needed =
+                |fault: &&Fault| fault.difference.is_some() || (fault.is_shortage && fault.nodes.iter().all(has_left));
+            for fault in self.faults.iter().filter(is_needed) {
                 let fixes =
                     self.fixes_of(fault).into_iter().filter(|fix| fix.precondition != Precondition::NodeStopped);
                 fixes.for_each(|fix| self.push(fix));
