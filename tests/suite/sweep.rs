@@ -124,6 +124,29 @@ fn a_path_that_only_the_log_names_gets_no_command() {
 }
 
 #[test]
+fn an_error_that_the_server_tolerates_hides_no_cause() {
+    let name = "start-mariadbd-tmpdir-srv-backup";
+    let sandbox = unpack(|own| own == name);
+    let file = format!("{name}/db2.node/journal.log");
+    let mut journal = String::new();
+    for line in fs::read_to_string(sandbox.path(&file)).expect("a journal").lines() {
+        match line.split_once("InnoDB: Unable to create temporary file") {
+            Some((prefix, _)) => writeln!(
+                journal,
+                "{prefix}Could not use /srv/backup/slow.log for logging (error 13). Turning logging off"
+            )
+            .and_then(|()| writeln!(journal, "{prefix}InnoDB: Missing FILE_CHECKPOINT(45000) at 45000")),
+            None => writeln!(journal, "{line}"),
+        }
+        .expect("a string");
+    }
+    sandbox.write(&file, journal);
+
+    let document = analyze(&sandbox, name);
+    assert!(document.diagnoses.iter().any(|own| own.rule == "innodb-redo-log-corrupt" && own.effect.is_some()));
+}
+
+#[test]
 fn logs_alone_do_not_prove_the_usual_cause() {
     let names = ["start-unit-protectsystem-strict", "start-unreadable-usr-lib-x86-64-linux-gnu-libnuma-so-1"];
     let sandbox = unpack(|name| names.contains(&name));

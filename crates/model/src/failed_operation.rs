@@ -8,7 +8,7 @@ use galera_rca_log::parse::line_prefix::Level;
 use galera_rca_log::parse::syscall::FailedCall;
 use galera_rca_rules::table::RuleTable;
 
-use crate::cluster::{ClusterModel, NodeHistory};
+use crate::cluster::{ClusterModel, NodeHistory, StateInterval};
 use crate::log::Log;
 use crate::state::OperationalState;
 use crate::thresholds::SAME_EVENT_WINDOW;
@@ -19,6 +19,9 @@ const MAX_GAP: TimeDelta = TimeDelta::seconds(5);
 
 /// The number of lines after the first error in which its path or its errno may follow.
 const MAX_LINES_OF_CALL: usize = 5;
+
+/// The errors after which a start continues, without a log file or a plugin (`sql/log.cc`, `sql/sql_plugin.cc`).
+const TOLERATED_ERRORS: [&str; 3] = ["Turning logging off", "Can't open shared library", "Couldn't load plugin"];
 
 /// The errors of one node during a failed start or state transfer.
 #[derive(Clone, Debug)]
@@ -45,11 +48,8 @@ impl<'a> FailedOperation<'a> {
         let (unusual, mut operations) = (UnusualLines::new(table, model.logs()), Vec::new());
         for node in failing {
             let Some(own) = Self::of_failing_node(node, model, &unusual) else { continue };
-            let since = own.began.filter(|_| model.has_requested_transfer(node)).map(|began| began - SAME_EVENT_WINDOW);
-            for member in model.nodes().filter(|member| member.is_serving() && since.is_some()) {
-                let Some(log) = model.log_of(member) else { continue };
-                let of_member = Self::new(member.name, log, unusual.of(log, since));
-                operations.extend(of_member.map(|operation| Self { joiner: Some(node.name), ..operation }));
+            if model.has_requested_transfer(node) {
+                operations.extend(own.of_donors(model, &unusual));
             }
             tracing::info!(
                 "the first error of {} is in line {}: {:?}",
@@ -58,6 +58,29 @@ impl<'a> FailedOperation<'a> {
                 own.failed_call()
             );
             operations.push(own);
+        }
+        operations
+    }
+
+    /// Returns the errors that the donors of this joiner have logged during its failed transfer.
+    fn of_donors(&self, model: &'a ClusterModel<'_>, unusual: &UnusualLines<'_>) -> Vec<Self> {
+        let Some(began) = self.began else { return Vec::new() };
+        let (since, until) = (Some(began - SAME_EVENT_WINDOW), Some(began + MAX_GAP));
+
+        let mut operations = Vec::new();
+        for member in model.nodes().filter(|member| member.is_serving()) {
+            let requested = self.log.processes.last().and_then(|last| self.log.cluster_time(last.started?.time));
+            let is_transfer = |interval: &&StateInterval| {
+                interval.state == OperationalState::Donor
+                    && interval.start.at <= until
+                    && interval.start.at >= requested
+            };
+            let (Some(transfer), Some(log)) = (member.intervals.iter().rfind(is_transfer), model.log_of(member)) else {
+                continue;
+            };
+            let mut lines = unusual.of(log, since.max(transfer.start.at));
+            lines.retain(|found| log.cluster_time(found.line.position.time) <= until);
+            operations.extend(Self::new(member.name, log, lines).map(|own| Self { joiner: Some(self.node), ..own }));
         }
         operations
     }
@@ -93,7 +116,15 @@ impl<'a> FailedOperation<'a> {
         Self::new(node.name, log, lines.split_off(first)).filter(|_| has_effect)
     }
 
-    fn new(node: &'a str, log: &'a Log, lines: Vec<UnusualLine>) -> Option<Self> {
+    fn new(node: &'a str, log: &'a Log, mut lines: Vec<UnusualLine>) -> Option<Self> {
+        let is_tolerated = |found: &UnusualLine| {
+            TOLERATED_ERRORS.iter().any(|text| String::from_utf8_lossy(found.message()).contains(text))
+        };
+        let has_later_error =
+            |index: &usize| lines[index + 1..].iter().any(|later| later.class != LineClass::FollowsError);
+        let last_tolerated = lines.iter().rposition(is_tolerated).filter(has_later_error);
+        lines.drain(..last_tolerated.map_or(0, |index| index + 1));
+
         let dated = lines.iter().filter(|found| found.is_dated);
         let began = dated.filter_map(|found| log.cluster_time(found.line.position.time)).min();
         (!lines.is_empty()).then_some(Self { node, joiner: None, log, began, lines })

@@ -149,7 +149,10 @@ pub(crate) fn find_missing_part(host: &HostFacts, path: &Path) -> Option<Missing
 
 /// Returns the property with which the unit keeps its server from an `access` that other processes have.
 pub(crate) fn find_restriction<'a>(host: &'a HostFacts, path: &Path, access: Access) -> Option<Restriction<'a>> {
-    let is_below = |directories: &[&str]| directories.iter().any(|directory| path.starts_with(directory));
+    let links = host.walk(path).map(|walk| walk.links).unwrap_or_default();
+    let places = Vec::from_iter([path].into_iter().chain(links.iter().map(|link| &*link.target)));
+    let is_below =
+        |directories: &[&str]| places.iter().any(|place| directories.iter().any(|own| place.starts_with(own)));
     let properties = || host.unit_properties.iter().flat_map(|list| &list.items).map(|item| &item.value);
     // `BindPaths` is shown as `SOURCE:DESTINATION:rbind`.
     let is_bound =

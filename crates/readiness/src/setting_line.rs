@@ -45,6 +45,20 @@ const DATA_OPTIONS: [&str; 12] = [
     "wsrep_data_home",
 ];
 
+/// The parts of the names of the directives whose lines add up (`systemd.exec(5)`, `systemd.unit(5)`).
+const LIST_DIRECTIVES: [&str; 10] = [
+    "Assert",
+    "Condition",
+    "Credential",
+    "Environment",
+    "Exec",
+    "Groups",
+    "IPAddress",
+    "Paths",
+    "Requires",
+    "Restrict",
+];
+
 /// Where a setting is written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SettingKind {
@@ -109,9 +123,14 @@ impl<'a> SettingLine<'a> {
             let text = format!("{} --{}", item.value.setting, passed.text.replacen(&name, &name.replace('_', "-"), 1));
             lines.push(Self { text, file, line, ..passed });
         }
-        lines.extend(
-            node.host.directives().filter(|own| own.value.value.as_deref() != Some("")).map(Self::of_directive),
-        );
+        for directive in node.host.directives().map(Self::of_directive) {
+            // An empty value resets a list, and any other directive has only its last value.
+            let is_reset = directive.text.ends_with('=');
+            if is_reset || !LIST_DIRECTIVES.iter().any(|part| directive.name.contains(part)) {
+                lines.retain(|earlier| earlier.kind != SettingKind::Directive || earlier.name != directive.name);
+            }
+            lines.extend((!is_reset).then_some(directive));
+        }
         lines
     }
 

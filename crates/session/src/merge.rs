@@ -177,12 +177,13 @@ impl<'a> MergeSourceReader<'a> {
     }
 
     /// Returns whether the current line of another program begins a start of the server's unit, or is an error of the script
-    /// that runs before the server. The output of that script has no prefix.
+    /// that runs before the server. Its output has no prefix if the unit logs under the name of the server.
     fn is_part_of_start(&mut self) -> bool {
         let line = self.current_line();
         let has_time = self.current_metadata().envelope_time.is_some();
         if !line.starts_with(b"systemd[") {
-            return self.is_starting && has_time && parse_line_prefix(line).is_none() && has_failure_word(line);
+            let is_of_script = parse_line_prefix(line).is_none() || line.starts_with(b"sh[") || mentions_database(line);
+            return self.is_starting && has_time && is_of_script && has_failure_word(line);
         }
 
         if mentions_database(line) {

@@ -151,7 +151,7 @@ fn the_facts_reach_the_configuration_of_their_node() {
     assert_eq!(
         Vec::from_iter(directives).join(" "),
         "2:Environment=MYSQLD_OPTS 3:Environment=ZORG_TOKEN 3:Environment=TMPDIR=/srv/zorgtmp 3:Environment=OTHER \
-         5:ExecStartPre=/opt/zorgcheck 7:ExecStartPost=/bin/sh 8:SetCredential= 9:StandardInputText= 10:ZorgOwner= \
+         5:ExecStartPre=/opt/zorgcheck 7:ExecStartPost=-/bin/sh 8:SetCredential= 9:StandardInputText= 10:ZorgOwner= \
          11:ReadWritePaths=/srv/zorgdata"
     );
     let cited = &facts.unit_property("ProtectHome").unwrap().line;

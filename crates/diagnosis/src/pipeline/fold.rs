@@ -180,7 +180,7 @@ pub(super) fn fold<'a>(
         let is_overruled = |other: &mut Fault<'_>| {
             let Some(obstacle) = &finding.scope.obstacle else { return false };
             overrules(obstacle, other, readiness)
-                || follows_error_of(other, obstacle)
+                || follows_error_of(other, &finding)
                 || (is_symptom_of_obstacle(other, obstacle, readiness) && !finding.scope.prevents_start)
         };
         let mut overruled = Vec::from_iter(faults.extract_if(.., is_overruled));
@@ -292,10 +292,17 @@ fn is_symptom_of_obstacle(fault: &Fault<'_>, obstacle: &Obstacle, readiness: &Re
             || blamed.into_iter().all(is_explained))
 }
 
-/// Returns whether an open fault in the logs belongs to the failed operation whose first error `obstacle` has caused. Data
-/// that differs is a fault of its own, and a fault with the same condition is confirmed instead.
-fn follows_error_of(fault: &Fault<'_>, obstacle: &Obstacle) -> bool {
-    let (logged, Some(since)) = (&fault.root, obstacle.explains_since) else { return false };
+/// Returns whether an open fault in the logs belongs to the failed operation whose first error the obstacle of `check` has
+/// caused. A cause that another line proves is a fault of its own, and so is data that differs. A fault with the same
+/// condition is confirmed instead.
+fn follows_error_of(fault: &Fault<'_>, check: &Finding<'_>) -> bool {
+    let (logged, Some(obstacle)) = (&fault.root, &check.scope.obstacle) else { return false };
+    let Some(since) = obstacle.explains_since else { return false };
+    let is_proven =
+        logged.role == Some(Role::Cause) && !logged.observed.follows_error && !logged.has_tag(Tag::SeveralCauses);
+    let is_cited = |line: &Evidence| {
+        cited_error(check).is_some_and(|error| (&error.input, error.line) == (&line.input, line.line))
+    };
     let has_same_condition = logged.scope.fails.as_ref().is_some_and(|failed| failed.has_condition_of(&obstacle.fails));
     let has_diverged = logged.scope.difference.is_some()
         || matches!(
@@ -308,6 +315,7 @@ fn follows_error_of(fault: &Fault<'_>, obstacle: &Obstacle) -> bool {
         && logged.observed.latest.is_some_and(|(_, last_line)| last_line >= since)
         && logged.nodes().all(|node| obstacle.affects(node))
         && fault.obstacle().is_none()
+        && (!is_proven || logged.observed.evidence.iter().any(is_cited))
         && !(has_same_condition || has_diverged)
 }
 

@@ -101,6 +101,8 @@ pub struct Link {
     pub path: PathBuf,
     /// The absolute path to which it refers.
     pub target: PathBuf,
+    /// Whether root owns its directory. Otherwise another user has chosen the target, which can imitate further lines of `namei`.
+    pub is_trusted: bool,
 }
 
 /// The components of a path, as far as they could be examined.
@@ -156,7 +158,11 @@ impl HostFacts {
                 }
                 Ok(PathStep::Link(name, target)) => {
                     let (path, target) = (directory.join(name), join_lexically(directory, target));
-                    walk.links.push(Link { path, target });
+                    let is_trusted = walk
+                        .components
+                        .last()
+                        .is_some_and(|own| own.owner == "root" && !own.mode.ends_with(['t', 'T']));
+                    walk.links.push(Link { path, target, is_trusted });
                 }
                 Ok(PathStep::End(end)) => walk.end = end.clone(),
                 Err(reason) => walk.end = WalkEnd::Unexamined(reason.clone()),
@@ -299,7 +305,7 @@ mod tests {
         let walk = facts.walk(path).expect("a walk");
         assert_eq!(Vec::from_iter(walk.components.iter().map(|part| &*part.mode)), ["drwxr-xr-x", "drwx------"]);
         assert_eq!(walk.end, WalkEnd::Missing("a b".into()));
-        assert_eq!(walk.links, [Link { path: "/run".into(), target: "/run".into() }]);
+        assert_eq!(walk.links, [Link { path: "/run".into(), target: "/run".into(), is_trusted: true }]);
         assert!(facts.changes(path).is_err(), "a command that did not run proves nothing");
     }
 }

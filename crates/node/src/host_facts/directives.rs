@@ -49,7 +49,7 @@ pub(super) const FACTS: &[Fact] = &[Fact {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct UnitDirective {
     pub name: String,
-    /// `None` if it is not recorded. A command has only its program, and most variables have only their names.
+    /// `None` if it is not recorded. A command has only its program, after a hyphen if it may fail. Most variables have only their names.
     pub value: Option<String>,
     pub file: String,
     /// The number of its first line, starting at 1.
@@ -80,16 +80,18 @@ fn is_known(name: &str) -> bool {
 /// file. Returns `None` if one of them is not in it.
 fn directives(drop_ins: &str, files: &str) -> Option<Rows> {
     let drop_ins = Vec::from_iter(shlex::Shlex::new(drop_ins));
-    let is_heading = |line: &str| {
-        let is_unit = |path: &str| path.starts_with('/') && path.ends_with(".service") && !path.contains(' ');
-        line.strip_prefix("# ").is_some_and(|path| is_unit(path) || drop_ins.iter().any(|own| own == path))
-    };
+    let lines = Vec::from_iter(files.lines());
+    // A file can have a comment that looks like a heading, but hardly after an empty line.
+    let heading_at =
+        |index: usize| lines[index].strip_prefix("# ").filter(|_| index == 0 || lines[index - 1].is_empty());
+    let is_unit = |path: &str| path.starts_with('/') && path.ends_with(".service") && !path.contains(' ');
 
-    let mut rows = Rows::new();
-    for file in &drop_ins {
-        let mut lines = files.lines().skip_while(|line| line.strip_prefix("# ") != Some(file));
-        lines.next()?;
-        for (number, line) in join_continued_lines(lines.take_while(|line| !is_heading(line))) {
+    let (mut rows, mut end) = (Rows::new(), 0);
+    for (position, file) in drop_ins.iter().enumerate() {
+        let start = (end..lines.len()).find(|index| heading_at(*index) == Some(file))? + 1;
+        let is_next = |path: &str| drop_ins.get(position + 1).map_or_else(|| is_unit(path), |next| next == path);
+        end = (start..lines.len()).find(|index| heading_at(*index).is_some_and(is_next)).unwrap_or(lines.len());
+        for (number, line) in join_continued_lines(lines[start..end].iter().copied()) {
             let Some((name, value)) = line.split_once('=') else { continue };
             let name = name.trim();
             if name.starts_with(|first: char| first.is_ascii_uppercase()) && is_identifier(name) {
@@ -131,7 +133,7 @@ fn recorded_values(name: &str, value: &str) -> Vec<String> {
             kept.push(if KEPT_VARIABLES.contains(&variable) { assignment.clone() } else { variable.to_owned() });
         }
     } else if is_listed(COMMAND_NAMES, name) {
-        let program = value.split_whitespace().next().map(|word| word.trim_start_matches(['@', '-', ':', '+', '!']));
+        let program = value.split_whitespace().next().map(|word| word.trim_start_matches(['@', ':', '+', '!']));
         kept.extend(program.filter(|program| !program.contains(['=', '"', '\''])).map(str::to_owned));
     }
     if kept.is_empty() { vec![MASK.to_owned()] } else { kept }
@@ -153,13 +155,13 @@ mod tests {
 
     #[test]
     fn only_the_allowed_parts_of_a_drop_in_are_kept() {
-        let files = "# /lib/mariadb.service\n[Service]\nUser=mysql\n\n# /etc/a.conf\n[Service]\n# Key=MARKER\n\
+        let files = "# /lib/mariadb.service\n[Service]\nUser=mysql\n\n# /etc/a.conf\n# /etc/a.conf\n# Key=MARKER\n\
                      ExecStartPre=-/bin/check --token \\\n  Limit=MARKER\nEnvironment=\"KEY=a MARKER\" TMPDIR=/x\n\
                      SetCredential=k:MARKER\nStandardInputText=MARKER\nProtectHome = tmpfs\n\n# /lib/mysql.service\nUser=a\n";
         let rows = directives("/etc/a.conf", files).expect("the file is in the output");
 
         let shown = Vec::from_iter(rows.iter().map(|row| format!("{}:{}={}", row[3], row[0], row[1])));
-        let expected = "3:ExecStartPre=/bin/check 5:Environment=KEY 5:Environment=TMPDIR=/x 6:SetCredential=*** \
+        let expected = "3:ExecStartPre=-/bin/check 5:Environment=KEY 5:Environment=TMPDIR=/x 6:SetCredential=*** \
                         7:StandardInputText=*** 8:ProtectHome=tmpfs";
         assert_eq!(shown.join(" "), expected);
         assert_eq!(directives("/etc/unreadable.conf", files), None);

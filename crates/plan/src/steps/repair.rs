@@ -82,7 +82,8 @@ impl Steps<'_> {
             }
             Change::GrantAccess { path, user, access, owner, mode } => {
                 let mut values = paths([("path", path), ("user", user), ("mode", mode), ("test", access.letter())]);
-                let mut step = step;
+                let mut step =
+                    step.guarded_by(&shell, Operation::RequireNoLink, values.clone(), "the path must have no link");
                 if let Some(owner) = owner {
                     values.extend(paths([("owner", owner)]));
                     step = step.then(&shell, Operation::SetFileOwner, values.clone());

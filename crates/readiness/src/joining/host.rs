@@ -149,7 +149,8 @@ fn check_owner(member: &Member<'_>) -> Option<CheckFinding> {
         let finding = member.finding("datadir-wrong-owner").with_line(&entry.line).with_text("user", user);
         let (path, user) = (Path::new(datadir).join(&entry.value.path).display().to_string(), user.to_owned());
         let finding = finding.with_text("path", &path);
-        let change = if !metadata.is_directory && is_only_foreign(entry) {
+        let has_link = host.walk(Path::new(datadir)).is_ok_and(|walk| !walk.links.is_empty());
+        let change = if !metadata.is_directory && is_only_foreign(entry) && !has_link {
             Change::GrantAccess {
                 path,
                 owner: Some(user.clone()),

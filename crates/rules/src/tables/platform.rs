@@ -137,6 +137,8 @@ pub enum Operation {
     SetOwner,
     /// Prints `changed` if `{user}` can write to `{path}`.
     VerifyOwner,
+    /// Fails if a part of `{path}` is a symbolic link.
+    RequireNoLink,
     /// Gives the one file or directory `{path}` the `{owner}`, as `chown` takes it.
     SetFileOwner,
     /// Changes the mode of that one `{path}` by `{mode}`, as `chmod` takes it.

@@ -1,5 +1,7 @@
 //! Finds the directive of a drop-in that an error of systemd is about.
 
+use std::path::PathBuf;
+
 use galera_rca_model::failed_operation::FailedOperation;
 
 use super::path_fault::PathFault;
@@ -46,14 +48,15 @@ const MESSAGES: [(&str, &[&str], &str); 7] = [
     ("ondition check", &["Condition"], "unit-condition-not-met"),
     ("Assertion failed for", &["Assert"], "unit-condition-not-met"),
     ("Dependency failed for", &["RequiresMountsFor"], "unit-condition-not-met"),
-    ("errno: 97", &["RestrictAddressFamilies"], "unit-forbids-sockets"),
-    ("Address family not supported", &["RestrictAddressFamilies"], "unit-forbids-sockets"),
+    ("errno: 97", &["RestrictAddressFamilies"], FORBIDS_SOCKETS),
+    ("Address family not supported", &["RestrictAddressFamilies"], FORBIDS_SOCKETS),
 ];
 
+const FORBIDS_SOCKETS: &str = "unit-forbids-sockets";
 const NOT_APPLIED: &str = "unit-directive-not-applied";
 
 /// Returns the finding for the directive that a line of a failed start is about. Of several, the one whose path is missing is
-/// at fault, or else the only one that no member in service has.
+/// at fault, or else the only one that may be wrong.
 pub(super) fn check(service: &Service<'_>, operation: &FailedOperation<'_>) -> Option<CheckFinding> {
     let messages = Vec::from_iter(operation.lines().iter().map(|line| String::from_utf8_lossy(line.message())));
     let has_step = |step: &str| {
@@ -79,11 +82,21 @@ pub(super) fn check(service: &Service<'_>, operation: &FailedOperation<'_>) -> O
         }
     }
 
-    // A program that exists has another fault, which its path shows.
-    candidates.retain(|directive| check_id != NOT_APPLIED || directive.access() != Access::Execute);
-    if candidates.len() > 1 {
-        candidates.retain(|directive| !service.is_shared(directive));
-    }
+    let is_in_message = |path: &PathBuf| messages.iter().any(|message| message.contains(&*path.to_string_lossy()));
+    candidates.retain(|directive| match check_id {
+        // A program that exists has another fault, which its path shows. A container may refuse every mount.
+        NOT_APPLIED => {
+            let is_mount = has_step("NAMESPACE") && !directive.paths.iter().any(is_in_message);
+            directive.access() != Access::Execute && !is_mount && service.is_suspect(directive)
+        }
+        FORBIDS_SOCKETS => ["AF_INET", "AF_UNIX"].iter().any(|family| forbids_family(&directive.value, family)),
+        _ => true,
+    });
     let [directive] = candidates[..] else { return None };
     Some(service.with_setting(service.member.finding(check_id), directive))
+}
+
+/// Returns whether a value of `RestrictAddressFamilies` forbids a family. After `~`, it lists the forbidden ones.
+fn forbids_family(value: &str, family: &str) -> bool {
+    value.starts_with('~') == value.trim_start_matches('~').split(' ').any(|listed| listed == family)
 }

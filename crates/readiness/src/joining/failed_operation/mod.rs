@@ -17,7 +17,7 @@ use galera_rca_text::prose::format_name_list;
 pub use path_fault::has_broken_option_link;
 pub use subjects::{add_error_subjects, add_start_subjects, add_unit_subjects, failed_calls_in};
 
-use super::member::Member;
+use super::member::{Member, possible_donors};
 use crate::setting_line::{SettingLine, is_modified_since_good_start};
 use crate::{CheckFinding, CitedFileLine, NodeConfig};
 
@@ -28,7 +28,7 @@ struct Service<'a> {
     /// The user that the server runs as.
     user: &'a str,
     settings: Vec<SettingLine<'a>>,
-    /// The other members that are in service, with their settings.
+    /// The other members that are in service, or all of them if none is, with their settings.
     peers: Vec<(&'a Member<'a>, Vec<SettingLine<'a>>)>,
 }
 
@@ -44,15 +44,16 @@ pub fn add_causes_of_errors(
     let members = Member::all(nodes, &[], model);
     for member in &members {
         let service = Service::new(member, &members, model);
-        let operation = operations.iter().find(|operation| operation.node == member.name());
-        let of_option_files = path_fault::check_option_files(&service).filter(|_| !member.is_serving);
-        let Some(mut finding) = of_option_files.or_else(|| service.explain(operation?)) else { continue };
-
-        if let Some(operation) = operation {
-            finding.first_error = operation.began.map(|began| (cite_first_error(operation), began));
-            finding.keeps_out.extend(operation.joiner.map(str::to_owned));
-            finding.startup = operation.joiner.map(|_| StartupOutcome::MayNotJoin);
+        if let Some(finding) = path_fault::check_option_files(&service).filter(|_| !member.is_serving) {
+            findings.retain(|other| !finding.supersedes(other));
+            findings.push(finding);
         }
+
+        let Some(operation) = operations.iter().find(|operation| operation.node == member.name()) else { continue };
+        let Some(mut finding) = service.explain(operation) else { continue };
+        finding.first_error = operation.began.map(|began| (cite_first_error(operation), began));
+        finding.keeps_out.extend(operation.joiner.map(str::to_owned));
+        finding.startup = operation.joiner.map(|_| StartupOutcome::MayNotJoin);
 
         let is_in_transfer =
             !finding.keeps_out.is_empty() || member.history.is_some_and(|node| model.has_requested_transfer(node));
@@ -91,7 +92,7 @@ fn cite_first_error(operation: &FailedOperation<'_>) -> CitedFileLine {
 
 impl<'a> Service<'a> {
     fn new(member: &'a Member<'a>, members: &'a [Member<'a>], model: &'a ClusterModel<'a>) -> Self {
-        let peers = member.peers(members).filter(|peer| peer.is_serving);
+        let peers = possible_donors(member, members).into_iter();
         let peers = peers.map(|peer| (peer, SettingLine::all(peer.config))).collect();
         Self { member, model, user: service_user(member.config), settings: SettingLine::all(member.config), peers }
     }
@@ -119,26 +120,36 @@ impl<'a> Service<'a> {
         !is_outdated && supervision.is_none_or(|supervision| supervision.pacemaker.is_none())
     }
 
-    /// Returns whether the value of a setting may be what has gone wrong: no member in service has it, and the node is not
-    /// known to have started well with it. Without such a member, it must be known to be new.
+    /// Returns whether the value of a setting may be what has gone wrong: no peer has it, and the node is not known to
+    /// have started well with it. Without a peer in service, it must be known to be new.
     fn is_suspect(&self, setting: &SettingLine<'_>) -> bool {
         let is_new = |node| is_modified_since_good_start(setting.file, self.config(), node, self.model);
         match self.member.history.and_then(is_new) {
             Some(false) => false,
-            is_new => !self.is_shared(setting) && (is_new.is_some() || !self.peers.is_empty()),
+            is_new => {
+                !self.is_shared(setting)
+                    && (is_new.is_some() || self.comparable_peers(setting).any(|peer| peer.is_serving))
+            }
         }
+    }
+
+    /// Iterates over the peers whose settings of the same kind as `setting` are known.
+    fn comparable_peers(&self, setting: &SettingLine<'_>) -> impl Iterator<Item = &Member<'a>> {
+        let peers = self.peers.iter().map(|(peer, _)| *peer);
+        peers.filter(|peer| !setting.is_in_unit() || peer.config.host.unit_directives.is_some())
     }
 
     fn is_shared(&self, setting: &SettingLine<'_>) -> bool {
         self.peers.iter().flat_map(|(_, settings)| settings).any(|other| setting.is_same(other))
     }
 
-    /// Adds a setting to a finding, with a sentence on whether the members in service have it.
+    /// Adds a setting to a finding, with a sentence on whether the peers have it.
     fn with_setting(&self, finding: CheckFinding, setting: &SettingLine<'_>) -> CheckFinding {
-        let names = format_name_list(&Vec::from_iter(self.peers.iter().map(|(peer, _)| peer.name())));
-        let comparison = match self.peers.len() {
+        let peers = Vec::from_iter(self.comparable_peers(setting).map(Member::name));
+        let names = format_name_list(&peers);
+        let comparison = match peers.len() {
             0 => String::new(),
-            _ if self.is_shared(setting) => "A member in service has the same setting.".to_owned(),
+            _ if self.is_shared(setting) => "Another member has the same setting.".to_owned(),
             1 => format!("{names} does not have this setting."),
             _ => format!("{names} do not have this setting."),
         };

@@ -35,7 +35,7 @@ pub(super) fn check(service: &Service<'_>, operation: &FailedOperation<'_>) -> O
 
     let mut options = Vec::from_iter(service.settings.iter().filter(|setting| setting.kind != SettingKind::Directive));
     options.retain(|option| {
-        is_named(option, &words) || has_quoted_value(option, &words) || implied.contains(&&&*option.name)
+        is_named(option, &words) || has_quoted_value(option, &message) || implied.contains(&&&*option.name)
     });
     for option in &options {
         for path in &option.paths {
@@ -62,14 +62,17 @@ fn is_named(option: &SettingLine<'_>, words: &[String]) -> bool {
     option.name.contains(['_', '.']) && (0..words.len()).any(|index| words[index] == option.name && !is_advice(index))
 }
 
-/// Returns whether a message has the value of an option. Each node logs its own names and addresses in any error.
-fn has_quoted_value(option: &SettingLine<'_>, words: &[String]) -> bool {
+/// Returns whether a message quotes the value of an option, or ends with it. Each node logs its own names and addresses in
+/// any error.
+fn has_quoted_value(option: &SettingLine<'_>, message: &str) -> bool {
     let is_identity = option.kind == SettingKind::ProviderOption
         || option.name.starts_with("wsrep")
         || (matches!(settings().class_of(&option.name), SettingClass::Specific) && option.name != "bind_address");
-    let [value] = &Vec::from_iter(words_of(&option.value))[..] else { return false };
-    let is_distinctive = value.len() >= MIN_VALUE_LENGTH
-        && value.starts_with(char::is_alphabetic)
-        && !["auto", "false", "file", "innodb", "none", "table", "true"].contains(&value.as_str());
-    !is_identity && is_distinctive && words.contains(value)
+    let (value, message) = (option.value.to_lowercase(), message.to_lowercase());
+    // InnoDB is also the unknown engine after it has failed to start.
+    let is_distinctive = value.len() >= MIN_VALUE_LENGTH && value.starts_with(char::is_alphabetic) && value != "innodb";
+
+    let is_quoted = message.contains(&format!("'{value}'"))
+        || message.trim_end_matches(['.', '\'']).ends_with(&format!(": {value}"));
+    !is_identity && is_distinctive && is_quoted
 }

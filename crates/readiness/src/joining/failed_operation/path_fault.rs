@@ -120,7 +120,9 @@ pub(super) fn check_failed_call(service: &Service<'_>, operation: &FailedOperati
     let candidates = paths_of(&call, datadir);
     for path in &candidates {
         let setting = find_setting_of(service, path);
-        let is_file = matches!(call.operation, SystemOperation::Execute | SystemOperation::Load);
+        let is_run = matches!(call.operation, SystemOperation::Execute | SystemOperation::Load);
+        let is_named = setting.is_some_and(|setting| setting.paths.contains(path));
+        let is_file = is_run && (is_named || path_repair::is_program_or_library(path));
         // The loader reports a library that it may not read as missing.
         let errno = call.errno.filter(|errno| call.operation != SystemOperation::Load || errno.as_str() != "ENOENT");
         let mut uses = accesses(service, &call, path, setting).into_iter();
@@ -180,7 +182,9 @@ pub(super) fn check_resolver(service: &Service<'_>, operation: &FailedOperation<
                 && matches!(find_denial(host, path, service.user, Access::Read), Ok(None))
         };
         let fault = FailedUse { path, access: Access::Read, errno: None, is_file: true }.find_fault(service);
-        if let Some(fault) = fault.filter(|_| service.peers.iter().any(|(peer, _)| is_readable(&peer.config.host))) {
+        if let Some(fault) =
+            fault.filter(|_| service.peers.iter().any(|(peer, _)| peer.is_serving && is_readable(&peer.config.host)))
+        {
             return Some(path_repair::to_deeper_finding(service, "resolver-file-unusable", path, &fault));
         }
     }

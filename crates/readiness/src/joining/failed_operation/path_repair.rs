@@ -15,7 +15,8 @@ use super::path_fault::PathFault;
 use super::subjects::RESOLVER_FILES;
 use crate::CheckFinding;
 use crate::access::{
-    Access, Denial, Restriction, TEMPORARY_DIRECTORIES, find_missing_part, find_restriction, listed_path,
+    Access, Denial, HOME_DIRECTORIES, Restriction, TEMPORARY_DIRECTORIES, find_missing_part, find_restriction,
+    listed_path,
 };
 use crate::repair::Change;
 use crate::setting_line::{SettingKind, SettingLine};
@@ -45,17 +46,27 @@ pub(super) fn to_finding(
         PathFault::Missing(_) | PathFault::WrongType(_) => true,
         PathFault::Mounted { .. } | PathFault::Immutable(_) | PathFault::Full { .. } => false,
     };
-    let Some(setting) = setting.filter(|setting| is_about_path && service.is_suspect(setting)) else {
-        let origin = setting.filter(|_| !belongs_to_server(service, path));
-        let origin = origin.map(|setting| format!("The path comes from {}.", setting.describe()));
-        return describe(service, path, fault).with_text("origin", origin.unwrap_or_default());
+    let named = setting
+        .and_then(|setting| setting.paths.iter().find(|named| path.starts_with(named)))
+        .map_or(path, PathBuf::as_path);
+    // Without its volume, a place for data is missing, or is an empty directory of root.
+    let may_lack_volume = match fault {
+        PathFault::Denied(Denial { component, .. }) => {
+            component.is_directory() && component.owner != service.user && named.starts_with(&component.path)
+        }
+        PathFault::Missing(part) => part.link.is_none(),
+        _ => false,
     };
-
-    let named = setting.paths.iter().find(|named| path.starts_with(named)).map_or(path, PathBuf::as_path);
-    if setting.locates_data() {
+    let is_suspect = setting.is_some_and(|setting| is_about_path && service.is_suspect(setting));
+    if let Some(setting) = setting.filter(|setting| setting.locates_data() && (may_lack_volume || is_suspect)) {
         let finding = to_deeper_finding(service, "data-path-unusable", named, fault);
         return service.with_setting(CheckFinding { change: None, ..finding }, setting);
     }
+    let Some(setting) = setting.filter(|_| is_suspect) else {
+        let origin = setting.filter(|_| !belongs_to_server(service, path));
+        let origin = origin.map(|setting| format!("The path comes from {}.", setting.describe()));
+        return describe(service, path, fault, setting.is_some()).with_text("origin", origin.unwrap_or_default());
+    };
 
     let finding = service.with_setting(to_deeper_finding(service, "configured-path-unusable", named, fault), setting);
     let of_path = finding.change.as_ref().map(Change::describe).unwrap_or_default();
@@ -70,7 +81,7 @@ pub(super) fn to_deeper_finding(
     path: &Path,
     fault: &PathFault<'_>,
 ) -> CheckFinding {
-    let inner = describe(service, path, fault);
+    let inner = describe(service, path, fault, true);
     let cause = config_check(inner.check_id).map(|check| inner.render(&check.cause)).unwrap_or_default();
     let manual = || Change::Manual { text: describe_step(&inner), paste: String::new() };
     let change = Some(inner.change.clone().unwrap_or_else(manual));
@@ -96,7 +107,16 @@ fn is_below(path: &Path, directories: &[&str]) -> bool {
     directories.iter().any(|directory| path.starts_with(directory))
 }
 
-fn describe(service: &Service<'_>, path: &Path, fault: &PathFault<'_>) -> CheckFinding {
+/// Returns whether a path is that of a program or a shared library of the system.
+pub(super) fn is_program_or_library(path: &Path) -> bool {
+    let is_program = path.parent().is_some_and(|directory| directory.ends_with("bin") || directory.ends_with("sbin"));
+    let is_library =
+        path.file_name().is_some_and(|name| name.to_string_lossy().split('.').skip(1).any(|part| part == "so"));
+    is_below(path, &PUBLIC_DIRECTORIES) && (is_program || is_library)
+}
+
+/// Returns the finding of the check for a fault. `is_configured` says that more than a log names `path`.
+fn describe(service: &Service<'_>, path: &Path, fault: &PathFault<'_>, is_configured: bool) -> CheckFinding {
     let about = |check_id, path: &Path| {
         let finding = service.member.finding(check_id).with_text("user", service.user);
         finding.with_value("path", path.display(), CaptureType::Path)
@@ -114,7 +134,10 @@ fn describe(service: &Service<'_>, path: &Path, fault: &PathFault<'_>) -> CheckF
             let state = format!("{}, owner {}, group {}", component.mode, component.owner, component.group);
             let finding =
                 about("path-denied", &component.path).with_text("verb", access.verb()).with_text("state", state);
-            grant_access(service, denial).into_iter().fold(finding, CheckFinding::with_repair)
+            let is_trusted =
+                service.config().host.walk(path).is_ok_and(|walk| walk.links.iter().all(|link| link.is_trusted));
+            let change = grant_access(service, denial, is_configured || is_program_or_library(path));
+            change.filter(|_| is_trusted).into_iter().fold(finding, CheckFinding::with_repair)
         }
         PathFault::Missing(part) => match &part.link {
             Some(link) => about("link-target-missing", &link.target).with_text("link", link.path.display()),
@@ -133,8 +156,9 @@ fn describe(service: &Service<'_>, path: &Path, fault: &PathFault<'_>) -> CheckF
     }
 }
 
-/// Returns the change of the one file or directory that denies an access, or `None` if a person must decide.
-fn grant_access(service: &Service<'_>, Denial { component, access }: &Denial) -> Option<Change> {
+/// Returns the change of the one file or directory that denies an access, or `None` if a person must decide. A file of root is made readable only
+/// if the server is known to need it (`is_needed`).
+fn grant_access(service: &Service<'_>, Denial { component, access }: &Denial, is_needed: bool) -> Option<Change> {
     let (path, user) = (&component.path, service.user);
     let is_searched = component.is_directory() || *access == Access::Execute;
     let letters = if is_searched { "rx" } else { "r" };
@@ -147,10 +171,15 @@ fn grant_access(service: &Service<'_>, Denial { component, access }: &Denial) ->
         (None, "1777".to_owned())
     } else if !is_of_root {
         return None;
+    } else if is_below(path, &OPTION_PLACES)
+        && component.mode.get(7..8) == Some("r")
+        && (is_needed || !component.is_directory())
+    {
+        (None, "a+x".to_owned())
+    } else if !is_needed {
+        return None;
     } else if is_below(path, &PUBLIC_DIRECTORIES) || is_below(path, &RESOLVER_FILES) {
         (None, format!("a+{letters}"))
-    } else if is_below(path, &OPTION_PLACES) && component.mode.get(7..8) == Some("r") {
-        (None, "a+x".to_owned())
     } else if is_below(path, &OPTION_PLACES) && component.group == "root" {
         (Some(format!(":{}", service.config().host.groups(user).ok()?.first()?)), format!("g+{letters}"))
     } else {
@@ -189,6 +218,7 @@ fn with_restriction(
 
     let is_home = name == "ProtectHome" && restriction.hides;
     let mut needed = needed_paths(service, is_home);
+    needed.retain(|own| !is_home || is_below(own, &HOME_DIRECTORIES));
     needed.retain(|own| find_restriction(host, own, Access::Write).is_some_and(|other| other.property.name == *name));
     // The stricter of two directives for the same path wins, and nothing can be shown inside an inaccessible one.
     let can_admit = (is_home || !restriction.hides)
