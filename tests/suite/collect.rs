@@ -254,7 +254,7 @@ fn a_start_that_failed_only_in_the_journal_is_the_headline() {
     let diagnoses = document["diagnoses"].as_array().expect("a list");
     let is_earlier = |title: &str| title.contains("Unknown variable");
     let earlier = diagnoses.iter().find(|found| found["title"].as_str().is_some_and(is_earlier)).expect("a diagnosis");
-    assert_eq!(diagnoses[0]["title"], "db1 does not have permission to access its files", "{document:#}");
+    assert_eq!(diagnoses[0]["title"], "db1 does not have permission to access ./ibdata1", "{document:#}");
     assert!(earlier["count"] == 1 && earlier["in_service_since"].is_string(), "{earlier:#}");
     assert_eq!(document["now"][0]["state"], "aborted");
 }

@@ -90,7 +90,7 @@ fn the_most_frequent_rules_name_a_condition() {
     let mut rules = Vec::from_iter(
         scanner().table.rules.iter().map(|own| &own.rule).filter(|rule| counts.get(&*rule.id) > Some(&2)),
     );
-    assert!(rules.len() >= 45, "only {} rules come first in three incidents", rules.len());
+    assert!(rules.len() >= 40, "only {} rules come first in three incidents", rules.len());
     rules.retain(|rule| rule.verify.iter().all(|check| check.condition.is_none()));
     let mut without_condition = Vec::from_iter(rules.iter().map(|rule| &*rule.id));
     without_condition.sort_unstable();

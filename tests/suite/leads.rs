@@ -73,6 +73,10 @@ fn every_format_has_the_leads_but_not_their_secrets() {
 fn an_option_of_the_only_donor_is_a_lead_for_its_joiner() {
     let document = document_in(Path::new(""), &[incident("stateless-node-is-no-donor")]);
     assert!(summaries(&document).iter().any(|lead| lead.contains("gcs.stateless")), "{:?}", summaries(&document));
+    assert_eq!(document.diagnoses[0].node.to_string(), "db1", "the headline is about the stuck joiner");
+
+    let fix = Vec::from_iter(document.fix.iter().flat_map(|fix| &fix.items).map(|item| item.summary()));
+    assert_eq!(fix.iter().filter(|step| step.contains("gcs.stateless")).count(), 1, "{fix:?}");
 }
 
 #[test]

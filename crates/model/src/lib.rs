@@ -36,7 +36,6 @@ mod copy_on_write;
 pub mod crash;
 pub mod event_log;
 pub mod facts;
-pub mod failed_operation;
 pub mod hash;
 pub mod history_line;
 pub mod identity;

@@ -158,6 +158,7 @@ fn builtin_literals(table: &RuleTable) -> Vec<(&'static str, LiteralTarget)> {
 fn errno_markers(table: &RuleTable) -> impl Iterator<Item = &'static str> {
     let used_errnos =
         Errno::all().filter(|errno| table.errnos.iter().any(|condition| condition.matches(errno.as_str())));
-    let markers = syscall::ERRNO_LABELS.into_iter().chain(syscall::TOOL_PREFIXES).chain(used_errnos.map(Errno::text));
+    let prefixes = syscall::TOOL_PREFIXES.into_iter().chain(syscall::SHELL_MARKERS);
+    let markers = syscall::ERRNO_LABELS.into_iter().chain(prefixes).chain(used_errnos.map(Errno::text));
     markers.filter(|marker| marker.len() >= MIN_LITERAL_BYTES).chain([": cannot ", ": can't "])
 }

@@ -42,6 +42,9 @@ pub const TOOL_PREFIXES: [&str; 14] = [
     "ls: ",
 ];
 
+/// Parts of the errors of a shell by which they are found if the text of the errno is translated.
+pub const SHELL_MARKERS: [&str; 2] = ["/bin/sh: ", ": line "];
+
 /// The words by which a message shows its operation, in lower case. The first entry that matches decides.
 const OPERATION_WORDS: [(SystemOperation, &[&str]); 8] = [
     (SystemOperation::Load, &["shared object", "shared librar", "dlopen"]),

@@ -22,6 +22,7 @@ pub mod coverage;
 mod current;
 mod derived;
 mod events;
+pub mod failed_operation;
 mod failures;
 pub mod history;
 pub mod incidents;

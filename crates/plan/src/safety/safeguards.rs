@@ -265,6 +265,7 @@ impl<'a> Simulation<'a> {
             Action::Start => is_running(node) && step.precondition == Precondition::NoPrimaryComponent,
             _ => {
                 can_reconnect(step)
+                    && !self.has_only_detached_targets(step)
                     && is_running(node)
                     && self.nodes.iter().any(|other| other.node.name != node.node.name && is_running(other))
             }
@@ -287,6 +288,14 @@ impl<'a> Simulation<'a> {
         // A member of the last view may be the primary component that the others are meant to join.
         let has_left = node.node.departure_seqno.is_some() || node.node.has_left_earlier();
         joins && has_left && node.doubts.service == Service::Unproven && !self.is_known_not_to_be_alone(node)
+    }
+
+    /// Returns whether a step is done only on servers that run outside the cluster, and connect to no peer before a restart.
+    fn has_only_detached_targets(&self, step: &Step) -> bool {
+        let is_detached = |name: &String| {
+            self.nodes.iter().any(|node| node.node.name == *name && node.condition == Condition::Detached)
+        };
+        !step.nodes.is_empty() && step.nodes.iter().all(is_detached)
     }
 
     /// Returns whether a step is done on a data node that is not a member.

@@ -50,6 +50,7 @@ mariadb-backup --version
 mariadbd --version
 my_print_defaults --mysqld | grep datadir
 my_print_defaults sst mysqld | grep -viE 'auth|pass|secret'
+lsattr -d /srv
 namei -l /srv
 nc -vz -w3 x 4567
 nft list ruleset

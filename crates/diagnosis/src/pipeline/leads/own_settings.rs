@@ -17,6 +17,10 @@ use super::differences::SPECIFIC_OPTIONS;
 const IDENTITY_OPTIONS: [&str; 7] =
     ["auto_increment_", "gtid_domain_id", "log_basename", "report_", "server_id", "wsrep_node_", "wsrep_sst_auth"];
 
+/// The beginnings of the names of the directives that set the priority of a service (`systemd.exec`).
+const SCHEDULING_DIRECTIVES: [&str; 6] =
+    ["CPUScheduling", "CPUWeight", "IOScheduling", "IOWeight", "Nice", "OOMScoreAdjust"];
+
 /// A setting of one node that none of the collected nodes on the other side of the failure has.
 pub(super) struct OwnSetting<'a> {
     pub node: &'a NodeHistory<'a>,
@@ -50,16 +54,23 @@ pub(super) fn find<'a>(failure: &Failure<'a>) -> Vec<OwnSetting<'a>> {
     }
 
     found.sort_by_key(|own| {
-        let is_tuning = matches!(settings().class_of(&own.line.name), SettingClass::Harmless);
         (
             own.is_new != Some(true),
-            is_tuning,
+            is_tuning(&own.line),
             !failure.has_failed(own.node),
             !own.line.is_in_unit(),
             std::cmp::Reverse(own.line.cited.line),
         )
     });
     found
+}
+
+/// Returns whether a setting only affects the speed of the server.
+fn is_tuning(line: &SettingLine<'_>) -> bool {
+    match line.kind {
+        SettingKind::Directive => SCHEDULING_DIRECTIVES.iter().any(|start| line.name.starts_with(start)),
+        _ => matches!(settings().class_of(&line.name), SettingClass::Harmless),
+    }
 }
 
 /// Returns whether each node has a value of its own for a setting. An address that the host lacks is not its own.
@@ -86,7 +97,7 @@ fn is_meant_to_differ(line: &SettingLine<'_>, files: &NodeConfig, of_others: &[S
 /// Returns the step that checks the first of `settings`. One with which a failed node has started well is not worth a step.
 pub(super) fn to_check(failure: &Failure<'_>, settings: &[OwnSetting<'_>]) -> Option<RemedyStep> {
     let is_worth_it = |own: &&OwnSetting<'_>| {
-        let is_tuning = matches!(galera_rca_rules::tables::settings().class_of(&own.line.name), SettingClass::Harmless);
+        let is_tuning = is_tuning(&own.line);
         match own.is_new {
             Some(false) => !failure.has_failed(own.node) && !is_tuning,
             Some(true) => failure.has_failed(own.node) || !is_tuning,
@@ -94,6 +105,7 @@ pub(super) fn to_check(failure: &Failure<'_>, settings: &[OwnSetting<'_>]) -> Op
         }
     };
     let OwnSetting { node, line, .. } = settings.iter().find(is_worth_it)?;
-    let text = format!("Check whether {} is intended. It is only a lead.", line.describe());
+    let reload = if line.is_in_unit() { " After an edit, run sudo systemctl daemon-reload." } else { "" };
+    let text = format!("Check whether {} is intended. It is only a lead.{reload}", line.describe());
     Some(inspection(node, &sanitize(&text), "ls -l {path}", line.file))
 }

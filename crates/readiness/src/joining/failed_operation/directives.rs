@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use galera_rca_model::failed_operation::FailedOperation;
+use galera_rca_model::cluster::failed_operation::FailedOperation;
 
 use super::path_fault::PathFault;
 use super::{Service, path_repair};

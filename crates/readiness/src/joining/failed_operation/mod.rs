@@ -11,7 +11,7 @@ mod subjects;
 
 use galera_rca_log::block::file_line_number;
 use galera_rca_model::cluster::ClusterModel;
-use galera_rca_model::failed_operation::FailedOperation;
+use galera_rca_model::cluster::failed_operation::FailedOperation;
 use galera_rca_rules::tables::StartupOutcome;
 use galera_rca_text::prose::format_name_list;
 pub use path_fault::has_broken_option_link;

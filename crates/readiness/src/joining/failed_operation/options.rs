@@ -1,6 +1,6 @@
 //! Finds the option that the first error of a failed start is about.
 
-use galera_rca_model::failed_operation::FailedOperation;
+use galera_rca_model::cluster::failed_operation::FailedOperation;
 use galera_rca_rules::tables::{SettingClass, settings};
 
 use super::path_fault::FailedUse;

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use galera_rca_log::parse::errno::Errno;
 use galera_rca_log::parse::syscall::FailedCall;
 use galera_rca_log::parse::vocabulary::SystemOperation;
-use galera_rca_model::failed_operation::FailedOperation;
+use galera_rca_model::cluster::failed_operation::FailedOperation;
 use galera_rca_node::configuration::load::OPTION_FILES;
 use galera_rca_node::host_facts::{Component, HostFacts, WalkEnd};
 use galera_rca_node::storage::is_full;

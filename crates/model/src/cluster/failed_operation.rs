@@ -8,7 +8,7 @@ use galera_rca_log::parse::line_prefix::Level;
 use galera_rca_log::parse::syscall::FailedCall;
 use galera_rca_rules::table::RuleTable;
 
-use crate::cluster::{ClusterModel, NodeHistory, StateInterval};
+use super::{ClusterModel, NodeHistory, StateInterval};
 use crate::log::Log;
 use crate::state::OperationalState;
 use crate::thresholds::SAME_EVENT_WINDOW;
