@@ -84,8 +84,9 @@ def test_the_skill_loads_and_its_commands_run():
     (skill,) = scan_skill_directory(ROOT / "contrib/skills")
     assert skill.name == "galera-rca" and 0 < len(skill.description) <= 1024
     commands = re.findall(r"^galera-rca .*", skill.content, re.MULTILINE)
-    assert len(commands) == 6
-    placeholders = {"LOGS": CASE, "my.cnf": ROOT / "tests/check/node3.cnf"}
+    assert len(commands) == 8
+    archive = ROOT / "tests/incidents/environment/no-inodes-then-a-vote/evidence.tar.xz"
+    placeholders = {"LOGS": CASE, "ARCHIVE": archive, "my.cnf": ROOT / "tests/check/node3.cnf"}
     for command in commands:
         result = subprocess.run(
             [placeholders.get(word, word) for word in shlex.split(command, comments=True)], capture_output=True
