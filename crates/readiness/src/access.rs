@@ -114,10 +114,12 @@ pub(crate) fn find_denial(host: &HostFacts, path: &Path, user: &str, access: Acc
     steps.extend(target.map(|last| (last, access)));
 
     for (part, needed) in steps {
-        let class = match () {
-            () if part.owner == user => OWNER,
-            () if groups.contains(&part.group.as_str()) => GROUP,
-            () => OTHERS,
+        let class = if part.owner == user {
+            OWNER
+        } else if groups.contains(&part.group.as_str()) {
+            GROUP
+        } else {
+            OTHERS
         };
         if user == "root" || needed.is_in(&part.mode, class) {
             continue;

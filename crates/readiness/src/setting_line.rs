@@ -173,6 +173,11 @@ impl<'a> SettingLine<'a> {
         matches!(self.kind, SettingKind::Argument | SettingKind::Directive)
     }
 
+    /// Returns the sentence that says how an edit takes effect, or an empty string if a start is enough.
+    pub fn describe_reload(&self) -> &'static str {
+        if self.is_in_unit() { "After an edit, run sudo systemctl daemon-reload." } else { "" }
+    }
+
     /// Returns whether it says where the server keeps data.
     pub(crate) fn locates_data(&self) -> bool {
         self.name == "BindPaths" || DATA_OPTIONS.iter().any(|start| self.name.starts_with(start))

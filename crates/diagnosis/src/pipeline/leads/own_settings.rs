@@ -105,7 +105,6 @@ pub(super) fn to_check(failure: &Failure<'_>, settings: &[OwnSetting<'_>]) -> Op
         }
     };
     let OwnSetting { node, line, .. } = settings.iter().find(is_worth_it)?;
-    let reload = if line.is_in_unit() { " After an edit, run sudo systemctl daemon-reload." } else { "" };
-    let text = format!("Check whether {} is intended. It is only a lead.{reload}", line.describe());
-    Some(inspection(node, &sanitize(&text), "ls -l {path}", line.file))
+    let text = format!("Check whether {} is intended. It is only a lead. {}", line.describe(), line.describe_reload());
+    Some(inspection(node, &sanitize(text.trim_end()), "ls -l {path}", line.file))
 }

@@ -153,7 +153,7 @@ impl<'a> Service<'a> {
             1 => format!("{names} does not have this setting."),
             _ => format!("{names} do not have this setting."),
         };
-        let reload = if setting.is_in_unit() { "After an edit, run sudo systemctl daemon-reload." } else { "" };
+        let reload = setting.describe_reload();
 
         let finding = finding.with_text("name", &setting.name).with_text("setting", setting.describe());
         finding.with_text("comparison", comparison).with_text("reload", reload).with_line(setting.cited)

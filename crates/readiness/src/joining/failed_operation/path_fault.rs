@@ -52,7 +52,12 @@ pub(super) struct FailedUse<'a> {
     pub is_file: bool,
 }
 
-impl FailedUse<'_> {
+impl<'p> FailedUse<'p> {
+    /// Describes the reading of a file for which no errno is logged.
+    fn reading(path: &'p Path) -> Self {
+        Self { path, access: Access::Read, errno: None, is_file: true }
+    }
+
     /// Returns the fault that the facts show, if it gives the errno.
     pub(super) fn find_fault<'a>(self, service: &Service<'a>) -> Option<PathFault<'a>> {
         let (host, Self { path, access, errno, .. }) = (&*service.config().host, self);
@@ -181,7 +186,7 @@ pub(super) fn check_resolver(service: &Service<'_>, operation: &FailedOperation<
             host.walk(path).is_ok_and(|walk| walk.end == WalkEnd::Complete)
                 && matches!(find_denial(host, path, service.user, Access::Read), Ok(None))
         };
-        let fault = FailedUse { path, access: Access::Read, errno: None, is_file: true }.find_fault(service);
+        let fault = FailedUse::reading(path).find_fault(service);
         if let Some(fault) =
             fault.filter(|_| service.peers.iter().any(|(peer, _)| peer.is_serving && is_readable(&peer.config.host)))
         {
@@ -208,7 +213,7 @@ pub(super) fn check_option_files(service: &Service<'_>) -> Option<CheckFinding> 
     needed.extend(broken_option_link(&config.host).filter(|_| !config.is_galera_enabled()).map(PathBuf::from));
 
     needed.iter().find_map(|path| {
-        let fault = FailedUse { path, access: Access::Read, errno: None, is_file: true }.find_fault(service)?;
+        let fault = FailedUse::reading(path).find_fault(service)?;
         Some(path_repair::to_deeper_finding(service, "option-file-not-read", path, &fault))
     })
 }

@@ -156,8 +156,8 @@ fn describe(service: &Service<'_>, path: &Path, fault: &PathFault<'_>, is_config
     }
 }
 
-/// Returns the change of the one file or directory that denies an access, or `None` if a person must decide. A file of root is made readable only
-/// if the server is known to need it (`is_needed`).
+/// Returns the change of the one file or directory that denies an access, or `None` if a person must decide.
+/// A file that root owns is made readable only if the server is known to need it (`is_needed`).
 fn grant_access(service: &Service<'_>, Denial { component, access }: &Denial, is_needed: bool) -> Option<Change> {
     let (path, user) = (&component.path, service.user);
     let is_searched = component.is_directory() || *access == Access::Execute;
