@@ -15,7 +15,7 @@ use galera_rca_text::printable::sanitize;
 use crate::configuration::spelling::intended_name;
 use crate::finding::fix_text;
 use crate::hidden::add_exact_changes;
-use crate::last_start::{changed_options, is_unchanged_since_last_start};
+use crate::last_start::{changed_options, have_files_changed};
 use crate::node_config::collected_path;
 use crate::repair::{Change, Repair};
 use crate::tls::{TlsPurpose, TrustTable};
@@ -228,8 +228,8 @@ struct NodeFacts {
     /// The files were fetched together with the log, the server can read them, and no container or unit adds options
     /// to them.
     is_current: bool,
-    /// No option file and none of their directories has changed since its last start.
-    is_unchanged: bool,
+    /// Whether an option file or one of their directories has changed since its last start, if that is known.
+    have_files_changed: Option<bool>,
     is_stopped: bool,
     /// Its server is still joining, so no statement can have set an option.
     is_joining: bool,
@@ -269,7 +269,7 @@ impl Readiness {
                     && own.host.unit_options().next().is_none()
                     && own.host.environment_file().is_none()
                     && !own.has_unreadable_file(),
-                is_unchanged: model.log_of(node).is_some_and(|log| is_unchanged_since_last_start(own, log)),
+                have_files_changed: model.log_of(node).and_then(|log| have_files_changed(own, log)),
                 is_stopped: node.live.is_not_running(),
                 is_joining: node.current().is_some_and(|current| current.state == OperationalState::Joining),
                 option_names: names.map(|name| normalize_option_name(name).into_owned()).collect(),
@@ -312,7 +312,9 @@ impl Readiness {
         let subject = &requirement.subject;
         let is_proven = met_when.is_some_and(|proof| match proof {
             // The server has not read what these files appear to say, so the fault is one that they do not show.
-            Proof::FileRead | Proof::GaleraEnabled | Proof::OptionRemoved if facts.is_unchanged => false,
+            Proof::OptionRemoved if facts.have_files_changed == Some(false) => false,
+            // Root can read files that the server cannot, so their contents alone do not show a repair.
+            Proof::FileRead | Proof::GaleraEnabled if facts.have_files_changed != Some(true) => false,
             Proof::FileRead => is_known(facts) && facts.file_paths.contains(subject),
             // The server accepts prefixes and abbreviations, and may log the name without them.
             Proof::OptionRemoved => {

@@ -6,7 +6,6 @@ use galera_rca_model::facts::LogFact;
 use galera_rca_model::identity::address_source;
 use galera_rca_model::log::Log;
 use galera_rca_node::configuration::address::HostAndPort;
-use galera_rca_node::configuration::load::LoadedFile;
 use galera_rca_rules::tables::LoggedOption;
 
 use crate::NodeConfig;
@@ -30,18 +29,21 @@ pub(crate) fn changed_options(node: &NodeConfig, log: &Log) -> Vec<LoggedOption>
     LoggedOption::ALL.into_iter().filter(has_changed).collect()
 }
 
-/// Returns whether the facts show that the option files and their directories are older than the last run in `log`.
-pub(crate) fn is_unchanged_since_last_start(node: &NodeConfig, log: &Log) -> bool {
-    let Some(started) = log.processes.last().and_then(|last| last.started?.time) else { return false };
-    let is_older = |file: &LoadedFile| {
-        let changes = node.host.changes(Path::new(collected_path(&file.path).unwrap_or(&file.path)));
+/// Returns whether an option file or one of their directories has changed since the last run in `log` began. Returns `None`
+/// if the evidence lacks one of these times.
+pub(crate) fn have_files_changed(node: &NodeConfig, log: &Log) -> Option<bool> {
+    let started = log.processes.last()?.started?.time?;
+
+    let mut has_changed = false;
+    for file in &node.configuration.files {
+        let changes = node.host.changes(Path::new(collected_path(&file.path).unwrap_or(&file.path))).ok()?;
         // A log without a time zone has the local time of its host.
-        changes.is_ok_and(|changes| match started.offset {
-            Some(_) => changes.last_change.naive_utc() <= started.utc_or_local(),
-            None => changes.last_change.naive_local() <= started.time,
-        })
-    };
-    node.configuration.files.iter().all(is_older)
+        has_changed |= match started.offset {
+            Some(_) => changes.last_change.naive_utc() > started.utc_or_local(),
+            None => changes.last_change.naive_local() > started.time,
+        };
+    }
+    Some(has_changed)
 }
 
 fn host(address: &str) -> Option<String> {

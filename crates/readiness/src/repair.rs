@@ -344,12 +344,12 @@ impl Change {
     pub fn diff(&self) -> Vec<String> {
         let Self::SetOption(OptionEdit { old, new, .. }) = self else { return Vec::new() };
         let old = collapse_spaces(old);
-        let bare = |option: &str| option.rsplit('"').map(str::trim).find(|part| !part.is_empty()).map(str::to_owned);
-        let stays = |option| old.len() > MAX_INLINE_BYTES && new.split(';').any(|kept| bare(kept) == bare(option));
-        let mut options = Vec::from_iter(old.split(';').map(|option| if stays(option) { "…" } else { option }));
-        options.dedup();
-        let old = if options == ["…"] { old.clone() } else { options.join(";") };
-        let lines = [('-', &old), ('+', new)].into_iter().filter(|(_, line)| !line.is_empty());
+        let (old, new) = match old.len() > MAX_INLINE_BYTES {
+            true => (without_shared_options(&old, new), without_shared_options(new, &old)),
+            false => (old, new.clone()),
+        };
+
+        let lines = [('-', old), ('+', new)].into_iter().filter(|(_, line)| !line.is_empty());
         lines.map(|(sign, line)| format!("{sign} {line}")).collect()
     }
 
@@ -365,6 +365,21 @@ impl Change {
 
 /// A longer option line is not quoted inside a sentence, where it would be wrapped.
 const MAX_INLINE_BYTES: usize = 60;
+
+/// Replaces the provider options of `line` that `other` has too by an ellipsis. If none would remain, the last one stays
+/// to show where the others are added or were removed.
+fn without_shared_options(line: &str, other: &str) -> String {
+    let bare = |option: &str| option.rsplit('"').map(str::trim).find(|part| !part.is_empty()).map(str::to_owned);
+    let is_shared = |option: &str| other.split(';').any(|kept| bare(kept) == bare(option));
+
+    let mut options = Vec::from_iter(line.split(';').map(|option| if is_shared(option) { "…" } else { option }));
+    options.dedup();
+    match (&options[..], line.rsplit_once(';')) {
+        (["…"], Some((_, last))) => format!("…;{last}"),
+        (["…"], None) => line.to_owned(),
+        _ => options.join(";"),
+    }
+}
 
 /// Removes the padding with which option files align their values.
 fn collapse_spaces(line: &str) -> String {
