@@ -17,11 +17,19 @@ use super::connection::{EXIT_COMMAND_NOT_FOUND, RemoteCommand, Sudo, SudoState};
 use super::node::{NodeCollector, ShellLocation};
 use super::shell::{RemoteOutput, TIMEOUT_ADVICE};
 use crate::probe::activation::{self, ActivationError, Endpoint};
+use crate::probe::client::defaults_option;
 use crate::probe::container::client_argv;
 use crate::probe::live::catalog;
+use crate::probe::trust::is_listing_trusted;
 
 /// The file that receives the facts for `compare`.
 const CATALOG_FILE: &str = "catalog.tsv";
+
+/// The file in which `sudo mariadb` finds the password of root.
+const ROOT_OPTION_FILE: &str = "/root/.my.cnf";
+
+/// These options override the host and the output file in an option file.
+const LOCAL_CLIENT_OPTIONS: [&str; 3] = ["--host=localhost", "--protocol=socket", "--disable-tee"];
 
 /// The time limit for each query of the catalog.
 const CATALOG_QUERY_TIMEOUT: Duration = Duration::from_secs(4);
@@ -42,6 +50,17 @@ pub(super) enum ServerState {
     TimedOut,
 }
 
+/// A way to log in to the server of a host.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Login {
+    /// As the login user, with the credentials in that user's option files.
+    User,
+    /// With `sudo` and no option file, which relies on the socket authentication of root.
+    Root,
+    /// With `sudo` and the credentials in [`ROOT_OPTION_FILE`].
+    RootWithOptions,
+}
+
 /// What is known about a node's server, and about the way to log in to it.
 #[derive(Default)]
 pub(super) struct ServerAccess {
@@ -56,8 +75,10 @@ pub(super) struct ServerAccess {
     pub(super) has_client_options: bool,
     /// Whether the node has only the client `mysql`.
     has_old_client: bool,
-    /// Whether the last accepted login needed `sudo`.
-    logs_in_as_root: Option<bool>,
+    /// How the last accepted login was made.
+    accepted_login: Option<Login>,
+    /// Whether root has an option file that may be used for this server, once that has been examined.
+    has_root_options: Option<bool>,
     /// The result of the check for socket activation, with the number of the round trip that it ended.
     check: Option<(usize, Result<(), String>)>,
 }
@@ -135,7 +156,11 @@ impl NodeCollector<'_> {
         }
         let sections = [catalog::server_sections(false), vec![catalog::table_count_section()]].concat();
         let mut text = catalog::header() + &self.read_catalog_sections(&sections, CATALOG_QUERY_TIMEOUT)?;
-        let may_have_credentials = self.server.has_client_options && self.server.logs_in_as_root != Some(true);
+        let may_have_credentials = match self.server.accepted_login {
+            Some(Login::RootWithOptions) => true,
+            Some(Login::Root) => false,
+            Some(Login::User) | None => self.server.has_client_options,
+        };
         if self.location == ShellLocation::Host && !may_have_credentials {
             text += &catalog::socket_login();
         }
@@ -200,53 +225,113 @@ impl NodeCollector<'_> {
     /// It first tries the account that is more likely to be accepted, because the server logs each refused login, which
     /// would then be diagnosed. A user who needs `sudo` and has no `~/.my.cnf` rarely has a database account.
     fn run_client(&mut self, arguments: &[&str], is_large: bool) -> Option<RemoteOutput> {
-        let prefers_root = self.connection.sudo == SudoState::Works && !self.server.has_client_options;
-        let first = self.server.logs_in_as_root.unwrap_or(prefers_root);
         let mut denial = None;
-        for as_root in [first, !first] {
-            if as_root && matches!(self.connection.sudo, SudoState::Refused(_)) {
+        for login in self.order_logins() {
+            let needs_sudo = login != Login::User;
+            if needs_sudo && matches!(self.connection.sudo, SudoState::Refused(_)) {
                 continue;
             }
-            let mut answer = self.log_in(self.client_command(arguments, as_root, is_large))?;
-            let is_missing = if as_root {
-                answer.message.ends_with("mariadb: command not found")
-            } else {
-                answer.status == Some(EXIT_COMMAND_NOT_FOUND)
-            };
-            if is_missing && !self.server.has_old_client {
-                self.server.has_old_client = true;
-                answer = self.log_in(self.client_command(arguments, as_root, is_large))?;
+            if login == Login::RootWithOptions && !self.may_use_root_options() {
+                continue;
             }
-            if as_root && !self.connection.record_sudo(Sudo::Optional, &answer) {
+
+            let answer = self.log_in_with_any_client(arguments, login, is_large)?;
+            if needs_sudo && !self.connection.record_sudo(Sudo::Optional, &answer) {
                 continue;
             }
             if !answer.is_denied() {
-                self.server.logs_in_as_root = Some(as_root);
+                self.server.accepted_login = Some(login);
                 return Some(answer);
             }
             denial = Some(answer);
         }
+
         if self.location == ShellLocation::Host {
             self.connection.explain_denial(denial.as_mut()?, "database credentials in ~/.my.cnf");
         }
         denial
     }
 
-    /// Returns the command of the client. As the login user, it may find credentials in an option file. With `sudo`, it
-    /// relies on root's socket authentication and reads no option file.
-    fn client_command(&self, arguments: &[&str], runs_as_root: bool, is_large: bool) -> RemoteCommand {
+    /// Returns all ways to log in, the most promising first.
+    fn order_logins(&self) -> [Login; 3] {
+        let mut logins = match self.connection.sudo {
+            SudoState::Works if self.server.has_client_options => [Login::User, Login::RootWithOptions, Login::Root],
+            SudoState::Works => [Login::RootWithOptions, Login::Root, Login::User],
+            // `sudo` may allow only the client, and is not tried again after a refusal.
+            SudoState::Untried | SudoState::Refused(_) => [Login::User, Login::Root, Login::RootWithOptions],
+        };
+
+        logins.sort_by_key(|login| Some(*login) != self.server.accepted_login);
+        logins
+    }
+
+    /// Returns whether the option file of root may be passed to the client, by the rules of `verify`. Only root can change
+    /// it, and it includes no other file. Whoever listens on the socket gets the password, so a configured socket must be
+    /// set in files that only root can change, and belong to root or to the owner of the data directory.
+    fn may_use_root_options(&mut self) -> bool {
+        if let Some(known) = self.server.has_root_options {
+            return known;
+        }
+
+        let mut walk = vec!["namei", "-l", ROOT_OPTION_FILE];
+        let mut commands = vec![RemoteCommand::new(&["grep", "-c", "^[[:space:]]*!", ROOT_OPTION_FILE])];
+        if let Some(socket) = &self.files.socket {
+            let datadir = &self.files.datadir;
+            let paths = [datadir.join(socket), datadir.clone()].map(|path| path.to_string_lossy().into_owned());
+            commands.push(RemoteCommand::new(&["stat", "-L", "-c", "%u", &paths[0], &paths[1]]));
+            walk.extend(self.files.node.configuration.files.iter().map(|file| file.path.as_str()));
+        }
+        commands.insert(0, RemoteCommand::new(&walk));
+        commands.iter_mut().for_each(|command| command.runs_as_root = true);
+
+        let answers = self.send_before_login(commands);
+        let is_usable = match &answers[..] {
+            [walk, includes, owners @ ..] => {
+                walk.is_success()
+                    && is_listing_trusted(&walk.text)
+                    && includes.text.trim() == "0"
+                    && owners.iter().all(is_socket_of_server)
+            }
+            _ => false,
+        };
+        *self.server.has_root_options.insert(is_usable)
+    }
+
+    /// Runs `mariadb`, or `mysql` if the node has only that client.
+    fn log_in_with_any_client(&mut self, arguments: &[&str], login: Login, is_large: bool) -> Option<RemoteOutput> {
+        let answer = self.log_in(self.client_command(arguments, login, is_large))?;
+        let is_missing = match login {
+            Login::User => answer.status == Some(EXIT_COMMAND_NOT_FOUND),
+            Login::Root | Login::RootWithOptions => answer.message.ends_with("mariadb: command not found"),
+        };
+        if !is_missing || self.server.has_old_client {
+            return Some(answer);
+        }
+
+        self.server.has_old_client = true;
+        self.log_in(self.client_command(arguments, login, is_large))
+    }
+
+    /// Returns the command of the client. On a host, it connects to a local socket whatever an option file says.
+    fn client_command(&self, arguments: &[&str], login: Login, is_large: bool) -> RemoteCommand {
         let own_wait = self.options.limits.greeting;
         let timeout = format!("--connect-timeout={}", own_wait.as_secs());
         let socket = self.files.socket.as_ref().map(|socket| format!("--socket={socket}"));
         let options =
             [&timeout, "--local-infile=0"].into_iter().chain(socket.as_deref()).chain(arguments.iter().copied());
+
+        let defaults = match login {
+            Login::User => None,
+            Login::Root => Some(defaults_option(None)),
+            Login::RootWithOptions => Some(defaults_option(Some(Path::new(ROOT_OPTION_FILE)))),
+        };
         let argv = if self.location == ShellLocation::Container {
             client_argv(options)
         } else {
             let client = if self.server.has_old_client { "mysql" } else { "mariadb" };
-            [client].into_iter().chain(runs_as_root.then_some("--no-defaults")).chain(options).collect()
+            [client].into_iter().chain(defaults.as_deref()).chain(LOCAL_CLIENT_OPTIONS).chain(options).collect()
         };
-        RemoteCommand { is_large, own_wait, runs_as_root, ..RemoteCommand::new(&argv) }
+        RemoteCommand { is_large, own_wait, runs_as_root: login != Login::User, ..RemoteCommand::new(&argv) }
     }
 
     /// Runs the client unless that could start a stopped server. The server may stop at any time, so the check for that is
@@ -306,6 +391,12 @@ impl NodeCollector<'_> {
             _ => Ok(()),
         }
     }
+}
+
+/// Returns whether a socket belongs to root or to the owner of the data directory. `owners` has their user ids, in that
+/// order.
+fn is_socket_of_server(owners: &RemoteOutput) -> bool {
+    matches!(Vec::from_iter(owners.text.lines())[..], [socket, datadir] if socket == "0" || socket == datadir)
 }
 
 /// Reduces the statements in session output to keywords and table names, because they contain client data and the

@@ -141,7 +141,7 @@ pub(super) fn is_access_denied(output: &str) -> bool {
 }
 
 /// Returns the option that makes the client read only `file`, or no option file at all for `None`.
-pub(super) fn defaults_option(file: Option<&Path>) -> String {
+pub(crate) fn defaults_option(file: Option<&Path>) -> String {
     file.map_or_else(|| "--no-defaults".to_owned(), |file| format!("--defaults-file={}", file.display()))
 }
 

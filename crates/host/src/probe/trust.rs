@@ -99,6 +99,24 @@ fn check_component(path: &Path, caller_uid: u32) -> Result<bool, TrustError> {
     if is_safe { Ok(metadata.is_symlink()) } else { Err(TrustError::WritableByOthers { path: path.to_owned() }) }
 }
 
+/// Applies the rules of [`ensure_trusted`] for root to paths on another host. `listing` is the output of `namei -l` for
+/// them, which has a line such as `drwxr-xr-x root root etc` for each component and link. Any other line is a refusal.
+pub(crate) fn is_listing_trusted(listing: &str) -> bool {
+    let mut components = listing.lines().filter(|line| !line.starts_with("f: ")).peekable();
+    components.peek().is_some() && components.all(is_component_trusted)
+}
+
+fn is_component_trusted(line: &str) -> bool {
+    let mut words = line.split_whitespace();
+    let (Some(mode), Some("root")) = (words.next(), words.next()) else { return false };
+
+    match mode.as_bytes() {
+        [b'l', ..] | [b'd', .., b't' | b'T'] => mode.len() == 10,
+        [_, _, _, _, _, group_write, _, _, other_write, _] => [*group_write, *other_write] == [b'-'; 2],
+        _ => false,
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use std::fs::{self, Permissions};
@@ -151,6 +169,21 @@ mod tests {
             assert!(ensure_trusted(&file).is_err_and(|error| error.to_string().contains("is owned by")));
             ensure_trusted_for(&file, 65534).expect("the path is trusted");
         }
+    }
+
+    #[test]
+    fn a_listing_from_another_host_follows_the_same_rules() {
+        let parents = "f: /root/.my.cnf\ndrwxr-xr-x root root /\ndrwx------ root root root\n";
+        for (last_lines, is_trusted) in [
+            ("-rw------- root root .my.cnf", true),
+            ("lrwxrwxrwx root root .my.cnf -> /tmp/a\ndrwxrwxrwt root root   tmp\n-rw-r----- root adm   a", true),
+            ("-rw-rw---- root root .my.cnf", false),
+            ("-rw------- deploy root .my.cnf", false),
+            ("                     .my.cnf - No such file or directory", false),
+        ] {
+            assert_eq!(is_listing_trusted(&format!("{parents}{last_lines}\n")), is_trusted, "{last_lines}");
+        }
+        assert!(!is_listing_trusted(""));
     }
 
     #[test]
