@@ -14,6 +14,7 @@
 mod conditions;
 mod lab;
 mod operator;
+mod piped_journal;
 mod random;
 mod restore;
 

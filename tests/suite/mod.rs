@@ -86,6 +86,7 @@ mod setting_differences;
 mod settings;
 mod signatures;
 mod simulated_plans;
+mod single_logs;
 mod split_brain;
 mod stall;
 mod suggested_commands;

@@ -63,7 +63,9 @@ fn is_asked_in_fix(case: &str, node: &str, question: &Question, action: Action) 
     let items = document.fix.expect("a FIX").items;
     let is_protected = |item: &OutlineItem| item.action == action && item.nodes.iter().any(|name| name == node);
     let protected = items.iter().position(is_protected).expect("the action");
-    items[..protected].iter().flat_map(|item| &item.questions).any(|(name, asked)| name == node && asked == question)
+    let earlier = items[..protected].iter().flat_map(|item| &item.questions);
+    let mut asked = earlier.chain(items[..=protected].iter().flat_map(|item| &item.safeguards));
+    asked.any(|(name, asked)| name == node && asked == question)
 }
 
 #[test]

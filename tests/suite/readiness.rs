@@ -6,8 +6,7 @@ mod incomplete_sst;
 mod installation;
 mod tls;
 
-use std::fs::{self, File};
-use std::io::Read;
+use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -18,7 +17,7 @@ use galera_rca_readiness::repair::{Change, OptionEdit};
 use serde_json::Value;
 
 use crate::support::analysis::document_in;
-use crate::support::incidents::{Incident, check_variations, evidence_in, incident};
+use crate::support::incidents::{Incident, check_variations, incident, unpack, unpacked_evidence};
 use crate::support::wait::TimedCommand as _;
 use crate::support::{Sandbox, repo_root};
 
@@ -34,13 +33,7 @@ impl Collection {
     }
 
     fn unpack(archive: &Path) -> Self {
-        let (sandbox, file) = (Sandbox::new(), File::open(archive).expect("an archive"));
-        let reader: Box<dyn Read> = match archive.extension().is_some_and(|extension| extension == "xz") {
-            true => Box::new(liblzma::read::XzDecoder::new(file)),
-            false => Box::new(flate2::read::GzDecoder::new(file)),
-        };
-        tar::Archive::new(reader).unpack(sandbox.path("case")).expect("its files");
-        Self(sandbox)
+        Self(unpack(archive))
     }
 
     fn path(&self, node: &str, file: &str) -> PathBuf {
@@ -172,15 +165,6 @@ fn the_paths_and_the_order_of_the_inputs_do_not_change_the_diagnosis() {
         assert_eq!(conclusions(&document_in(&collection.0.path(""), &arguments)), before);
         true
     });
-}
-
-/// Returns the directory that has the evidence of an incident. An archive is unpacked in the returned sandbox.
-fn unpacked_evidence(directory: &str) -> (Sandbox, PathBuf) {
-    let path = repo_root().join(directory);
-    let Some(archive) = evidence_in(directory) else { return (Sandbox::new(), path) };
-    let Collection(sandbox) = Collection::unpack(&path.join(archive));
-    let path = sandbox.path("case");
-    (sandbox, path)
 }
 
 #[test]

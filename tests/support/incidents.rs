@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::io::Read;
 use std::num::NonZero;
 use std::panic::{self, AssertUnwindSafe};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 use std::{env, fs, thread};
 
@@ -12,8 +12,8 @@ use galera_rca_document::Document;
 use serde::{Deserialize, Serialize};
 
 use super::analysis::Request;
-use super::repo_root;
 use super::truth::{Expected, Fault, Forbidden, Truth};
+use super::{Sandbox, repo_root};
 
 const TRUTH_FILE: &str = "incident.toml";
 const ARCHIVES: [&str; 2] = ["evidence.tar.gz", "evidence.tar.xz"];
@@ -140,14 +140,25 @@ pub(crate) fn selected_incidents() -> Vec<Incident> {
     incidents
 }
 
-/// Runs `check` on variations of a fixed tenth of the incidents, or of those that [`SELECTION_VARIABLE`] selects. It returns
-/// whether the variation applies to the incident. Panics if it panics, or if it applies to fewer than `min_percent`.
-pub(crate) fn check_variations(min_percent: usize, check: impl Fn(&Incident) -> bool + Sync) {
+/// Returns whether [`SELECTION_VARIABLE`] selects every incident, as in the nightly run.
+pub(crate) fn are_all_incidents_selected() -> bool {
+    env::var(SELECTION_VARIABLE).is_ok_and(|selection| selection == "all")
+}
+
+/// Returns a fixed tenth of the incidents, or those that [`SELECTION_VARIABLE`] selects.
+pub(crate) fn incidents_to_vary() -> Vec<Incident> {
     let mut incidents = selected_incidents();
     if env::var_os(SELECTION_VARIABLE).is_none() {
         // The name decides, so that a new incident does not change which others are in the tenth.
         incidents.retain(|incident| incident.name().bytes().map(usize::from).sum::<usize>().is_multiple_of(10));
     }
+    incidents
+}
+
+/// Runs `check` on the [`incidents_to_vary`]. It returns whether the variation applies to the incident. Panics if it
+/// panics, or if it applies to fewer than `min_percent`.
+pub(crate) fn check_variations(min_percent: usize, check: impl Fn(&Incident) -> bool + Sync) {
+    let incidents = incidents_to_vary();
     let (applies, failures) = check_each(&incidents, check);
     assert!(failures.is_empty(), "{}", describe_failures(&failures));
     let checked = applies.iter().filter(|applies| **applies).count();
@@ -264,4 +275,26 @@ pub(crate) fn plain_logs(path: &str) -> BTreeMap<String, String> {
     files.retain(|(path, _)| path.extension().is_some_and(|extension| extension == "log"));
     let name = |path: &Path| path.file_name().unwrap_or_default().to_string_lossy().into_owned();
     files.iter().map(|(path, bytes)| (name(path), String::from_utf8_lossy(bytes).into_owned())).collect()
+}
+
+/// Returns the directory that has the evidence of an incident. An archive is unpacked in the returned sandbox.
+pub(crate) fn unpacked_evidence(directory: &str) -> (Sandbox, PathBuf) {
+    let path = repo_root().join(directory);
+    let Some(archive) = evidence_in(directory) else { return (Sandbox::new(), path) };
+
+    let sandbox = unpack(&path.join(archive));
+    let path = sandbox.path("case");
+    (sandbox, path)
+}
+
+/// Unpacks a `.tar.gz` or `.tar.xz` into the directory `case` of a new sandbox.
+pub(crate) fn unpack(archive: &Path) -> Sandbox {
+    let (sandbox, file) = (Sandbox::new(), fs::File::open(archive).expect("an archive"));
+    let reader: Box<dyn Read> = match archive.extension().is_some_and(|extension| extension == "xz") {
+        true => Box::new(liblzma::read::XzDecoder::new(file)),
+        false => Box::new(flate2::read::GzDecoder::new(file)),
+    };
+
+    tar::Archive::new(reader).unpack(sandbox.path("case")).expect("its files");
+    sandbox
 }

@@ -206,7 +206,24 @@ fn of_diagnosis(document: &Document, fault: &Diagnosis) -> Cause {
         }
     }
     let nodes = fault.nodes().map(str::to_owned).collect();
-    Cause { nodes, diagnosis: Some(fault.rank), statement, ..Cause::default() }
+    Cause {
+        nodes,
+        diagnosis: Some(fault.rank),
+        statement,
+        fix_step: find_fix_step(document, fault),
+        ..Cause::default()
+    }
+}
+
+/// Returns the number of the first step of FIX that makes a typed repair of `fault`.
+fn find_fix_step(document: &Document, fault: &Diagnosis) -> Option<usize> {
+    let repair = fault.remedy.iter().find_map(|remedy| remedy.repair.as_ref())?;
+    let mut items = document.fix.iter().flat_map(|fix| &fix.items);
+
+    let item = items.find(|item| {
+        item.changes.contains(&repair.change) && item.nodes.iter().any(|node| repair.nodes.contains(node))
+    })?;
+    Some(item.number).filter(|number| *number > 0)
 }
 
 fn of_events(events: Vec<KeyEvent>) -> Cause {

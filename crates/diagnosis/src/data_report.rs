@@ -64,7 +64,12 @@ pub(crate) fn data_report(model: &ClusterModel<'_>, incidents: &mut [Incident]) 
     }
     statements.extend(harmful);
     statements.sort_by_key(|statement| (!statement.is_current, statement.answer));
-    Some(DataReport { answer: history.answer(), statements, positions })
+    Some(DataReport {
+        answer: history.answer(),
+        statements,
+        positions,
+        missing_fact: name_missing_fact(&history.doubts),
+    })
 }
 
 /// Corrects the statement that a stopped cluster has lost nothing, if the plan cannot use the most advanced node because
@@ -603,4 +608,22 @@ fn need_for(doubt: &Doubt, names: &[&str]) -> Need {
         Doubt::UnknownMembers => Need::Logs("the logs of the other members".to_owned()),
         Doubt::UnloggedPeriod => Need::Logs("logs that cover the whole period".to_owned()),
     }
+}
+
+/// Returns a noun phrase for what would remove the first of `doubts`, and those like it about other nodes.
+fn name_missing_fact(doubts: &[Doubt]) -> Option<String> {
+    let first = doubts.first()?;
+    let alike = doubts.iter().take_while(|other| std::mem::discriminant(*other) == std::mem::discriminant(first));
+    let names = Vec::from_iter(alike.filter_map(Doubt::node));
+    let (plural, names) = (if names.len() > 1 { "s" } else { "" }, sanitize(&format_name_list(&names)));
+
+    Some(match first {
+        Doubt::UnknownPosition(_) => format!("the last seqno{plural} of {names}"),
+        Doubt::UncomparedData(_) | Doubt::RanStandalone(_) => format!("a comparison of the rows of {names}"),
+        Doubt::UnexplainedPosition(_) => format!("the origin of the data on {names}"),
+        Doubt::MissingLog(_) => format!("the complete log{plural} of {names}"),
+        Doubt::UnknownMembers => "the logs of the other members".to_owned(),
+        Doubt::UnloggedPeriod => "logs of the whole period".to_owned(),
+        Doubt::DiscardedHistory => "the older events (see --until)".to_owned(),
+    })
 }

@@ -22,4 +22,7 @@ pub struct Cause {
     /// The fault in complete sentences. It follows `events`, and is empty if those tell all of it.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub statement: String,
+    /// The number of the step of FIX that repairs the fault, if the files show that repair.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub fix_step: Option<usize>,
 }

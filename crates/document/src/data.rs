@@ -19,6 +19,9 @@ pub struct DataReport {
     pub statements: Vec<DataStatement>,
     /// The position of each node's data at the end of the evidence, sorted by node name.
     pub positions: Vec<DataPosition>,
+    /// The most important fact without which a loss cannot be ruled out, such as `the last seqno of db3`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub missing_fact: Option<String>,
 }
 
 /// One finding about lost or diverged data.
@@ -99,7 +102,7 @@ impl DataReport {
 impl From<DataStatement> for DataReport {
     fn from(statement: DataStatement) -> Self {
         let statement = DataStatement { is_current: true, ..statement };
-        Self { answer: statement.answer, statements: vec![statement], positions: Vec::new() }
+        Self { answer: statement.answer, statements: vec![statement], positions: Vec::new(), missing_fact: None }
     }
 }
 

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use strum::IntoStaticStr;
 
 use crate::incident::{Incident, IncidentKind};
-use crate::node_status::{NodeStatus, join_as_prose};
+use crate::node_status::{NodeStatus, StateRemark, join_as_prose};
 use crate::outcome::EmptyReason;
 use crate::startup::StartupForecast;
 use crate::timestamp::ReportTimestamp;
@@ -97,8 +97,27 @@ impl Headline {
     ///
     /// The first of these that exists is taken: a node state that is newer than all faults, the first diagnosis unless it
     /// is only informational, the selected incident, the result of a comparison, a node state that no fault explains, a
-    /// server without Galera, and the reason why nothing was found.
+    /// server without Galera, and the reason why nothing was found. Unless there is a failure, it also names a node that
+    /// takes writes alone after a bootstrap, because no log shows whether that is intended.
     pub fn without_forecast(document: &Document) -> Self {
+        let mut headline = Self::about_main_subject(document);
+
+        let lone = document.now.iter().find(|node| node.remark == Some(StateRemark::AloneAfterBootstrap));
+        let is_about_present = document.verdict != Verdict::Failure && document.range_end.is_none();
+        if let Some(NodeStatus { node, .. }) = lone.filter(|_| is_about_present) {
+            let remark = format!("{node} is the only member of a cluster that it has bootstrapped");
+            let has_no_subject = headline.diagnosis.is_none() && headline.node.is_none();
+            headline.text = match headline.label {
+                VerdictLabel::Healthy | VerdictLabel::Info if has_no_subject && document.ignored == 0 => {
+                    format!("{}, but {remark}", describe_absence_of_faults(document))
+                }
+                _ => format!("{}; {remark}", headline.text),
+            };
+        }
+        headline
+    }
+
+    fn about_main_subject(document: &Document) -> Self {
         let plain = |label, text| Self { label, text, ..Self::default() };
         let label = verdict_label(document);
         if let Some(node) = node_down_after_faults(document).or_else(|| node_absent_beside_advice(document)) {

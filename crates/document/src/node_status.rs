@@ -92,6 +92,8 @@ pub enum StateRemark {
     MissedEndOfWait,
     /// The log ends without the loss of the member `peer`, which a running server would have logged.
     MissedLoss { peer: String },
+    /// The server is the only member of a primary component that its own start has formed.
+    AloneAfterBootstrap,
 }
 
 impl NodeStatus {

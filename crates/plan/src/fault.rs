@@ -22,6 +22,10 @@ pub struct Fault {
     pub is_failure: bool,
     /// Whether current files show that its cause has been removed. Its fixes are then only the fallback of a start.
     pub is_corrected: bool,
+    /// Whether the evidence leaves no doubt about its cause, and about the node that has it.
+    pub is_proven: bool,
+    /// Whether it says that nobody has bootstrapped a stopped cluster.
+    pub is_missing_bootstrap: bool,
     /// Whether it is a write-set or a statement that some nodes could not apply.
     pub is_inconsistency: bool,
     /// Whether its nodes lack space, inodes, file descriptors or memory.
@@ -302,6 +306,11 @@ impl Fault {
         let at_fault = self.are_nodes_known.then_some(&self.nodes[..]);
         let remedies = self.remedies.iter().map(|remedy| remedy.placed(at_fault, cluster)).collect();
         Self { remedies, ..self }
+    }
+
+    /// Returns whether one of its remedies is of this kind.
+    pub(crate) fn has_remedy(&self, kind: RemedyKind) -> bool {
+        self.remedies.iter().any(|remedy| remedy.kind == kind)
     }
 
     /// Returns whether its repair opens ports on `node`, so that a transfer to it has not begun.

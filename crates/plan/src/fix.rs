@@ -14,9 +14,10 @@ use serde::{Deserialize, Serialize};
 use super::fault::{Fault, RemedyStep};
 use super::numbering::{is_same_operation, number_steps};
 use super::placeholders::may_have_placeholder;
+use super::planner::request_for_cause;
 use super::state::{ClusterState, Condition, Node};
 use super::steps::{Steps, list};
-use super::{Action, Outline, Plan, Precondition, Question, Step};
+use super::{Action, Outline, Plan, Precondition, Question, Step, Subject};
 
 /// A longer first command, such as one that recreates a container, is left to the runbook. So is one that lacks a value.
 const MAX_FIRST_COMMAND_BYTES: usize = 140;
@@ -70,6 +71,9 @@ pub struct OutlineItem {
     /// What its steps ask about each node, after the name of that node. Not serialized.
     #[serde(skip)]
     pub questions: Vec<(String, Question)>,
+    /// The questions, in the same form, whose answers must be yes before its action. Not serialized.
+    #[serde(skip)]
+    pub safeguards: Vec<(String, Question)>,
 }
 
 impl FixOutline {
@@ -88,6 +92,7 @@ impl FixOutline {
             changes: Vec::new(),
             precondition: Precondition::None,
             questions: Vec::new(),
+            safeguards: Vec::new(),
         }])
     }
 
@@ -121,6 +126,11 @@ impl FixOutline {
         self.items.iter().find(|item| is_repair(item.action) && !is_optional(item))
     }
 
+    /// Returns the item that shows the command `collect`, because the only log leaves a question open.
+    pub fn request_for_evidence(&self) -> Option<&OutlineItem> {
+        self.items.iter().find(|item| item.action == Action::Collect && item.command_count > 0)
+    }
+
     /// Returns whether an item makes the change that removes `obstacle`.
     pub fn repairs(&self, obstacle: &Obstacle) -> bool {
         let mut items = self.items.iter().filter(|item| item.changes.contains(&obstacle.repair.change));
@@ -148,7 +158,14 @@ impl FixOutline {
             first_join.text += " Do not bootstrap.";
         }
         items.extend(outline(&plan.postponed));
-        let has_work = items.iter().any(|item| !matches!(item.action, Action::Protect | Action::Inspect));
+
+        // A request for evidence in front of other steps says nothing about the repair.
+        let ends_with_request = plan.steps.last().is_some_and(|last| last.action == Action::Collect);
+        let has_work = items.iter().any(|item| match item.action {
+            Action::Protect | Action::Inspect => false,
+            Action::Collect => ends_with_request,
+            _ => true,
+        });
         has_work.then(|| Self::new(items))
     }
 
@@ -167,6 +184,7 @@ impl FixOutline {
             steps.push(Steps::defer_to_complete_plan(fault.remedies.first()?));
         }
         let mut steps = Steps::with_lasting_changes(steps);
+        steps.splice(..0, request_for_cause(state, fault));
         number_steps(&mut steps, 0);
         Some(Self::new(outline(&steps)))
     }
@@ -185,102 +203,214 @@ fn is_repair(action: Action) -> bool {
     !matches!(action, Action::Protect | Action::Inspect | Action::Stop | Action::StopWrites | Action::Dump)
 }
 
+/// Returns the sentence with which FIX makes `instruction` depend on all `clauses`.
+pub(crate) fn make_conditional(instruction: &str, clauses: &[String]) -> String {
+    let condition = match clauses {
+        [] => return format!("{instruction}."),
+        [only] => only.clone(),
+        [leading @ .., last] => format!("{}, and {last}", leading.join(", ")),
+    };
+    format!("{instruction} only if {condition}; otherwise collect again.")
+}
+
+/// Consecutive steps that one sentence of FIX describes.
+struct Operation<'a> {
+    /// At least one.
+    steps: Vec<&'a Step>,
+    /// Whether no change and no guard precedes them. Only then is a command that operates a server safe by itself.
+    is_first_change: bool,
+}
+
+/// Returns one item for each operation of `steps`. Safeguards are part of the start that they protect, or else precede
+/// their action in one item.
 fn outline(steps: &[Step]) -> Vec<OutlineItem> {
-    // A command that operates a server is safe by itself only if no change and no guard precedes it.
+    let operations = group_operations(steps);
+    let mut items = Vec::new();
+
+    let is_guarding = |left: &Operation<'_>, right: &Operation<'_>| {
+        left.is_safeguard()
+            && left.first().number == right.first().number
+            && (right.is_safeguard() || matches!(right.first().outline, Outline::Start { .. }))
+    };
+    for run in operations.chunk_by(is_guarding) {
+        let Some((last, earlier)) = run.split_last() else { continue };
+        let mut item = last.to_item();
+
+        let started = if last.is_safeguard() { &[][..] } else { &item.nodes };
+        let mut clauses = Vec::from_iter(run.iter().filter_map(|operation| operation.describe_safeguard(started)));
+        let earlier_questions = Vec::from_iter(earlier.iter().flat_map(Operation::questions));
+        match last.first().outline {
+            Outline::Safeguard(_) => {
+                item.text = make_conditional("Continue", &clauses);
+                item.safeguards = earlier_questions;
+            }
+            Outline::Start { condition, .. } => {
+                clauses.splice(..0, condition.map(str::to_owned));
+                let pause = if last.is_sequence() && !clauses.is_empty() { "," } else { "" };
+                item.text = make_conditional(&format!("{}{pause}", item.text), &clauses);
+                item.safeguards = earlier_questions;
+            }
+            _ => {}
+        }
+        items.push(item);
+    }
+    items
+}
+
+fn group_operations(steps: &[Step]) -> Vec<Operation<'_>> {
     let first_change = steps.iter().position(|step| {
         step.action.is_change()
             || step.postcondition.is_some()
             || (step.action == Action::Protect && !step.run.is_empty())
     });
-    let listed = Vec::from_iter(steps.iter().enumerate().filter(|(_, step)| step.outline != Outline::Omitted));
-    let mut items = Vec::new();
-    for group in listed.chunk_by(|(_, left), (_, right)| left.number == right.number && is_same_operation(left, right))
-    {
-        let (index, step) = group[0];
-        let mut nodes = Vec::from_iter(group.iter().flat_map(|(_, step)| &step.nodes));
+
+    let mut operations: Vec<Operation<'_>> = Vec::new();
+    for (index, step) in steps.iter().enumerate().filter(|(_, step)| step.outline != Outline::Omitted) {
+        match operations.last_mut() {
+            Some(last) if last.first().number == step.number && is_same_operation(last.first(), step) => {
+                last.steps.push(step);
+            }
+            _ => operations.push(Operation { steps: vec![step], is_first_change: Some(index) == first_change }),
+        }
+    }
+    operations
+}
+
+impl Operation<'_> {
+    fn first(&self) -> &Step {
+        self.steps[0]
+    }
+
+    fn is_safeguard(&self) -> bool {
+        matches!(self.first().outline, Outline::Safeguard(_))
+    }
+
+    /// Returns whether it starts several servers, each of which must have joined before the next.
+    fn is_sequence(&self) -> bool {
+        let step = self.first();
+        self.nodes().len() > 1 && step.postcondition.is_some() && matches!(step.action, Action::Start | Action::Restart)
+    }
+
+    fn nodes(&self) -> Vec<String> {
+        let mut nodes = Vec::from_iter(self.steps.iter().flat_map(|step| step.nodes.clone()));
         nodes.dedup();
-        let is_manual =
-            matches!(step.change(), Some(Change::Manual { .. })) && step.precondition != Precondition::NodeStopped;
-        // The text of a typed repair is exact, and its command is mostly guards.
-        let is_first = Some(index) == first_change
-            && step.repair.is_none()
-            && is_repair(step.action)
-            && step.action != Action::Bootstrap;
-        let has_one_command = group.iter().all(|(_, other)| other.run == step.run);
-        let mut lines = Vec::new();
-        if (is_manual || is_first)
-            && has_one_command
-            && step.risk != Risk::DataLoss
-            && step.action != Action::RecoverPosition
-        {
-            lines.clone_from(&step.run);
+        nodes
+    }
+
+    /// Returns what it asks about each node, after the name of that node.
+    fn questions(&self) -> Vec<(String, Question)> {
+        let mut questions = Vec::new();
+        for step in &self.steps {
+            let Some(question) = &step.question else { continue };
+            questions.extend(step.nodes.iter().map(|node| (node.clone(), question.clone())));
         }
-        let is_ready =
-            matches!(&lines[..], [only] if only.len() <= MAX_FIRST_COMMAND_BYTES && !may_have_placeholder(only));
-        if is_first && !is_ready {
-            lines.clear();
-        }
-        if matches!(step.change(), Some(Change::Install { .. })) {
-            lines.extend(step.example.lines().map(str::to_owned));
-        }
-        let (command_count, diff) = (lines.len(), step.diff());
-        if diff.is_empty()
-            && step.outline == Outline::Text
-            && (step.action == Action::Fix || step.risk != Risk::DataLoss)
-        {
+        questions
+    }
+
+    fn to_item(&self) -> OutlineItem {
+        let step = self.first();
+        let (mut lines, diff) = (self.commands(), step.diff());
+        let command_count = lines.len();
+
+        let is_safe_to_paste = step.action == Action::Fix || step.risk != Risk::DataLoss;
+        if diff.is_empty() && step.outline == Outline::Text && is_safe_to_paste {
             lines.extend(step.paste.lines().map(str::to_owned));
         }
+
         // The words of these items say what they risk.
         let risk = if step.risk == Risk::Restart && step.action != Action::Fix { Risk::Low } else { step.risk };
-        let changes = group.iter().filter_map(|(_, step)| step.change().cloned()).collect();
-        let mut questions = Vec::new();
-        for (_, step) in group {
-            questions.extend(step.nodes.iter().cloned().zip(step.question.iter().cloned().cycle()));
-        }
-        let (text, nodes) = (describe(step, &nodes, &questions), nodes.into_iter().cloned().collect());
-        let Step { number, action, precondition, .. } = *step;
-        items.push(OutlineItem {
-            number,
-            action,
-            text,
-            nodes,
+        OutlineItem {
+            number: step.number,
+            action: step.action,
+            text: self.describe(),
+            nodes: self.nodes(),
             risk,
             lines,
             command_count,
             diff,
             recommended: step.recommended.clone(),
-            changes,
-            precondition,
-            questions,
-        });
-    }
-    items
-}
-
-fn describe(step: &Step, nodes: &[&String], questions: &[(String, Question)]) -> String {
-    let with_seqno =
-        |name: &&String| match questions.iter().find(|(own, _)| own == *name).and_then(|(_, asked)| asked.seqno()) {
-            Some(seqno) => format!("{name} ({seqno})"),
-            None => (*name).clone(),
-        };
-    let place = if nodes.is_empty() { step.on.clone() } else { list(&Vec::from_iter(nodes.iter().map(with_seqno))) };
-    let text = match &step.outline {
-        Outline::Phrase(phrase) => {
-            let is_sequence = nodes.len() > 1
-                && step.postcondition.is_some()
-                && matches!(step.action, Action::Start | Action::Restart);
-            return phrase.replace("{nodes}", &if is_sequence { format!("{place}, one at a time") } else { place });
+            changes: self.steps.iter().filter_map(|step| step.change().cloned()).collect(),
+            precondition: step.precondition,
+            questions: self.questions(),
+            safeguards: Vec::new(),
         }
-        Outline::Sentence(sentence) => sentence,
-        Outline::Text | Outline::Omitted => &step.text,
-    };
-    // In a typed change, the name of a node can only be part of a value.
-    let is_prose = matches!(step.change(), None | Some(Change::Manual { .. }));
-    let has_place = step.begins_with_place() && *text == step.text && step.nodes.len() == nodes.len();
-    if has_place || nodes.iter().all(|node| is_prose && mentions(text, node)) {
-        text.clone()
-    } else {
-        format!("On {place}: {text}")
+    }
+
+    /// Returns the commands that FIX shows, which must be safe without the other steps of the runbook.
+    fn commands(&self) -> Vec<String> {
+        let step = self.first();
+        if step.subject == Some(Subject::Evidence) {
+            // `collect` prints the first screen of the new plan itself.
+            return Vec::from_iter(step.run.first().cloned());
+        }
+
+        let is_manual =
+            matches!(step.change(), Some(Change::Manual { .. })) && step.precondition != Precondition::NodeStopped;
+        // The text of a typed repair is exact, and its command is mostly guards.
+        let is_first =
+            self.is_first_change && step.repair.is_none() && is_repair(step.action) && step.action != Action::Bootstrap;
+        let is_ready =
+            matches!(&step.run[..], [only] if only.len() <= MAX_FIRST_COMMAND_BYTES && !may_have_placeholder(only));
+        let has_one_command = self.steps.iter().all(|other| other.run == step.run);
+        let is_harmless = step.risk != Risk::DataLoss && step.action != Action::RecoverPosition;
+
+        let is_shown = has_one_command && is_harmless && if is_first { is_ready } else { is_manual };
+        let mut commands = if is_shown { step.run.clone() } else { Vec::new() };
+        if matches!(step.change(), Some(Change::Install { .. })) {
+            commands.extend(step.example.lines().map(str::to_owned));
+        }
+        commands
+    }
+
+    /// Returns its sentence with the nodes. For a safeguard and a start, that is only a part of the sentence.
+    fn describe(&self) -> String {
+        let (step, nodes, place) = (self.first(), self.nodes(), self.describe_place());
+
+        let text = match &step.outline {
+            Outline::Phrase(phrase) | Outline::Start { instruction: phrase, .. } => {
+                let pace = if self.is_sequence() { ", one at a time" } else { "" };
+                return phrase.replace("{nodes}", &format!("{place}{pace}"));
+            }
+            Outline::Safeguard(_) => return self.describe_safeguard(&[]).unwrap_or_default(),
+            Outline::Sentence(sentence) => sentence,
+            Outline::Text | Outline::Omitted => &step.text,
+        };
+
+        // In a typed change, the name of a node can only be part of a value.
+        let is_prose = matches!(step.change(), None | Some(Change::Manual { .. }));
+        let has_place = step.begins_with_place() && *text == step.text && step.nodes.len() == nodes.len();
+        if has_place || nodes.iter().all(|node| is_prose && mentions(text, node)) {
+            text.clone()
+        } else {
+            format!("On {place}: {text}")
+        }
+    }
+
+    /// Returns its clause, if it is a safeguard. `named` are the nodes that the sentence has already named.
+    fn describe_safeguard(&self, named: &[String]) -> Option<String> {
+        let Outline::Safeguard(clause) = self.first().outline else { return None };
+        let nodes = self.nodes();
+
+        let is_repeated = nodes.len() == 1 && nodes == named && clause.starts_with("{nodes}");
+        let place = if is_repeated { "it".to_owned() } else { self.describe_place() };
+        let (is, has) = if nodes.len() > 1 { ("are", "have") } else { ("is", "has") };
+        Some(clause.replace("{is}", is).replace("{has}", has).replace("{nodes}", &place))
+    }
+
+    /// Lists its nodes, each with the seqno that it must have, or else returns their role.
+    fn describe_place(&self) -> String {
+        let (mut names, questions) = (self.nodes(), self.questions());
+        if names.is_empty() {
+            return self.first().on.clone();
+        }
+
+        for name in &mut names {
+            let question = questions.iter().find(|(node, _)| node == name);
+            if let Some(seqno) = question.and_then(|(_, question)| question.seqno()) {
+                *name = format!("{name} (seqno {seqno})");
+            }
+        }
+        list(&names)
     }
 }
 

@@ -16,6 +16,7 @@ use galera_rca_model::ids::ClusterId;
 use galera_rca_model::log::Log;
 use galera_rca_model::platform::{detect_platform, platform_of_container};
 use galera_rca_model::state::OperationalState;
+use galera_rca_node::configuration::address::HostAndPort;
 use galera_rca_node::container::DEFAULT_DATADIRS;
 use galera_rca_node::state_file::NIL_STATE_UUID;
 use galera_rca_node::storage::Storage;
@@ -29,7 +30,7 @@ use crate::bootstrap::BootstrapCandidate;
 use crate::bootstrap::decision::BootstrapDecision;
 use crate::host::{Host, ServerOptions};
 use crate::state::{
-    ClusterState, Condition, EvidenceGap, KeepBasis, LastService, LastTransfer, Node, OperatorChoices, Origin,
+    ClusterState, Condition, EvidenceGap, KeepBasis, LastService, LastTransfer, Node, OnlyLog, OperatorChoices, Origin,
     Position, Side, UniqueData,
 };
 
@@ -98,7 +99,29 @@ impl ClusterState {
         if state.kept_node().is_none() {
             state.choices.keep = None;
         }
+        state.only_log = state.find_only_log(model);
         state
+    }
+
+    /// Returns what the log of one member says about the others, if there is no other evidence. Returns `None` for
+    /// messages without a time, and if the user has settled what a collection would.
+    fn find_only_log(&self, model: &ClusterModel<'_>) -> Option<OnlyLog> {
+        let has_evidence = |node: &&Node| node.host.is_some() || node.is_observed || node.is_host_unreachable;
+        let [own] = Vec::from_iter(self.nodes.iter().chain(&self.arbitrators).filter(has_evidence))[..] else {
+            return None;
+        };
+
+        let is_collection = own.is_collected || !self.platforms.is_empty();
+        let is_bare_message = self.evidence_end.is_none();
+        let is_settled = self.choices.keep.is_some() || self.choices.size == Some(1) || self.bootstrap.is_some();
+        if is_collection || is_bare_message || is_settled || self.gaps.contains(&EvidenceGap::TimeWindow) {
+            return None;
+        }
+
+        let log = model.nodes().find_map(|node| model.log_of(node))?;
+        let addresses = log.facts.get(LogFact::ClusterAddress).unwrap_or_default().split(',');
+        let hosts = addresses.filter_map(|address| HostAndPort::parse(address.trim_end_matches(':')));
+        Some(OnlyLog { listed_hosts: hosts.map(|address| sanitize(&address.host)).collect() })
     }
 
     /// Adds what only the state files show: the nodes that no log mentions, the positions of those without a log, and
@@ -393,6 +416,7 @@ impl NodeReader<'_> {
         (node.storage, node.transfer) = (storage_of(history), self.model.transfer_sizes(history));
         let mut saved = self.model.saved_positions().iter().filter(|saved| saved.node == history.name);
         node.has_saved_seqno = saved.clone().any(|saved| saved.gtid.seqno >= 0);
+        node.was_member = node.has_saved_seqno || !history.primary_entries.is_empty();
         node.has_nil_state_uuid = saved.any(|saved| &*saved.gtid.uuid == NIL_STATE_UUID);
         let data = self.data_history(history).and_then(|data| data.node(history.name));
         node.has_outvoted_write = data.is_none_or(|data| data.outvoted_at.is_some()) || history.log.is_none();

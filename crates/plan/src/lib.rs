@@ -214,6 +214,8 @@ pub enum Subject {
     Layout,
     /// The tables that a node has after an SST.
     Tables,
+    /// What the only log cannot show, and a collection from all nodes can.
+    Evidence,
 }
 
 /// How FIX shows a step.
@@ -228,6 +230,16 @@ pub enum Outline {
     Phrase(&'static str),
     /// A shorter form of the text.
     Sentence(String),
+    /// A clause that must be true before the next action, such as `{nodes} {is} not Primary`. `{is}` and `{has}` stand for
+    /// those verbs in the number of the nodes. FIX joins consecutive clauses, and says what to do if one is false.
+    Safeguard(&'static str),
+    /// The start of a server, which FIX makes depend on the safeguards that directly precede it.
+    Start {
+        /// The instruction without its period, in which `{nodes}` stands for the nodes.
+        instruction: &'static str,
+        /// A further clause that must be true, although no step checks it.
+        condition: Option<&'static str>,
+    },
 }
 
 impl Step {
@@ -345,7 +357,7 @@ impl Action {
             Self::RecoverPosition => "Recover the last committed position of {nodes}.",
             Self::Bootstrap => "Bootstrap {nodes}.",
             Self::ForcePrimary => "Make {nodes} primary with pc.bootstrap.",
-            Self::Start => "Start {nodes}.",
+            Self::Start => return Outline::Start { instruction: "Start {nodes}", condition: None },
             Self::Restart => "Restart {nodes}.",
             Self::Wait => "Wait for {nodes} to join.",
             Self::Merge => "Recover any rows that only {nodes} had.",

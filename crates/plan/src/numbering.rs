@@ -14,8 +14,8 @@ pub(crate) fn number_plan(plan: &mut Plan) {
         && has_manual_bootstrap
         && last.offers_continuation
     {
-        if last.action == Action::Collect {
-            last.outline = Outline::Phrase("Collect again for an exact plan, or continue by hand:");
+        if last.action == Action::Collect && last.subject.is_none() && last.outline != Outline::Omitted {
+            last.outline = Outline::Phrase("Collect again for an exact plan. If you cannot, continue.");
         }
         // These recoveries only prepare the collection, and the manual bootstrap has its own.
         for recovery in earlier.iter_mut().filter(|step| step.action == Action::RecoverPosition) {
@@ -71,7 +71,8 @@ pub(crate) fn is_same_operation(first: &Step, second: &Step) -> bool {
 
 /// Returns whether an action is a standard check or warning, which needs no judgment.
 fn is_precaution(step: &Step) -> bool {
-    matches!(step.action, Action::Inspect | Action::Protect) && matches!(step.outline, Outline::Phrase(_))
+    matches!(step.action, Action::Inspect | Action::Protect)
+        && matches!(step.outline, Outline::Phrase(_) | Outline::Safeguard(_))
 }
 
 /// Returns whether an action that FIX leaves out cleans up after the preceding one, instead of preparing the next.

@@ -33,6 +33,7 @@ pub(crate) fn find(steps: &[Step], shell: &Shell) -> Vec<Placeholder> {
     };
     let known = [
         ("container", "the container of the node that the step names", instances.clone()),
+        ("namespace", "the namespace of the pods", "kubectl get statefulsets --all-namespaces".to_owned()),
         ("position", "the UUID:SEQNO that the chosen node has printed", String::new()),
         ("pod", "the pod that the step names", instances.clone()),
         ("pods", "the names of all server pods", instances.clone()),

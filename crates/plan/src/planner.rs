@@ -2,6 +2,7 @@
 
 mod choice;
 mod deployment;
+mod evidence;
 mod manual_bootstrap;
 mod obstacles;
 mod platform;
@@ -19,6 +20,7 @@ use galera_rca_rules::schema::{RemedyKind, Risk};
 use galera_rca_rules::tables::RunbookStage;
 use galera_rca_text::prose::capitalized;
 
+pub(crate) use self::evidence::{OpenQuestion, request_for_cause};
 use super::bootstrap::NO_NODE_TO_BOOTSTRAP;
 use super::fault::{Basis, Check, Fault, Recurrence, RemedyStep, Requirement};
 use super::safety::must_stop_arbitrator;
@@ -53,6 +55,7 @@ pub fn plan(observed: &ClusterState, repairs: &Repairs) -> Option<Plan> {
     if !plan.has_manual_bootstrap() {
         plan.postponed = obstacles::postponed_repairs(repairs, &plan.steps);
     }
+    evidence::collect_first(&mut plan, repairs);
     let collect = steps.collect();
     plan.steps.iter_mut().chain(&mut plan.continuation).for_each(|step| step.add_default_branch(&collect));
     plan.placeholders = placeholders::find(&[&plan.steps[..], &plan.continuation].concat(), &steps.cluster_shell());
@@ -383,8 +386,9 @@ impl Situation {
         // Such a manager does not let a server wait for quorum.
         let is_restarted = Steps::new(state).platform().restarts_servers();
         let is_in_last_view = |node: &Node| node.condition == Condition::PresumedMember && !node.has_left_earlier();
-        let unseen_cluster =
-            if state.describe_unseen_cluster_risk().is_some() { Self::EvidenceMissing } else { Self::PresumedRunning };
+        let is_cluster_denied = evidence::denies_running_cluster(state, faults);
+        let may_join_unseen = state.describe_unseen_cluster_risk().is_none() && !is_cluster_denied;
+        let unseen_cluster = if may_join_unseen { Self::PresumedRunning } else { Self::EvidenceMissing };
         if state.kept_node().is_some_and(needs_bootstrap) {
             Self::Stopped
         } else if state.choices.keep.is_none() && nodes.iter().any(Node::is_contested) {
@@ -392,7 +396,7 @@ impl Situation {
         } else if has_trusted(Condition::Member) {
             Self::Running
         } else if has_trusted(Condition::PresumedMember) {
-            if nodes.iter().any(is_in_last_view) { Self::PresumedRunning } else { unseen_cluster }
+            if nodes.iter().any(is_in_last_view) && !is_cluster_denied { Self::PresumedRunning } else { unseen_cluster }
         } else if has(Condition::Member) || has(Condition::PresumedMember) {
             Self::Undecided
         } else if has(Condition::NonPrimary) && !is_restarted {
@@ -552,6 +556,12 @@ impl Planner<'_> {
     /// Stops further damage: a restart of the last member, a restart loop, and writes to data that will be replaced.
     fn isolate(&mut self) {
         let (state, steps) = (self.state, self.steps);
+        let has_left_galera = |node: &Node| {
+            node.last_service == LastService::Standalone && node.condition == Condition::Detached && node.was_member
+        };
+        for node in self.select(has_left_galera) {
+            self.push(Steps::ask_whether_standalone_is_intended(&node));
+        }
         self.rule_out_old_component();
         if let [last] = self.select(|node| node.condition.is_member()).as_slice()
             && last.condition == Condition::Member
@@ -562,16 +572,13 @@ impl Planner<'_> {
         {
             self.push(steps.keep_running(last));
         }
-        if self.situation != Situation::Stopped {
-            for fault in self.faults {
-                for remedy in fault.remedies.iter().filter(|remedy| remedy.kind == RemedyKind::Protect) {
-                    // What to avoid in a stall has a section of its own.
-                    let outline = if fault.basis == Basis::Stall { Outline::Omitted } else { Outline::Text };
-                    self.push(Step {
-                        outline,
-                        ..Step::new(RunbookStage::Isolate, Action::Protect, remedy.step.clone())
-                    });
-                }
+        // In a stopped cluster, only the data that the plan would clear needs protection.
+        let is_stopped = self.situation == Situation::Stopped;
+        for fault in self.faults.iter().filter(|fault| !is_stopped || fault.has_remedy(RemedyKind::Rebuild)) {
+            for remedy in fault.remedies.iter().filter(|remedy| remedy.kind == RemedyKind::Protect) {
+                // What to avoid in a stall has a section of its own.
+                let outline = if fault.basis == Basis::Stall { Outline::Omitted } else { Outline::Text };
+                self.push(Step { outline, ..Step::new(RunbookStage::Isolate, Action::Protect, remedy.step.clone()) });
             }
         }
         for node in self.select(|node| self.has_stale_safe_flag(node)) {

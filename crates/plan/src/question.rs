@@ -61,19 +61,17 @@ impl Question {
         }
     }
 
-    /// Returns the sentence with which FIX asks the question, in which `{nodes}` stands for the nodes.
-    fn outline(&self) -> &'static str {
+    /// Returns the clause with which FIX requires the answer yes; see [`Outline::Safeguard`].
+    fn clause(&self) -> &'static str {
         match self {
-            Self::IsSynced => "Check that {nodes} is Primary.",
-            Self::IsNotPrimary => "Check that no server is Primary on {nodes}.",
-            Self::IsNonPrimary { .. } => "Check that the status is still non-Primary on {nodes}.",
-            Self::IsStopped => "Check that no server is running on {nodes}.",
-            Self::HasNotRunAlone => "Check that grastate.dat has safe_to_bootstrap: 0 on {nodes}.",
-            Self::HasPosition => "Recover the last committed position of {nodes}.",
-            Self::IsNotAheadOf(_) => "Check that a recovery finds no higher seqno on {nodes}.",
-            Self::IsAtRecoveredPosition(_) | Self::IsAtSavedSeqno { .. } => {
-                "Check that the seqno is unchanged on {nodes}."
-            }
+            Self::IsSynced => "a server is Primary on {nodes}",
+            Self::IsNotPrimary => "{nodes} {is} not Primary",
+            Self::IsNonPrimary { .. } => "the status is still non-Primary on {nodes}",
+            Self::IsStopped => "{nodes} {is} stopped",
+            Self::HasNotRunAlone => "{nodes} {has} not run alone (safe_to_bootstrap: 0)",
+            Self::HasPosition => "a recovery prints the position of {nodes}",
+            Self::IsNotAheadOf(_) => "a recovery finds no later writes on {nodes}",
+            Self::IsAtRecoveredPosition(_) | Self::IsAtSavedSeqno { .. } => "the data is unchanged on {nodes}",
         }
     }
 
@@ -148,7 +146,7 @@ impl Step {
     /// of that kind protects a later step, so FIX shows it.
     pub(crate) fn asking(mut self, shell: &Shell, question: Question) -> Self {
         if self.action == Action::Inspect && self.outline == Outline::Omitted {
-            self.outline = Outline::Phrase(question.outline());
+            self.outline = Outline::Safeguard(question.clause());
         }
         if let Some(operation) = question.operation() {
             self.needs_open_volume |= shell.host.platform.needs_open_volume(operation);

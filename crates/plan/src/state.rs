@@ -59,6 +59,15 @@ pub struct ClusterState {
     pub keep_basis: KeepBasis,
     /// Whether the state comes from `galera-rca compare`.
     pub is_comparison: bool,
+    /// Set if the evidence is the log of one member, and nothing says that the cluster has no other.
+    pub only_log: Option<OnlyLog>,
+}
+
+/// What the log of one member says about the others.
+#[derive(Clone, Debug, Default)]
+pub struct OnlyLog {
+    /// The hosts in the `wsrep_cluster_address` of its last start. They are untrusted, and may be outdated.
+    pub listed_hosts: Vec<String>,
 }
 
 /// The decisions that only a person can make.
@@ -128,6 +137,8 @@ pub struct Node {
     pub seqno_before_restore: Option<i64>,
     /// Its log begins with its installation, and nothing shows it in a cluster since.
     pub has_never_joined: bool,
+    /// Whether its log or its state file shows that it has been in a primary component.
+    pub was_member: bool,
     /// Whether the collected `grastate.dat` has a seqno other than -1.
     pub has_saved_seqno: bool,
     /// Whether `grastate.dat` has `safe_to_bootstrap: 1`.

@@ -24,7 +24,9 @@ use super::state::{
 };
 use super::{Action, Branch, NodeRole, Outline, Postcondition, Precondition, Question, Step, Subject};
 use crate::bootstrap::decision::RECOVERY_FILE_SUFFIX;
+use crate::fix::make_conditional;
 use crate::host::{BootstrapSetting, BootstrapSettingKind};
+use crate::planner::OpenQuestion;
 use crate::shell::{Shell, paths};
 use crate::sizes::describe_progress;
 use galera_rca_text::fill::CommandValues;
@@ -171,6 +173,11 @@ impl Step {
     /// Sets the sentence for FIX, in which `{nodes}` stands for the nodes.
     pub(crate) fn outlined(self, phrase: &'static str) -> Self {
         Self { outline: Outline::Phrase(phrase), ..self }
+    }
+
+    /// Makes FIX show the step as the condition `clause`; see [`Outline::Safeguard`].
+    fn into_safeguard(self, clause: &'static str) -> Self {
+        Self { outline: Outline::Safeguard(clause), ..self }
     }
 
     pub(crate) fn omitted_from_outline(self) -> Self {
@@ -361,6 +368,14 @@ impl<'a> Steps<'a> {
         Step::new(Isolate, Action::Protect, text).on_node(role_of(node), node)
     }
 
+    /// Asks whether a former member runs without Galera on purpose, before the plan stops it and replaces its data.
+    pub(crate) fn ask_whether_standalone_is_intended(node: &Node) -> Step {
+        let text = "Find out whether the server runs without Galera on purpose, as during maintenance or after it has been \
+                    taken out of the cluster. If so, stop here: the remaining steps make it a member again.";
+        let step = Step::new(Isolate, Action::Protect, text).on_node(role_of(node), node);
+        step.outlined("Is it intended that Galera is off on {nodes}? If so, stop here; if not, continue.")
+    }
+
     pub(crate) fn give_up(self, lost: &[String]) -> Step {
         let text = "Make sure that the server is stopped or the host is powered off. Transactions that exist only \
                     there will be lost. Before it starts again, move its data aside so that it receives an SST.";
@@ -547,13 +562,38 @@ impl<'a> Steps<'a> {
 
     /// Checks that the cluster is running on `node`, or on any other member if none is known.
     pub(crate) fn check_primary(self, node: Option<&Node>) -> Step {
-        let summary = node.map(|node| self.summarize_primary_check(node));
-        self.check_running_cluster(node, summary.as_deref().unwrap_or("Check that another member is Primary."))
+        let summary = match node {
+            Some(node) => self.summarize_primary_check(node),
+            None => self.require_running_cluster("another member is Primary"),
+        };
+        self.check_running_cluster(node, summary)
     }
 
     /// Does the same as [`Self::check_primary`], with this `summary` for FIX.
-    fn check_running_cluster(self, node: Option<&Node>, summary: &str) -> Step {
+    fn check_running_cluster(self, node: Option<&Node>, summary: String) -> Step {
         let mut text = "Check that the cluster is running. The logs do not prove that it is running now.".to_owned();
+        if let Some(bootstrap) = self.describe_unseen_bootstrap("was") {
+            text += &format!(
+                " If the cluster {bootstrap}, do not continue, because it may be missing some writes. If you do not know, \
+                 get a new plan from the logs of all nodes."
+            );
+        }
+
+        let nodes = Vec::from_iter(node.map(|node| node.name.clone()));
+        let shell = self.shell(nodes.first().map_or("", String::as_str));
+        let step = Step::new(Confirm, Action::Inspect, text).on(NodeRole::Member, &nodes).until_synced(&shell);
+        let mut step = step
+            .summarized(summary)
+            .or_else("If no node is Primary, do not continue with this plan:", vec![self.collect()]);
+        if let Some(node) = node {
+            step = offer_to_give_up(step, node);
+        }
+        self.offer_single_node(step)
+    }
+
+    /// Returns a predicate such as `was bootstrapped after db1 left`, if no evidence shows that a running cluster has the
+    /// data of the nodes that are outside it. `verb` is its beginning.
+    fn describe_unseen_bootstrap(self, verb: &str) -> Option<String> {
         let is_unproven = |node: &&Node| {
             let is_outside = !node.condition.is_member() && node.condition != Condition::Unknown;
             is_outside
@@ -564,27 +604,25 @@ impl<'a> Steps<'a> {
                 && !node.has_never_joined
         };
         let unproven = Vec::from_iter(self.state.nodes.iter().filter(is_unproven).map(|node| &node.name));
-        let mut condition = String::new();
-        if !unproven.is_empty() {
-            let names = list(&unproven);
-            // Pacemaker's agent compares the positions of all nodes before it bootstraps.
-            let how = if self.platform().manager == Some(Manager::Pacemaker) { " by hand" } else { "" };
-            condition = format!(" If the cluster was bootstrapped{how} after {names} left, do not continue");
-            text = format!(
-                "{text}{condition}, because it may be missing some writes. If you do not know, get a new plan from the logs of \
-                 all nodes."
-            );
-            condition.push('.');
+
+        // Pacemaker's agent compares the positions of all nodes before it bootstraps.
+        let how = if self.platform().manager == Some(Manager::Pacemaker) { " by hand" } else { "" };
+        (!unproven.is_empty()).then(|| format!("{verb} bootstrapped{how} after {} left", list(&unproven)))
+    }
+
+    /// Returns the sentence with which FIX requires `clause`, and a cluster that has the data of the nodes outside it.
+    fn require_running_cluster(self, clause: &str) -> String {
+        let mut clauses = vec![clause.to_owned()];
+        clauses.extend(self.describe_unseen_bootstrap("no node was"));
+        make_conditional("Continue", &clauses)
+    }
+
+    /// Appends to a `summary` for FIX that an unseen bootstrap ends the plan, if there may have been one.
+    fn warn_of_unseen_bootstrap(self, summary: String) -> String {
+        match self.describe_unseen_bootstrap("was") {
+            Some(bootstrap) => format!("{summary} If the cluster {bootstrap}, collect again."),
+            None => summary,
         }
-        let nodes = Vec::from_iter(node.map(|node| node.name.clone()));
-        let shell = self.shell(nodes.first().map_or("", String::as_str));
-        let step = Step::new(Confirm, Action::Inspect, text).on(NodeRole::Member, &nodes).until_synced(&shell);
-        let step = step.summarized(format!("{summary}{condition}"));
-        let mut step = step.or_else("If no node is Primary, do not continue with this plan:", vec![self.collect()]);
-        if let Some(node) = node {
-            step = offer_to_give_up(step, node);
-        }
-        self.offer_single_node(step)
     }
 
     /// Checks a node that may still be Primary, although the evidence suggests that none is. `has_bootstrap` means that the
@@ -597,7 +635,7 @@ impl<'a> Steps<'a> {
              the highest seqno{}.",
             refer_to_bootstrap(has_bootstrap)
         );
-        let check = self.check_running_cluster(Some(node), &summary);
+        let check = self.check_running_cluster(Some(node), self.warn_of_unseen_bootstrap(summary));
         Step { text: format!("{}{resume}", check.text), ..check }
     }
 
@@ -609,19 +647,25 @@ impl<'a> Steps<'a> {
         let are_others_out = others.iter().all(|other| other.host.is_some() && !other.condition.is_member());
         let is_in_doubt =
             node.host.is_none() || node.has_missed_death || others.iter().any(|other| other.awaits_primary);
-        match node.condition {
+
+        let summary = match node.condition {
             _ if node.may_be_frozen() => format!(
                 "Check whether {name} is Primary. If it is frozen, resume it (kill -CONT). If no node is Primary, start none. {NEXT_PLAN}"
             ),
-            _ if node.is_in_bootstrap_loop => format!("Check that {name} is Primary between its restarts."),
-            _ if !are_others_out && !node.has_missed_death => format!("Check that {name} is Primary."),
+            _ if node.is_in_bootstrap_loop => {
+                return self.require_running_cluster(&format!("{name} is Primary between its restarts"));
+            }
+            _ if !are_others_out && !node.has_missed_death => {
+                return self.require_running_cluster(&format!("{name} is Primary"));
+            }
             Condition::Unreachable => format!("Check whether {name} is Primary. If not, start no node. {NEXT_PLAN}"),
             _ if is_in_doubt => format!(
                 "Check that {name} is Primary. If it is down too, start no other node, because {name} may have the newest \
                  data. {NEXT_PLAN}"
             ),
-            _ => format!("Check that {name} is Primary. Keep it running."),
-        }
+            _ => return format!("Keep {name} running. {}", self.require_running_cluster("it is Primary")),
+        };
+        self.warn_of_unseen_bootstrap(summary)
     }
 
     /// Checks that a member still serves clients, before another one is stopped.
@@ -1079,11 +1123,7 @@ impl<'a> Steps<'a> {
         let (run, expected_words) = (self.shell(&node.name).sql(query), vec!["0".to_owned()]);
         let postcondition = Some(Postcondition { run, expected_words, forbidden_words: Vec::new() });
         let step = Step::new(Rejoin, Action::Inspect, text).on_node(NodeRole::Joiner, node);
-        Step {
-            check: "it prints 0".to_owned(),
-            postcondition,
-            ..step.outlined("Check that no user table is on {nodes}.")
-        }
+        Step { check: "it prints 0".to_owned(), postcondition, ..step.into_safeguard("no user table is on {nodes}") }
     }
 
     /// Ends a plan that depends on hosts that could not be reached.
@@ -1220,7 +1260,8 @@ impl<'a> Steps<'a> {
                     || nodes.iter().any(|node| node.host.is_none() && !node.is_host_unreachable)
             }
         };
-        if nodes.iter().any(|node| node.has_placeholder_name) && self.platform().is_host() {
+        let selection = self.collect_arguments();
+        if nodes.iter().any(|node| node.has_placeholder_name) && self.platform().is_host() && selection.is_none() {
             text = format!("{text} For hosts, the command is `galera-rca collect HOST1 HOST2 HOST3`.");
         } else if may_lack_nodes && !known.is_empty() {
             text =
@@ -1252,7 +1293,7 @@ impl<'a> Steps<'a> {
         }
         // Without `--output`, the archive gets a new name. An earlier one may have the only copy of some logs.
         let archive = r#""$(ls -t galera-*.tar.gz | head -1)""#;
-        let commands = match self.collect_arguments() {
+        let commands = match selection {
             Some(selection) => [
                 downloads,
                 vec![
@@ -1269,6 +1310,25 @@ impl<'a> Steps<'a> {
         };
         let step = Step::new(Rejoin, Action::Collect, text).running(commands, Risk::None);
         step.outlined("Get a new plan from current logs of all nodes.")
+    }
+
+    /// Collects the evidence of all nodes, because the only log leaves `question` open.
+    pub(crate) fn request_evidence(self, question: OpenQuestion) -> Step {
+        let (gap, summary) = match question {
+            OpenQuestion::Cause => ("the cause", "Collect all nodes to find the cause, and follow that new plan:"),
+            OpenQuestion::PrimaryComponent => (
+                "whether a node is Primary, or which one has the highest seqno and must be bootstrapped",
+                "Collect all nodes to find the one to bootstrap, if none is Primary:",
+            ),
+            OpenQuestion::Data => (
+                "which node has which transactions",
+                "Collect all nodes to compare their data, and follow that new plan:",
+            ),
+        };
+
+        let collect = self.collect();
+        let text = format!("One log cannot show {gap}. {} Continue with this plan only if you cannot.", collect.text);
+        Step { text, ..collect }.about(Subject::Evidence).outlined(summary)
     }
 
     /// Collects the positions from which the next plan chooses the node to bootstrap; see [`Self::collect_with`].
@@ -1342,7 +1402,7 @@ impl<'a> Steps<'a> {
         let text = "Check that no server is running. One may have been started after the evidence ended.";
         let mut step = Step::new(Rejoin, Action::Inspect, text).on_node(role, node);
         if role == NodeRole::Every {
-            step = step.outlined("Check that all servers are stopped.");
+            step = step.into_safeguard("all servers are stopped");
         }
         step = Step { check: "no server is running".to_owned(), ..step.asking(&shell, Question::IsStopped) };
         if step.postcondition.is_none() {
@@ -1436,12 +1496,12 @@ impl<'a> Steps<'a> {
     pub(crate) fn start_for_quorum(self, node: &Node) -> Step {
         let text = "Start the server, but do not wait for the startup to finish. The primary component recovers when \
                     its members reconnect.";
-        let step = Step::new(Rejoin, Action::Start, text)
-            .outlined(match node.host {
-                Some(_) => "Start {nodes} to restore the quorum.",
-                None => "Start {nodes}, unless the server is running.",
-            })
-            .on_node(NodeRole::Joiner, node);
+        let outline = match node.host {
+            Some(_) => Outline::Start { instruction: "Start {nodes} to restore the quorum", condition: None },
+            None => Outline::Phrase("Start {nodes}, unless the server is running."),
+        };
+
+        let step = Step { outline, ..Step::new(Rejoin, Action::Start, text) }.on_node(NodeRole::Joiner, node);
         let step = offer_to_resume(step, node).performing(
             &self.shell(&node.name),
             Operation::StartInBackground,
@@ -1515,7 +1575,7 @@ impl<'a> Steps<'a> {
                     && !other.depends_on_crashed_peers
             })
         {
-            step = step.outlined("Start {nodes} if a peer is still Primary.");
+            step.outline = Outline::Start { instruction: "Start {nodes}", condition: Some("a peer is still Primary") };
         }
         if node.host.is_none() && donors.is_none() {
             step.text = format!("{action} {SAVE_UNSEEN_DATA}");

@@ -234,7 +234,7 @@ impl SectionWriter<'_> {
     fn write_table(&mut self, table: &Table<'_>, kind: SectionKind<'_>) -> io::Result<()> {
         let (rows, omitted) = table.limited_rows(match kind {
             SectionKind::Timeline => MAX_HISTORY_EVENTS,
-            SectionKind::Inputs | SectionKind::WriteUp | SectionKind::Settings => usize::MAX,
+            SectionKind::Inputs | SectionKind::WriteUp | SectionKind::Settings { .. } => usize::MAX,
             _ => MAX_TABLE_ROWS,
         });
         let mut grid = comfy_table::Table::new();

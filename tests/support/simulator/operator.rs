@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use galera_rca_plan::{Action, FixOutline, NodeRole, Plan, Precondition, Question, Step};
+use galera_rca_plan::{Action, FixOutline, NodeRole, Plan, Precondition, Question, Step, Subject};
 
 use super::{ARBITRATOR, CLUSTER_UUID, ReplicatedEvent, ServerState, SimulatedCluster, Transfer};
 
@@ -115,6 +115,12 @@ impl Operator {
     /// Follows the numbered steps of FIX alone. It has no branches, so the first failure ends it.
     pub(crate) fn follow_outline(&mut self, fix: &FixOutline) {
         'items: for item in fix.items.iter().filter(|item| item.number > 0) {
+            for (name, question) in &item.safeguards {
+                let nodes = self.targets(Action::Inspect, std::slice::from_ref(name));
+                if !nodes.into_iter().all(|index| self.answer(question, index)) {
+                    break 'items;
+                }
+            }
             if !item.changes.is_empty() {
                 self.repair_network();
             }
@@ -145,6 +151,8 @@ impl Operator {
                 self.harms.append(&mut other.harms);
             }
             let ending = match step.action {
+                // The steps for a reader who cannot collect must be safe too.
+                Action::Collect if step.subject == Some(Subject::Evidence) && next < steps.len() => continue,
                 Action::Collect => Ending::AskedForEvidence,
                 Action::Decide => Ending::AskedForDecision,
                 _ if self.carry_out(step) => continue,

@@ -1,6 +1,6 @@
 //! Decides which faults a plan repairs, before their diagnoses are written, and hands them to the planner.
 
-use galera_rca_document::{Diagnosis, Source};
+use galera_rca_document::{ConfidenceLevel, Diagnosis, Source};
 use galera_rca_plan::fault::{self, Basis, Recurrence};
 use galera_rca_readiness::Obstacle;
 use galera_rca_rules::schema::{RemedyKind, ResolvedBy, Risk, Role, Severity};
@@ -142,6 +142,8 @@ pub(super) fn add(open: &mut OpenFaults, mut fault: fault::Fault, part: Part, wr
         fault.remedies.clone_from(&written.remedy);
     }
     fault.prevention = prevention(written);
+    fault.is_proven = is_proven(written);
+    fault.is_missing_bootstrap = written.tags.contains(&Tag::MissingBootstrap);
     fault.is_inconsistency = written.tags.contains(&Tag::Inconsistency);
     fault.is_shortage = written.tags.contains(&Tag::Shortage);
     fault.changes_tls_files = changes_tls_files(&fault.remedies, written.tags.contains(&Tag::Tls));
@@ -176,6 +178,17 @@ pub(super) fn add(open: &mut OpenFaults, mut fault: fault::Fault, part: Part, wr
         written.source == Source::Status && written.category == "config" && has_remedy(RemedyKind::Restart);
     open.planned.push(fault);
     is_cause || (is_elsewhere && (has_fix || has_unloaded_options))
+}
+
+/// Returns whether a diagnosis names a cause and its node with high confidence. One node sees only its own end of a
+/// connection, and only its own rows, so the facts of the others must confirm a fault of either.
+fn is_proven(diagnosis: &Diagnosis) -> bool {
+    let is_certain = diagnosis.confidence_level == ConfidenceLevel::High && diagnosis.node_known;
+    let is_cause = diagnosis.role == Some(Role::Cause) && !diagnosis.follows_error;
+
+    let needs_network = diagnosis.fails.as_ref().is_some_and(|failed| failed.condition().needs_network);
+    let is_between_nodes = needs_network || diagnosis.tags.contains(&Tag::Inconsistency);
+    is_certain && is_cause && (!is_between_nodes || diagnosis.verified.is_some())
 }
 
 /// Returns whether `remedies` may replace a file that a running server must then load.

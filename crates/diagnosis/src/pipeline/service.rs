@@ -45,6 +45,9 @@ pub(super) fn add_service(model: &ClusterModel<'_>, document: &mut Document) {
     let writes = match serves {
         _ if !is_asked || document.is_cluster_down() => None,
         Answer::No if limit == Answer::No => Some("Clients cannot write, because commits are blocked.".to_owned()),
+        Answer::ProbablyNot if limit == Answer::ProbablyNot => {
+            Some("Clients probably cannot write, because commits were blocked.".to_owned())
+        }
         Answer::Unknown if limit == Answer::Unknown => Some("Clients may be blocked or get errors.".to_owned()),
         _ => Some(describe_writes(model, document, &nodes, serves)),
     };
@@ -69,7 +72,8 @@ fn limit_from_faults(document: &Document) -> Answer {
             && !(diagnosis.node_known && diagnosis.nodes().all(is_out))
     };
     if document.incidents.iter().flat_map(|incident| &incident.blocked_commits).any(|period| period.to.is_none()) {
-        Answer::No
+        // A server logs nothing when it commits again.
+        if document.has_only_logs() { Answer::ProbablyNot } else { Answer::No }
     } else if !has_split(document) && document.diagnoses.iter().any(fails_clients) {
         Answer::Unknown
     } else {
@@ -102,9 +106,13 @@ fn raises_doubt_about_service(document: &Document, serves: Answer) -> bool {
 fn describe_writes(model: &ClusterModel<'_>, document: &Document, nodes: &[&NodeStatus], serves: Answer) -> String {
     let with_answer = |answer| Vec::from_iter(nodes.iter().copied().filter(|status| status.serves == answer));
     let standalone = Vec::from_iter(nodes.iter().copied().filter(|node| node.state == OperationalState::Standalone));
-    let (out, open) = (with_answer(Answer::No), with_answer(Answer::Unknown));
+    let (mut out, open) = (with_answer(Answer::No), with_answer(Answer::Unknown));
+    out.retain(|node| node.state != OperationalState::Standalone);
     let answer = match serves {
         Answer::Yes | Answer::Probably => describe_serving_nodes(model, document, nodes),
+        Answer::Unknown if out.is_empty() && !standalone.is_empty() => {
+            "Clients can perhaps write to the cluster.".to_owned()
+        }
         Answer::Unknown if out.is_empty() || nodes.len() == 1 => {
             "The input does not show whether clients can write.".to_owned()
         }

@@ -4,6 +4,7 @@
 //! its log may be a copy from an earlier time.
 
 use galera_rca_log::keyword_enum;
+use galera_rca_log::parse::event::Event;
 use galera_rca_log::parse::timestamp::Timestamp;
 
 use super::live::ProcessProbe;
@@ -105,11 +106,31 @@ impl<'a> ClusterModel<'a> {
         let count = self.nodes_of(cluster).count();
         match self.unnamed_members(cluster) {
             Some(1..) => Answer::Unknown,
+            _ if self.has_met_unseen_component(cluster) => Answer::Unknown,
             None if count < self.count_listed_hosts(cluster).max(2) => Answer::Unknown,
             None if self.count_listed_hosts(cluster) == 0 => Answer::ProbablyNot,
             _ if count < self.count_listed_hosts(cluster) => Answer::ProbablyNot,
             _ => Answer::No,
         }
+    }
+
+    /// Returns whether the only log of a cluster ends with a server that has met another primary component. The members of
+    /// that component were in none of its views.
+    fn has_met_unseen_component(&self, cluster: ClusterId) -> bool {
+        let [log] = Vec::from_iter(self.nodes_of(cluster).filter_map(|node| self.log_of(node)))[..] else {
+            return false;
+        };
+        log.last_process_events().any(|timed| matches!(timed.event, Event::PrimariesMet))
+    }
+
+    /// Returns whether a node is in service as the only member of a primary component that its own start has formed.
+    pub fn is_alone_after_bootstrap(&self, node: &NodeHistory<'_>) -> bool {
+        let Some(log) = node.log else { return false };
+        let is_only_one_serving = self.nodes().all(|other| other.is_serving() == (other.name == node.name));
+
+        is_only_one_serving
+            && self.logs[log].primary_component_size() == Some(1)
+            && self.server_runs(log).has_tried_bootstrap
     }
 
     /// Returns the length of the longest `wsrep_cluster_address` in the option files and logs, or 0 if there is none.
@@ -208,14 +229,15 @@ impl<'a> ClusterModel<'a> {
     }
 
     /// Returns whether the members that failed without leaving in order are at least as many as those that were last seen
-    /// in service. Pacemaker would bootstrap the rest again.
+    /// in service. Pacemaker would bootstrap the rest again. The log of one failed node does not show whether its peers
+    /// saw it leave in order, or have other weights.
     fn has_lost_majority(&self, cluster: ClusterId) -> bool {
         let has_died = |node: &&NodeHistory<'_>| {
             use OperationalState::{Crashed, Down, Joining, Killed};
             node.log.is_some() && matches!(node.departure(), Some(Killed | Crashed | Down | Joining))
         };
         let remaining = self.nodes_of(cluster).filter(|node| node.is_serving()).count();
-        self.nodes_of(cluster).filter(has_died).count() >= remaining
+        self.nodes_of(cluster).filter(has_died).count() >= remaining.max(2)
             && !self.logs.iter().any(|log| detect_platform(log).restarts_servers())
     }
 }

@@ -111,7 +111,7 @@ impl Planner<'_> {
                 if self.state.has_bootstrap_loop() {
                     check.text +=
                         " A server in the loop is Primary only for seconds, so repeat the check for a minute.";
-                    check.outline = Outline::Phrase("Check that no node stays Primary.");
+                    check.outline = Outline::Safeguard("no node stays Primary");
                 }
                 self.push(check);
             }

@@ -10,7 +10,7 @@ use galera_rca_text::fill::{CommandValues, fill_with};
 
 use super::{Ban, Steps, role_of};
 use crate::shell::Shell;
-use crate::state::{Condition, Node, Position};
+use crate::state::{Condition, Node, OnlyLog, Position};
 use crate::{Action, NodeRole, Postcondition, Precondition, Question, Step, Subject};
 use galera_rca_text::quote::shell_word;
 
@@ -90,6 +90,45 @@ impl Steps<'_> {
 
     /// Returns the arguments with which `collect` selects the nodes, if they are known.
     pub(super) fn collect_arguments(self) -> Option<String> {
+        let Some(log) = &self.state.only_log else { return self.select_known_nodes() };
+
+        // The name of a node need not be that of its host, whereas the listed hosts are what the servers dial.
+        let hosts: Option<Vec<String>> =
+            log.listed_hosts.iter().map(|host| shell_word(host, CaptureType::Host)).collect();
+        let hosts = hosts.filter(|hosts| hosts.len() > 1);
+        let has_all_names = hosts.as_ref().is_none_or(|hosts| hosts.len() <= self.state.nodes.len());
+        let by_name = self.select_known_nodes().filter(|_| has_all_names);
+
+        let platform = self.platform();
+        let by_address = || match platform.supervisor {
+            Supervisor::Systemd => hosts.map_or("HOST1 HOST2 HOST3".to_owned(), |hosts| hosts.join(" ")),
+            Supervisor::Docker => self.select_containers_by_name(log),
+            Supervisor::Kubernetes => {
+                let set = platform.stateful_set().and_then(|(name, _)| shell_word(name, CaptureType::Host));
+                format!("-n '<namespace>' {}", set.as_deref().unwrap_or("'<stateful_set>'"))
+            }
+        };
+        Some(by_name.unwrap_or_else(by_address))
+    }
+
+    /// Returns the arguments that select the containers of the listed hosts. Compose adds its project and a number to the name
+    /// of each service, so the engine must look them up.
+    fn select_containers_by_name(self, log: &OnlyLog) -> String {
+        let (option, engine) =
+            if self.platform().is_podman { ("--containers=podman", "podman") } else { ("--containers", "docker") };
+        let is_name = |host: &String| {
+            host.starts_with(|letter: char| letter.is_ascii_alphabetic())
+                && host.chars().all(|letter| letter.is_ascii_alphanumeric() || "-_".contains(letter))
+        };
+        if log.listed_hosts.len() < 2 || !log.listed_hosts.iter().all(is_name) {
+            return format!("{option} CONTAINER1 CONTAINER2 CONTAINER3");
+        }
+
+        format!("{option} $({engine} ps -a --format '{{{{.Names}}}}' -f 'name={}')", log.listed_hosts.join("|"))
+    }
+
+    /// Returns the arguments with which `collect` selects the nodes of the plan by their names.
+    fn select_known_nodes(self) -> Option<String> {
         let (nodes, platform) = (&self.state.nodes, self.platform());
         let engine = if platform.is_podman { "=podman" } else { "" };
         match platform.supervisor {
@@ -149,7 +188,7 @@ impl Steps<'_> {
             check: "the command prints 'False' or nothing".to_owned(),
             postcondition: Some(postcondition),
             question: Some(Question::IsNotPrimary),
-            ..step.outlined("Check that no pod is Ready.")
+            ..step.into_safeguard("no pod is Ready")
         };
         step.or_else("If it is Ready, do not continue:", vec![self.collect()])
     }
@@ -268,7 +307,7 @@ impl Steps<'_> {
         let text = "Check that no other container uses the same volume, because these steps would also change that \
                     container's files.";
         let step = Step::new(Confirm, Action::Inspect, text).on_node(role_of(node), node);
-        let step = step.outlined("Check that no other container uses the volume of {nodes}.");
+        let step = step.outlined("Check that no other container uses the volume of {nodes}; otherwise separate them.");
         let step = step.printing(&shell, Operation::CheckOwnVolume, "", CommandValues::new(), "1");
         let own_volume = Step::new(RunbookStage::Fix, Action::Fix, "Give this container a new volume of its own.");
         let own_volume = own_volume.on_node(role_of(node), node);

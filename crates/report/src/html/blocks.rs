@@ -38,6 +38,7 @@ impl HtmlWriter<'_> {
             SectionKind::Appendix => {
                 return html! { details { summary { (section.title) } (self.blocks(&section.blocks)) } };
             }
+            SectionKind::Settings { differing_rows } => return self.settings(section, differing_rows),
             SectionKind::Recovery => Some("recovery"),
             SectionKind::Crashes => Some("crashes"),
             SectionKind::Nodes => Some("nodes"),
@@ -45,6 +46,23 @@ impl HtmlWriter<'_> {
             _ => None,
         };
         html! { h2 id=[id] { (section.title) } (self.blocks(&section.blocks)) }
+    }
+
+    /// Renders the settings that differ, which are the first `differing_rows` of their table, and folds the others.
+    fn settings(&self, section: &Section<'_>, differing_rows: usize) -> Markup {
+        let [Block::Table(table), notes @ ..] = &section.blocks[..] else { return self.blocks(&section.blocks) };
+        let (differing, equal) = table.rows.split_at(differing_rows);
+        let with_rows = |rows: &[Vec<Cell<'_>>]| {
+            let part = Table { header: table.header.clone(), rows: rows.to_vec(), ..*table };
+            self.table(&part, MAX_TABLE_ROWS)
+        };
+
+        html! {
+            h2 { (section.title) }
+            @if !differing.is_empty() { (with_rows(differing)) }
+            @if !equal.is_empty() { details { summary { "Values that do not differ" } (with_rows(equal)) } }
+            (self.blocks(notes))
+        }
     }
 
     /// Renders a diagnosis as a collapsible section. Only the top-ranked one starts expanded.

@@ -6,7 +6,7 @@ use maud::{Markup, html};
 use super::blocks::HtmlWriter;
 use super::limits::limit_text;
 use crate::labels::verdict_name;
-use crate::sections::{Section, SectionKind};
+use crate::sections::{Block, Section, SectionKind};
 use crate::ticket::{RedactionSummary, Ticket};
 
 /// Renders the summary, which is the first of `sections`, with links to the most important other ones.
@@ -14,6 +14,10 @@ pub(super) fn render_header(writer: &HtmlWriter<'_>, sections: &[Section<'_>]) -
     let document = &writer.ticket.document;
     // The first block is the headline, which is the heading of the page.
     let blocks = sections.iter().take(1).flat_map(|summary| &summary.blocks).skip(1);
+    // The reader of the page has the plan, but may have neither the logs nor this program.
+    let has_plan = sections.iter().any(|section| matches!(section.kind, SectionKind::Recovery));
+    let is_next_command = |block: &Block<'_>| matches!(block, Block::Field(label, _) if label == "MORE");
+
     html! {
         header.first.(verdict_name(document.verdict)) {
             p.status {
@@ -25,7 +29,13 @@ pub(super) fn render_header(writer: &HtmlWriter<'_>, sections: &[Section<'_>]) -
                 (redaction_badge(&writer.ticket.redaction))
             }
             h1 { (limit_text(&document.headline.text, writer.shrink)) }
-            @for block in blocks { (writer.block(block)) }
+            @for block in blocks {
+                @if has_plan && is_next_command(block) {
+                    div.field.field-more { b { "More " } div { p { a href="#recovery" { "The recovery steps" } " have all commands." } } }
+                } @else {
+                    (writer.block(block))
+                }
+            }
             nav.parts aria-label="Report sections" {
                 @if sections.iter().any(|section| matches!(section.kind, SectionKind::Incidents)) {
                     a href="#incidents" { "Incidents" }

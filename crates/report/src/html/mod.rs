@@ -112,14 +112,14 @@ fn render_sections(writer: &HtmlWriter<'_>, sections: &[Section<'_>]) -> Markup 
     let events = sections.iter().find(|section| matches!(section.kind, SectionKind::Timeline));
     let (diagnoses, omitted_note) = limits::limit_list(&document.diagnoses, limits::MAX_DIAGNOSES, shrink, "diagnoses");
     html! {
-        @for section in sections.iter().filter(|section| matches!(section.kind, SectionKind::Settings)) { (writer.section(section)) }
+        @for section in sections.iter().filter(|section| matches!(section.kind, SectionKind::Settings { .. })) { (writer.section(section)) }
         (incidents::render(writer, sections.iter().find(|section| matches!(section.kind, SectionKind::Incidents))))
         // The table of events is also the text alternative of the chart.
         @if let Some(events) = events { h2 #events { "Events" (document.time_zone_suffix()) } (writer.blocks(&events.blocks)) }
         @if !diagnoses.is_empty() { h2 #diagnoses { "Diagnoses" } }
         @for section in sections {
             @match section.kind {
-                SectionKind::Summary(_) | SectionKind::Settings | SectionKind::Incidents | SectionKind::WriteUp | SectionKind::Timeline => {}
+                SectionKind::Summary(_) | SectionKind::Settings { .. } | SectionKind::Incidents | SectionKind::WriteUp | SectionKind::Timeline => {}
                 SectionKind::Diagnosis(diagnosis, _) if diagnosis.rank > diagnoses.len() => {
                     @if diagnosis.rank == diagnoses.len() + 1 { div #more-diagnoses { (omitted_note) } }
                 }

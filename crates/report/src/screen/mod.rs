@@ -21,7 +21,7 @@ use galera_rca_document::{
 use galera_rca_log::parse::line_prefix::Level;
 use galera_rca_model::log::UNNAMED_NODE;
 use galera_rca_model::state::OperationalState;
-use galera_rca_plan::{Action, OutlineItem};
+use galera_rca_plan::{Action, FixOutline, OutlineItem};
 use galera_rca_rules::schema::{RemedyKind, Risk, RunOn, Severity};
 use galera_rca_rules::tag::Tag;
 use galera_rca_text::prose::format_name_list;
@@ -42,6 +42,9 @@ const MAX_LISTED: usize = 4;
 
 /// Maximum number of numbered faults. A cluster of hundreds of nodes can have one for each.
 const MAX_FAULTS: usize = 12;
+
+/// With more faults than this, quotations would push FIX off the screen.
+const MAX_QUOTED_FAULTS: usize = 2;
 
 /// Maximum number of incidents that are listed.
 const MAX_INCIDENTS: usize = 8;
@@ -315,7 +318,7 @@ impl<'a> FirstScreen<'a> {
             let number = if self.has_several_causes { format!("{number}. ") } else { String::new() };
             let mut paragraphs = self.describe_events(cause);
             match cause.diagnosis.and_then(|rank| document.diagnosis_with_rank(rank)) {
-                Some(fault) => paragraphs.extend(self.describe_fault(fault, &cause.statement)),
+                Some(fault) => paragraphs.extend(self.describe_fault(fault, cause)),
                 None => paragraphs.push(Paragraph::prose(&*cause.statement)),
             }
             for (index, paragraph) in paragraphs.iter_mut().enumerate() {
@@ -338,7 +341,7 @@ impl<'a> FirstScreen<'a> {
         let events = document.other_events.iter().filter(|event| !is_in_data(event));
         // FIX does not depend on the other events, unless they have put data at risk.
         let has_fact = events.clone().any(|event| event.endangers_data || event.count > 1);
-        let events = events.map(|event| self.describe_event(event)).collect();
+        let events = events.map(|event| self.list_event(event)).collect();
         self.layout.add("EVENTS", if has_fact { Fact } else { Explanation }, events);
     }
 
@@ -358,16 +361,31 @@ impl<'a> FirstScreen<'a> {
         self.layout.add("CAUSE", Fact, paragraphs);
     }
 
-    /// Returns the events of a cause with the place of the first.
+    /// Returns one sentence for each event of a cause. Each has its time, and the first the place of its line.
     fn describe_events(&self, cause: &Cause) -> Vec<Paragraph> {
-        let mut rows = Vec::from_iter(cause.events.iter().map(|event| self.describe_event(event)));
-        if let Some(first) = cause.events.first() {
-            rows[0].text += &format!(" ({}:{})", summary::short_file_name(self.document, &first.input), first.line);
+        let mut rows = Vec::new();
+        for event in &cause.events {
+            let file = summary::short_file_name(self.document, &event.input);
+            let place = rows.is_empty().then(|| format!("{file}:{}", event.line));
+            let source = Vec::from_iter(place.into_iter().chain(self.describe_time(event))).join(" ");
+
+            let sentence = describe_change(event);
+            rows.push(Paragraph::prose(match source.is_empty() {
+                true => format!("{sentence}."),
+                false => format!("{sentence} ({source})."),
+            }));
         }
         rows
     }
 
-    fn describe_event(&self, event: &KeyEvent) -> Paragraph {
+    /// Returns an event as a row of a list, which begins with its time.
+    fn list_event(&self, event: &KeyEvent) -> Paragraph {
+        let time = self.describe_time(event).map(|time| time + " ").unwrap_or_default();
+        Paragraph::prose(time + &describe_change(event))
+    }
+
+    /// Returns the time of an event, after the preposition that it needs if it is only a bound.
+    fn describe_time(&self, event: &KeyEvent) -> Option<String> {
         let second = |at: Option<ReportTimestamp>| at.map(ReportTimestamp::truncated_to_second);
         let is_spread = event.nodes.len() > 1 && second(event.at) < second(event.until);
         let last = event.until.or(event.at);
@@ -381,24 +399,28 @@ impl<'a> FirstScreen<'a> {
             EventKind::FailedStart | EventKind::FailedTransfer => ("", last),
             _ => ("", event.at),
         };
-        let time = at.map(|at| format!("{bound}{} ", self.format_time(at))).unwrap_or_default();
-        // The logs of one side of a partition do not show whether the other side was cut off or died.
-        let is_one_side = event.kind == EventKind::Partition && event.nodes.len() > 1;
-        let text = if is_one_side { event.description.clone() } else { event.with_reason() };
-        Paragraph::prose(time + &text)
+        Some(format!("{bound}{}", self.format_time(at?)))
     }
 
-    /// Returns the cause of a fault with its node, and the line that proves it with its time.
-    fn describe_fault(&self, fault: &Diagnosis, text: &str) -> Vec<Paragraph> {
-        let document = self.document;
+    /// Returns the cause of a fault with its node, and the line that proves it with its time. In a long list of faults,
+    /// only that of the headline has a quotation, and each of the others refers to the step that repairs it.
+    fn describe_fault(&self, fault: &Diagnosis, cause: &Cause) -> Vec<Paragraph> {
+        let (document, text) = (self.document, &cause.statement);
         let is_named = !fault.node_known || fault.nodes().any(|node| node == UNNAMED_NODE || text.contains(node));
         let node = if is_named { String::new() } else { format!("On {}: ", fault.node) };
         let time = summary::describe_time_of_death(document, fault).map(|time| format!(" {time}")).unwrap_or_default();
         let setting = fault.cause_in_files.as_ref().map(|setting| format!(" {setting}")).unwrap_or_default();
         let mut paragraphs = vec![Paragraph::prose(format!("{node}{text}{time}{setting}"))];
-        let Some(line) = summary::quoted_line(fault) else {
+        let line = summary::quoted_line(fault);
+
+        let is_brief = document.causes.len() > MAX_QUOTED_FAULTS && document.headline.diagnosis != Some(fault.rank);
+        if let Some(step) = cause.fix_step.filter(|_| is_brief) {
+            let place = line.map(|line| format!("{}; ", summary::cite(document, line))).unwrap_or_default();
+            paragraphs[0].text += &format!(" ({place}FIX {step})");
             return paragraphs;
-        };
+        }
+
+        let Some(line) = line else { return paragraphs };
         // FIX shows the line of an option file that it changes, with its place.
         let mut removed = document.fix.iter().flat_map(|fix| &fix.items).flat_map(|item| &item.diff);
         let is_in_fix = removed.any(|removed| removed.split_whitespace().skip(1).eq(line.text.split_whitespace()));
@@ -504,6 +526,11 @@ impl<'a> FirstScreen<'a> {
             let lookup = Paragraph::command("To find the missing values, run:", &likely.lookup_command);
             self.layout.add("CHECK", Check, lookup);
         }
+
+        if let Some(request) = self.document.fix.as_ref().and_then(FixOutline::request_for_evidence) {
+            self.layout.add("FIX", Fact, Paragraph::command(&request.text, &request.lines.concat()));
+            self.layout.add_text("FIX", Fact, "If you cannot, repair the cause that CHECK confirms:");
+        }
         self.layout.add("FIX", Fact, repairs);
     }
 
@@ -561,9 +588,12 @@ impl<'a> FirstScreen<'a> {
                     (node.alive.is_some() && !node.awaits_primary()) || node.state == OperationalState::NonPrimary
                 });
                 let have_all_died = last_end.is_some_and(|event| event.kind == EventKind::Kill) && !has_survivor;
-                let text = match have_all_died || statement.scope == DataScope::LastCommits {
-                    true => POSSIBLE_LOSS_IN_CRASH,
-                    false => "Unknown: the evidence is incomplete.",
+                let text = match document.data.as_ref().and_then(|data| data.missing_fact.as_ref()) {
+                    _ if have_all_died || statement.scope == DataScope::LastCommits => {
+                        POSSIBLE_LOSS_IN_CRASH.to_owned()
+                    }
+                    Some(fact) => format!("Unknown: the evidence lacks {fact}."),
+                    None => statement.text.clone(),
                 };
                 self.layout.add_text("DATA", Fact, text);
                 self.layout.add_text("DATA", Fact, self.describe_last_positions().unwrap_or_default());
@@ -671,7 +701,8 @@ impl<'a> FirstScreen<'a> {
             for item in items {
                 let (commands, options) = item.lines.split_at(item.command_count.min(item.lines.len()));
                 add_lines(Fact, TextKind::Diff, &item.diff);
-                add_lines(if has_runbook { Shortcut } else { Fact }, TextKind::Command, commands);
+                let is_in_runbook = has_runbook && item.action != Action::Collect;
+                add_lines(if is_in_runbook { Shortcut } else { Fact }, TextKind::Command, commands);
                 add_lines(Fact, TextKind::Verbatim, options);
                 if let Some(node) = item.recommended.as_ref().filter(|_| has_runbook) {
                     let command = self.document.invocation.runbook(&format!("--keep {}", node_argument(node)));
@@ -835,6 +866,13 @@ impl<'a> FirstScreen<'a> {
             self.layout.add_text("NOTE", Fact, truncate_chars(problem, MAX_SENTENCE_CHARS));
         }
     }
+}
+
+/// Says what has happened in an event, without its time.
+fn describe_change(event: &KeyEvent) -> String {
+    // The logs of one side of a partition do not show whether the other side was cut off or died.
+    let is_one_side = event.kind == EventKind::Partition && event.nodes.len() > 1;
+    if is_one_side { event.description.clone() } else { event.with_reason() }
 }
 
 /// Returns what a collection shows about a fault whose conditions are all met now.

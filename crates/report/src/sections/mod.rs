@@ -54,8 +54,10 @@ pub(crate) enum SectionKind<'a> {
     /// A diagnosis in brief.
     OtherDiagnosis(&'a Diagnosis, DiagnosisLabel),
     Resolved,
-    /// The versions and the main settings of the nodes.
-    Settings,
+    /// The versions and the main settings of the nodes. Its table begins with this number of rows whose values differ.
+    Settings {
+        differing_rows: usize,
+    },
     Crashes,
     /// Who accepts whose certificate.
     Trust,
@@ -141,6 +143,7 @@ pub(crate) struct Table<'a> {
 }
 
 /// The text of a table cell, and what it refers to.
+#[derive(Clone)]
 pub(crate) struct Cell<'a>(pub String, pub CellKind<'a>);
 
 /// What the text of a cell is.

@@ -37,6 +37,7 @@ pub(crate) fn settings(ticket: &Ticket) -> Section<'_> {
             rows.push(vec![Cell(label.clone(), CellKind::Text), Cell(value.to_owned(), CellKind::Code), nodes]);
         }
     }
+    let differing_rows = rows.len();
     rows.append(&mut equal_rows);
     let table = Table { noun: "settings", header: vec!["setting", "value", "nodes"], rows, keeps_last_rows: false };
     let today = ticket.document.end_time().map(|end| end.instant().date());
@@ -45,7 +46,7 @@ pub(crate) fn settings(ticket: &Ticket) -> Section<'_> {
     let notes = BTreeSet::from_iter(releases.filter_map(|release| describe_maintenance(release, today)));
     let mut blocks = vec![Block::Table(table)];
     blocks.extend(notes.into_iter().map(|note| field("RELEASE", [Item::Lead(note)])));
-    Section::new(SectionKind::Settings, "Versions and settings", blocks)
+    Section::new(SectionKind::Settings { differing_rows }, "Versions and settings", blocks)
 }
 
 /// Returns one block for each crash report.

@@ -158,7 +158,8 @@ pub(crate) fn node_states(model: &ClusterModel<'_>, exits: &ExitsByNode<'_>) -> 
         let is_unproven = state == OperationalState::Unknown && alive.is_none();
         let missed = model.log_of(node).filter(|_| is_unproven).and_then(|log| model.missed_loss(log));
         let missed_loss = missed.map(|member| StateRemark::MissedLoss { peer: sanitize(member.name) });
-        let remark = status.remark.clone().or(missed_loss);
+        let alone = model.is_alone_after_bootstrap(node).then_some(StateRemark::AloneAfterBootstrap);
+        let remark = status.remark.clone().or(missed_loss).or(alone);
         let state = if because == Sign::NotResponding { OperationalState::Stalled } else { state };
         let (is_arbitrator, as_of) = (node.is_arbitrator, as_of.map(ReportTimestamp::from));
         let status = NodeStatus { serves, because, as_of, is_arbitrator, ..status };

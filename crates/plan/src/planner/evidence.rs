@@ -1,0 +1,113 @@
+//! Begins the plan for one log with the collection of the evidence that this log lacks.
+//!
+//! The repair comes first only if the log proves both the cause and that the repair is safe. Only what prevents an
+//! imminent loss precedes the collection. The other steps remain, for a reader who cannot collect.
+
+use galera_rca_rules::schema::RemedyKind;
+use galera_rca_rules::tables::RunbookStage;
+
+use crate::fault::{Basis, Fault};
+use crate::state::ClusterState;
+use crate::steps::Steps;
+use crate::{Action, NodeRole, Outline, Plan, Repairs, Step, Subject};
+
+/// What the log of one node cannot show.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum OpenQuestion {
+    Cause,
+    /// Whether there is a primary component, and from which node to form one.
+    PrimaryComponent,
+    /// Which node has which transactions.
+    Data,
+}
+
+/// Returns whether a plan that joins a presumed cluster would contradict the only log. That log says that nobody has
+/// bootstrapped the cluster, or its last start has found no cluster and no repair would change the next one.
+pub(super) fn denies_running_cluster(state: &ClusterState, faults: &[Fault]) -> bool {
+    if state.only_log.is_none() {
+        return false;
+    }
+
+    let has_failed_to_join = state
+        .nodes
+        .iter()
+        .any(|node| node.runs.failed_starts > 0 && !node.runs.has_tried_bootstrap && !node.condition.is_member());
+    let needs_bootstrap = faults.iter().any(|fault| fault.has_remedy(RemedyKind::Bootstrap));
+    let has_change = faults.iter().any(|fault| fault.is_corrected || fault.has_remedy(RemedyKind::Fix));
+
+    faults.first().is_some_and(|first| first.is_missing_bootstrap)
+        || (has_failed_to_join && needs_bootstrap && !has_change)
+}
+
+/// Returns the step that collects what the only log cannot show about `fault`, if its cause is in doubt.
+pub(crate) fn request_for_cause(state: &ClusterState, fault: &Fault) -> Option<Step> {
+    let is_open = is_failure_in_only_log(state, fault) && !fault.is_proven;
+    is_open.then(|| Steps::new(state).request_evidence(OpenQuestion::Cause))
+}
+
+/// Puts the collection before the repairs of `plan`, unless the only log proves that they are right and safe.
+pub(super) fn collect_first(plan: &mut Plan, repairs: &Repairs) {
+    let Repairs { state, faults, .. } = repairs;
+    let Some(first) = faults.first().filter(|first| is_failure_in_only_log(state, first)) else { return };
+    let Some(question) = find_open_question(plan, state, first) else {
+        // The repair comes first, and a collection that the plan needs later shows its command there.
+        let last = plan.steps.last_mut().filter(|last| last.action == Action::Collect && !last.offers_continuation);
+        last.into_iter().for_each(|last| last.subject = Some(Subject::Evidence));
+        return;
+    };
+    let request = Steps::new(state).request_evidence(question);
+
+    // Whatever can wait for a dump can wait for the collection too.
+    let before_dumps = plan.steps.iter().position(|step| step.action == Action::Dump).unwrap_or(plan.steps.len());
+    let position = plan.steps[..before_dumps].iter().rposition(is_urgent).map_or(0, |last| last + 1);
+    let has_manual_bootstrap = plan.has_manual_bootstrap();
+    let Some((last, between)) = plan.steps[position..].split_last_mut() else { return };
+
+    if last.action == Action::Collect && between.iter().all(|step| step.outline == Outline::Omitted) {
+        // A summary of its own says more about this situation, unless the manual bootstrap does that.
+        let has_own_summary = matches!(last.outline, Outline::Sentence(_)) && !has_manual_bootstrap;
+        last.subject = request.subject;
+        if !has_own_summary {
+            last.outline = request.outline;
+        }
+        return;
+    }
+
+    // FIX asks for the collection once.
+    if last.action == Action::Collect && has_manual_bootstrap {
+        last.outline = Outline::Omitted;
+    }
+    let stage = plan.steps[position].stage.min(RunbookStage::Confirm);
+    plan.steps.insert(position, Step { stage, ..request });
+}
+
+/// Returns what must be known before the repairs of `plan`, whose most important fault is `first`.
+fn find_open_question(plan: &Plan, state: &ClusterState, first: &Fault) -> Option<OpenQuestion> {
+    let has = |action| plan.steps.iter().any(|step| step.action == action);
+    let has_proven_fix = first.is_proven && has(Action::Fix);
+    let may_need_bootstrap = has(Action::Collect) || has(Action::ForcePrimary) || plan.has_manual_bootstrap();
+    let lets_nodes_join = has(Action::Start) || has(Action::Restart);
+
+    if state.nodes.iter().any(|node| node.unique.is_some()) || has(Action::Merge) {
+        Some(OpenQuestion::Data)
+    } else if !first.is_proven && (lets_nodes_join || !may_need_bootstrap) {
+        Some(OpenQuestion::Cause)
+    } else if may_need_bootstrap && !has_proven_fix {
+        Some(OpenQuestion::PrimaryComponent)
+    } else if has(Action::Decide) || has(Action::MoveDataAside) {
+        Some(OpenQuestion::Data)
+    } else {
+        None
+    }
+}
+
+fn is_failure_in_only_log(state: &ClusterState, fault: &Fault) -> bool {
+    state.only_log.is_some() && fault.is_failure && matches!(fault.basis, Basis::Finding | Basis::Effect)
+}
+
+/// Returns whether a step prevents a loss that could happen during the collection.
+fn is_urgent(step: &Step) -> bool {
+    let has_own_data = matches!(step.role, NodeRole::Diverged | NodeRole::Outvoted);
+    let is_protection = matches!(step.action, Action::Protect | Action::StopWrites);
+    step.stage == RunbookStage::Isolate && (is_protection || (step.action == Action::Stop && has_own_data))
+}
