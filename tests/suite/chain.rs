@@ -39,8 +39,8 @@ fn every_format_has_the_same_fix() {
                 items = items.replace(&format!(" {line}"), "");
             }
             // The recommended option is part of a command there.
-            let steps = fix.split(" (`--keep").next().unwrap_or_default();
-            assert!(items.starts_with(steps), "{command:?} lacks '{fix}':\n{output}");
+            let steps = risk.replace_all(fix.split(" (`--keep").next().unwrap_or_default(), "");
+            assert!(items.starts_with(&*steps), "{command:?} lacks '{fix}':\n{output}");
         }
         assert!(output_of(&["--format=assistant"], name).contains(&fix), "{name}");
         assert!(output_of(&["runbook", "--format=json"], name).contains(&fix), "{name}");

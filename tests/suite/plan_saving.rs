@@ -190,7 +190,8 @@ fn in_sandbox(case: &Case, step: &Step) -> Step {
 #[cfg_attr(not(target_os = "linux"), ignore = "needs the GNU tools of a database host")]
 fn a_plan_from_a_log_refuses_another_layout_before_any_change() {
     let (case, steps) = (Case::of("stale-node-was-bootstrapped"), runbook("log-alone-hides-redo-and-undo", &[]));
-    let check = in_sandbox(&case, step_with(&steps[..1], "--help"));
+    assert_eq!(outline(&steps[..1]), ["Collect"]);
+    let check = in_sandbox(&case, step_with(&steps[1..2], "--help"));
     assert!(check.branches.iter().all(|branch| outline(&branch.steps) == ["Collect"]), "{check:#?}");
 
     let datadir =

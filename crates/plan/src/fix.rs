@@ -205,12 +205,12 @@ fn is_repair(action: Action) -> bool {
 
 /// Returns the sentence with which FIX makes `instruction` depend on all `clauses`.
 pub(crate) fn make_conditional(instruction: &str, clauses: &[String]) -> String {
-    let condition = match clauses {
-        [] => return format!("{instruction}."),
-        [only] => only.clone(),
-        [leading @ .., last] => format!("{}, and {last}", leading.join(", ")),
-    };
-    format!("{instruction} only if {condition}; otherwise collect again.")
+    if clauses.is_empty() {
+        return format!("{instruction}.");
+    }
+
+    // A clause may contain a list of nodes, so a comma alone would not end it.
+    format!("{instruction} only if {}; otherwise collect again.", clauses.join(", and "))
 }
 
 /// Consecutive steps that one sentence of FIX describes.

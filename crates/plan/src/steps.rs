@@ -564,7 +564,7 @@ impl<'a> Steps<'a> {
     pub(crate) fn check_primary(self, node: Option<&Node>) -> Step {
         let summary = match node {
             Some(node) => self.summarize_primary_check(node),
-            None => self.require_running_cluster("another member is Primary"),
+            None => self.require_running_cluster("a peer is Primary"),
         };
         self.check_running_cluster(node, summary)
     }

@@ -123,12 +123,18 @@ impl<'a> ClusterModel<'a> {
         log.last_process_events().any(|timed| matches!(timed.event, Event::PrimariesMet))
     }
 
-    /// Returns whether a node is in service as the only member of a primary component that its own start has formed.
+    /// Returns whether a node is in service as the only member of a primary component that its own start has formed,
+    /// and that no other member has joined since.
     pub fn is_alone_after_bootstrap(&self, node: &NodeHistory<'_>) -> bool {
         let Some(log) = node.log else { return false };
         let is_only_one_serving = self.nodes().all(|other| other.is_serving() == (other.name == node.name));
+        let has_had_peer = self.logs[log].last_process_events().any(|timed| match &timed.event {
+            Event::GcommView { members, .. } | Event::ServerView { members, .. } => members.len() > 1,
+            _ => false,
+        });
 
         is_only_one_serving
+            && !has_had_peer
             && self.logs[log].primary_component_size() == Some(1)
             && self.server_runs(log).has_tried_bootstrap
     }
