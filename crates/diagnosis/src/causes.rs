@@ -29,55 +29,96 @@ pub(crate) fn add_causes(document: &mut Document) {
     let mut events = notable_events(document, &faults);
     let (outcomes, faults): (Vec<&Diagnosis>, Vec<&Diagnosis>) =
         faults.into_iter().partition(|fault| is_outcome(fault));
+
+    let mut causes = of_faults(document, &faults);
+    let losses = losses_of_members(document, &mut events, &faults);
+
+    // The outcome of a loss of members is told with that loss. Beside other causes, STATUS is enough, unless the outcome
+    // is a missing bootstrap that they do not explain.
+    match outcomes.iter().find(|outcome| Some(outcome.rank) == leading_rank) {
+        Some(outcome) if causes.is_empty() || losses.is_some() || is_needed_beside(outcome, &faults) => {
+            causes.push(of_outcome(document, outcome, losses.unwrap_or_default()));
+        }
+        _ => causes.extend(losses),
+    }
+
+    causes.extend(describe_idle_pacemaker(document).map(|statement| Cause { statement, ..Cause::default() }));
+    if causes.is_empty() {
+        causes.extend(of_trigger(document, std::mem::take(&mut events)));
+    }
+
+    causes.sort_by_cached_key(|cause| {
+        let began = start_of_cause(document, cause);
+        (began.is_none(), began.map(ReportTimestamp::instant))
+    });
+
+    document.headline.text += &summarize_causes(document, &causes).unwrap_or_default();
+    document.causes = causes;
+    document.other_events = most_important(&events);
+}
+
+/// Returns one entry for each group of diagnoses that describe the same fault.
+fn of_faults(document: &Document, faults: &[&Diagnosis]) -> Vec<Cause> {
     let mut groups: Vec<(&Diagnosis, Vec<&Diagnosis>)> = Vec::new();
-    for fault in &faults {
+    for &fault in faults {
         match groups.iter_mut().find(|(first, _)| is_same_fault(first, fault)) {
             Some((_, further)) => further.push(fault),
             None => groups.push((fault, Vec::new())),
         }
     }
-    let mut causes = Vec::from_iter(groups.iter().map(|(first, further)| of_same_fault(document, first, further)));
-    let mut losses = losses_of_members(document, &mut events, &faults);
-    // The outcome of a loss of members is told with that loss. Beside other causes, STATUS is enough, unless the outcome
-    // is a missing bootstrap that they do not explain.
-    let leading = outcomes.iter().find(|outcome| Some(outcome.rank) == leading_rank);
-    let is_needed = |outcome: &&&Diagnosis| {
-        causes.is_empty()
-            || losses.is_some()
-            || outcome.tags.contains(&Tag::ServerDeath)
-            || (outcome.tags.contains(&Tag::Bootstrap)
-                && outcome.source != Source::Model
-                && !faults
-                    .iter()
-                    .any(|fault| fault.tags.contains(&Tag::Bootstrap) || fault.tags.contains(&Tag::Departure)))
-    };
-    if let Some(outcome) = leading.filter(is_needed) {
-        let lost = losses.take().unwrap_or_default();
-        let mut cause = of_diagnosis(document, outcome);
-        cause.nodes = Vec::from_iter(BTreeSet::from_iter(cause.nodes.into_iter().chain(lost.nodes)));
-        let death = document.headline_diagnosis().filter(|headline| is_told_by_event(document, headline));
-        cause.further_diagnoses.extend(death.map(|death| death.rank).filter(|rank| *rank != outcome.rank));
-        if lost.events.is_empty() && !lost.statement.is_empty() {
-            cause.statement = format!("{} {}", lost.statement, cause.statement);
-        }
-        losses = Some(Cause { events: lost.events, ..cause });
+
+    groups.iter().map(|(first, further)| of_same_fault(document, first, further)).collect()
+}
+
+/// Returns whether an outcome is a death, or a missing bootstrap that none of `faults` explains.
+fn is_needed_beside(outcome: &Diagnosis, faults: &[&Diagnosis]) -> bool {
+    let is_about_bootstrap = outcome.tags.contains(&Tag::Bootstrap) && outcome.source != Source::Model;
+    let is_explained =
+        faults.iter().any(|fault| fault.tags.contains(&Tag::Bootstrap) || fault.tags.contains(&Tag::Departure));
+    outcome.tags.contains(&Tag::ServerDeath) || (is_about_bootstrap && !is_explained)
+}
+
+/// Returns one entry for an outcome and the `losses` of members that have led to it, which may be empty.
+fn of_outcome(document: &Document, outcome: &Diagnosis, losses: Cause) -> Cause {
+    let mut cause = of_diagnosis(document, outcome);
+    cause.nodes = Vec::from_iter(BTreeSet::from_iter(cause.nodes.into_iter().chain(losses.nodes)));
+
+    if let Some(headline) = document.headline_diagnosis()
+        && is_told_by_event(document, headline)
+        && headline.rank != outcome.rank
+    {
+        cause.further_diagnoses.push(headline.rank);
     }
-    causes.extend(losses);
-    causes.extend(describe_idle_pacemaker(document).map(|statement| Cause { statement, ..Cause::default() }));
-    if causes.is_empty() {
-        let cause =
-            document.selected_incident().and_then(|incident| incident.cause.clone()).filter(|_| events.is_empty());
-        let trigger = Cause { statement: cause.unwrap_or_default(), ..of_events(std::mem::take(&mut events)) };
-        causes.extend(Some(trigger).filter(|trigger| !trigger.events.is_empty() || !trigger.statement.is_empty()));
+
+    if losses.events.is_empty() && !losses.statement.is_empty() {
+        cause.statement = format!("{} {}", losses.statement, cause.statement);
     }
-    causes.sort_by_cached_key(|cause| {
-        let fault = cause.diagnosis.and_then(|rank| document.diagnosis_with_rank(rank));
-        let began = cause.events.first().and_then(|event| event.at).or_else(|| document.start_of(fault?));
-        (began.is_none(), began.map(ReportTimestamp::instant))
-    });
-    let other_events = select_events(&events, MAX_EVENTS).into_iter().map(|index| events[index].clone()).collect();
-    document.headline.text += &summarize_causes(document, &causes).unwrap_or_default();
-    (document.causes, document.other_events) = (causes, other_events);
+    Cause { events: losses.events, ..cause }
+}
+
+/// Returns the entry for an incident without a fault: its `events`, or else the cause of the selected incident.
+fn of_trigger(document: &Document, events: Vec<KeyEvent>) -> Option<Cause> {
+    if !events.is_empty() {
+        return Some(of_events(events));
+    }
+
+    let statement = document.selected_incident()?.cause.clone()?;
+    (!statement.is_empty()).then(|| Cause { statement, ..Cause::default() })
+}
+
+/// Returns the time of the first event of a cause, or else the start of its diagnosis.
+fn start_of_cause(document: &Document, cause: &Cause) -> Option<ReportTimestamp> {
+    if let Some(at) = cause.events.first().and_then(|event| event.at) {
+        return Some(at);
+    }
+
+    let fault = document.diagnosis_with_rank(cause.diagnosis?)?;
+    document.start_of(fault)
+}
+
+/// Returns the most important of `events`, as many as the screen shows.
+fn most_important(events: &[KeyEvent]) -> Vec<KeyEvent> {
+    select_events(events, MAX_EVENTS).into_iter().map(|index| events[index].clone()).collect()
 }
 
 /// Returns the end of the headline of an open failure: the number of its faults, or the only one if the headline is
@@ -170,6 +211,7 @@ fn is_same_fault(first: &Diagnosis, other: &Diagnosis) -> bool {
         (Some(own), Some(its)) => own.overlaps(its) && (has_same_node || first.rule == other.rule),
         _ => first.rule == other.rule,
     };
+
     let mentions = |node: &str| first.node.contains(node) || first.peers.iter().any(|peer| peer == node);
     has_same_subject
         || (first.is_symptom() && other.is_symptom() && other.nodes().all(mentions))
@@ -205,6 +247,7 @@ fn of_diagnosis(document: &Document, fault: &Diagnosis) -> Cause {
             statement = statement.replace(&format!(" {}", loss.reason), "");
         }
     }
+
     let nodes = fault.nodes().map(str::to_owned).collect();
     Cause {
         nodes,
@@ -234,96 +277,131 @@ fn of_events(events: Vec<KeyEvent>) -> Cause {
 /// Moves the deaths and losses of contact that none of `faults` explains out of `events`, and returns them as one cause.
 /// The loss of a node that has returned since is a cause only if nothing else is.
 fn losses_of_members(document: &Document, events: &mut Vec<KeyEvent>, faults: &[&Diagnosis]) -> Option<Cause> {
-    let chain = chain_of(document);
-    let is_in_force = |loss: &KeyEvent, node: &String| {
-        let mut own = chain.iter().filter(|event| event.nodes.contains(node));
-        let has_returned =
-            document.now.iter().any(|status| status.node == *node && status.displayed_state().is_available());
-        // The end of a server that was already out of service is a step of its repair, or of its failing start.
-        let previous = own.rfind(|event| event.at < loss.at && event.kind != EventKind::Unreachable);
-        let was_out = previous.is_some_and(|event| {
-            matches!(event.kind, EventKind::FailedStart | EventKind::FailedTransfer | EventKind::Vote)
-        });
-        // The peers see only that a node is gone, whereas a fault of that node, or of the network, shows why.
-        let is_seen_by_peers = loss.kind == EventKind::Unreachable || loss.is_noticed_death;
-        let is_explained = faults.iter().any(|fault| {
-            let is_cut_off = fault.tags.contains(&Tag::Departure)
-                || fault.fails.as_ref().is_some_and(|failed| failed.condition().needs_network);
-            (loss.kind == EventKind::Unreachable && is_cut_off)
-                || (is_seen_by_peers
-                    && fault.node.contains(node)
-                    && (loss.kind == EventKind::Unreachable || fault.source == Source::Status))
-        });
-        !has_returned && !was_out && !is_explained
-    };
-    let is_loss = |event: &mut KeyEvent| {
-        matches!(event.kind, EventKind::Kill | EventKind::Crash | EventKind::Unreachable)
-            && (faults.is_empty()
-                || (document.is_open_failure() && event.nodes.iter().any(|node| is_in_force(event, node))))
-    };
-    let losses = Vec::from_iter(events.extract_if(.., is_loss));
-    let mut cause =
-        of_events(select_events(&losses, MAX_EVENTS).into_iter().map(|index| losses[index].clone()).collect());
-    let is_non_primary = document.now.iter().any(|node| node.state == OperationalState::NonPrimary);
-    let quorum_loss = document.history.quorum_losses.last().filter(|loss| {
-        let is_told = faults.iter().any(|fault| is_about_votes(fault) && fault.cause.contains(&loss.reason));
-        is_non_primary && !is_told && cause.nodes.iter().any(|node| loss.lost.contains(node))
-    });
+    let losses = Vec::from_iter(events.extract_if(.., |event| is_causal_loss(document, event, faults)));
+    let mut cause = of_events(most_important(&losses));
+
     let sentences = [
         describe_unlogged_deaths(document),
         describe_unlogged_starts(document).filter(|_| faults.is_empty()),
-        quorum_loss.map(|loss| loss.reason.clone()),
+        describe_quorum_loss(document, &cause.nodes, faults),
     ];
     cause.statement = Vec::from_iter(sentences.into_iter().flatten()).join(" ");
+
     (!cause.events.is_empty() || !cause.statement.is_empty()).then_some(cause)
+}
+
+/// Returns whether an event is a death or a loss of contact that counts as a cause beside `faults`.
+fn is_causal_loss(document: &Document, event: &KeyEvent, faults: &[&Diagnosis]) -> bool {
+    if !matches!(event.kind, EventKind::Kill | EventKind::Crash | EventKind::Unreachable) {
+        return false;
+    }
+
+    faults.is_empty()
+        || (document.is_open_failure()
+            && event.nodes.iter().any(|node| is_loss_in_force(document, event, node, faults)))
+}
+
+/// Returns whether `loss` has taken `node` out of service, it is still out, and none of `faults` explains that.
+fn is_loss_in_force(document: &Document, loss: &KeyEvent, node: &str, faults: &[&Diagnosis]) -> bool {
+    let has_returned = document.now.iter().any(|status| status.node == node && status.displayed_state().is_available());
+
+    // The end of a server that was already out of service is a step of its repair, or of its failing start.
+    let mut events_of_node = chain_of(document).iter().filter(|event| event.nodes.iter().any(|name| name == node));
+    let previous = events_of_node.rfind(|event| event.at < loss.at && event.kind != EventKind::Unreachable);
+    let was_out = previous.is_some_and(|event| {
+        matches!(event.kind, EventKind::FailedStart | EventKind::FailedTransfer | EventKind::Vote)
+    });
+
+    let is_explained = faults.iter().any(|fault| explains_loss(fault, loss, node));
+    !has_returned && !was_out && !is_explained
+}
+
+/// Returns whether `fault` explains the `loss` of `node`. The peers see only that a node is gone, whereas a fault of
+/// that node, or of the network, shows why.
+fn explains_loss(fault: &Diagnosis, loss: &KeyEvent, node: &str) -> bool {
+    if loss.kind != EventKind::Unreachable {
+        return loss.is_noticed_death && fault.node.contains(node) && fault.source == Source::Status;
+    }
+
+    let is_cut_off = fault.tags.contains(&Tag::Departure)
+        || fault.fails.as_ref().is_some_and(|failed| failed.condition().needs_network);
+    is_cut_off || fault.node.contains(node)
+}
+
+/// Returns the reason for the last loss of quorum, if a node is still non-Primary, one of the `lost` nodes was among
+/// those that it missed, and none of `faults` gives that reason.
+fn describe_quorum_loss(document: &Document, lost: &[String], faults: &[&Diagnosis]) -> Option<String> {
+    let loss = document.history.quorum_losses.last()?;
+
+    let is_non_primary = document.now.iter().any(|node| node.state == OperationalState::NonPrimary);
+    let is_told = faults.iter().any(|fault| is_about_votes(fault) && fault.cause.contains(&loss.reason));
+    let has_lost_node = lost.iter().any(|node| loss.lost.contains(node));
+    (is_non_primary && !is_told && has_lost_node).then(|| loss.reason.clone())
 }
 
 /// Returns the events of the headline's incident that are no routine, and that none of `faults` tells.
 fn notable_events(document: &Document, faults: &[&Diagnosis]) -> Vec<KeyEvent> {
     let chain = chain_of(document);
-    let is_fault = |event: &KeyEvent| faults.iter().any(|fault| event.diagnosis == Some(fault.rank));
     let has_bootstrap_fault = faults.iter().any(|fault| fault.tags.contains(&Tag::Bootstrap));
     let is_untold_restart = |event: &KeyEvent| !has_bootstrap_fault && is_restart_of_last_member(document, event);
+
     let mut events = Vec::new();
     for (index, event) in chain.iter().enumerate() {
         if is_untold_restart(event) {
             let description = format!("{} as the last member, and started without a bootstrap", event.description);
             events.push(KeyEvent { description, ..event.clone() });
-            continue;
+        } else if is_notable(document, event, index, faults) {
+            events.push(with_suspected_death(document, event));
         }
-        let is_routine = event.importance() < 2
-            || begins_failed_restart(chain, index)
-            || index < installation_length(chain)
-            || (document.is_open_failure() && has_passed_without_effect(chain, index));
-        let explanation = event.diagnosis.and_then(|rank| document.diagnosis_with_rank(rank));
-        // The start of a fault that is not in force does not explain an open failure.
-        let is_past_fault = event.kind == EventKind::Fault && document.is_open_failure();
-        // Ending a server that has already failed is a reaction.
-        let is_reaction = event.kind == EventKind::Kill
-            && !event.is_host_failure
-            && explanation.is_some_and(|death| death.follows_error);
-        let is_told = is_fault(event) || event.caused_by.and_then(|cause| chain.get(cause)).is_some_and(is_fault);
-        // A loss of data or the length of a loop is a fact of its own, even if a fault explains it.
-        let is_fact = event.kind == EventKind::DataLoss
-            || (event.kind == EventKind::FailedTransfer && event.count >= MIN_FAILURES_IN_LOOP);
-        if !is_fact
-            && (is_routine || is_past_fault || is_reaction || is_told || is_repeated_fault(event, explanation, faults))
-        {
-            continue;
-        }
-        let mut event = event.clone();
-        let tags = explanation.map_or(&[][..], |death| &death.tags);
-        if event.kind == EventKind::Unreachable && tags.contains(&Tag::ServerDeath) {
-            match tags.contains(&Tag::PeerLost) {
-                // The description has all that a peer has seen.
-                true => event.reason = None,
-                false => event.description += " (dead or frozen)",
-            }
-        }
-        events.push(event);
     }
+
     events.dedup_by(|later, earlier| later.description == earlier.description);
     combine_shutdowns(combine_crashes(events, chain), is_untold_restart)
+}
+
+/// Returns whether `event`, which is at `index` in the chain of the headline's incident, adds something to `faults`.
+fn is_notable(document: &Document, event: &KeyEvent, index: usize, faults: &[&Diagnosis]) -> bool {
+    // A loss of data or the length of a loop is a fact of its own, even if a fault explains it.
+    let is_long_loop = event.kind == EventKind::FailedTransfer && event.count >= MIN_FAILURES_IN_LOOP;
+    if event.kind == EventKind::DataLoss || is_long_loop {
+        return true;
+    }
+
+    let chain = chain_of(document);
+    let is_routine = event.importance() < 2
+        || begins_failed_restart(chain, index)
+        || index < installation_length(chain)
+        || (document.is_open_failure() && has_passed_without_effect(chain, index));
+
+    let explanation = event.diagnosis.and_then(|rank| document.diagnosis_with_rank(rank));
+    // The start of a fault that is not in force does not explain an open failure.
+    let is_past_fault = event.kind == EventKind::Fault && document.is_open_failure();
+    // Ending a server that has already failed is a reaction.
+    let is_reaction =
+        event.kind == EventKind::Kill && !event.is_host_failure && explanation.is_some_and(|death| death.follows_error);
+
+    let is_fault = |event: &KeyEvent| faults.iter().any(|fault| event.diagnosis == Some(fault.rank));
+    let is_told = is_fault(event) || event.caused_by.and_then(|cause| chain.get(cause)).is_some_and(is_fault);
+
+    !(is_routine || is_past_fault || is_reaction || is_told || is_repeated_fault(event, explanation, faults))
+}
+
+/// Returns a copy of an event. If it is a loss of contact that a death explains, its text is adjusted to that
+/// diagnosis.
+fn with_suspected_death(document: &Document, event: &KeyEvent) -> KeyEvent {
+    let mut event = event.clone();
+    if event.kind == EventKind::Unreachable
+        && let Some(explanation) = event.diagnosis.and_then(|rank| document.diagnosis_with_rank(rank))
+        && explanation.tags.contains(&Tag::ServerDeath)
+    {
+        if explanation.tags.contains(&Tag::PeerLost) {
+            // The description has all that a peer has seen.
+            event.reason = None;
+        } else {
+            event.description += " (dead or frozen)";
+        }
+    }
+    event
 }
 
 /// Says that Pacemaker has not tried to start the servers that are down, unless a diagnosis or its own state says why.
@@ -332,21 +410,17 @@ fn describe_idle_pacemaker(document: &Document) -> Option<String> {
     if document.repairs.state.may_pacemaker_recover() {
         return None;
     }
-    let is_of_agent = |found: &Diagnosis| !found.is_resolved() && found.tags.contains(&Tag::PacemakerAgent);
-    // The agent starts no server of a stopped cluster until all nodes have reported their positions.
-    let have_all_stopped =
-        document.is_cluster_stopped() || (nodes.len() > 1 && document.headline_diagnosis().is_none());
-    let may_wait = nodes.iter().all(|node| !node.condition.accepts_connections()) && !have_all_stopped;
-    let of_agent = Vec::from_iter(document.diagnoses.iter().filter(|found| is_of_agent(found)));
+
+    let is_of_agent =
+        |diagnosis: &&Diagnosis| !diagnosis.is_resolved() && diagnosis.tags.contains(&Tag::PacemakerAgent);
+    let of_agent = Vec::from_iter(document.diagnoses.iter().filter(is_of_agent));
     let has_member = nodes.iter().any(|node| node.condition.is_member() && !node.is_in_bootstrap_loop);
-    if may_wait || !(of_agent.is_empty() || has_member) {
+    if may_agent_wait_for_positions(document) || !(of_agent.is_empty() || has_member) {
         return None;
     }
-    let is_managed = nodes.iter().flat_map(|node| &node.host).any(|host| host.platform.restarts_servers());
-    let departed = if is_managed && document.has_only_logs() { document.departed_members() } else { Vec::new() };
-    let held = nodes.iter().filter(|node| node.may_be_held() || departed.iter().any(|status| status.node == node.name));
-    let mut names = Vec::from_iter(held.map(|node| node.name.as_str()));
-    names.retain(|name| of_agent.iter().all(|found| !found.node.contains(name)));
+
+    let mut names = nodes_held_by_pacemaker(document);
+    names.retain(|name| of_agent.iter().all(|diagnosis| !diagnosis.node.contains(name)));
     if document.has_every_node_left() && names.len() == nodes.len() {
         return Some(
             "All servers were stopped in order, and Pacemaker has started none again. If no restart is in progress, the \
@@ -354,9 +428,13 @@ fn describe_idle_pacemaker(document: &Document) -> Option<String> {
                 .to_owned(),
         );
     }
+    if names.is_empty() {
+        return None;
+    }
+
     let lacks_log = nodes.iter().any(|node| node.host.is_none() && names.contains(&node.name.as_str()));
     let retried = nodes.iter().find(|node| node.condition == Condition::Joining || node.runs.failed_starts > 1);
-    let names = format_name_list(Some(&names[..]).filter(|names| !names.is_empty())?);
+    let names = format_name_list(&names);
     Some(match retried {
         _ if lacks_log => format!(
             "{names} did not rejoin, although Pacemaker normally restarts a server. The starts may fail, which only the \
@@ -372,6 +450,25 @@ fn describe_idle_pacemaker(document: &Document) -> Option<String> {
              node in standby, or the resource disabled or banned; pcs status shows which."
         ),
     })
+}
+
+/// Returns whether the Pacemaker agent may only be waiting. It starts no server of a stopped cluster until all nodes
+/// have reported their positions.
+fn may_agent_wait_for_positions(document: &Document) -> bool {
+    let nodes = &document.repairs.state.nodes;
+    let have_all_stopped =
+        document.is_cluster_stopped() || (nodes.len() > 1 && document.headline_diagnosis().is_none());
+    nodes.iter().all(|node| !node.condition.accepts_connections()) && !have_all_stopped
+}
+
+/// Returns the names of the nodes whose servers Pacemaker may be keeping down.
+fn nodes_held_by_pacemaker(document: &Document) -> Vec<&str> {
+    let nodes = &document.repairs.state.nodes;
+    let is_managed = nodes.iter().flat_map(|node| &node.host).any(|host| host.platform.restarts_servers());
+    let departed = if is_managed && document.has_only_logs() { document.departed_members() } else { Vec::new() };
+
+    let held = nodes.iter().filter(|node| node.may_be_held() || departed.iter().any(|status| status.node == node.name));
+    held.map(|node| node.name.as_str()).collect()
 }
 
 /// Names the nodes that have probably died although no line says so, because no event or diagnosis can cite that.
@@ -466,6 +563,7 @@ fn combine_crashes(events: Vec<KeyEvent>, chain: &[KeyEvent]) -> Vec<KeyEvent> {
         matches!(event.kind, EventKind::Crash | EventKind::FailedStart | EventKind::Unreachable)
             && event.nodes.iter().all(|node| looping.contains(node))
     };
+
     let (mut combined, mut told) = (Vec::new(), BTreeSet::new());
     for mut event in events {
         // The process list was taken between two cycles.
@@ -483,6 +581,7 @@ fn combine_crashes(events: Vec<KeyEvent>, chain: &[KeyEvent]) -> Vec<KeyEvent> {
         }
         combined.push(event);
     }
+
     if !told.is_empty() {
         combined.sort_by_key(|event| event.at.map(ReportTimestamp::truncated_to_second));
     }
@@ -500,6 +599,7 @@ fn combine_shutdowns(events: Vec<KeyEvent>, is_separate: impl Fn(&KeyEvent) -> b
             && !is_separate(earlier)
             && !is_separate(later)
     };
+
     let mut combined = Vec::new();
     for run in events.chunk_by(are_in_turn) {
         let mut event = run[0].clone();

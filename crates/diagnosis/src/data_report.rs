@@ -19,6 +19,7 @@ use galera_rca_model::ids::ClusterId;
 use galera_rca_model::state::OperationalState;
 use galera_rca_model::thresholds::CLOCK_SKEW;
 use galera_rca_plan::ClusterState;
+use galera_rca_plan::state::Node;
 
 use crate::diagnose::text::history::log_position;
 use galera_rca_model::platform::detect_platform;
@@ -37,39 +38,13 @@ const NONE_LOST_IN_INCIDENT: &str =
 pub(crate) fn data_report(model: &ClusterModel<'_>, incidents: &mut [Incident]) -> Option<DataReport> {
     let histories = model.data_histories();
     for (cluster, history) in histories {
-        let own = incidents.iter_mut().filter(|incident| incident.cluster == *cluster);
-        ReportWriter { model, cluster: *cluster, history }.answer_incidents(own);
+        let of_cluster = incidents.iter_mut().filter(|incident| incident.cluster == *cluster);
+        ReportWriter { model, cluster: *cluster, history }.answer_incidents(of_cluster);
     }
-    let (cluster, history) = histories.iter().min_by_key(|(_, history)| {
-        // Another cluster's "unknown" must not displace the answer for the main one.
-        history.answer().min(DataAnswer::Unknown)
-    })?;
-    let writer = ReportWriter { model, cluster: *cluster, history };
-    let positions: Vec<DataPosition> = history.nodes.iter().filter_map(|node| writer.position(node)).collect();
-    let mut statements = writer.risks();
-    statements.extend(writer.losses().into_iter().take(MAX_LOSSES));
-    if statements.is_empty() && positions.is_empty() {
-        return None;
-    }
-    let crashes = || history.crashes.iter().rev();
-    let unsettled = crashes().find(|crash| crash.answer() == DataAnswer::Unknown);
-    let mut harmful = Vec::from_iter(crashes().filter_map(|crash| writer.loss_in_crash(crash)).take(MAX_LOSSES));
-    harmful.extend(writer.restore_of_last_member());
-    if statements.is_empty() && !history.doubts.is_empty() {
-        statements.push(writer.unknown(&Vec::from_iter(&history.doubts), unsettled));
-    } else if let Some(crash) = unsettled.filter(|_| statements.iter().all(|statement| !statement.is_current)) {
-        statements.push(writer.unknown_durability(crash));
-    } else if statements.is_empty() && harmful.is_empty() {
-        statements.push(writer.none_lost());
-    }
-    statements.extend(harmful);
-    statements.sort_by_key(|statement| (!statement.is_current, statement.answer));
-    Some(DataReport {
-        answer: history.answer(),
-        statements,
-        positions,
-        missing_fact: name_missing_fact(&history.doubts),
-    })
+
+    // Another cluster's "unknown" must not displace the answer for the main one.
+    let (cluster, history) = histories.iter().min_by_key(|(_, history)| history.answer().min(DataAnswer::Unknown))?;
+    ReportWriter { model, cluster: *cluster, history }.report()
 }
 
 /// Corrects the statement that a stopped cluster has lost nothing, if the plan cannot use the most advanced node because
@@ -80,11 +55,8 @@ pub(crate) fn account_for_damaged_files(document: &mut Document, state: &Cluster
         return;
     }
 
-    let most_advanced = |is_damaged| {
-        let nodes = state.nodes.iter().rev().filter(|node| node.is_damaged() == is_damaged);
-        nodes.filter_map(|node| Some((node.name.as_str(), node.seqno()?))).max_by_key(|(_, seqno)| *seqno)
-    };
-    let (Some((damaged, last_seqno)), usable) = (most_advanced(true), most_advanced(false)) else { return };
+    let Some((damaged, last_seqno)) = most_advanced_node(state, Node::is_damaged) else { return };
+    let usable = most_advanced_node(state, |node| !node.is_damaged());
 
     let is_last_member = state.last_member.as_deref() == Some(damaged);
     let has_copy =
@@ -105,11 +77,20 @@ pub(crate) fn account_for_damaged_files(document: &mut Document, state: &Cluster
     let text = format!("{}: {text}", label_of(answer));
     let statement =
         DataStatement { answer, nodes, text, evidence: Vec::new(), is_current: true, scope: DataScope::Transactions };
-    for incident in document.incidents.iter_mut().filter(|incident| incident.is_open && answer != DataAnswer::NoneLost)
-    {
-        incident.data = Some(statement.clone());
+
+    if answer != DataAnswer::NoneLost {
+        for incident in document.incidents.iter_mut().filter(|incident| incident.is_open) {
+            incident.data = Some(statement.clone());
+        }
     }
-    (report.answer, report.statements) = (answer, vec![statement]);
+    report.answer = answer;
+    report.statements = vec![statement];
+}
+
+/// Returns the name and the seqno of the first node that has the highest seqno among the candidates.
+fn most_advanced_node(state: &ClusterState, is_candidate: impl Fn(&Node) -> bool) -> Option<(&str, i64)> {
+    let nodes = state.nodes.iter().rev().filter(|node| is_candidate(node));
+    nodes.filter_map(|node| Some((node.name.as_str(), node.seqno()?))).max_by_key(|(_, seqno)| *seqno)
 }
 
 /// Returns the words with which a statement begins.
@@ -131,38 +112,86 @@ struct ReportWriter<'r> {
 }
 
 impl ReportWriter<'_> {
+    /// Returns the report for the cluster, or `None` if there is no position, risk or loss to report.
+    fn report(&self) -> Option<DataReport> {
+        let history = self.history;
+        let positions: Vec<DataPosition> = history.nodes.iter().filter_map(|node| self.position(node)).collect();
+        let mut statements = self.risks();
+        statements.extend(self.losses().into_iter().take(MAX_LOSSES));
+        if statements.is_empty() && positions.is_empty() {
+            return None;
+        }
+
+        let crashes = || history.crashes.iter().rev();
+        let unsettled = crashes().find(|crash| crash.answer() == DataAnswer::Unknown);
+        let mut harmful = Vec::from_iter(crashes().filter_map(|crash| self.loss_in_crash(crash)).take(MAX_LOSSES));
+        harmful.extend(self.restore_of_last_member());
+
+        let has_current_statement = statements.iter().any(|statement| statement.is_current);
+        if statements.is_empty() && !history.doubts.is_empty() {
+            statements.push(self.unknown(&Vec::from_iter(&history.doubts), unsettled));
+        } else if !has_current_statement && let Some(crash) = unsettled {
+            statements.push(self.unknown_durability(crash));
+        } else if statements.is_empty() && harmful.is_empty() {
+            statements.push(self.none_lost());
+        }
+
+        statements.extend(harmful);
+        statements.sort_by_key(|statement| (!statement.is_current, statement.answer));
+        Some(DataReport {
+            answer: history.answer(),
+            statements,
+            positions,
+            missing_fact: name_missing_fact(&history.doubts),
+        })
+    }
+
     /// Gives each incident the most urgent statement that applies to it. A loss
     /// belongs to the incident in which the data was discarded, and a risk to every incident since the data diverged.
     fn answer_incidents<'i>(&self, incidents: impl Iterator<Item = &'i mut Incident>) {
-        let (risks, losses) = (self.risks(), self.losses());
+        let risks = self.risks();
+        let losses = self.losses();
         if self.history.nodes.iter().all(|node| node.position.is_none()) && risks.is_empty() && losses.is_empty() {
             return;
         }
-        let time_of = |line: &LogPosition| line.at.map(ReportTimestamp::instant);
+
         for incident in incidents {
-            let (from, to) = (incident.from.map(ReportTimestamp::instant), incident.to.map(ReportTimestamp::instant));
-            // The end is known to a second, and the next incident may follow immediately.
-            let is_not_later = |at| incident.is_open || at < to.map(|end| end + TimeDelta::seconds(1));
-            let is_within = |at| from <= at && is_not_later(at);
-            let risks = risks.iter().filter(|risk| is_not_later(risk.evidence.first().and_then(time_of)));
-            let losses = losses.iter().filter(|loss| loss.evidence.last().is_some_and(|line| is_within(time_of(line))));
-            let doubts = Vec::from_iter(self.history.doubts.iter().filter(|doubt| self.applies_to(doubt, incident)));
-            let crashes = self.history.crashes.iter().filter(|crash| is_within(crash.noticed.at));
-            let crash = crashes.min_by_key(|crash| crash.answer());
-            let unsettled = crash.filter(|crash| crash.answer() == DataAnswer::Unknown);
-            let harmful = crash.filter(|_| unsettled.is_none()).and_then(|crash| self.loss_in_crash(crash));
-            let statement = match risks.chain(losses).chain(&harmful).min_by_key(|statement| statement.answer) {
-                Some(statement) => statement.clone(),
-                None if !doubts.is_empty() => self.unknown(&doubts, unsettled),
-                None if let Some(crash) = unsettled => self.unknown_durability(crash),
-                None => {
-                    let text = format!("{NONE_LOST_IN_INCIDENT}{}", crash.map_or("", crashes::describe_survival));
-                    self.statement(DataAnswer::NoneLost, &[], &text, std::iter::empty(), false)
-                }
-            };
+            let statement = self.answer_incident(incident, &risks, &losses);
             incident.split_brain |= incident.is_open && !self.history.sides.is_empty();
             incident.data = Some(statement);
         }
+    }
+
+    /// Returns the statement for one incident. `risks` and `losses` are those of the whole history.
+    fn answer_incident(&self, incident: &Incident, risks: &[DataStatement], losses: &[DataStatement]) -> DataStatement {
+        let from = incident.from.map(ReportTimestamp::instant);
+        let to = incident.to.map(ReportTimestamp::instant);
+        // The end is known to a second, and the next incident may follow immediately.
+        let is_not_later = |at| incident.is_open || at < to.map(|end| end + TimeDelta::seconds(1));
+        let is_within = |at| from <= at && is_not_later(at);
+
+        let crashes = self.history.crashes.iter().filter(|crash| is_within(crash.noticed.at));
+        let crash = crashes.min_by_key(|crash| crash.answer());
+        let unsettled = crash.filter(|crash| crash.answer() == DataAnswer::Unknown);
+        let harmful = crash.filter(|_| unsettled.is_none()).and_then(|crash| self.loss_in_crash(crash));
+
+        let time_of = |line: &LogPosition| line.at.map(ReportTimestamp::instant);
+        let risks = risks.iter().filter(|risk| is_not_later(risk.evidence.first().and_then(time_of)));
+        let losses = losses.iter().filter(|loss| loss.evidence.last().is_some_and(|line| is_within(time_of(line))));
+        if let Some(statement) = risks.chain(losses).chain(&harmful).min_by_key(|statement| statement.answer) {
+            return statement.clone();
+        }
+
+        let doubts = Vec::from_iter(self.history.doubts.iter().filter(|doubt| self.applies_to(doubt, incident)));
+        if !doubts.is_empty() {
+            return self.unknown(&doubts, unsettled);
+        }
+        if let Some(crash) = unsettled {
+            return self.unknown_durability(crash);
+        }
+
+        let text = format!("{NONE_LOST_IN_INCIDENT}{}", crash.map_or("", crashes::describe_survival));
+        self.statement(DataAnswer::NoneLost, &[], &text, std::iter::empty(), false)
     }
 
     /// Returns one statement for each group of nodes whose data is at risk for the same reason.
@@ -175,29 +204,33 @@ impl ReportWriter<'_> {
                 None => groups.push((answer, divergence, vec![node])),
             }
         }
+
         let mut statements = Vec::new();
         for (answer, divergence, nodes) in groups {
             let names: Vec<&str> = nodes.iter().map(|node| node.name.as_str()).collect();
-            let [its, it] = if nodes.len() == 1 { ["its", "it"] } else { ["their", "them"] };
-            let advice = match (answer, divergence.reason) {
-                (DataAnswer::AboutToBeLost, _) => {
-                    format!("Save {its} data before any start or reconnect.")
-                }
-                (_, Reason::OtherComponent) if self.have_closed_providers(&nodes) => {
-                    format!("Save {its} data before you restart {it}.")
-                }
-                (_, Reason::OtherComponent) if self.are_empty(&nodes) => format!("Keep clients away from {it}."),
-                (_, Reason::OtherComponent) if !self.history.sides.is_empty() => {
-                    "Stop writes on one side, and back up both sides before they reconnect.".to_owned()
-                }
-                _ => "Run `galera-rca compare --rows`, or rebuild the other nodes from one with an SST.".to_owned(),
-            };
+            let advice = self.advice_for_risk(answer, divergence.reason, &nodes);
             let text = format!("{} {advice}", self.describe_risk(&nodes, divergence));
             let lines =
                 divergence.point.iter().map(|point| point.line).chain(nodes.iter().filter_map(|node| node.line));
             statements.push(self.statement(answer, &names, &text, lines, true));
         }
         statements
+    }
+
+    /// Says what to do about `nodes`, whose data is at risk for this `reason`.
+    fn advice_for_risk(&self, answer: DataAnswer, reason: Reason, nodes: &[&NodeData]) -> String {
+        let [its, it] = if nodes.len() == 1 { ["its", "it"] } else { ["their", "them"] };
+        match (answer, reason) {
+            (DataAnswer::AboutToBeLost, _) => format!("Save {its} data before any start or reconnect."),
+            (_, Reason::OtherComponent) if self.have_closed_providers(nodes) => {
+                format!("Save {its} data before you restart {it}.")
+            }
+            (_, Reason::OtherComponent) if self.are_empty(nodes) => format!("Keep clients away from {it}."),
+            (_, Reason::OtherComponent) if !self.history.sides.is_empty() => {
+                "Stop writes on one side, and back up both sides before they reconnect.".to_owned()
+            }
+            _ => "Run `galera-rca compare --rows`, or rebuild the other nodes from one with an SST.".to_owned(),
+        }
     }
 
     /// Returns whether the logs of all `nodes` show that they have left their component, as one does that meets an older one.
@@ -217,14 +250,14 @@ impl ReportWriter<'_> {
     /// Describes why the data of `nodes` differs. `divergence` is that of the first node.
     fn describe_risk(&self, nodes: &[&NodeData], divergence: &Divergence) -> String {
         let names = format_name_list(&Vec::from_iter(nodes.iter().map(|node| node.name.as_str())));
-        let [is, has] = if nodes.len() == 1 { ["is", "has"] } else { ["are", "have"] };
-        let most = nodes.iter().filter_map(|node| node.divergence()).max_by_key(|known| match known.writes {
-            Writes::Proven { count, .. } => Some(count),
-            Writes::None | Writes::Possible => None,
-        });
-        let writes = describe_writes(most.map_or(divergence.writes, |most| most.writes));
         let with_seqnos: Vec<String> = nodes.iter().map(|node| name_with_seqno(node)).collect();
         let with_seqnos = format_name_list(&Vec::from_iter(with_seqnos.iter().map(String::as_str)));
+        let [is, has] = if nodes.len() == 1 { ["is", "has"] } else { ["are", "have"] };
+
+        let largest = largest_writes(nodes);
+        let has_proven_writes = matches!(largest, Some(Writes::Proven { .. }));
+        let writes = describe_writes(largest.unwrap_or(divergence.writes));
+
         match (divergence.reason, &divergence.point) {
             (Reason::OtherComponent | Reason::OtherUuid, _) if self.are_empty(nodes) => {
                 format!("{names} {has} another cluster history, but no database of a user so far.")
@@ -254,7 +287,7 @@ impl ReportWriter<'_> {
             (Reason::OtherComponent, _) if !self.history.sides.is_empty() && !self.have_closed_providers(nodes) => {
                 format!("{names} {is} in a second primary component, with {writes}.")
             }
-            (Reason::OtherComponent, _) if !most.is_some_and(|most| matches!(most.writes, Writes::Proven { .. })) => {
+            (Reason::OtherComponent, _) if !has_proven_writes => {
                 format!(
                     "{with_seqnos} ran in another primary component. The logs show no write there, but any \
                      would be missing from the cluster."
@@ -271,26 +304,21 @@ impl ReportWriter<'_> {
     fn losses(&self) -> Vec<DataStatement> {
         let mut groups: Vec<Vec<&Loss>> = Vec::new();
         for loss in &self.history.losses {
-            let is_alike = |group: &&mut Vec<&Loss>| {
-                let is_unplaced = |loss: &Loss| loss.position.is_none() && loss.answer() == DataAnswer::MayBeLost;
-                is_unplaced(loss)
-                    && is_unplaced(group[0])
-                    && loss.divergence.point.is_some()
-                    && have_same_cause(&group[0].divergence, &loss.divergence)
-                    && group.iter().all(|known| known.node != loss.node)
-            };
-            match groups.iter_mut().find(is_alike) {
+            match groups.iter_mut().find(|group| belongs_to_group(loss, group)) {
                 Some(group) => group.push(loss),
                 None => groups.push(vec![loss]),
             }
         }
+
         let mut statements = Vec::new();
         for group in groups.iter().rev() {
             let mut names: Vec<&str> = group.iter().map(|loss| loss.node.as_str()).collect();
             names.sort_unstable();
+
             let (first, last) = (group[0], group[group.len() - 1]);
             let text = format!("{} {}", describe_loss(&names, first), self.describe_copies(&names, last));
             let lines = first.divergence.point.iter().map(|point| point.line).chain(group.iter().map(|loss| loss.line));
+
             let mut statement = self.statement(first.answer(), &names, &text, lines, self.is_recent(last.line));
             if first.divergence.reason == (Reason::LostVote { is_disputed: false }) {
                 statement.scope = DataScope::LocalChanges;
@@ -333,6 +361,7 @@ impl ReportWriter<'_> {
         let point = history.bootstraps.last().filter(|_| history.is_running);
         let last_seqno = history.position.as_ref().map_or(-1, |position| position.seqno);
         let most_advanced = history.nodes.iter().rev().max_by_key(|node| node.exact_seqno());
+
         let text = match point {
             _ if !history.is_running => {
                 let holder = most_advanced.map(name_with_seqno).unwrap_or_default();
@@ -346,6 +375,7 @@ impl ReportWriter<'_> {
             ),
         };
         let text = text + history.crashes.last().map_or("", crashes::describe_survival);
+
         let is_current = !history.is_running || self.is_after_outage();
         self.statement(DataAnswer::NoneLost, &[], &text, point.map(|point| point.line).into_iter(), is_current)
     }
@@ -363,11 +393,13 @@ impl ReportWriter<'_> {
             }
         }
         let request = describe_needs(groups.iter().map(|(doubt, names)| self.need_for(doubt, names)));
+
         let mut names: Vec<&str> = doubts.iter().filter_map(|doubt| doubt.node()).collect();
         names.sort_unstable();
         names.dedup();
         let may_be_ahead =
             doubts.iter().any(|doubt| matches!(doubt, Doubt::UnknownPosition(_) | Doubt::UncomparedData(_)));
+
         let text = format!(
             "the logs show no loss, but cannot rule one out. {request}{}",
             crash.map_or("", |_| crashes::LAST_SECOND)
@@ -487,6 +519,27 @@ fn have_same_cause(left: &Divergence, right: &Divergence) -> bool {
     left.reason == right.reason && is_same_point && (left.writes == Writes::None) == (right.writes == Writes::None)
 }
 
+/// Returns whether `loss` and the losses in `group` are only possible, share a cause, and concern different nodes.
+fn belongs_to_group(loss: &Loss, group: &[&Loss]) -> bool {
+    let Some(&first) = group.first() else { return false };
+    let is_unplaced = |loss: &Loss| loss.position.is_none() && loss.answer() == DataAnswer::MayBeLost;
+
+    is_unplaced(loss)
+        && is_unplaced(first)
+        && loss.divergence.point.is_some()
+        && have_same_cause(&first.divergence, &loss.divergence)
+        && group.iter().all(|other| other.node != loss.node)
+}
+
+/// Returns the diverged writes of that one of `nodes` which has the most proven ones.
+fn largest_writes(nodes: &[&NodeData]) -> Option<Writes> {
+    let writes = nodes.iter().filter_map(|node| node.divergence()).map(|divergence| divergence.writes);
+    writes.max_by_key(|writes| match *writes {
+        Writes::Proven { count, .. } => Some(count),
+        Writes::None | Writes::Possible => None,
+    })
+}
+
 fn is_known_ahead(node: &NodeData) -> bool {
     node.is_exact || node.divergence().is_some_and(|divergence| matches!(divergence.writes, Writes::Proven { .. }))
 }
@@ -530,31 +583,9 @@ fn describe_point(point: &BootstrapPoint) -> String {
 /// Describes how the nodes called `names` lost their data. `loss` is that of one of them.
 fn describe_loss(names: &[&str], loss: &Loss) -> String {
     let Divergence { reason, writes, point, .. } = &loss.divergence;
-    let it = if names.len() == 1 { "it" } else { "them" };
-    let event = match &loss.cause {
-        LossCause::Sst { donor: Some(donor) }
-            if *donor != loss.node
-                && (names.len() == 1 || point.as_ref().is_some_and(|point| point.node == *donor)) =>
-        {
-            format!("an SST from {donor} overwrote {it}")
-        }
-        LossCause::Sst { .. } => format!("an SST overwrote {it}"),
-        LossCause::Removal => "its data directory was initialized again".to_owned(),
-        LossCause::Rollback => "it restarted at a lower seqno, as after a crash without durable commits".to_owned(),
-    };
-    let seqno = match writes {
-        Writes::Proven { last, .. } => loss.position.or(Some(*last)),
-        Writes::None | Writes::Possible => loss.position,
-    };
-    let state = match (reason, seqno) {
-        (Reason::Standalone, _) => "had run without Galera".to_owned(),
-        (Reason::LostVote { .. }, _) => "had lost an inconsistency vote".to_owned(),
-        (Reason::OtherUuid, _) => "had another state UUID than the cluster".to_owned(),
-        (Reason::NoPosition, _) => "had joined without a position".to_owned(),
-        (Reason::OtherComponent, Some(seqno)) => format!("had reached seqno {seqno} in another primary component"),
-        (_, Some(seqno)) => format!("had reached seqno {seqno}"),
-        (_, None) => "had an unknown position".to_owned(),
-    };
+    let state = describe_state_before_loss(loss);
+    let event = describe_cause_of_loss(names, loss);
+
     let origin = match point {
         Some(point) if *reason == Reason::AheadOfBootstrap => format!(" Before that, {}.", describe_point(point)),
         _ => String::new(),
@@ -563,7 +594,43 @@ fn describe_loss(names: &[&str], loss: &Loss) -> String {
         Writes::Proven { .. } => format!(" That included {}.", describe_writes(*writes)),
         Writes::None | Writes::Possible => String::new(),
     };
+
     format!("{} {state} when {event}.{extent}{origin}", format_name_list(names))
+}
+
+/// Describes the state of the lost data as a predicate, such as `had reached seqno 53`.
+fn describe_state_before_loss(loss: &Loss) -> String {
+    let Divergence { reason, writes, .. } = &loss.divergence;
+    let seqno = match writes {
+        Writes::Proven { last, .. } => loss.position.or(Some(*last)),
+        Writes::None | Writes::Possible => loss.position,
+    };
+
+    match (reason, seqno) {
+        (Reason::Standalone, _) => "had run without Galera".to_owned(),
+        (Reason::LostVote { .. }, _) => "had lost an inconsistency vote".to_owned(),
+        (Reason::OtherUuid, _) => "had another state UUID than the cluster".to_owned(),
+        (Reason::NoPosition, _) => "had joined without a position".to_owned(),
+        (Reason::OtherComponent, Some(seqno)) => format!("had reached seqno {seqno} in another primary component"),
+        (_, Some(seqno)) => format!("had reached seqno {seqno}"),
+        (_, None) => "had an unknown position".to_owned(),
+    }
+}
+
+/// Describes what discarded the data of the nodes called `names` as a clause, such as `an SST overwrote it`.
+fn describe_cause_of_loss(names: &[&str], loss: &Loss) -> String {
+    let it = if names.len() == 1 { "it" } else { "them" };
+    match &loss.cause {
+        LossCause::Sst { donor: Some(donor) }
+            if *donor != loss.node
+                && (names.len() == 1 || loss.divergence.point.as_ref().is_some_and(|point| point.node == *donor)) =>
+        {
+            format!("an SST from {donor} overwrote {it}")
+        }
+        LossCause::Sst { .. } => format!("an SST overwrote {it}"),
+        LossCause::Removal => "its data directory was initialized again".to_owned(),
+        LossCause::Rollback => "it restarted at a lower seqno, as after a crash without durable commits".to_owned(),
+    }
 }
 
 /// What would remove a doubt.

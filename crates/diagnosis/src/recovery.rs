@@ -78,61 +78,83 @@ fn add_repairs(document: &mut Document, open: OpenFaults, observed: &ClusterStat
         document.fix = document.headline_diagnosis().map(prevention_fix);
         return;
     }
+
     let OpenFaults { all, planned, unlisted, obstacles, unsafe_to_restart, inspections, .. } = open;
     let mut faults = Vec::new();
     for fault in planned {
-        // Only the diagnosis knows which of its checks the inputs have answered.
         let diagnosis = document.diagnoses.iter().chain(&unlisted).nth(fault.rank - 1);
-        let checks = diagnosis.into_iter().flat_map(|diagnosis| &diagnosis.verify);
-        let checks = checks.filter_map(|check| to_check(check, observed)).collect();
-        // The chain of the incident may have given it a more exact title.
-        let title = diagnosis.map_or(&fault.title, |diagnosis| &diagnosis.title).clone();
-        faults.push(Fault { checks, title, ..fault.placed(observed) });
+        faults.push(place_fault(fault, diagnosis, observed));
     }
     let repairs = Repairs { obstacles, unsafe_to_restart, inspections, ..Repairs::new(observed, faults) };
+
     let mut plan = plan(observed, &repairs);
     if let Some(plan) = &mut plan {
         // The failures that `--min-severity` hides are ranked after the last diagnosis.
         plan.diagnosis.take_if(|rank| *rank > document.diagnoses.len());
     }
+
     if let Some(advice) = &mut document.bootstrap
         && let Some(name) = &advice.node
         && let Some(refusal) = objection_of_plan(name, plan.as_ref(), &repairs.damaged_nodes())
     {
-        (advice.node, advice.reasons) = (None, vec![refusal.doubt]);
+        advice.node = None;
+        advice.reasons = vec![refusal.doubt];
     }
     account_for_damaged_files(document, &repairs.state);
+
     let outline = plan.as_ref().and_then(FixOutline::of_plan);
-    let fix_for = |diagnosis: &Diagnosis| {
-        if diagnosis.is_resolved() {
-            return Some(prevention_fix(diagnosis));
-        }
-        // A warning has no part in a plan that repairs something else.
-        let is_planned =
-            diagnosis.severity >= Severity::Error || repairs.faults.iter().any(|fault| fault.rank == diagnosis.rank);
-        if is_planned && outline.is_some() {
-            return outline.clone();
-        }
-        if diagnosis.source == Source::Model {
-            return diagnosis
-                .remedy
-                .first()
-                .map(|remedy| FixOutline::advice(remedy.step.clone(), remedy.risk, Vec::new()));
-        }
-        let fault = all.iter().find(|fault| fault.rank == diagnosis.rank)?;
-        FixOutline::of_fault(&repairs.state, &fault.clone().placed(observed))
-    };
     for diagnosis in document.diagnoses.iter_mut().take(MAX_DIAGNOSES_WITH_FIX) {
-        diagnosis.fix = fix_for(diagnosis);
+        diagnosis.fix = fix_for(diagnosis, outline.as_ref(), &repairs, &all, observed);
     }
     document.fix = match document.headline_diagnosis() {
         Some(headline) if needs_starts(document, headline) => outline.or_else(|| headline.fix.clone()),
         Some(headline) => headline.fix.clone(),
         None => outline,
     };
+
     choose_check(document, &repairs);
     document.recovery = summarize(&repairs, plan.is_some());
-    (document.plan, document.repairs) = (plan, repairs);
+    document.plan = plan;
+    document.repairs = repairs;
+}
+
+/// Places a fault on the `observed` cluster, and gives it the checks and the title of its diagnosis.
+fn place_fault(fault: Fault, diagnosis: Option<&Diagnosis>, observed: &ClusterState) -> Fault {
+    // Only the diagnosis knows which of its checks the inputs have answered.
+    let checks = diagnosis.into_iter().flat_map(|diagnosis| &diagnosis.verify);
+    let checks = checks.filter_map(|check| to_check(check, observed)).collect();
+
+    // The chain of the incident may have given it a more exact title.
+    let title = diagnosis.map_or(&fault.title, |diagnosis| &diagnosis.title).clone();
+    Fault { checks, title, ..fault.placed(observed) }
+}
+
+/// Returns the FIX of one diagnosis. `outline` is that of the plan, if there is one.
+fn fix_for(
+    diagnosis: &Diagnosis,
+    outline: Option<&FixOutline>,
+    repairs: &Repairs,
+    open_faults: &[Fault],
+    observed: &ClusterState,
+) -> Option<FixOutline> {
+    if diagnosis.is_resolved() {
+        return Some(prevention_fix(diagnosis));
+    }
+
+    // A warning has no part in a plan that repairs something else.
+    let is_planned =
+        diagnosis.severity >= Severity::Error || repairs.faults.iter().any(|fault| fault.rank == diagnosis.rank);
+    if is_planned && outline.is_some() {
+        return outline.cloned();
+    }
+
+    if diagnosis.source == Source::Model {
+        let remedy = diagnosis.remedy.first()?;
+        return Some(FixOutline::advice(remedy.step.clone(), remedy.risk, Vec::new()));
+    }
+
+    let fault = open_faults.iter().find(|fault| fault.rank == diagnosis.rank)?;
+    FixOutline::of_fault(&repairs.state, &fault.clone().placed(observed))
 }
 
 /// Returns the conclusions from `repairs` that reports show.
@@ -169,53 +191,69 @@ fn needs_starts(document: &Document, headline: &Diagnosis) -> bool {
 fn choose_check(document: &mut Document, repairs: &Repairs) {
     let state = &repairs.state;
     let Some(diagnosis) = document.headline_diagnosis().filter(|diagnosis| diagnosis.effect.is_some()) else { return };
-    let first = match document.headline.next_check {
-        Some(CheckRef::Diagnosis { index }) => index,
-        _ => diagnosis.verify.len(),
-    };
+    let fault = repairs.faults.iter().find(|fault| fault.rank == diagnosis.rank);
+
     let is_confirmed =
         |check: &DiagnosisCheck| check.answer.as_ref().is_some_and(|answer| answer.result == CheckResult::Confirmed);
     let mut is_cause_confirmed = diagnosis.verify.iter().any(is_confirmed);
-    let (fault, mut chosen) = (repairs.faults.iter().find(|fault| fault.rank == diagnosis.rank), None);
-    let mut candidates = Vec::from_iter(diagnosis.verify.iter().enumerate().skip(first));
-    // Only a complete command can be pasted.
-    candidates.sort_by_key(|(_, check)| !check.missing.is_empty());
-    for (index, check) in candidates {
-        if !check.safe || check.is_answered() {
-            continue;
-        }
+    let mut chosen = None;
+    for (index, check) in candidate_checks(document, diagnosis) {
         let placed = place_check(check, state);
         let is_target = |node: &&Node| placed.nodes.is_empty() || placed.nodes.contains(&node.name);
         let nodes = Vec::from_iter(state.nodes.iter().filter(is_target));
-        let is_collected = match check.spec.reads {
-            Some(CheckSubject::Membership) => {
-                nodes.iter().any(|node| node.is_observed)
-                    && nodes.iter().all(|node| node.is_observed || node.host.is_none())
-            }
-            Some(CheckSubject::SavedState) => document.bootstrap.is_some(),
-            Some(CheckSubject::Tables | CheckSubject::Host) | None => false,
-        };
-        let can_change_fix = |node: &&Node| {
-            !node.is_collected || fault.is_some_and(|fault| fault.repair_decided_by(&placed, Some(node)).is_some())
-        };
-        if is_collected {
+
+        if is_subject_collected(check, &nodes, document) {
             is_cause_confirmed = true;
-        } else if !nodes.is_empty() && !nodes.iter().any(can_change_fix) {
-            continue;
-        } else if nodes.is_empty()
-            || (placed.nodes.is_empty() && state.has_unseen_members)
-            || nodes.iter().any(|node| placed.works_on(node))
-        {
+        } else if is_worth_running(&placed, &nodes, fault, state) {
             chosen = Some(CheckRef::Diagnosis { index });
             break;
         }
     }
-    let at_fault = Vec::from_iter(diagnosis.nodes().map(str::to_owned));
     is_cause_confirmed &= !diagnosis.is_symptom();
+
+    let at_fault = Vec::from_iter(diagnosis.nodes().map(str::to_owned));
     let has_only_logs = state.nodes.iter().all(|node| !node.is_collected);
-    let success = success_check(state, &at_fault, is_cause_confirmed)
-        .filter(|_| chosen.is_none() && diagnosis.verified.is_none() && has_only_logs);
-    (document.headline.next_check, document.success_check) = (chosen, success);
+    let needs_success_check = chosen.is_none() && diagnosis.verified.is_none() && has_only_logs;
+
+    document.success_check = success_check(state, &at_fault, is_cause_confirmed).filter(|_| needs_success_check);
+    document.headline.next_check = chosen;
+}
+
+/// Returns the safe and unanswered checks of `diagnosis` with their indexes, from the headline's next check on, in the
+/// order of preference.
+fn candidate_checks<'a>(document: &Document, diagnosis: &'a Diagnosis) -> Vec<(usize, &'a DiagnosisCheck)> {
+    let Some(CheckRef::Diagnosis { index: first }) = document.headline.next_check else { return Vec::new() };
+    let checks = diagnosis.verify.iter().enumerate().skip(first);
+    let mut candidates = Vec::from_iter(checks.filter(|(_, check)| check.safe && !check.is_answered()));
+
+    // Only a complete command can be pasted.
+    candidates.sort_by_key(|(_, check)| !check.missing.is_empty());
+    candidates
+}
+
+/// Returns whether the inputs already show what a check would read on `nodes`.
+fn is_subject_collected(check: &DiagnosisCheck, nodes: &[&Node], document: &Document) -> bool {
+    match check.spec.reads {
+        Some(CheckSubject::Membership) => {
+            nodes.iter().any(|node| node.is_observed)
+                && nodes.iter().all(|node| node.is_observed || node.host.is_none())
+        }
+        Some(CheckSubject::SavedState) => document.bootstrap.is_some(),
+        Some(CheckSubject::Tables | CheckSubject::Host) | None => false,
+    }
+}
+
+/// Returns whether a check may work on its `nodes`, and its result may change the FIX of `fault`.
+fn is_worth_running(check: &Check, nodes: &[&Node], fault: Option<&Fault>, state: &ClusterState) -> bool {
+    if nodes.is_empty() {
+        return true;
+    }
+
+    let can_change_fix = |node: &&Node| {
+        !node.is_collected || fault.is_some_and(|fault| fault.repair_decided_by(check, Some(node)).is_some())
+    };
+    let may_run_on_unseen_member = check.nodes.is_empty() && state.has_unseen_members;
+    nodes.iter().any(can_change_fix) && (may_run_on_unseen_member || nodes.iter().any(|node| check.works_on(node)))
 }
 
 /// Returns `None` for a check that changes something, lacks a value, or asks for what the inputs already show.
@@ -228,18 +266,13 @@ fn to_check(check: &DiagnosisCheck, cluster: &ClusterState) -> Option<Check> {
 fn place_check(check: &DiagnosisCheck, cluster: &ClusterState) -> Check {
     let spec = &check.spec;
     let template = &spec.source.template;
-    let requires = match check.kind {
-        CommandKind::Sql if spec.reads == Some(CheckSubject::Tables) => Requirement::Quorum,
-        CommandKind::Sql => Requirement::Connection,
-        _ if template.needs_running_server => Requirement::Process,
-        _ if template.is_in_container && template.when_stopped.is_none() => Requirement::Process,
-        _ if template.is_in_container => Requirement::Container,
-        _ => Requirement::Host,
-    };
+    let requires = requirement_of(check);
+
     // A check of option files misses an option on the command line of a container.
     let refutation =
         if template.misses_arguments { String::new() } else { check.refutation_with("The cause is ruled out if") };
     let is_collected = spec.reads_log || spec.reads.is_some_and(|subject| subject != CheckSubject::Tables);
+
     let every_node = || cluster.nodes.iter().map(|node| node.name.clone()).collect();
     let nodes = match spec.target {
         // The output of one node says nothing if it must be compared with that of the others.
@@ -249,6 +282,7 @@ fn place_check(check: &DiagnosisCheck, cluster: &ClusterState) -> Check {
         RunOn::Every => every_node(),
         _ => spec.nodes.clone(),
     };
+
     Check {
         nodes,
         on: check.on.clone(),
@@ -263,12 +297,27 @@ fn place_check(check: &DiagnosisCheck, cluster: &ClusterState) -> Check {
     }
 }
 
+/// Returns what must be available on a node for a check to run there.
+fn requirement_of(check: &DiagnosisCheck) -> Requirement {
+    let spec = &check.spec;
+    let template = &spec.source.template;
+    match check.kind {
+        CommandKind::Sql if spec.reads == Some(CheckSubject::Tables) => Requirement::Quorum,
+        CommandKind::Sql => Requirement::Connection,
+        _ if template.needs_running_server => Requirement::Process,
+        _ if template.is_in_container && template.when_stopped.is_none() => Requirement::Process,
+        _ if template.is_in_container => Requirement::Container,
+        _ => Requirement::Host,
+    }
+}
+
 /// Returns what keeps a resolved fault from recurring. No step that restores service is needed any more.
 fn prevention_fix(diagnosis: &Diagnosis) -> FixOutline {
     let of_kind = |kind| diagnosis.remedy.iter().find(|remedy| remedy.kind == kind && remedy.risk != Risk::DataLoss);
     // What was missing for a start needs no search after one has succeeded.
     let investigation = of_kind(RemedyKind::Investigate)
         .filter(|_| diagnosis.remedy.iter().all(|remedy| remedy.kind != RemedyKind::Rebuild));
+
     if let Some(remedy) = of_kind(RemedyKind::Prevention).or(investigation) {
         let lines = remedy.paste.lines().map(str::to_owned).collect();
         // After a death, the advice would read as a step that is needed now.
@@ -280,6 +329,7 @@ fn prevention_fix(diagnosis: &Diagnosis) -> FixOutline {
         };
         return FixOutline::advice(format!("{lead_in}{}", remedy.step), remedy.risk, lines);
     }
+
     let text = match of_kind(RemedyKind::Fix) {
         Some(fix) => {
             let step = fix.then.as_ref().map_or(&fix.step, |then| &then.fix_text);

@@ -75,12 +75,11 @@ pub(crate) fn compare_all(nodes: &[NodeSettings<'_>]) -> Vec<Difference> {
 }
 
 fn compare_settings(nodes: &[NodeSettings<'_>], includes_harmless: bool) -> Vec<Difference> {
-    let (running, configured): (Vec<_>, Vec<_>) =
-        nodes.iter().map(|node| (node.running.map(running_values), node.files.map(configured_values))).unzip();
-    let names =
-        running.iter().flatten().flat_map(BTreeMap::keys).chain(configured.iter().flatten().flat_map(BTreeMap::keys));
+    let sources = Vec::from_iter(nodes.iter().copied().map(ValueSources::new));
+    let names = BTreeSet::from_iter(sources.iter().flat_map(ValueSources::names));
+
     let mut differences = Vec::new();
-    for name in BTreeSet::from_iter(names) {
+    for name in names {
         let spec = match settings().class_of(name) {
             SettingClass::Harmless if includes_harmless => None,
             SettingClass::Specific if includes_harmless && CHOSEN_PER_NODE.contains(&name.as_str()) => None,
@@ -90,34 +89,79 @@ fn compare_settings(nodes: &[NodeSettings<'_>], includes_harmless: bool) -> Vec<
             SettingClass::Unknown if intended_server_option(name).is_some() => continue,
             SettingClass::Unknown => None,
         };
-        let [mut at_runtime, mut in_files] =
-            [(); 2].map(|()| Difference { name: name.clone(), spec, values: Vec::new() });
-        let mut default = spec.and_then(|spec| spec.default.clone());
-        for (index, node) in nodes.iter().enumerate() {
-            let line = configured[index].as_ref().and_then(|values| values.get(name));
-            let value = running[index].as_ref().and_then(|values| values.get(name)).cloned();
-            let has_plugins = node.running.is_some_and(|catalog| catalog.check_section("plugins").is_ok());
-            let Some(value) =
-                value.or_else(|| (at_runtime.is_plugin() && has_plugins).then(|| Found::absent(NOT_LOADED)))
-            else {
-                continue;
-            };
-            if node.files.is_some() && line.is_none() && !value.is_secret {
-                default.get_or_insert_with(|| value.text.clone());
-            }
-            at_runtime.push(node.name, &value, line, value.line.clone());
-        }
-        let default =
-            Found::absent(if in_files.is_plugin() { NOT_LOADED } else { default.as_deref().unwrap_or(DEFAULT) });
-        for (node, values) in nodes.iter().zip(&configured) {
-            let Some(value) = values.as_ref().map(|values| values.get(name).unwrap_or(&default)) else { continue };
-            in_files.push(node.name, value, Some(value), None);
-        }
+
+        let (at_runtime, default) = compare_at_runtime(name, spec, &sources);
+        let in_files = compare_in_files(name, spec, &sources, default.as_deref());
         differences.extend(choose_view(at_runtime, in_files, nodes));
     }
+
     let place = |spec: &EqualSetting| settings().equal.iter().position(|entry| std::ptr::eq(entry, spec));
     differences.sort_by_key(|difference| difference.spec.and_then(place).unwrap_or(usize::MAX));
     differences
+}
+
+/// The values of one node by the name of their setting. A map is `None` if its source is not among the inputs.
+struct ValueSources<'a> {
+    node: NodeSettings<'a>,
+    running: Option<BTreeMap<String, Found>>,
+    configured: Option<BTreeMap<String, Found>>,
+}
+
+impl<'a> ValueSources<'a> {
+    fn new(node: NodeSettings<'a>) -> Self {
+        Self { node, running: node.running.map(running_values), configured: node.files.map(configured_values) }
+    }
+
+    /// Returns the names of the settings in either source.
+    fn names(&self) -> Vec<&String> {
+        self.running.iter().chain(&self.configured).flat_map(BTreeMap::keys).collect()
+    }
+
+    /// Returns the running value of a setting. A plugin that a complete list lacks has the value [`NOT_LOADED`].
+    fn running_value(&self, name: &str) -> Option<Found> {
+        if let Some(value) = self.running.as_ref()?.get(name) {
+            return Some(value.clone());
+        }
+        let has_plugins = self.node.running?.check_section("plugins").is_ok();
+        (has_plugins && name.starts_with(PLUGIN_PREFIX)).then(|| Found::absent(NOT_LOADED))
+    }
+}
+
+/// Returns the running values of a setting, and its default. Unless the table has the default, it is the running value
+/// of the first node whose option files do not set it.
+fn compare_at_runtime(
+    name: &str,
+    spec: Option<&'static EqualSetting>,
+    sources: &[ValueSources<'_>],
+) -> (Difference, Option<String>) {
+    let mut difference = Difference { name: name.to_owned(), spec, values: Vec::new() };
+    let mut default = spec.and_then(|spec| spec.default.clone());
+    for source in sources {
+        let Some(value) = source.running_value(name) else { continue };
+        let in_file = source.configured.as_ref().and_then(|values| values.get(name));
+        if source.configured.is_some() && in_file.is_none() && !value.is_secret {
+            default.get_or_insert_with(|| value.text.clone());
+        }
+        difference.push(source.node.name, &value, in_file, value.line.clone());
+    }
+    (difference, default)
+}
+
+/// Returns the values that the option files give a setting. A node whose files do not set it has the `default`.
+fn compare_in_files(
+    name: &str,
+    spec: Option<&'static EqualSetting>,
+    sources: &[ValueSources<'_>],
+    default: Option<&str>,
+) -> Difference {
+    let mut difference = Difference { name: name.to_owned(), spec, values: Vec::new() };
+    let unset = Found::absent(if difference.is_plugin() { NOT_LOADED } else { default.unwrap_or(DEFAULT) });
+    for source in sources {
+        let Some(values) = &source.configured else { continue };
+        let value = values.get(name).unwrap_or(&unset);
+        difference.push(source.node.name, value, Some(value), None);
+    }
+    difference
 }
 
 /// The value that one node has for a setting that differs between nodes. Nothing in it is escaped.
@@ -409,22 +453,22 @@ impl Difference {
 
     /// Returns the change to the nodes with a wrong value.
     pub(crate) fn repair(&self) -> Repair {
-        let (name, wrong, right) = (&self.name, self.wrong(), self.right());
-        let paths =
-            BTreeSet::from_iter(wrong.iter().map(|value| value.file_line.as_ref().map(CitedFileLine::path_on_node)));
-        let file = match Vec::from_iter(paths)[..] {
-            [Some(path)] => Some(path),
-            [None] => None,
-            _ => Some("the option files"),
-        };
-        let wanted =
-            right.map_or(self.spec.and_then(|spec| spec.default.as_deref()).unwrap_or(DEFAULT), |right| &right.text);
+        let wrong = self.wrong();
+        let nodes = wrong.iter().map(|value| sanitize(&value.node)).collect();
+        Repair { nodes, change: self.correction(&wrong), takes_effect: TakesEffect::AtNextStart }
+    }
+
+    /// Returns the change that replaces the `wrong` values: an exact edit where possible, and otherwise an instruction.
+    fn correction(&self, wrong: &[&NodeValue]) -> Change {
+        let name = &self.name;
+        let right = self.right();
+        let default = self.spec.and_then(|spec| spec.default.as_deref()).unwrap_or(DEFAULT);
+        let wanted = right.map_or(default, |right| &right.text);
+        let source = right.map_or("the other nodes", |right| &right.node);
+
         let is_set_elsewhere = !self.is_harmful() && right.is_some_and(|right| right.file_line.is_some());
         let is_literal = !matches!(wanted, DEFAULT | HIDDEN);
-        let source = right.map_or("the other nodes", |right| &right.node);
-        let nodes = wrong.iter().map(|value| sanitize(&value.node)).collect();
-        let repair = |change| Repair { nodes, change, takes_effect: TakesEffect::AtNextStart };
-        let (step, line) = match (name.strip_prefix(PLUGIN_PREFIX), file) {
+        let (step, line) = match (name.strip_prefix(PLUGIN_PREFIX), describe_files(wrong)) {
             (Some(library), _) if wanted == LOADED => (
                 format!("Install the {name}, and load it with this line in the [mysqld] group."),
                 format!("plugin_load_add = {library}"),
@@ -438,18 +482,29 @@ impl Difference {
                 (format!("Set {name} with this line in the [mysqld] group."), format!("{name} = {wanted}"))
             }
             (_, None) if is_literal => {
-                return repair(Change::ResetOption { option: sanitize(name), value: sanitize(wanted) });
+                return Change::ResetOption { option: sanitize(name), value: sanitize(wanted) };
             }
             _ => (format!("Give {name} the value that it has on {source}."), String::new()),
         };
+
         let new_line = if is_set_elsewhere { is_literal.then_some(line.as_str()) } else { Some("") };
-        let edit = match (&wrong[..], new_line) {
+        let edit = match (wrong, new_line) {
             ([NodeValue { file_line: Some(old), is_only_line: true, .. }], Some(new)) => {
                 Change::replace_cited(old, new)
             }
             _ => None,
         };
-        repair(edit.unwrap_or_else(|| Change::Manual { text: sanitize(&step), paste: sanitize(&line) }))
+        edit.unwrap_or_else(|| Change::Manual { text: sanitize(&step), paste: sanitize(&line) })
+    }
+}
+
+/// Returns the path of the option file that sets all `values`, or a general term if they are set in different places.
+/// Returns `None` if no file sets any of them.
+fn describe_files<'a>(values: &[&'a NodeValue]) -> Option<&'a str> {
+    let paths = values.iter().map(|&value| value.file_line.as_ref().map(CitedFileLine::path_on_node));
+    match Vec::from_iter(BTreeSet::from_iter(paths))[..] {
+        [only] => only,
+        _ => Some("the option files"),
     }
 }
 

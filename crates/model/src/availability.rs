@@ -92,17 +92,13 @@ impl Availability {
         self.has_dialed_peers |= matches!(event, Event::Connecting { .. });
         self.has_non_primary_view |=
             matches!(event, Event::NonPrimary | Event::GcommView { status: ViewStatus::NonPrimary, .. });
+
         let first_event = *self.first_event.get_or_insert(position);
         // A rotated log can begin during a start, whose first view would look like a loss of quorum.
         if is_part_of_start(event) && !self.is_arbitrator && self.changes.iter().all(|change| !change.in_primary) {
-            let (state, reason) = (OperationalState::Joining, "server started");
-            match self.changes.last_mut() {
-                Some(view) if view.state == OperationalState::NonPrimary => view.state = state,
-                Some(_) => {}
-                None => self.changes.push(StateChange { state, position: first_event, reason, in_primary: false }),
-            }
-            self.awaits_first_primary = true;
+            self.mark_starting(first_event);
         }
+
         let Some((state, reason)) = self.next_state(event) else { return };
         let in_primary = state.is_available() || (state == OperationalState::Joining && enters_primary(event));
         self.in_group |=
@@ -113,6 +109,7 @@ impl Availability {
             _ => false,
         };
         self.awaits_first_primary &= !in_primary;
+
         if self.last().is_some_and(|last| last.state == state && last.in_primary == in_primary) {
             return;
         }
@@ -121,6 +118,24 @@ impl Availability {
         }
         self.changes.push(StateChange { state, position, reason, in_primary });
         self.post_processing = None;
+    }
+
+    /// Records that the process has been starting since its first event.
+    fn mark_starting(&mut self, first_event: LinePosition) {
+        let state = OperationalState::Joining;
+        match self.changes.last_mut() {
+            Some(view) if view.state == OperationalState::NonPrimary => view.state = state,
+            Some(_) => {}
+            None => {
+                self.changes.push(StateChange {
+                    state,
+                    position: first_event,
+                    reason: "server started",
+                    in_primary: false,
+                });
+            }
+        }
+        self.awaits_first_primary = true;
     }
 
     /// Removes an old change. A change between Synced and Donor goes first, so that routine backups do not displace

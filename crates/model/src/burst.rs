@@ -189,6 +189,27 @@ impl Burst {
         hits.map(|hit| &mut hit.at)
     }
 
+    /// Adds a further hit. `captures` is called only if the hit is kept as a sample.
+    #[inline(always)]
+    fn append(
+        &mut self,
+        hit: BorrowedHit<'_>,
+        at: Option<NaiveDateTime>,
+        keep_samples: bool,
+        captures: impl FnOnce() -> CaptureSource,
+    ) {
+        // Several signatures of one rule can match the same line, each with its own captures. Count the line only once.
+        self.count += u64::from(self.last().position() != (hit.file, hit.line));
+
+        if keep_samples && self.samples.len() < MAX_SAMPLES {
+            self.samples.reserve_exact(1);
+            self.samples.push(hit.to_hit(at, captures()));
+        }
+
+        let text = if keep_samples { hit.text } else { &[] };
+        self.last.get_or_insert_default().set_line(BorrowedHit { text, ..hit }, at);
+    }
+
     /// Restarts this burst with a single hit, reusing its allocations.
     #[inline(always)]
     fn reset(&mut self, process: usize, hit: BorrowedHit<'_>, at: Option<NaiveDateTime>, captures: CaptureSource) {
@@ -284,22 +305,14 @@ impl Bursts {
         let policy = self.policy;
         self.needs_finish = true;
         let captures = || if policy.keep_captures { captures() } else { CaptureSource::None };
+
         let is_split_by_losses = policy.is_cause && policy.threshold.is_none();
         let phase = if is_split_by_losses { phase } else { Phase { loss_count: 0, ..phase } };
         let previous_phase = std::mem::replace(&mut self.latest_phase, phase);
+
         let meets_threshold = match self.latest_mut() {
             Some(burst) if previous_phase == phase && is_within_gap(burst, time, max_gap_seconds) => {
-                // Several signatures of one rule can match the same line, each with its own captures. Count the line
-                // only once.
-                burst.count += u64::from(burst.last().position() != (hit.file, hit.line));
-                if policy.keep_samples && burst.samples.len() < MAX_SAMPLES {
-                    burst.samples.reserve_exact(1);
-                    burst.samples.push(hit.to_hit(time, captures()));
-                }
-                burst
-                    .last
-                    .get_or_insert_default()
-                    .set_line(BorrowedHit { text: if policy.keep_samples { hit.text } else { &[] }, ..hit }, time);
+                burst.append(hit, time, policy.keep_samples, captures);
                 burst.meets_threshold
             }
             _ => {
@@ -307,16 +320,11 @@ impl Bursts {
                 if previous_phase.process != phase.process {
                     self.recent_times.clear();
                 }
-                let is_repetition = self.list.last().is_some_and(|last| {
-                    last.place.zip(place).is_some_and(|(old, new)| old.epoch == new.epoch)
-                        && is_within_gap(last, time, INCIDENT_GAP.num_seconds())
-                });
-                let burst = self.allocate_burst();
-                burst.reset(phase.process, hit, time, captures());
-                (burst.place, burst.is_repetition, burst.dropped_before) = (place, is_repetition, 0);
+                self.begin_burst(phase.process, place, hit, time, captures());
                 false
             }
         };
+
         if let Some(threshold) = policy.threshold
             && !meets_threshold
             && record_and_check_threshold(&mut self.recent_times, time, threshold)
@@ -324,6 +332,28 @@ impl Bursts {
         {
             burst.meets_threshold = true;
         }
+    }
+
+    /// Starts a new burst with `hit` in the server process with this index.
+    #[inline(always)]
+    fn begin_burst(
+        &mut self,
+        process: usize,
+        place: Option<Place>,
+        hit: BorrowedHit<'_>,
+        time: Option<NaiveDateTime>,
+        captures: CaptureSource,
+    ) {
+        let is_repetition = self.list.last().is_some_and(|last| {
+            last.place.zip(place).is_some_and(|(old, new)| old.epoch == new.epoch)
+                && is_within_gap(last, time, INCIDENT_GAP.num_seconds())
+        });
+
+        let burst = self.allocate_burst();
+        burst.reset(process, hit, time, captures);
+        burst.place = place;
+        burst.is_repetition = is_repetition;
+        burst.dropped_before = 0;
     }
 
     /// Returns whether bursts were dropped from the period in which `other`, a burst of the same log, began.

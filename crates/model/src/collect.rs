@@ -33,7 +33,7 @@ use smallvec::SmallVec;
 use times::TimeTracker;
 use vote_outcome::VoteOutcome;
 
-use super::burst::{BorrowedHit, Bursts, CaptureSource, PendingCaptures, RetentionPolicy};
+use super::burst::{BorrowedHit, Bursts, CaptureSource, PendingCaptures, Phase, RetentionPolicy};
 use super::copy_on_write::CopyOnWrite;
 use super::event_log;
 use super::history_line::{HistoryLine, is_history_line};
@@ -96,6 +96,17 @@ impl<'a> EventRecord<'a> {
         let lines = self.text.split(|byte| *byte == b'\n').map(<[u8]>::trim_ascii);
         lines.enumerate().filter(|(_, line)| line.ends_with(ending.as_bytes())).nth(1)
     }
+}
+
+/// The matching line that is being collected.
+#[derive(Clone, Copy)]
+struct CurrentLine<'a> {
+    hit: &'a HitLine,
+    /// The position with the resolved time, which can differ from the timestamp of `hit`.
+    position: LinePosition,
+    text: &'a [u8],
+    /// The line can be evidence of a fault; see [`TimeWindow`].
+    is_in_window: bool,
 }
 
 /// Builds the `Log` of one server from its scanned blocks.
@@ -171,6 +182,13 @@ impl<'a> Collector<'a> {
 
     /// Adds the next scanned block. `file` is the index of its file in the log. Kept events are moved out of `scanned`.
     pub fn add_block(&mut self, file: usize, scanned: &mut ScannedBlock) {
+        self.begin_block(file, scanned);
+        let last_hit = self.process_hits(file, scanned);
+        self.end_block(file, scanned, last_hit.and_then(|index| scanned.hits.get(index)));
+    }
+
+    /// Counts the lines of a block, and completes what the previous block has left open.
+    fn begin_block(&mut self, file: usize, scanned: &ScannedBlock) {
         if let Some(log_file) = self.log.files.get_mut(file) {
             self.log.facts.observe_first_lines(log_file.lines, &scanned.block.text);
             log_file.lines += scanned.lines;
@@ -183,50 +201,53 @@ impl<'a> Collector<'a> {
             let match_id = self.table.signatures[signature as usize].match_id;
             *self.log.count_only_hits.entry(match_id).or_default() += count;
         }
+
         let classes = if self.log.recent.is_enabled { self.classify_hits(scanned) } else { Vec::new() };
         self.log.recent.add_block(file, &scanned.block, classes);
+
         lifecycle::record_first_output(&mut self.log, &scanned.block.text);
         crash::continue_report(&mut self.log, &scanned.block.text);
+    }
+
+    /// Processes the matching lines of a block. Returns the index of the last one that does not report a boot.
+    fn process_hits(&mut self, file: usize, scanned: &mut ScannedBlock) -> Option<usize> {
+        let block = &scanned.block;
         let mut last_hit = None;
-        for hit in &scanned.hits {
-            let inner_start = scanned.block.origins.partition_point(|inner| inner.raw_line < hit.number);
+        for (index, hit) in scanned.hits.iter().enumerate() {
+            let inner_start = block.origins.partition_point(|inner| inner.raw_line < hit.number);
+            let preceding_text = &block.text[..hit.range.start];
             let record = EventRecord {
-                text: &scanned.block.text[hit.range.start..],
+                text: &block.text[hit.range.start..],
                 first_line_len: hit.range.len(),
-                inner: scanned.block.origins.get(inner_start..).unwrap_or_default(),
+                inner: block.origins.get(inner_start..).unwrap_or_default(),
                 matched_signatures: &[],
             };
             if let Some(origin) = record.inner.first() {
                 self.times.observe_envelope(hit, origin.envelope_time);
             }
-            let preceding_text = &scanned.block.text[..hit.range.start];
-            for event in &mut scanned.events[hit.events.clone()] {
+
+            let events = &mut scanned.events[hit.events.clone()];
+            for event in events.iter_mut() {
                 lifecycle::complete_agent_position(&self.log, event);
             }
-            let sign = scanned.events[hit.events.clone()].iter().find_map(AbsenceSign::of);
+            let sign = events.iter().find_map(AbsenceSign::of);
             if sign.is_some() {
-                lifecycle::record_last_output(
-                    &mut self.log,
-                    file,
-                    preceding_text,
-                    &scanned.block.origins[..inner_start],
-                    hit.number,
-                );
+                let preceding_origins = &block.origins[..inner_start];
+                lifecycle::record_last_output(&mut self.log, file, preceding_text, preceding_origins, hit.number);
             }
+
             if sign == Some(AbsenceSign::Boot) {
                 self.process_boot(file, hit, record);
-                continue;
+            } else {
+                last_hit = Some(index);
+                self.process_line(file, hit, events, &scanned.event_matches, record, preceding_text);
             }
-            last_hit = Some(hit);
-            self.process_line(
-                file,
-                hit,
-                &mut scanned.events[hit.events.clone()],
-                &scanned.event_matches,
-                record,
-                preceding_text,
-            );
         }
+        last_hit
+    }
+
+    /// Records the last lines and times of a block, and what it shows about the time zone.
+    fn end_block(&mut self, file: usize, scanned: &ScannedBlock, last_hit: Option<&HitLine>) {
         let next_line = scanned.block.first_line + scanned.lines;
         lifecycle::record_last_output(&mut self.log, file, &scanned.block.text, &scanned.block.origins, next_line);
         self.times.end_block(&scanned.block.text);
@@ -234,19 +255,21 @@ impl<'a> Collector<'a> {
             let text = &scanned.block.text[hit.range.clone()];
             self.log.last_line = Some((file, hit.number, text[..text.len().min(MAX_LINE_BYTES)].to_vec()));
         }
+
         let in_server_zone = |time: Option<Timestamp>| time.map(|time| self.times.in_server_zone(time));
         let has_only_boots = last_hit.is_none() && scanned.hits.len() as u64 == scanned.lines;
         if !has_only_boots {
             self.log.last_time = in_server_zone(scanned.last_timestamp).or(self.times.last_hit).or(self.log.last_time);
         }
+        if let Some(log_file) = self.log.files.get_mut(file) {
+            log_file.first_time = in_server_zone(log_file.first_time);
+            log_file.last_time = in_server_zone(log_file.last_time);
+        }
+
         // A journal in UTC may have been converted, so it says nothing about the zone of the server.
         let host_offset = scanned.block.host_offset.filter(|offset| *offset != 0);
         self.log.has_utc_journal |= scanned.block.host_offset == Some(0);
         self.log.local_offset = self.times.local_offset.or(host_offset).or(self.log.local_offset);
-        if let Some(log_file) = self.log.files.get_mut(file) {
-            (log_file.first_time, log_file.last_time) =
-                (in_server_zone(log_file.first_time), in_server_zone(log_file.last_time));
-        }
     }
 
     /// Returns the class of each line that the scanner has reported.
@@ -281,32 +304,61 @@ impl<'a> Collector<'a> {
     fn process_line(
         &mut self,
         file: usize,
-        line: &HitLine,
+        hit: &HitLine,
         events: &mut [Event],
         event_matches: &EventMatches,
         record: EventRecord<'_>,
         preceding_text: &[u8],
     ) {
         let text = record.first_line();
-        let time = self.times.resolve_time(line.timestamp, text);
+        let time = self.times.resolve_time(hit.timestamp, text);
         let is_server_start = matches!(events, [Event::ServerStart { .. }, ..]);
-        self.times.assign_time_to_undated(&mut self.log, line, time, is_server_start);
-        let in_window = self.log.window.admits(time);
-        if let Some(step) = self
-            .times
-            .detect_clock_step(&mut self.log, file, line, preceding_text, self.shares_files)
-            .filter(|_| in_window)
+        self.times.assign_time_to_undated(&mut self.log, hit, time, is_server_start);
+        let position = LinePosition { file, line: hit.number, time };
+        let line = CurrentLine { hit, position, text, is_in_window: self.log.window.admits(time) };
+
+        let clock_step = self.times.detect_clock_step(&mut self.log, file, hit, preceding_text, self.shares_files);
+        if line.is_in_window
+            && let Some(step) = &clock_step
         {
-            self.match_event(file, line, &step, time, text);
+            self.match_event_at(&line, step);
         }
-        if line.level == Some(Level::Error) {
-            lifecycle::record_error(&mut self.log, LinePosition { file, line: line.number, time }, text);
+        if hit.level == Some(Level::Error) {
+            lifecycle::record_error(&mut self.log, position, text);
         }
+
         // Every member logs the error text of each voter, so a signature found in that text describes another node.
         let vote_error = if let [Event::Vote { error, .. }, ..] = events { error.clone() } else { None };
+        self.process_events(&line, events, event_matches, record);
+
+        let unprefixed_line = if hit.level.is_none() { text } else { &[] };
+        crash::begin_report(&mut self.log, position, unprefixed_line, record.text, preceding_text);
+        if hit.level == Some(Level::Error) {
+            lifecycle::record_announced_abort(&mut self.log, position, text);
+        }
+
+        if !line.is_in_window {
+            return;
+        }
+        self.add_signature_hits(&line, vote_error.as_deref());
+        if hit.signatures.is_empty() && hit.events.is_empty() {
+            self.add_unexplained(file, hit, time, text);
+        }
+    }
+
+    /// Processes and stores the events of a line, except for those of an auxiliary server and repeated shutdowns.
+    #[inline(always)]
+    fn process_events(
+        &mut self,
+        line: &CurrentLine<'_>,
+        events: &mut [Event],
+        event_matches: &EventMatches,
+        record: EventRecord<'_>,
+    ) {
+        let is_server_start = matches!(events, [Event::ServerStart { .. }, ..]);
+        let is_serving = |process: &ServerProcess| process.synced && process.is_running() && process.absence.is_none();
+
         for (index, event) in events.iter_mut().enumerate() {
-            let is_serving =
-                |process: &ServerProcess| process.synced && process.is_running() && process.absence.is_none();
             if is_server_start
                 && self.log.processes.last().is_some_and(is_serving)
                 && auxiliary::is_locked_out(record.text)
@@ -314,43 +366,39 @@ impl<'a> Collector<'a> {
                 self.script_server = ScriptServer::LockedOut;
                 continue;
             }
+            let time = line.position.time;
             if self.script_server.skips(event)
                 || self.log.processes.last().is_some_and(|process| process.is_duplicate_shutdown(event, time))
             {
                 continue;
             }
+
             self.long_names.apply(event);
-            let record =
-                EventRecord { matched_signatures: event_matches.for_event(line.events.start + index), ..record };
-            self.process_event(file, line, event, time, record, in_window);
-            if in_window {
-                let position = LinePosition { file, line: line.number, time };
+            let matched_signatures = event_matches.for_event(line.hit.events.start + index);
+            self.process_event(line, event, EventRecord { matched_signatures, ..record });
+
+            if line.is_in_window {
                 let step = self.compactor.place().step;
-                self.log.event_log.record(event, self.current_process(), step, position, self.event_limits);
+                self.log.event_log.record(event, self.current_process(), step, line.position, self.event_limits);
             }
         }
-        let position = LinePosition { file, line: line.number, time };
-        let unprefixed_line = if line.level.is_none() { text } else { &[] };
-        crash::begin_report(&mut self.log, position, unprefixed_line, record.text, preceding_text);
-        if line.level == Some(Level::Error) {
-            lifecycle::record_announced_abort(&mut self.log, position, text);
-        }
-        if !in_window {
-            return;
-        }
-        for &index in &line.signatures {
+    }
+
+    /// Records a hit for each signature that matches a line, unless it also matches the error text of a vote.
+    #[inline(always)]
+    fn add_signature_hits(&mut self, line: &CurrentLine<'_>, vote_error: Option<&str>) {
+        let CurrentLine { hit, position, text, .. } = *line;
+        for &index in &hit.signatures {
             let signature = &self.table.signatures[index as usize];
-            if vote_error.as_ref().is_some_and(|error| matches_text(signature, error.as_bytes())) {
+            if vote_error.is_some_and(|error| matches_text(signature, error.as_bytes())) {
                 continue;
             }
+
             let captures = || match text.len() {
                 ..=MAX_LINE_BYTES => CaptureSource::Deferred(PendingCaptures::Signature(index)),
                 _ => CaptureSource::Ready(line_captures(signature, text)),
             };
-            self.add_hit(signature.match_id, file, line.number, time, text, captures);
-        }
-        if line.signatures.is_empty() && line.events.is_empty() {
-            self.add_unexplained(file, line, time, text);
+            self.add_hit(signature.match_id, position.file, position.line, position.time, text, captures);
         }
     }
 
@@ -364,23 +412,59 @@ impl<'a> Collector<'a> {
         }
     }
 
-    fn process_event(
-        &mut self,
-        file: usize,
-        line: &HitLine,
-        event: &Event,
-        time: Option<Timestamp>,
-        record: EventRecord<'_>,
-        in_window: bool,
-    ) {
-        let text = record.first_line();
-        let position = LinePosition { file, line: line.number, time };
+    /// Passes an event to everything that follows the state of the log, and records its hits.
+    fn process_event(&mut self, line: &CurrentLine<'_>, event: &Event, record: EventRecord<'_>) {
+        let CurrentLine { position, text, is_in_window, .. } = *line;
+        self.update_processes(line, event, record);
+        self.compactor.observe(event, position, &mut self.log, self.event_limits.events);
+
+        let step = self.compactor.place().step;
+        let process_index = self.current_process();
+        let phase = self.log.current_phase();
+        if let Some(process) = self.log.processes.last() {
+            self.log.membership.observe(event, position, process, step);
+            self.log.quorum.observe(event, EventSource { position, text, phase, process, is_in_window });
+        }
+        self.log.event_log.record_anchor(event, position.time, step);
+        self.log.facts.observe(event);
+        self.log.refusals.observe(event, position, text);
+        self.update_latest_lines(line, event, phase);
+
+        let event_line = identity::EventLine {
+            file: position.file,
+            line: position.line,
+            time: position.time,
+            previous_time: self.times.previous_time,
+            text: record.text,
+            inner: record.inner,
+        };
+        self.log.identity.observe(event, &event_line);
+
+        if is_in_window && is_history_line(event) {
+            let line = EvidenceLine::new(position, text);
+            self.log.history_lines.push(HistoryLine { process: process_index, line, step });
+        }
+        self.track_faults(line, event);
+        if is_in_window {
+            self.add_event_hits(line, event, record);
+        }
+
+        if let Event::IstReceiver { address, .. } = event {
+            self.add_advertised_host(address, EvidenceLine::new(position, text));
+        }
+    }
+
+    /// Begins a new server process if the event shows one, and otherwise passes the event to the current process.
+    #[inline(always)]
+    fn update_processes(&mut self, line: &CurrentLine<'_>, event: &Event, record: EventRecord<'_>) {
+        let CurrentLine { position, text, .. } = *line;
         if let Some(sign) = AbsenceSign::of(event) {
             lifecycle::record_absence(&mut self.log, sign, EvidenceLine::new(position, text), self.times.previous_time);
         }
         lifecycle::resume_earlier_server(&mut self.log, event);
+
         if matches!(event, Event::ServerStart { .. }) {
-            self.start_process(file, line, event, time, record, in_window);
+            self.start_process(line, event, record);
         } else if matches!(event, Event::ArbitratorStart { .. }) {
             lifecycle::restart_arbitrator(&mut self.log);
         } else if matches!(event, Event::ProviderLoad { .. }) && lifecycle::lacks_start_lines(&self.log) {
@@ -388,122 +472,113 @@ impl<'a> Collector<'a> {
         } else if let Some(process) = self.log.processes.last_mut() {
             process.observe(event, position);
         }
-        self.compactor.observe(event, position, &mut self.log, self.event_limits.events);
-        let step = self.compactor.place().step;
-        let process_index = self.current_process();
-        let phase = self.log.current_phase();
-        if let Some(process) = self.log.processes.last() {
-            self.log.membership.observe(event, position, process, step);
-            self.log.quorum.observe(event, EventSource { position, text, phase, process, is_in_window: in_window });
-        }
-        self.log.event_log.record_anchor(event, time, step);
-        self.log.facts.observe(event);
-        self.log.refusals.observe(event, position, text);
+    }
+
+    /// Remembers the latest primary view, successful start and connection attempt.
+    #[inline(always)]
+    fn update_latest_lines(&mut self, line: &CurrentLine<'_>, event: &Event, phase: Phase) {
+        let evidence = || EvidenceLine::new(line.position, line.text);
         match event {
-            Event::GcommView { status: ViewStatus::Primary, .. } => {
-                self.log.last_primary_view = Some(EvidenceLine::new(position, text));
-            }
-            Event::Synchronized if let Some(line) = self.log.processes.last().and_then(|process| process.started) => {
+            Event::GcommView { status: ViewStatus::Primary, .. } => self.log.last_primary_view = Some(evidence()),
+            Event::Synchronized if let Some(start) = self.log.processes.last().and_then(|process| process.started) => {
+                let process = self.current_process();
                 let facts = self.log.facts.clone();
-                self.log.good_start = Some(Box::new(GoodStart { process: process_index, line, facts }));
+                self.log.good_start = Some(Box::new(GoodStart { process, line: start, facts }));
             }
-            Event::Connecting { .. } => {
-                self.log.last_connection_attempt = Some((phase, EvidenceLine::new(position, text)));
-            }
+            Event::Connecting { .. } => self.log.last_connection_attempt = Some((phase, evidence())),
             Event::GroupMismatch { .. } => {
-                self.log.last_connection_attempt.get_or_insert_with(|| (phase, EvidenceLine::new(position, text)));
+                self.log.last_connection_attempt.get_or_insert_with(|| (phase, evidence()));
             }
             _ => {}
         }
-        let before = self.times.previous_time;
-        let event_line = identity::EventLine {
-            file,
-            line: line.number,
-            time,
-            previous_time: before,
-            text: record.text,
-            inner: record.inner,
-        };
-        self.log.identity.observe(event, &event_line);
-        let replica_fault = self.replica.observe(event, position, text);
+    }
+
+    /// Passes an event to the trackers that also need the lines outside the time window, and records the faults that
+    /// they infer within it.
+    #[inline(always)]
+    fn track_faults(&mut self, line: &CurrentLine<'_>, event: &Event) {
+        let replica_fault = self.replica.observe(event, line.position, line.text);
         self.log.replica_resumed = self.replica.resumed;
-        let blocked_host = self.blocked_hosts.observe(event, time.map(|time| time.time));
+        let blocked_host = self.blocked_hosts.observe(event, line.position.time.map(|time| time.time));
         let lost_gcache = self.gcache.observe(event);
-        if in_window {
-            if is_history_line(event) {
-                self.log.history_lines.push(HistoryLine {
-                    process: process_index,
-                    line: EvidenceLine::new(position, text),
-                    step,
-                });
-            }
-            if let Some(inferred) = replica_fault.or(blocked_host) {
-                self.match_event(file, line, &inferred, time, text);
-            }
-            if let Some(seqno) = lost_gcache {
-                self.match_event(file, line, &Event::GcacheLost { seqno }, time, text);
-            }
-            for &signature in record.matched_signatures {
-                self.add_event(signature, event, position, text);
-            }
-            if let Some(inferred) = detect_duplicate_name(event) {
-                let (offset, member) = record.line_of_duplicate(&inferred).unwrap_or((0, text));
-                let number = record.inner.get(offset).map_or(line.number + offset as u64, |origin| origin.raw_line);
-                self.match_event(file, &HitLine { number, ..line.clone() }, &inferred, time, member);
-            }
-            if let Some(inferred) = detect_history_mismatch(event) {
-                self.match_event(file, line, &inferred, time, text);
-            }
-            if let Some(outcome) = self.vote_outcome.observe(event, time, text) {
-                self.match_event(file, line, &outcome, time, text);
-            }
-            if let Some(inferred) = self.votes.detect_split(event) {
-                self.match_event(file, line, &inferred, time, text);
-            }
+        if !line.is_in_window {
+            return;
         }
-        if let Event::IstReceiver { address, .. } = event {
-            let hosts = &mut self.log.advertised_hosts;
-            hosts.insert(id::host_of(address).to_owned(), EvidenceLine::new(position, text));
-            if hosts.len() > MAX_ADDRESSES {
-                let place = |evidence: &EvidenceLine| (evidence.position.file, evidence.position.line);
-                let oldest = hosts.values().map(place).min();
-                hosts.retain(|_, evidence| Some(place(evidence)) != oldest);
-            }
+
+        if let Some(inferred) = replica_fault.or(blocked_host) {
+            self.match_event_at(line, &inferred);
+        }
+        if let Some(seqno) = lost_gcache {
+            self.match_event_at(line, &Event::GcacheLost { seqno });
+        }
+    }
+
+    /// Records the hits of an event within the time window, and those of the events that follow from it.
+    #[inline(always)]
+    fn add_event_hits(&mut self, line: &CurrentLine<'_>, event: &Event, record: EventRecord<'_>) {
+        let CurrentLine { hit, position, text, .. } = *line;
+        for &signature in record.matched_signatures {
+            self.add_event(signature, event, position, text);
+        }
+
+        if let Some(inferred) = detect_duplicate_name(event) {
+            let (offset, member) = record.line_of_duplicate(&inferred).unwrap_or((0, text));
+            let number = record.inner.get(offset).map_or(hit.number + offset as u64, |origin| origin.raw_line);
+            self.match_event(position.file, &HitLine { number, ..hit.clone() }, &inferred, position.time, member);
+        }
+        if let Some(inferred) = detect_history_mismatch(event) {
+            self.match_event_at(line, &inferred);
+        }
+
+        if let Some(outcome) = self.vote_outcome.observe(event, position.time, text) {
+            self.match_event_at(line, &outcome);
+        }
+        if let Some(inferred) = self.votes.detect_split(event) {
+            self.match_event_at(line, &inferred);
+        }
+    }
+
+    /// Records the host of an IST receiver address, and forgets the oldest host if there are too many.
+    fn add_advertised_host(&mut self, address: &str, line: EvidenceLine) {
+        let hosts = &mut self.log.advertised_hosts;
+        hosts.insert(id::host_of(address).to_owned(), line);
+
+        if hosts.len() > MAX_ADDRESSES {
+            let place = |evidence: &EvidenceLine| (evidence.position.file, evidence.position.line);
+            let oldest = hosts.values().map(place).min();
+            hosts.retain(|_, evidence| Some(place(evidence)) != oldest);
         }
     }
 
     /// Ends the current server process at a start line, reports an unclean end as an event, and begins the next
     /// process.
-    fn start_process(
-        &mut self,
-        file: usize,
-        line: &HitLine,
-        event: &Event,
-        time: Option<Timestamp>,
-        record: EventRecord<'_>,
-        in_window: bool,
-    ) {
-        let text = record.first_line();
-        let rest = record.text.get(record.first_line_len..).unwrap_or_default();
-        let previous_time = self.times.previous_time.or(time);
+    fn start_process(&mut self, line: &CurrentLine<'_>, event: &Event, record: EventRecord<'_>) {
+        let CurrentLine { hit, position, text, is_in_window } = *line;
         // A start line that is older than the lines above it is out of order, so it does not prove that the previous
         // process ended.
         let is_in_order = self.times.seconds_back <= 0;
-        let position = LinePosition { file, line: line.number, time };
-        let ended = lifecycle::end_previous_process(&mut self.log, position, is_in_order);
-        if let Some(last) = self.log.processes.last().filter(|_| in_window && ended == Some(ProcessEnding::Killed)) {
-            let killed_at = last.ended.and_then(|end| end.time).or(previous_time);
-            self.match_event(file, line, &last.end_event(ProcessEnding::Killed), killed_at, text);
-        }
-        if in_window
-            && is_in_order
-            && lifecycle::is_restart_loop(&self.log, time)
+        let ending = lifecycle::end_previous_process(&mut self.log, position, is_in_order);
+
+        if is_in_window
+            && ending == Some(ProcessEnding::Killed)
             && let Some(last) = self.log.processes.last()
         {
-            self.match_event(file, line, &last.end_event(ProcessEnding::Unknown), time, text);
+            let killed_at = last.ended.and_then(|end| end.time).or(self.times.previous_time).or(position.time);
+            self.match_event(position.file, hit, &last.end_event(ProcessEnding::Killed), killed_at, text);
         }
+        if is_in_window
+            && is_in_order
+            && lifecycle::is_restart_loop(&self.log, position.time)
+            && let Some(last) = self.log.processes.last()
+        {
+            self.match_event_at(line, &last.end_event(ProcessEnding::Unknown));
+        }
+
+        let rest = record.text.get(record.first_line_len..).unwrap_or_default();
         lifecycle::begin_process(&mut self.log, event, position, rest);
-        if let Some(process) = self.log.processes.last_mut().filter(|_| self.script_server == ScriptServer::Temporary) {
+        if self.script_server == ScriptServer::Temporary
+            && let Some(process) = self.log.processes.last_mut()
+        {
             process.setup = Some(SetupRun::Temporary);
         }
     }
@@ -555,6 +630,11 @@ impl<'a> Collector<'a> {
         self.max_burst_gap_seconds = MAX_BURST_GAP_SECONDS;
     }
 
+    /// Records an inferred event with the position, time and text of `line`.
+    fn match_event_at(&mut self, line: &CurrentLine<'_>, event: &Event) {
+        self.match_event(line.position.file, line.hit, event, line.position.time, line.text);
+    }
+
     /// Records an inferred event under every match ID whose event signature it matches.
     fn match_event(&mut self, file: usize, line: &HitLine, event: &Event, time: Option<Timestamp>, text: &[u8]) {
         let table = self.table;
@@ -599,6 +679,7 @@ impl<'a> Collector<'a> {
         if awaits_primary && self.table.rule(match_id).is_some_and(|compiled| compiled.rule.members_only) {
             return;
         }
+
         let hit = BorrowedHit { file, line, time, text: &text[..text.len().min(MAX_LINE_BYTES)] };
         let bursts =
             self.log.bursts.entry(match_id).or_insert_with(|| {
@@ -608,6 +689,7 @@ impl<'a> Collector<'a> {
         if is_cause && bursts.list.is_empty() {
             self.compactor.begin_epoch();
         }
+
         let at = time.map(|time| time.utc_or_local());
         bursts.add(phase, Some(self.compactor.place()), hit, at, self.max_burst_gap_seconds, captures);
         self.times.record_undated(&self.log, match_id, line, text, is_cause);

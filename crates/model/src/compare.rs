@@ -18,6 +18,7 @@ use chrono::NaiveDateTime;
 use galera_rca_log::parse::event::Event;
 use galera_rca_log::parse::vocabulary::ClockDirection;
 
+use crate::clock::ClockSegment;
 use crate::collect::{Collector, extract_captures};
 use crate::hash::HashMap;
 use crate::identity::address_source;
@@ -86,30 +87,38 @@ fn align_clocks(collectors: &mut [Collector<'_>]) {
         collector.log.clock = clock;
     }
     align_by_zone(&mut Vec::from_iter(collectors.iter_mut().map(|collector| &mut collector.log)));
+
     let logs: Vec<&Log> = collectors.iter().map(|collector| &collector.log).collect();
     let mut errors = Vec::new();
     for Collector { table, log, .. } in collectors.iter() {
         let has_step = table.event_signatures("clock-step").any(|step| !log.bursts_of(step.match_id).is_empty());
         errors.push(clock_errors(log, &logs, has_step));
     }
+
     for (collector, segments) in collectors.iter_mut().zip(errors) {
-        let worst = segments.into_iter().filter(|segment| segment.anchor_count >= MIN_ANCHORS);
-        let worst = worst.max_by(|left, right| left.offset_seconds.abs().total_cmp(&right.offset_seconds.abs()));
-        if let Some(segment) =
-            worst.filter(|segment| segment.offset_seconds.abs() - segment.spread_seconds > CLOCK_SKEW.as_seconds_f64())
+        if let Some(event) = significant_offset(segments)
+            && let Some((file, line, text)) = collector.log.last_line.clone()
         {
-            let direction = if segment.offset_seconds < 0.0 { ClockDirection::Ahead } else { ClockDirection::Behind };
-            let event = Event::ClockOffset {
-                seconds: segment.offset_seconds.abs().round() as i64,
-                direction,
-                spread: segment.spread_seconds.ceil() as i64,
-            };
-            if let Some((file, line, text)) = collector.log.last_line.clone() {
-                let time = collector.log.last_time;
-                collector.add_inferred_event(&event, (file, line), time, &text);
-            }
+            let time = collector.log.last_time;
+            collector.add_inferred_event(&event, (file, line), time, &text);
         }
     }
+}
+
+/// Returns an `Event::ClockOffset` for the largest offset that has enough anchors, if it exceeds the tolerated skew.
+fn significant_offset(segments: Vec<ClockSegment>) -> Option<Event> {
+    let measured = segments.into_iter().filter(|segment| segment.anchor_count >= MIN_ANCHORS);
+    let worst = measured.max_by(|left, right| left.offset_seconds.abs().total_cmp(&right.offset_seconds.abs()))?;
+    let is_significant = worst.offset_seconds.abs() - worst.spread_seconds > CLOCK_SKEW.as_seconds_f64();
+    if !is_significant {
+        return None;
+    }
+
+    Some(Event::ClockOffset {
+        seconds: worst.offset_seconds.abs().round() as i64,
+        direction: if worst.offset_seconds < 0.0 { ClockDirection::Ahead } else { ClockDirection::Behind },
+        spread: worst.spread_seconds.ceil() as i64,
+    })
 }
 
 /// Merges nodes that each bootstrapped a cluster of the same name, and reports it. They were meant to be one cluster
@@ -183,34 +192,49 @@ fn describe_ongoing_splits(
 ///
 /// Returns that node's log index, the name of the earlier node, the address and the line that advertises it.
 fn find_duplicate_addresses(collectors: &[Collector<'_>]) -> Vec<(usize, String, String, EvidenceLine)> {
-    let since = |evidence: &EvidenceLine| evidence.position.time.map(|time| time.utc_or_local());
-    let logs = || collectors.iter().map(|collector| &collector.log).enumerate();
     type Owner<'a> = (Option<NaiveDateTime>, &'a str);
+    let logs = || collectors.iter().map(|collector| &collector.log);
+
     let mut owners: HashMap<(ClusterId, &str), Vec<Owner<'_>>> = HashMap::default();
-    for (_, log) in logs() {
+    for log in logs() {
         for (address, evidence) in &log.advertised_hosts {
-            owners.entry((log.cluster, address.as_str())).or_default().push((since(evidence), log.name()));
+            owners.entry((log.cluster, address.as_str())).or_default().push((printed_time(evidence), log.name()));
         }
     }
+
     let mut duplicates = Vec::new();
-    for (index, log) in logs() {
+    for (index, log) in logs().enumerate() {
         for (address, evidence) in &log.advertised_hosts {
-            let claimant = (since(evidence), log.name());
+            let since = printed_time(evidence);
             let mut others = owners.get(&(log.cluster, address.as_str())).into_iter().flatten();
-            let owner = others.find(|other| other.1 != claimant.1 && **other < claimant);
-            // A node that has never needed an IST shows its address only among its options. Servers on one host share it,
-            // but then the node has also met a peer at that address.
-            let is_on_other_host = |(_, other): &(usize, &Log)| {
-                let own = other.identity.addresses.facts_for(address_source::BASE_HOST).next_back();
-                own.is_some_and(|own| own.value == *address && since(&own.first_line) <= claimant.0)
-                    && other.last_time.map(|time| time.utc_or_local()) >= claimant.0
-                    && other.advertised_hosts.is_empty()
-                    && (other.cluster == log.cluster && other.name() != log.name())
-                    && log.identity.peers.facts_for(address).next().is_none()
+            let earlier = others.find(|other| other.1 != log.name() && **other < (since, log.name()));
+            let owner = match earlier {
+                Some((_, peer)) => Some(*peer),
+                None => logs().find(|other| owns_address_by_option(other, log, address, since)).map(Log::name),
             };
-            let owner = owner.map(|(_, peer)| *peer).or_else(|| Some(logs().find(is_on_other_host)?.1.name()));
             duplicates.extend(owner.map(|peer| (index, peer.to_owned(), address.clone(), evidence.clone())));
         }
     }
     duplicates
+}
+
+/// Returns whether the node of `owner` had `address` on another host when the node of `claimant` advertised it at `at`.
+///
+/// A node that has never needed an IST shows its address only among its options. Servers on one host share it, but then
+/// the claimant has also met a peer at that address.
+fn owns_address_by_option(owner: &Log, claimant: &Log, address: &str, at: Option<NaiveDateTime>) -> bool {
+    let base_host = owner.identity.addresses.facts_for(address_source::BASE_HOST).next_back();
+    let has_address = base_host.is_some_and(|host| host.value == address && printed_time(&host.first_line) <= at);
+    let is_peer = owner.cluster == claimant.cluster && owner.name() != claimant.name();
+
+    has_address
+        && owner.last_time.map(|time| time.utc_or_local()) >= at
+        && owner.advertised_hosts.is_empty()
+        && is_peer
+        && claimant.identity.peers.facts_for(address).next().is_none()
+}
+
+/// Returns the time of a line without clock correction.
+fn printed_time(line: &EvidenceLine) -> Option<NaiveDateTime> {
+    line.position.time.map(|time| time.utc_or_local())
 }

@@ -178,20 +178,24 @@ impl EventLog {
         limits: EventLimits,
     ) {
         let storage = storage_of(event);
-        if storage == Storage::None
-            || self.is_redundant_skip(event)
-            || (storage == Storage::Connections
-                && (limits.connection_events == 0 || self.merge_repeat(event, position.time)))
+        if storage == Storage::None || self.is_redundant_skip(event) {
+            return;
+        }
+        if storage == Storage::Connections && (limits.connection_events == 0 || self.merge_repeat(event, position.time))
         {
             return;
         }
+
         if let Event::LinesSuppressed { lines } = event {
             self.suppressed = (self.suppressed.0.saturating_add(*lines), position.time);
         }
-        let (LinePosition { file, line, time }, event) = (position, std::mem::replace(event, Event::NonPrimary));
+
+        let LinePosition { file, line, time } = position;
+        let event = std::mem::replace(event, Event::NonPrimary);
         let at = time.map(|time| time.utc_or_local());
         let timed =
             TimedEvent { file, line, process, time, at, event, count: 1, last_seen: time, step, omitted_requests: 0 };
+
         match storage {
             Storage::Timeline => {
                 self.kinds.push_back(timed.event.number() as u8);
@@ -241,8 +245,10 @@ impl EventLog {
             }
             omitted_as.is_none()
         });
+
         self.connection_events.retain(|timed| omissions.containing(timed.step).is_none());
         self.dropped += (count - self.events.len() - self.connection_events.len()) as u64;
+
         self.anchors.retain(|(step, anchor)| {
             let is_omitted = omissions.hides_states_of(*step..step + 1);
             if is_omitted {

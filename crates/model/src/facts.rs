@@ -170,19 +170,15 @@ impl LogFacts {
     /// Updates the facts that `event` provides.
     pub fn observe(&mut self, event: &Event) {
         /// Pairs of field index and fact, indexed by `Event::number`.
-        static FACTS_BY_KIND: LazyLock<Vec<Vec<(usize, LogFact)>>> = LazyLock::new(|| {
-            let facts_of_kind = |(kind, fields): &(&str, &[&str])| {
-                let rows = EVENT_FIELD_FACTS.iter().filter(|(row_kind, ..)| row_kind == kind);
-                rows.filter_map(|(_, field, fact)| Some((fields.iter().position(|name| name == field)?, *fact)))
-                    .collect()
-            };
-            Event::KINDS.iter().map(facts_of_kind).collect()
-        });
+        static FACTS_BY_KIND: LazyLock<Vec<Vec<(usize, LogFact)>>> =
+            LazyLock::new(|| Event::KINDS.iter().map(|(kind, fields)| facts_of_kind(kind, fields)).collect());
+
         for (field_index, fact) in &FACTS_BY_KIND[event.number()] {
             if let Some(value) = event.field_at(*field_index) {
                 self.set(*fact, &normalize_value(*fact, &value));
             }
         }
+
         match event {
             Event::ProviderOptions { options } => self.observe_options(options),
             Event::TlsFailed { by: TlsSide::Own, reason: TlsReason::NotYetValid, .. } => {
@@ -235,6 +231,12 @@ impl LogFacts {
             None => self.values.push((fact, value.to_owned())),
         }
     }
+}
+
+/// Returns the facts that the events of one kind provide, each with the index of its field in `fields`.
+fn facts_of_kind(kind: &str, fields: &[&str]) -> Vec<(usize, LogFact)> {
+    let rows = EVENT_FIELD_FACTS.iter().filter(|(row_kind, ..)| *row_kind == kind);
+    rows.filter_map(|(_, field, fact)| Some((fields.iter().position(|name| name == field)?, *fact))).collect()
 }
 
 /// Returns the container from the notice that `kubectl logs` prints for a pod with several containers.

@@ -127,6 +127,7 @@ impl Membership {
     /// Updates the records from an event of `process`.
     pub(crate) fn observe(&mut self, event: &Event, position: LinePosition, process: &ServerProcess, step: StepNumber) {
         self.unanswered_links.observe(event, position);
+
         let change = match event {
             Event::GcommView {
                 status: status @ (ViewStatus::Primary | ViewStatus::NonPrimary),
@@ -139,19 +140,15 @@ impl Membership {
             } => {
                 let is_primary = *status == ViewStatus::Primary;
                 self.is_aborting &= !is_primary;
-                // A node that is leaving logs a view in which all others are gone, which says nothing about them.
-                let is_leaving = process.stopping || self.is_aborting;
-                let mut departures = self.departures(left.iter().chain(partitioned));
-                // The node may lose its quorum before it has logged which peer it misses.
-                if !is_primary && self.misses_unnamed_peer() {
-                    departures.iter_mut().for_each(|departure| departure.kind = DepartureKind::Disconnected);
-                }
-                departures.retain(|departure| is_primary || (departure.kind != DepartureKind::Graceful && !is_leaving));
+                let departures = self.reportable_departures(left.iter().chain(partitioned), is_primary, process);
+                let has_loss = departures.iter().any(|departure| departure.kind != DepartureKind::Graceful);
+                self.loss_count += u64::from(has_loss);
+
                 let members: Vec<GaleraId> = members.iter().map(|member| member.uuid).collect();
-                (self.members, self.unnamed_failure) = (Some(members.clone()), None);
+                self.members = Some(members.clone());
+                self.unnamed_failure = None;
                 self.failing_links.clear();
-                self.loss_count +=
-                    u64::from(departures.iter().any(|departure| departure.kind != DepartureKind::Graceful));
+
                 MembershipChange::View(View {
                     id: id.zip(*seq),
                     is_primary,
@@ -175,6 +172,7 @@ impl Membership {
             }
             event => return self.observe_context(event),
         };
+
         self.records.push(MembershipRecord { position, process: process.number, change, step });
     }
 
@@ -196,6 +194,7 @@ impl Membership {
             }
             (next_view, next_change) = (Some(record.step), None);
         }
+
         self.records.retain(|record| {
             !omissions.hides_states_of(record.step..record.step + 1) || required.contains(&record.step)
         });
@@ -212,7 +211,9 @@ impl Membership {
             }
             Event::ServerStart { .. } => {
                 self.is_aborting = false;
-                (self.members, self.unnamed_failure, self.lacks_direct_link) = (Some(Vec::new()), None, false);
+                self.members = Some(Vec::new());
+                self.unnamed_failure = None;
+                self.lacks_direct_link = false;
                 self.failing_links.clear();
             }
             // After a short partition, a node returns to SYNCED without any message to the group.
@@ -281,6 +282,29 @@ impl Membership {
         if !is_known && !is_nil_uuid(&id) && self.failing_links.len() < MAX_FAILING_LINKS {
             self.failing_links.push(Departure { id, kind });
         }
+    }
+
+    /// Returns the departures that a view of `process` shows. A non-primary view shows only failures.
+    fn reportable_departures<'e>(
+        &self,
+        absent: impl Iterator<Item = &'e ViewMember>,
+        is_primary: bool,
+        process: &ServerProcess,
+    ) -> Vec<Departure> {
+        let mut departures = self.departures(absent);
+        if is_primary {
+            return departures;
+        }
+
+        // The node may lose its quorum before it has logged which peer it misses.
+        if self.misses_unnamed_peer() {
+            departures.iter_mut().for_each(|departure| departure.kind = DepartureKind::Disconnected);
+        }
+
+        // A node that is leaving logs a view in which all others are gone, which says nothing about them.
+        let is_leaving = process.stopping || self.is_aborting;
+        departures.retain(|departure| departure.kind != DepartureKind::Graceful && !is_leaving);
+        departures
     }
 
     /// Returns those of the `absent` members that were in the previous view. Later views list them again.

@@ -34,34 +34,51 @@ fn find_interleaved<'a>(
     /// At least one in this many facts must be a recurrence. Rarer ones occur by chance in logs with invented or
     /// redacted UUIDs.
     const MAX_FACTS_PER_RECURRENCE: usize = 6;
-    let position = |fact: &IdentityFact| (fact.first_line.position.file, fact.first_line.position.line);
+
     let starts = LazyCell::new(|| {
         log.processes.iter().filter_map(|process| process.started).map(|at| (at.file, at.line)).collect::<BTreeSet<_>>()
     });
-    let follows = |previous: &IdentityFact, next: &IdentityFact| {
-        let times = previous.last_seen.zip(next.first_line.position.time);
-        let is_later = times.is_some_and(|(last_seen, next_seen)| {
-            // A larger step back indicates another excerpt.
-            (next_seen.utc_or_local() - last_seen.utc_or_local()).num_seconds() >= -CLOCK_SKEW.num_seconds()
-        });
-        is_later && position(previous).0 == position(next).0 && position(previous) < position(next)
-    };
-    let are_starts_known = |fact: &IdentityFact| {
-        log.dropped_processes() == 0 || !log.omissions.may_hide_process_at(fact.first_line.position.time)
-    };
-    let recurrence_at = |index: usize| {
+
+    let mut recurrences = Vec::new();
+    for index in 2..facts.len() {
         let (other, recurring) = (facts[index - 1], facts[index]);
         let mut earlier_indexes = (0..index - 1).rev().take(MAX_LOOKBACK);
-        let first_index = earlier_indexes.find(|&earlier| node_hashes[earlier] == node_hashes[index])?;
-        let in_order = follows(facts[first_index], other) && follows(other, recurring) && are_starts_known(other);
-        if !in_order {
-            return None;
+        let Some(first_index) = earlier_indexes.find(|&earlier| node_hashes[earlier] == node_hashes[index]) else {
+            continue;
+        };
+
+        let is_in_order = are_in_order(facts[first_index], other) && are_in_order(other, recurring);
+        if !is_in_order || !are_starts_known(log, other) {
+            continue;
         }
-        let has_start_between = starts.range(position(other)..position(recurring)).next().is_some();
-        (!has_start_between).then_some((other, recurring))
-    };
-    let recurrences: Vec<_> = (2..facts.len()).filter_map(recurrence_at).collect();
-    recurrences.first().copied().filter(|_| MAX_FACTS_PER_RECURRENCE * recurrences.len() >= facts.len())
+
+        let has_start_between = starts.range(first_position(other)..first_position(recurring)).next().is_some();
+        if !has_start_between {
+            recurrences.push((other, recurring));
+        }
+    }
+
+    let is_frequent = MAX_FACTS_PER_RECURRENCE * recurrences.len() >= facts.len();
+    if is_frequent { recurrences.first().copied() } else { None }
+}
+
+/// Returns the file index and the line number at which a fact first appears.
+fn first_position(fact: &IdentityFact) -> (usize, u64) {
+    (fact.first_line.position.file, fact.first_line.position.line)
+}
+
+/// Returns whether `next` follows `previous` in the same file, both by its line and by its time.
+fn are_in_order(previous: &IdentityFact, next: &IdentityFact) -> bool {
+    let Some((last_seen, next_seen)) = previous.last_seen.zip(next.first_line.position.time) else { return false };
+    // A larger step back indicates another excerpt.
+    let is_later = (next_seen.utc_or_local() - last_seen.utc_or_local()).num_seconds() >= -CLOCK_SKEW.num_seconds();
+    let is_same_file = previous.first_line.position.file == next.first_line.position.file;
+    is_later && is_same_file && first_position(previous) < first_position(next)
+}
+
+/// Returns whether the log has kept the server starts around the time at which a fact first appears.
+fn are_starts_known(log: &Log, fact: &IdentityFact) -> bool {
+    log.dropped_processes() == 0 || !log.omissions.may_hide_process_at(fact.first_line.position.time)
 }
 
 /// Detects the result of `cat node1.log node2.log`: each name occupies one section of the file, and two adjacent

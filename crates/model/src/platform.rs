@@ -7,7 +7,9 @@ use std::collections::BTreeMap;
 use crate::facts::LogFact;
 use crate::log::{Log, LogFileStats};
 use galera_rca_log::format::LogFormat;
-use galera_rca_node::container::{ComposeService, Container, Engine, MountSource, OperatorKind, Runtime};
+use galera_rca_node::container::{
+    ComposeService, Container, Engine, EngineContainer, MountSource, OperatorKind, Pod, Runtime,
+};
 use galera_rca_node::layout;
 use galera_rca_node::pod::SERVER_CONTAINERS;
 use galera_rca_node::supervision::{PacemakerResource, Supervision};
@@ -36,15 +38,12 @@ pub fn assign_platforms(
     hosts: &HostEvidence<'_>,
     table: &RuleTable,
 ) {
-    let is_agent_rule = |id| table.rule(id).is_some_and(|compiled| compiled.rule.has_tag(Tag::PacemakerAgent));
-    let has_agent_lines = logs.iter().any(|log| {
-        log.facts.get(LogFact::PacemakerLines).is_some()
-            || log.bursts.keys().chain(log.count_only_hits.keys()).any(|id| is_agent_rule(*id))
-    });
+    let has_agent_lines = logs.iter().any(|log| has_pacemaker_lines(log, table));
     // Old lines of Pacemaker prove nothing where `collect` has looked for a resource.
     let has_pacemaker = hosts.resources().next().is_some() || (has_agent_lines && hosts.supervisions.is_empty());
     // A rotated log can lack every sign of Kolla.
     let has_kolla = logs.iter().any(|log| infer_platform(log, None).is_kolla());
+
     for log in logs {
         let inferred = infer_platform(log, None);
         log.platform = match containers.iter().find(|(node, _)| *node == log.name()) {
@@ -62,6 +61,13 @@ pub fn assign_platforms(
             None => None,
         };
     }
+}
+
+/// Returns whether a log has lines of Pacemaker or its resource agent.
+fn has_pacemaker_lines(log: &Log, table: &RuleTable) -> bool {
+    let is_agent_rule = |id| table.rule(id).is_some_and(|compiled| compiled.rule.has_tag(Tag::PacemakerAgent));
+    log.facts.get(LogFact::PacemakerLines).is_some()
+        || log.bursts.keys().chain(log.count_only_hits.keys()).any(|id| is_agent_rule(*id))
 }
 
 /// What `collect` has found out about the supervisors of the servers on hosts.
@@ -83,9 +89,8 @@ impl<'a> HostEvidence<'a> {
         let platform = chosen_platform(log, PlatformChoice::Pacemaker);
         let own = self.resources().find(|(node, _)| *node == log.name());
         let Some((_, resource)) = own.or_else(|| self.resources().next()) else { return platform };
-        let safe = |name: &String| is_safe_name(name).then(|| name.clone());
-        let target = own.and_then(|(_, own)| safe(&own.node)).or(platform.target.clone());
-        Platform { resource: safe(&resource.name), clone_id: safe(&resource.clone), target, ..platform }
+        let target = own.and_then(|(_, own)| safe_name(&own.node)).or(platform.target.clone());
+        Platform { resource: safe_name(&resource.name), clone_id: safe_name(&resource.clone), target, ..platform }
     }
 
     /// Returns whether something other than its systemd unit runs a server. If the server is stopped, its unit must be
@@ -140,21 +145,16 @@ pub fn platform_of_container<'a>(
     cluster: impl Iterator<Item = &'a Container>,
     inferred: &Platform,
 ) -> Platform {
-    let safe = |name: &String| is_safe_name(name).then(|| name.clone());
-    // Archives of older releases have only the state of a container.
-    let is_described = !container.mounts.is_empty() || !container.args.is_empty();
-    let source = |container: &Container| container.data_mount(None).map(|mount| mount.source.clone());
     let cluster = Vec::from_iter(cluster);
-    let users =
-        cluster.iter().filter(|other| source(other) == source(container) && other.host() == container.host()).count();
     let common = Platform {
-        target: safe(&container.name),
-        has_own_volume: source(container).is_some() && users == 1,
-        has_bootstrap_flag: is_described.then_some(container.bootstrap_flag.is_some()),
+        target: safe_name(&container.name),
+        has_own_volume: has_own_volume(container, &cluster),
+        has_bootstrap_flag: is_described(container).then_some(container.bootstrap_flag.is_some()),
         is_mysql: inferred.is_mysql,
         is_arbitrator: inferred.is_arbitrator,
         ..Platform::default()
     };
+
     match &container.runtime {
         Runtime::Engine(engine) if container.is_of_kolla() => {
             // A bootstrap container has the same file as the others, but no health check.
@@ -162,7 +162,7 @@ pub fn platform_of_container<'a>(
             Platform {
                 target: common.target.clone(),
                 login_file: login_files.find(|file| kolla().login_files.contains(file)),
-                ssh_login: engine.host.as_ref().map(|host| host.login.clone()).filter(|login| is_plain_argument(login)),
+                ssh_login: ssh_login(engine),
                 is_podman: engine.engine == Engine::Podman,
                 ..kolla_platform(common)
             }
@@ -171,42 +171,74 @@ pub fn platform_of_container<'a>(
             supervisor: Supervisor::Docker,
             manager: inferred.manager.filter(|manager| *manager == Manager::BitnamiImage),
             is_remote: engine.host.is_some(),
-            ssh_login: engine.host.as_ref().map(|host| host.login.clone()).filter(|login| is_plain_argument(login)),
+            ssh_login: ssh_login(engine),
             needs_sudo: engine.host.as_ref().is_some_and(|host| host.needs_sudo),
             is_podman: engine.engine == Engine::Podman,
-            compose_service: engine.compose.as_ref().and_then(|compose| safe(&compose.service)),
+            compose_service: engine.compose.as_ref().and_then(|compose| safe_name(&compose.service)),
             compose_options: engine.compose.as_ref().and_then(compose_options),
-            is_outside_compose: is_described && engine.compose.is_none(),
+            is_outside_compose: is_described(container) && engine.compose.is_none(),
             ..common
         },
-        Runtime::Kubernetes(pod) => {
-            let mut claims = Vec::new();
-            for mount in &container.mounts {
-                if let MountSource::Claim(claim) = &mount.source {
-                    claims.extend(safe(claim).filter(|claim| !claims.contains(claim)));
-                }
-            }
-            let set = pod.stateful_set.as_ref();
-            let is_in_template = set.is_some_and(|set| set.template_bootstrap_flag.is_some());
-            Platform {
-                supervisor: Supervisor::Kubernetes,
-                manager: pod.operator.as_ref().map(|operator| match operator.kind {
-                    OperatorKind::MariadbOperator => Manager::MariadbOperator,
-                    OperatorKind::Percona => Manager::PerconaOperator,
-                    OperatorKind::Bitnami => Manager::BitnamiChart,
-                }),
-                resource: pod.operator.as_ref().and_then(|operator| safe(&operator.resource)),
-                namespace: safe(&pod.namespace),
-                context: pod.context.as_deref().map(|context| plain_argument(context, "{context}")),
-                kubeconfig: pod.kubeconfig.as_deref().map(|path| plain_argument(path, "{kubeconfig}")),
-                container: safe(&pod.container),
-                claims: is_described.then_some(claims),
-                updates_on_delete: set.is_some_and(|set| set.updates_on_delete),
-                has_bootstrap_flag: common.has_bootstrap_flag.map(|is_in_pod| is_in_pod || is_in_template),
-                ..common
-            }
+        Runtime::Kubernetes(pod) => platform_of_pod(container, pod, common),
+    }
+}
+
+/// Returns `common` with what the description of a container's pod adds to it.
+fn platform_of_pod(container: &Container, pod: &Pod, common: Platform) -> Platform {
+    let mut claims = Vec::new();
+    for mount in &container.mounts {
+        if let MountSource::Claim(claim) = &mount.source
+            && is_safe_name(claim)
+            && !claims.contains(claim)
+        {
+            claims.push(claim.clone());
         }
     }
+
+    let manager = pod.operator.as_ref().map(|operator| match operator.kind {
+        OperatorKind::MariadbOperator => Manager::MariadbOperator,
+        OperatorKind::Percona => Manager::PerconaOperator,
+        OperatorKind::Bitnami => Manager::BitnamiChart,
+    });
+    let set = pod.stateful_set.as_ref();
+    let is_in_template = set.is_some_and(|set| set.template_bootstrap_flag.is_some());
+
+    Platform {
+        supervisor: Supervisor::Kubernetes,
+        manager,
+        resource: pod.operator.as_ref().and_then(|operator| safe_name(&operator.resource)),
+        namespace: safe_name(&pod.namespace),
+        context: pod.context.as_deref().map(|context| plain_argument(context, "{context}")),
+        kubeconfig: pod.kubeconfig.as_deref().map(|path| plain_argument(path, "{kubeconfig}")),
+        container: safe_name(&pod.container),
+        claims: is_described(container).then_some(claims),
+        updates_on_delete: set.is_some_and(|set| set.updates_on_delete),
+        has_bootstrap_flag: common.has_bootstrap_flag.map(|is_in_pod| is_in_pod || is_in_template),
+        ..common
+    }
+}
+
+/// Returns whether the mounts or arguments of a container are known. Archives of older releases have only its state.
+fn is_described(container: &Container) -> bool {
+    !container.mounts.is_empty() || !container.args.is_empty()
+}
+
+/// Returns whether the data directory of a container is a mount that no other container of the `cluster` uses.
+fn has_own_volume(container: &Container, cluster: &[&Container]) -> bool {
+    let Some(mount) = container.data_mount(None) else { return false };
+    let same_host = cluster.iter().filter(|other| other.host() == container.host());
+    let data_mounts = same_host.filter_map(|other| other.data_mount(None));
+    data_mounts.filter(|other| other.source == mount.source).count() == 1
+}
+
+/// Returns the SSH login for the host of a remote container, unless it would need quotes.
+fn ssh_login(engine: &EngineContainer) -> Option<String> {
+    engine.host.as_ref().map(|host| host.login.clone()).filter(|login| is_plain_argument(login))
+}
+
+/// Returns a copy of a name if it is safe to use in a command.
+fn safe_name(name: &str) -> Option<String> {
+    is_safe_name(name).then(|| name.to_owned())
 }
 
 /// Returns `base` with what all containers of Kolla-Ansible have in common.
@@ -278,50 +310,69 @@ fn chosen_platform(log: &Log, choice: PlatformChoice) -> Platform {
 
 /// Returns the platform as one log shows it. `supervisor` replaces the one that the log suggests.
 fn infer_platform(log: &Log, supervisor: Option<Supervisor>) -> Platform {
-    let is_mysql = match log.facts.get(LogFact::ServerVersion) {
-        Some(version) => {
-            !version.contains("MariaDB") && ["5.", "8.", "9."].iter().any(|series| version.starts_with(series))
-        }
-        None => log.facts.get(LogFact::MysqlLines).is_some(),
+    let common = Platform {
+        is_assumed: true,
+        is_mysql: is_mysql(log),
+        is_arbitrator: log.is_arbitrator(),
+        ..Platform::default()
     };
-    let common = Platform { is_assumed: true, is_mysql, is_arbitrator: log.is_arbitrator(), ..Platform::default() };
+
     // A log may include system logs of the host, so prefer the last file of the server itself.
     let files = log.merged_files();
     let Some(file) = files.iter().rfind(|file| !file.is_optional || file.prefixed_lines > 0).or(files.last()) else {
         return common;
     };
-    let is_bitnami = log.facts.get(LogFact::StateDir).is_some_and(|directory| directory.starts_with("/bitnami/"));
+
     match supervisor.unwrap_or_else(|| detect_runner(log, file)) {
         Supervisor::Systemd => {
             let logs_to_journal = file.format.starts_with("journald");
             Platform { logs_to_journal, is_assumed: !logs_to_journal && !log.is_collected, ..common }
         }
         Supervisor::Docker if suggests_kolla(log) => kolla_platform(common),
-        supervisor @ Supervisor::Docker => Platform {
-            supervisor,
-            manager: is_bitnami.then_some(Manager::BitnamiImage),
+        Supervisor::Docker => Platform {
+            supervisor: Supervisor::Docker,
+            manager: is_bitnami(log).then_some(Manager::BitnamiImage),
             target: container_argument(file),
             ..common
         },
-        supervisor @ Supervisor::Kubernetes => {
-            let container = file
-                .container
-                .clone()
-                .or_else(|| log.facts.get(LogFact::KubectlContainer).map(str::to_owned))
-                .filter(|name| is_safe_name(name) && SERVER_CONTAINERS.contains(&name.as_str()));
-            let namespace = pod_from_path(file).map(|(namespace, _)| namespace).or_else(|| namespace_of_peers(log));
-            let platform = Platform {
-                supervisor,
-                target: pod_name(log, file),
-                namespace: namespace.map(str::to_owned),
-                container,
-                ..common
-            };
-            let (manager, resource) =
-                if is_bitnami { (Some(Manager::BitnamiChart), None) } else { infer_operator(log, &platform) };
-            Platform { manager, resource, ..platform }
-        }
+        Supervisor::Kubernetes => infer_pod_platform(log, file, common),
     }
+}
+
+/// Returns `common` with what a log and its `file` show about the pod of the server.
+fn infer_pod_platform(log: &Log, file: &LogFileStats, common: Platform) -> Platform {
+    let container = file
+        .container
+        .clone()
+        .or_else(|| log.facts.get(LogFact::KubectlContainer).map(str::to_owned))
+        .filter(|name| is_safe_name(name) && SERVER_CONTAINERS.contains(&name.as_str()));
+    let namespace = pod_from_path(file).map(|(namespace, _)| namespace).or_else(|| namespace_of_peers(log));
+    let platform = Platform {
+        supervisor: Supervisor::Kubernetes,
+        target: pod_name(log, file),
+        namespace: namespace.map(str::to_owned),
+        container,
+        ..common
+    };
+
+    let (manager, resource) =
+        if is_bitnami(log) { (Some(Manager::BitnamiChart), None) } else { infer_operator(log, &platform) };
+    Platform { manager, resource, ..platform }
+}
+
+/// Returns whether the server of a log is based on MySQL, judging by its version or else by the format of its lines.
+fn is_mysql(log: &Log) -> bool {
+    match log.facts.get(LogFact::ServerVersion) {
+        Some(version) => {
+            !version.contains("MariaDB") && ["5.", "8.", "9."].iter().any(|series| version.starts_with(series))
+        }
+        None => log.facts.get(LogFact::MysqlLines).is_some(),
+    }
+}
+
+/// Returns whether the server of a log keeps its state in the directory of a Bitnami image.
+fn is_bitnami(log: &Log) -> bool {
+    log.facts.get(LogFact::StateDir).is_some_and(|directory| directory.starts_with("/bitnami/"))
 }
 
 /// Recognizes an operator by the names that it gives to the cluster and its pods. Also returns its custom resource.
@@ -363,6 +414,7 @@ fn detect_runner(log: &Log, file: &LogFileStats) -> Supervisor {
         || layout::container_from_path(&file.path).is_some()
         || has_format(&[LogFormat::DockerJson, LogFormat::ContainerPrefix])
         || log.facts.get(LogFact::EntrypointLines).is_some();
+
     if file.is_from_pod
         || has_service
         || (has_pod_as_peer && is_first_process())

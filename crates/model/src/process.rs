@@ -284,19 +284,11 @@ impl ServerProcess {
         if self.is_running() {
             self.availability.observe(event, position);
         }
+        self.observe_sign_of_life(event);
+
         match event {
             Event::LinesSuppressed { lines } => self.suppressed = Some((position, *lines)),
-            Event::Shift { .. } | Event::Restored { .. } | Event::Synchronized => {
-                (self.suppressed, self.absence) = (None, None);
-            }
-            // The server is alive, so the sign was about another process, or was merged by another clock.
-            Event::GcommView { .. } | Event::MemberSynced { .. } | Event::ShutdownComplete => self.absence = None,
-            Event::SavedState { uuid, seqno, .. } => {
-                (self.follows_unclean_end, self.absence) = (*seqno < 0 && !is_nil_uuid(uuid), None);
-            }
-            _ => {}
-        }
-        match event {
+            Event::SavedState { uuid, seqno, .. } => self.follows_unclean_end = *seqno < 0 && !is_nil_uuid(uuid),
             Event::Synchronized | Event::ServerReady { .. } => self.mark_synced(position),
             Event::Shift { to, .. } | Event::Restored { to, .. } if *to == MemberState::Synced => {
                 self.mark_synced(position)
@@ -314,7 +306,8 @@ impl ServerProcess {
                 self.connected.get_or_insert(position);
             }
             Event::ShutdownStart { by } => {
-                (self.stopping, self.shutdown_requested) = (true, Some(position));
+                self.stopping = true;
+                self.shutdown_requested = Some(position);
                 self.stopped_by = by.as_deref().map(str::to_owned);
                 self.ended = Some(position);
             }
@@ -328,14 +321,34 @@ impl ServerProcess {
                 crash::observe(self, event, position);
                 self.end(ProcessEnding::Crash, position);
             }
-            _ if self.ending == ProcessEnding::Running => match event {
-                Event::ShutdownComplete => self.end(ProcessEnding::Shutdown, position),
-                Event::Aborting => self.end(ProcessEnding::Abort, position),
-                Event::RecoveredPosition { .. } if self.may_be_recovery() => {
-                    self.end(ProcessEnding::Recovery, position)
-                }
-                _ => {}
-            },
+            _ if self.ending == ProcessEnding::Running => self.observe_ending(event, position),
+            _ => {}
+        }
+    }
+
+    /// Discards the absence of the process, and the notice of dropped lines, if the event makes them obsolete.
+    fn observe_sign_of_life(&mut self, event: &Event) {
+        match event {
+            Event::Shift { .. } | Event::Restored { .. } | Event::Synchronized => {
+                (self.suppressed, self.absence) = (None, None);
+            }
+            // The server is alive, so the sign was about another process, or was merged by another clock.
+            Event::GcommView { .. }
+            | Event::MemberSynced { .. }
+            | Event::ShutdownComplete
+            | Event::SavedState { .. } => {
+                self.absence = None;
+            }
+            _ => {}
+        }
+    }
+
+    /// Ends a running process if the event shows a shutdown, an abort or the result of a position recovery.
+    fn observe_ending(&mut self, event: &Event, position: LinePosition) {
+        match event {
+            Event::ShutdownComplete => self.end(ProcessEnding::Shutdown, position),
+            Event::Aborting => self.end(ProcessEnding::Abort, position),
+            Event::RecoveredPosition { .. } if self.may_be_recovery() => self.end(ProcessEnding::Recovery, position),
             _ => {}
         }
     }

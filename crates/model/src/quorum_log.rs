@@ -185,6 +185,26 @@ pub(crate) struct EventSource<'a> {
     pub is_in_window: bool,
 }
 
+impl ViewChange {
+    fn suspects(&self, peer: &GaleraId) -> bool {
+        self.suspicions.iter().any(|(id, _)| is_same_id(id, peer))
+    }
+
+    /// Records the first suspicion of a member.
+    fn add_suspicion(&mut self, peer: &GaleraId, time: Option<Timestamp>) {
+        if self.suspicions.len() < MAX_MEMBERS && !self.suspects(peer) {
+            self.suspicions.push((*peer, time));
+        }
+    }
+
+    /// Records that a peer has returned, if it connects after it has timed out and been suspected.
+    fn observe_connection(&mut self, peer: &GaleraId) {
+        if contains_id(&self.silent_peers, peer) && self.suspects(peer) {
+            add_id(&mut self.returned_peers, peer);
+        }
+    }
+}
+
 impl EventSource<'_> {
     fn line(self) -> EvidenceLine {
         EvidenceLine::new(self.position, self.text)
@@ -213,7 +233,9 @@ impl QuorumLog {
             Event::GcommView { status: ViewStatus::Primary, seq: Some(sequence), members, .. } => {
                 let members = segment_members(members.iter());
                 self.last_primary = Some(PrimaryView { sequence: *sequence, members, position: Some(source.position) });
-                (self.stage, self.recovery, self.view_change) = (Stage::Primary, None, ViewChange::default());
+                self.stage = Stage::Primary;
+                self.recovery = None;
+                self.view_change = ViewChange::default();
             }
             Event::GcommView { status: ViewStatus::NonPrimary, .. } => self.observe_non_primary_view(event, source),
             Event::GcommView { status: ViewStatus::Empty, .. } | Event::SelfLeave => self.observe_leave(source),
@@ -227,18 +249,8 @@ impl QuorumLog {
             Event::ConnectionEstablished { peer, .. } if self.stage == Stage::Unknown => {
                 add_id(&mut self.newcomers, peer);
             }
-            Event::ConnectionEstablished { peer, .. } => {
-                let ViewChange { suspicions, silent_peers, returned_peers, .. } = &mut self.view_change;
-                if contains_id(silent_peers, peer) && suspicions.iter().any(|(id, _)| is_same_id(id, peer)) {
-                    add_id(returned_peers, peer);
-                }
-            }
-            Event::Suspect { peer } => {
-                let suspicions = &mut self.view_change.suspicions;
-                if suspicions.len() < MAX_MEMBERS && !suspicions.iter().any(|(id, _)| is_same_id(id, peer)) {
-                    suspicions.push((*peer, source.position.time));
-                }
-            }
+            Event::ConnectionEstablished { peer, .. } => self.view_change.observe_connection(peer),
+            Event::Suspect { peer } => self.view_change.add_suspicion(peer, source.position.time),
             Event::InstallTimedOut => self.view_change.has_timed_out = true,
             Event::WeightChangeEndsPrimary => self.view_change.has_weight_change = true,
             Event::WeightChanged { peer, weight, is_transitional } => {
@@ -246,17 +258,7 @@ impl QuorumLog {
                 self.weight_changes.push(WeightChange { member, weight, position: source.position, is_transitional });
                 self.weight_changes.keep_last(self.retention.times(MAX_RECORDS));
             }
-            Event::ViewRestored => {
-                let (start, saved) = (source.cite(), self.last_primary.clone());
-                self.recovery = Some(RecoveryRecord {
-                    start,
-                    saved,
-                    present: Vec::new(),
-                    view: None,
-                    timeout: None,
-                    was_refused: false,
-                });
-            }
+            Event::ViewRestored => self.begin_recovery(source),
             Event::PeerTimeout { peer, .. } => {
                 add_id(&mut self.view_change.silent_peers, peer);
                 if let Some(recovery) = &mut self.recovery {
@@ -286,17 +288,46 @@ impl QuorumLog {
     }
 
     fn observe_start(&mut self) {
-        (self.stage, self.recovery, self.view_change) = (Stage::Outside, None, ViewChange::default());
+        self.stage = Stage::Outside;
+        self.recovery = None;
+        self.view_change = ViewChange::default();
         self.activities.clear();
     }
 
+    /// Records that a start has restored the view in `gvwstate.dat`.
+    fn begin_recovery(&mut self, source: EventSource<'_>) {
+        self.recovery = Some(RecoveryRecord {
+            start: source.cite(),
+            saved: self.last_primary.clone(),
+            present: Vec::new(),
+            view: None,
+            timeout: None,
+            was_refused: false,
+        });
+    }
+
+    /// Extends the last loss by a further non-primary view with the members in `component`.
+    fn observe_regrouping(&mut self, component: Vec<GaleraId>, source: EventSource<'_>) {
+        self.stage = Stage::Regrouping;
+        if let Some(loss) = self.losses.last_mut()
+            && component.len() > loss.regrouped.len()
+            && source.follows_within(loss.view.line.position, EvsTimeouts::DEFAULT.impact_window())
+        {
+            loss.regrouped = component;
+        }
+    }
+
+    /// Records a loss of quorum if the view is the first non-primary one after a primary view.
     fn observe_non_primary_view(&mut self, event: &Event, source: EventSource<'_>) {
         let Event::GcommView { seq: Some(sequence), members, left, partitioned, .. } = event else { return };
         let component = ids(members);
         if let Some(recovery) = &mut self.recovery {
-            (recovery.present, recovery.timeout, recovery.was_refused) = (component.clone(), None, false);
+            recovery.present = component.clone();
             recovery.view = Some(source.line());
+            recovery.timeout = None;
+            recovery.was_refused = false;
         }
+
         let primary = match self.stage {
             Stage::Primary => self.last_primary.clone(),
             // The view lists every member of the primary view before it, and has the same sequence number.
@@ -305,19 +336,11 @@ impl QuorumLog {
                 let members = segment_members(members.iter().filter(is_old).chain(left).chain(partitioned));
                 Some(PrimaryView { sequence: *sequence, members, position: None })
             }
-            Stage::JustLost | Stage::Regrouping => {
-                self.stage = Stage::Regrouping;
-                if let Some(loss) = self.losses.last_mut()
-                    && component.len() > loss.regrouped.len()
-                    && source.follows_within(loss.view.line.position, EvsTimeouts::DEFAULT.impact_window())
-                {
-                    loss.regrouped = component;
-                }
-                return;
-            }
+            Stage::JustLost | Stage::Regrouping => return self.observe_regrouping(component, source),
             Stage::Unknown | Stage::Outside => None,
         };
         self.stage = Stage::Outside;
+
         // A node that stops logs a view in which it is alone, but the others keep their quorum.
         let is_loss = source.process.is_running() && source.is_in_window && !component.is_empty();
         let Some(primary) = primary.filter(|_| is_loss) else { return };

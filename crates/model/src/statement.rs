@@ -45,39 +45,26 @@ impl Statement {
     /// Summarizes `query`, whose default database is `database`. Returns `None` for a statement that changes no data,
     /// such as `FLUSH`.
     pub fn parse(query: &str, database: &str) -> Option<Self> {
-        let mut query = query.trim_start();
-        while let Some((_, rest)) =
-            query.strip_prefix("/*").filter(|rest| !rest.starts_with('!')).and_then(|rest| rest.split_once("*/"))
-        {
-            query = rest.trim_start();
-        }
-        let separators = |character: char| character.is_whitespace() || "(),;".contains(character);
-        let words = Vec::from_iter(query.split(separators).filter(|word| !word.is_empty() && !word.starts_with("/*!")));
+        let words = split_words(query);
         let first = words.first().filter(|first| find_word(MAINTENANCE_VERBS, first).is_none())?;
         let Some(verb) = find_word(VERBS, first) else {
             return Some(Self { verb: UNKNOWN_VERB, noun: None, object: None });
         };
+
         let has_noun = !matches!(verb, "DELETE" | "GRANT" | "INSERT" | "LOAD" | "REPLACE" | "REVOKE" | "UPDATE");
-        let noun = words
-            .iter()
-            .enumerate()
-            .filter(|_| has_noun)
-            .find_map(|(index, word)| Some((index, find_word(NOUNS, word)?)));
+        let noun = if has_noun { find_noun(&words) } else { None };
         let mut statement = Self { verb, noun: noun.map(|(_, noun)| noun), object: None };
+
         let before_name = match statement.noun {
             _ if matches!(statement.subject(), Subject::Account | Subject::Plugin) || verb == "LOAD" => None,
             Some("INDEX") => words.iter().position(|word| word.eq_ignore_ascii_case("ON")),
             _ => Some(noun.map_or(0, |(index, _)| index)),
         };
-        let name =
-            before_name.and_then(|index| words[index + 1..].iter().find(|word| find_word(FILLERS, word).is_none()));
-        let is_plain =
-            |name: &String| name.chars().all(|character| character.is_alphanumeric() || "_$.-".contains(character));
-        statement.object = name.map(|name| name.replace('`', "")).filter(is_plain).map(|name| {
+        if let Some(name) = before_name.and_then(|index| name_after(&words, index)) {
             let is_complete =
                 name.contains('.') || database.is_empty() || matches!(statement.noun, Some("DATABASE" | "SCHEMA"));
-            if is_complete { name } else { format!("{database}.{name}") }
-        });
+            statement.object = Some(if is_complete { name } else { format!("{database}.{name}") });
+        }
         Some(statement)
     }
 
@@ -117,6 +104,33 @@ impl fmt::Display for Statement {
         let words = [Some(self.verb), self.noun, on, self.object.as_deref()];
         out.write_str(&Vec::from_iter(words.into_iter().flatten()).join(" "))
     }
+}
+
+/// Splits a query into words, without its leading comments and the markers of executable comments.
+fn split_words(query: &str) -> Vec<&str> {
+    let mut query = query.trim_start();
+    while let Some(comment) = query.strip_prefix("/*")
+        && !comment.starts_with('!')
+        && let Some((_, rest)) = comment.split_once("*/")
+    {
+        query = rest.trim_start();
+    }
+
+    let is_separator = |character: char| character.is_whitespace() || "(),;".contains(character);
+    query.split(is_separator).filter(|word| !word.is_empty() && !word.starts_with("/*!")).collect()
+}
+
+/// Returns the first word that names a kind of object, with its index.
+fn find_noun(words: &[&str]) -> Option<(usize, &'static str)> {
+    words.iter().enumerate().find_map(|(index, word)| Some((index, find_word(NOUNS, word)?)))
+}
+
+/// Returns the unquoted name that follows the word with this index, unless it has unusual characters.
+fn name_after(words: &[&str], index: usize) -> Option<String> {
+    let quoted = words.iter().skip(index + 1).find(|word| find_word(FILLERS, word).is_none())?;
+    let name = quoted.replace('`', "");
+    let is_plain = name.chars().all(|character| character.is_alphanumeric() || "_$.-".contains(character));
+    is_plain.then_some(name)
 }
 
 fn find_word(list: &'static str, word: &str) -> Option<&'static str> {

@@ -9,7 +9,7 @@ use chrono::NaiveDateTime;
 use galera_rca_log::parse::line_prefix::{Level, parse_line_prefix};
 use galera_rca_log::parse::stack::Frame;
 use galera_rca_rules::schema::{Role, Rule, Severity};
-use galera_rca_rules::table::RuleTable;
+use galera_rca_rules::table::{RuleTable, Signature};
 use memchr::memmem;
 
 use crate::collect::matches_text;
@@ -190,30 +190,51 @@ fn alarming_lines(
 ) -> impl Iterator<Item = UnusualLine> {
     let harmless_rules = log.count_only_hits.keys().filter_map(|id| table.rule(*id));
     let harmless = Vec::from_iter(harmless_rules.flat_map(|rule| table.signatures_of(rule)));
+
     let errors = log.errors.iter().filter(|_| !log.recent.is_enabled);
     let errors = errors.map(|error| (error.position, &error.text[..], Some(LineClass::Known)));
     log.recent.classified_lines().chain(errors).filter_map(move |(position, text, class)| {
         if class == Some(LineClass::Harmless) || !is_wanted(position) || !log.window.admits(position.time) {
             return None;
         }
+        parse_alarming_line(position, text, class, &harmless)
+    })
+}
+
+/// Describes a line if it is alarming. `class` is `None` if the scanner has not reported the line, and `harmless` has
+/// the signatures of the rules whose lines it has only counted.
+fn parse_alarming_line(
+    position: LinePosition,
+    text: &[u8],
+    class: Option<LineClass>,
+    harmless: &[&Signature],
+) -> Option<UnusualLine> {
+    let (own_text, class) = match server_output(text) {
         // The quoted line is the first of the failed run, so it does not follow an error.
-        let (own_text, class) = server_output(text).map_or((text, class), |quoted| (quoted, Some(LineClass::Known)));
-        let prefix = parse_line_prefix(own_text);
-        let (level, message) = prefix.as_ref().map_or((None, own_text), |prefix| (prefix.level, prefix.message));
-        let is_alarming = match level {
-            Some(Level::Error | Level::Warning) => true,
-            _ => has_failure_word(message),
-        };
-        let has_words = message.iter().filter(|byte| byte.is_ascii_lowercase()).count() > 3;
-        // The scanner only counts the lines of harmless rules.
-        let is_harmless = || class.is_none() && harmless.iter().any(|signature| matches_text(signature, text));
-        (is_alarming && has_words && !is_harmless() && Frame::parse(text.trim_ascii()).is_none()).then(|| UnusualLine {
-            line: EvidenceLine::new(position, text.trim_ascii_end()),
-            class: class.unwrap_or(LineClass::Unknown),
-            level,
-            template: template(message.trim_ascii()),
-            is_dated: class.is_some(),
-        })
+        Some(quoted) => (quoted, Some(LineClass::Known)),
+        None => (text, class),
+    };
+    let prefix = parse_line_prefix(own_text);
+    let (level, message) = prefix.as_ref().map_or((None, own_text), |prefix| (prefix.level, prefix.message));
+
+    let is_alarming = matches!(level, Some(Level::Error | Level::Warning)) || has_failure_word(message);
+    let has_words = message.iter().filter(|byte| byte.is_ascii_lowercase()).count() > 3;
+    if !is_alarming || !has_words {
+        return None;
+    }
+
+    // The scanner only counts the lines of harmless rules.
+    let is_harmless = class.is_none() && harmless.iter().any(|signature| matches_text(signature, text));
+    if is_harmless || Frame::parse(text.trim_ascii()).is_some() {
+        return None;
+    }
+
+    Some(UnusualLine {
+        line: EvidenceLine::new(position, text.trim_ascii_end()),
+        class: class.unwrap_or(LineClass::Unknown),
+        level,
+        template: template(message.trim_ascii()),
+        is_dated: class.is_some(),
     })
 }
 

@@ -242,6 +242,7 @@ impl RemedyStep {
         }
         nodes.sort();
         nodes.dedup();
+
         let role = match self.targets.first() {
             None => NodeRole::Operator,
             Some(StepTarget::Node) if at_fault.is_none() => NodeRole::Peer,

@@ -144,6 +144,7 @@ impl FixOutline {
             steps.extend(plan.continuation.iter().cloned());
         }
         let mut items = outline(&steps);
+
         let forms_component = |step: &Step| {
             matches!(step.action, Action::Bootstrap | Action::ForcePrimary)
                 || step.precondition == Precondition::NoPrimaryComponent
@@ -178,11 +179,13 @@ impl FixOutline {
         if remedies.is_empty() {
             remedies.extend(safe.next());
         }
+
         let as_steps = |remedy| Steps::new(state).remedy(remedy, RunbookStage::Fix, Action::Fix);
         let mut steps = Vec::from_iter(remedies.into_iter().flat_map(as_steps));
         if steps.is_empty() {
             steps.push(Steps::defer_to_complete_plan(fault.remedies.first()?));
         }
+
         let mut steps = Steps::with_lasting_changes(steps);
         steps.splice(..0, request_for_cause(state, fault));
         number_steps(&mut steps, 0);
@@ -224,37 +227,40 @@ struct Operation<'a> {
 /// Returns one item for each operation of `steps`. Safeguards are part of the start that they protect, or else precede
 /// their action in one item.
 fn outline(steps: &[Step]) -> Vec<OutlineItem> {
-    let operations = group_operations(steps);
-    let mut items = Vec::new();
+    group_operations(steps).chunk_by(is_guarding).filter_map(outline_guarded_operation).collect()
+}
 
-    let is_guarding = |left: &Operation<'_>, right: &Operation<'_>| {
-        left.is_safeguard()
-            && left.first().number == right.first().number
-            && (right.is_safeguard() || matches!(right.first().outline, Outline::Start { .. }))
-    };
-    for run in operations.chunk_by(is_guarding) {
-        let Some((last, earlier)) = run.split_last() else { continue };
-        let mut item = last.to_item();
+/// Returns whether `left` is a safeguard that FIX describes in one sentence with the operation `right`, which follows
+/// it.
+fn is_guarding(left: &Operation<'_>, right: &Operation<'_>) -> bool {
+    left.is_safeguard()
+        && left.first().number == right.first().number
+        && (right.is_safeguard() || matches!(right.first().outline, Outline::Start { .. }))
+}
 
-        let started = if last.is_safeguard() { &[][..] } else { &item.nodes };
-        let mut clauses = Vec::from_iter(run.iter().filter_map(|operation| operation.describe_safeguard(started)));
-        let earlier_questions = Vec::from_iter(earlier.iter().flat_map(Operation::questions));
-        match last.first().outline {
-            Outline::Safeguard(_) => {
-                item.text = make_conditional("Continue", &clauses);
-                item.safeguards = earlier_questions;
-            }
-            Outline::Start { condition, .. } => {
-                clauses.splice(..0, condition.map(str::to_owned));
-                let pause = if last.is_sequence() && !clauses.is_empty() { "," } else { "" };
-                item.text = make_conditional(&format!("{}{pause}", item.text), &clauses);
-                item.safeguards = earlier_questions;
-            }
-            _ => {}
+/// Returns the item for the last operation of `run`. The earlier ones are its safeguards.
+fn outline_guarded_operation(run: &[Operation<'_>]) -> Option<OutlineItem> {
+    let (last, earlier) = run.split_last()?;
+    let mut item = last.to_item();
+
+    let started = if last.is_safeguard() { &[][..] } else { &item.nodes };
+    let mut clauses = Vec::from_iter(run.iter().filter_map(|operation| operation.describe_safeguard(started)));
+    let earlier_questions = Vec::from_iter(earlier.iter().flat_map(Operation::questions));
+
+    match last.first().outline {
+        Outline::Safeguard(_) => {
+            item.text = make_conditional("Continue", &clauses);
+            item.safeguards = earlier_questions;
         }
-        items.push(item);
+        Outline::Start { condition, .. } => {
+            clauses.splice(..0, condition.map(str::to_owned));
+            let pause = if last.is_sequence() && !clauses.is_empty() { "," } else { "" };
+            item.text = make_conditional(&format!("{}{pause}", item.text), &clauses);
+            item.safeguards = earlier_questions;
+        }
+        _ => {}
     }
-    items
+    Some(item)
 }
 
 fn group_operations(steps: &[Step]) -> Vec<Operation<'_>> {

@@ -55,17 +55,20 @@ impl ClusterState {
         let mut state = Self { choices: choices.clone(), ..Self::default() };
         let is_excluded = |name: &str| choices.without.contains(&sanitize(name));
         let groups = model.related_nodes(is_excluded);
+
         let mut unique = unique_data(model, &groups);
         if groups.len() > 1 {
             state.add_other_clusters(model, &groups, &unique);
         }
         contest_first_data(model, &mut unique);
         rule_out_empty_nodes(model, &mut unique);
-        if let Some(kept) =
-            member_beside_empty_cluster(model, &unique).filter(|_| groups.len() <= 1 && choices.keep.is_none())
+        if groups.len() <= 1
+            && choices.keep.is_none()
+            && let Some(kept) = member_beside_empty_cluster(model, &unique)
         {
             (state.choices.keep, state.keep_basis) = (Some(kept), KeepBasis::Inferred);
         }
+
         state.add_platforms(model);
         state.add_nodes(model, sources, &unique);
         if let Some(decision) = sources.decision {
@@ -73,9 +76,8 @@ impl ClusterState {
             state.keep_only_remaining_side(model, decision);
         }
         state.add_crash_loops(model);
-        state.recovery_blockers = model.blocked_recovery().map(|blocked| {
-            blocked.outsiders.iter().copied().filter(|_| blocked.are_outsiders_behind).map(sanitize).collect()
-        });
+
+        state.recovery_blockers = recovery_blockers(model);
         let position = model.data_histories().first().and_then(|(_, history)| history.position.as_ref());
         state.state_uuid = position.map(|gtid| gtid.uuid.to_string());
         state.parted_at = parting_time(model, &unique);
@@ -84,23 +86,34 @@ impl ClusterState {
         }
 
         state.add_gaps(model, sources);
-        if let Some(decision) = sources.decision {
-            let advice = decision.summary();
-            state.positions = decision.describe_positions();
-            state.has_unseen_members |= decision.may_lack_nodes && model.nodes().next().is_none();
-            state.may_have_split = decision.may_have_split;
-            state.last_member = model.last_member(ClusterId::MAIN).map(|node| sanitize(node.name));
-            state.bootstrap_doubts = if advice.node.is_none() { advice.reasons } else { Vec::new() };
-            (state.bootstrap, state.may_lack_nodes) = (advice.node, decision.may_lack_nodes);
-        }
-        if let Some(first) = model.first_node_of_installation().filter(|_| sources.unreachable_hosts.is_empty()) {
-            (state.bootstrap, state.bootstrap_doubts) = (Some(sanitize(first)), Vec::new());
-        }
+        state.add_bootstrap_node(model, sources);
         if state.kept_node().is_none() {
             state.choices.keep = None;
         }
         state.only_log = state.find_only_log(model);
         state
+    }
+
+    /// Records which node is safe to bootstrap, or why none is known to be. The gaps must have been added.
+    fn add_bootstrap_node(&mut self, model: &ClusterModel<'_>, sources: &Sources<'_>) {
+        if let Some(decision) = sources.decision {
+            self.positions = decision.describe_positions();
+            self.has_unseen_members |= decision.may_lack_nodes && model.nodes().next().is_none();
+            self.may_lack_nodes = decision.may_lack_nodes;
+            self.may_have_split = decision.may_have_split;
+            self.last_member = model.last_member(ClusterId::MAIN).map(|node| sanitize(node.name));
+
+            let advice = decision.summary();
+            self.bootstrap_doubts = if advice.node.is_none() { advice.reasons } else { Vec::new() };
+            self.bootstrap = advice.node;
+        }
+
+        if sources.unreachable_hosts.is_empty()
+            && let Some(first) = model.first_node_of_installation()
+        {
+            self.bootstrap = Some(sanitize(first));
+            self.bootstrap_doubts = Vec::new();
+        }
     }
 
     /// Returns what the log of one member says about the others, if there is no other evidence. Returns `None` for
@@ -177,51 +190,75 @@ impl ClusterState {
 
     /// Records what the evidence does not cover. The nodes must have been added.
     fn add_gaps(&mut self, model: &ClusterModel<'_>, sources: &Sources<'_>) {
-        let is_planned = |name: &str| !self.choices.without.contains(&sanitize(name));
+        let stale = self.nodes_with_stale_logs(model, sources);
+        self.add_stale_logs(&stale);
+
+        if sources.has_time_window {
+            self.gaps.push(EvidenceGap::TimeWindow);
+        }
+        let mut unseen = model.unseen_split_sides(ClusterId::MAIN).into_iter().map(|node| sanitize(node.name));
+        if let Some(node) = unseen.find(|name| !self.choices.without.contains(name)) {
+            self.gaps.push(EvidenceGap::OtherSideMissing { node });
+        }
+
+        self.has_unseen_members = self.may_have_unseen_members(model);
+        self.evidence_end = model.evidence_end().map(ReportTimestamp::from);
+    }
+
+    /// Returns the escaped names of the nodes whose logs end before their last known membership.
+    fn nodes_with_stale_logs(&self, model: &ClusterModel<'_>, sources: &Sources<'_>) -> BTreeSet<String> {
         let outdated = model.coverage().iter().filter(|coverage| coverage.is_outdated);
         let names = outdated.map(|coverage| model.logs()[coverage.log].name());
-        // A log that ends during a join lacks the transfer that has replaced the data, however little later that was.
-        let has_joined_unlogged = |node: &&NodeHistory<'_>| {
-            let is_joined =
-                node.current().is_some_and(|last| last.basis == Basis::PeerLog && last.state.is_available());
-            is_joined
-                && node.log.is_some()
-                && self.nodes.iter().any(|own| own.name == sanitize(node.name) && own.is_contested())
-        };
-        let names = names.chain(model.nodes().filter(has_joined_unlogged).map(|node| node.name));
-        let stale = BTreeSet::from_iter(
-            names.filter(|name| is_planned(name) && !sources.attempted_hosts.contains(name)).map(sanitize),
-        );
+        let names = names.chain(model.nodes().filter(|node| self.has_joined_unlogged(node)).map(|node| node.name));
+
+        let is_planned = |name: &str| !self.choices.without.contains(&sanitize(name));
+        names.filter(|name| is_planned(name) && !sources.attempted_hosts.contains(name)).map(sanitize).collect()
+    }
+
+    /// Returns whether only its peers show that a node with contested data has joined. A log that ends during a join
+    /// lacks the transfer that has replaced the data, however little later that was.
+    fn has_joined_unlogged(&self, history: &NodeHistory<'_>) -> bool {
+        let is_joined = history.current().is_some_and(|last| last.basis == Basis::PeerLog && last.state.is_available());
+        is_joined
+            && history.log.is_some()
+            && self.nodes.iter().any(|node| node.name == sanitize(history.name) && node.is_contested())
+    }
+
+    /// Records the `stale` logs as gaps if the plan depends on them, and forgets what they say about nodes out of
+    /// service.
+    fn add_stale_logs(&mut self, stale: &BTreeSet<String>) {
         // Beside a member with a current log, an old log is no worse than none, unless it suggests other data.
-        let has_current_member = self
-            .nodes
-            .iter()
-            .any(|node| node.condition.is_member() && node.host.is_some() && !stale.contains(&node.name));
+        let is_current_member =
+            |node: &Node| node.condition.is_member() && node.host.is_some() && !stale.contains(&node.name);
+        let has_current_member = self.nodes.iter().any(is_current_member);
         let may_differ = |node: &Node| node.is_contested() || (node.unique.is_some() && stale.contains(&node.name));
         if !has_current_member || self.nodes.iter().any(may_differ) || self.choices.keep.is_some() {
             self.gaps.extend(stale.iter().map(|node| EvidenceGap::StaleLog { node: node.clone() }));
         }
+
         for node in self.nodes.iter_mut().filter(|node| stale.contains(&node.name) && !node.condition.is_member()) {
-            (node.host, node.departure_seqno) = (None, None);
+            node.host = None;
+            node.departure_seqno = None;
             // The peers have seen it leave, which does not show whether its server still runs.
             if node.condition == Condition::Detached {
                 node.condition = Condition::Unreachable;
             }
         }
-        self.gaps.extend(sources.has_time_window.then_some(EvidenceGap::TimeWindow));
-        let unseen = model.unseen_split_sides(ClusterId::MAIN).into_iter().find(|node| is_planned(node.name));
-        self.gaps.extend(unseen.map(|node| EvidenceGap::OtherSideMissing { node: sanitize(node.name) }));
+    }
 
-        let (without, known) = (&self.choices.without, self.nodes.len() + self.arbitrators.len());
+    /// Returns whether the cluster may have members that are neither known nor given up.
+    fn may_have_unseen_members(&self, model: &ClusterModel<'_>) -> bool {
+        let without = &self.choices.without;
+        let known_count = self.nodes.len() + self.arbitrators.len();
         let given_up_unnamed = without.iter().filter(|name| model.nodes().all(|node| sanitize(node.name) != **name));
         let mut statuses = model.nodes().map(|node| node.live.status());
-        self.has_unseen_members = match (self.choices.size, model.unnamed_members(ClusterId::MAIN)) {
-            (Some(size), _) => known + without.len() < size,
+
+        match (self.choices.size, model.unnamed_members(ClusterId::MAIN)) {
+            (Some(size), _) => known_count + without.len() < size,
             (None, Some(unnamed)) => unnamed > given_up_unnamed.count(),
             // Without any view, only the choice of several servers to query says which nodes the cluster has.
-            (None, None) => without.is_empty() && (known == 1 || statuses.any(|status| status.is_none())),
-        };
-        self.evidence_end = model.evidence_end().map(ReportTimestamp::from);
+            (None, None) => without.is_empty() && (known_count == 1 || statuses.any(|status| status.is_none())),
+        }
     }
 
     /// Records that the logs are from several clusters. If they may be meant to be one, `--keep`
@@ -237,11 +274,13 @@ impl ClusterState {
             let nodes = model.nodes_of(group.id).filter(|node| group.members.contains(node.name));
             clusters.push(nodes.map(|node| sanitize(node.name)).collect());
         }
+
         let may_be_one = model.may_be_one_cluster(groups);
         if may_be_one && self.choices.keep.is_none() {
             self.choices.keep = model.only_side_with_data(groups).map(|node| sanitize(node.name));
             self.keep_basis = KeepBasis::Inferred;
         }
+
         let members = Vec::from_iter(model.members_of_original_cluster(groups).iter().map(|node| sanitize(node.name)));
         let is_intact = may_be_one && members.iter().all(|name| !unique.contains_key(name));
         let recommended = members.into_iter().next().filter(|_| is_intact);
@@ -275,10 +314,14 @@ impl ClusterState {
     fn add_nodes(&mut self, model: &ClusterModel<'_>, sources: &Sources<'_>, unique: &BTreeMap<String, UniqueData>) {
         let mut states = Vec::from_iter(model.present_states());
         states.sort_by_key(|(node, _)| node.name);
+
         let is_synced = |node: &NodeHistory<'_>| node.present_state() == Some(OperationalState::Synced);
         let transfers = if model.nodes().all(is_synced) { Vec::new() } else { model.transfers() };
         let has_serving_node = states.iter().any(|(_, present)| present.state.is_available());
+        let was_last_seen_serving =
+            states.iter().any(|(_, present)| present.last_state.unwrap_or(present.state).is_available());
         let reader = NodeReader { model, sources, transfers: &transfers, has_serving_node };
+
         for &(history, present) in &states {
             let name = sanitize(history.name);
             let is_member = history.is_arbitrator || model.log_of(history).is_none_or(Log::is_member);
@@ -286,36 +329,59 @@ impl ClusterState {
             if !is_member || is_removed || self.choices.without.contains(&name) {
                 continue;
             }
+
             let supervisor = self.platforms.get(&name).map(|platform| platform.supervisor);
             let node = Node { supervisor, ..reader.read(history, present, unique.get(&name).cloned()) };
             if !history.is_arbitrator {
                 self.nodes.push(node);
             } else if present.has_own_evidence || present.state != OperationalState::Disconnected {
                 self.arbitrators.push(node);
-            } else if !states.iter().any(|(_, known)| known.last_state.unwrap_or(known.state).is_available()) {
+            } else if !was_last_seen_serving {
                 // It may have been stopped for good, but no member is left that would have logged its return.
                 self.arbitrators.push(Node { condition: Condition::Unknown, ..node });
             }
         }
+
+        self.discard_outdated_conditions();
+        if !self.nodes.iter().any(|node| node.condition.is_member()) {
+            self.add_unmentioned_hosts(&sources.unreachable_hosts, &states);
+        }
+    }
+
+    /// Marks the nodes in an unproven state as unreachable if they have left earlier, and no later member is running.
+    fn discard_outdated_conditions(&mut self) {
         // The last known state of a node is outdated once its peers have been in a primary component without it.
         let is_outdated = |node: &Node| node.last_view == LastView::LeftEarlier && node.unique.is_none();
-        if !self.nodes.iter().any(|node| node.condition.is_member() && !is_outdated(node)) {
-            let is_unproven = |node: &Node| matches!(node.condition, Condition::Unknown | Condition::PresumedMember);
-            for node in self.nodes.iter_mut().filter(|node| is_outdated(node) && is_unproven(node)) {
-                node.condition = Condition::Unreachable;
-            }
-        }
-        if self.nodes.iter().any(|node| node.condition.is_member()) {
+        if self.nodes.iter().any(|node| node.condition.is_member() && !is_outdated(node)) {
             return;
         }
-        // While the cluster is down, a host that no log mentions may have the newest data.
-        for &host in &sources.unreachable_hosts {
+
+        let is_unproven = |node: &Node| matches!(node.condition, Condition::Unknown | Condition::PresumedMember);
+        for node in self.nodes.iter_mut().filter(|node| is_outdated(node) && is_unproven(node)) {
+            node.condition = Condition::Unreachable;
+        }
+    }
+
+    /// Adds the unreachable hosts that are not among `states`. While the cluster is down, a host that no log mentions
+    /// may have the newest data.
+    fn add_unmentioned_hosts(&mut self, unreachable_hosts: &[&str], states: &[(&NodeHistory<'_>, PresentState)]) {
+        for &host in unreachable_hosts {
             let name = sanitize(host);
             if !self.choices.without.contains(&name) && states.iter().all(|(node, _)| node.name != host) {
                 let condition = Condition::Unreachable;
                 self.nodes.push(Node { name, condition, is_host_unreachable: true, ..Node::default() });
             }
         }
+    }
+}
+
+/// Returns the value of [`ClusterState::recovery_blockers`].
+fn recovery_blockers(model: &ClusterModel<'_>) -> Option<Vec<String>> {
+    let blocked = model.blocked_recovery()?;
+    if blocked.are_outsiders_behind {
+        Some(blocked.outsiders.iter().copied().map(sanitize).collect())
+    } else {
+        Some(Vec::new())
     }
 }
 
@@ -327,6 +393,7 @@ fn contest_first_data(model: &ClusterModel<'_>, unique: &mut BTreeMap<String, Un
         model.nodes().any(|node| node.is_serving() && !node.is_arbitrator && node.has_user_databases() == Some(false))
             && !with_data.iter().any(|node| node.is_serving());
     let has_rivals = with_data.len() > 1 && model.is_before_first_bootstrap();
+
     let origin = Origin::History { reason: Reason::Standalone, is_likely: true };
     for (index, name) in with_data.iter().map(|node| sanitize(node.name)).enumerate() {
         if has_rivals || (is_cluster_empty && unique.contains_key(&name)) {
@@ -398,121 +465,40 @@ struct NodeReader<'r> {
 
 impl NodeReader<'_> {
     fn read(&self, history: &NodeHistory<'_>, present: PresentState, unique: Option<UniqueData>) -> Node {
+        let last_transfer = self.transfers.iter().rfind(|transfer| transfer.joiner == history.name);
         let mut node = Node {
             name: sanitize(history.name),
             unique,
+            storage: storage_of(history),
+            transfer: self.model.transfer_sizes(history),
             last_transfer: self.last_transfer(history),
-            donor: self
-                .transfers
-                .iter()
-                .rfind(|own| own.joiner == history.name)
-                .and_then(|own| own.donor)
-                .map(sanitize),
+            donor: last_transfer.and_then(|transfer| transfer.donor).map(sanitize),
             last_view: if self.has_serving_node { LastView::default() } else { self.model.last_view_of(history) },
             is_in_bootstrap_loop: self.model.is_in_bootstrap_loop(history),
             is_host_unreachable: self.sources.unreachable_hosts.contains(&history.name),
             ..Node::default()
         };
-        (node.storage, node.transfer) = (storage_of(history), self.model.transfer_sizes(history));
-        let mut saved = self.model.saved_positions().iter().filter(|saved| saved.node == history.name);
-        node.has_saved_seqno = saved.clone().any(|saved| saved.gtid.seqno >= 0);
-        node.was_member = node.has_saved_seqno || !history.primary_entries.is_empty();
-        node.has_nil_state_uuid = saved.any(|saved| &*saved.gtid.uuid == NIL_STATE_UUID);
-        let data = self.data_history(history).and_then(|data| data.node(history.name));
-        node.has_outvoted_write = data.is_none_or(|data| data.outvoted_at.is_some()) || history.log.is_none();
-        node.has_fewer_own_writes = data
-            .and_then(|data| data.divergence())
-            .is_some_and(|own| self.model.has_written_more_than(history.cluster, own));
-        let mut live_state = None;
+        self.read_saved_positions(&mut node, history);
+        self.read_own_writes(&mut node, history);
+
         // The files of a collected host describe its server, even if that has logged nothing.
         let is_collected_host = history.live.unit.is_some() && history.live.cluster_address.is_some();
         let empty_log = is_collected_host.then(|| Log { is_collected: true, ..Log::default() });
+        let mut live_state = None;
         if let Some(log) = self.model.log_of(history).or(empty_log.as_ref()) {
-            let settings = self.sources.configurations.iter().find(|config| config.name == history.name);
-            let candidates = self.sources.decision.map_or(&[][..], |decision| &decision.nodes);
-            let candidate = candidates.iter().find(|candidate| candidate.name == node.name);
             live_state = observed_state(history);
             node.is_observed = live_state.is_some();
-            // Somebody may have kept only the logs of a collection.
-            node.is_collected = log.is_collected
-                && (history.live.collection.is_some() || history.live.container.is_some() || settings.is_some());
-            let options = ServerOptions {
-                settings: settings.map(|config| &config.server),
-                container: history.live.container,
-                facts: settings.map(|config| &*config.host),
-                catalog: None,
-            };
-            let mut host = Host::from_log(log, options, node.storage.datadir.as_deref());
-            // The pods of a StatefulSet share their option files, which `collect` reads only in those that are running.
-            if let Some((set, _)) = host.platform.stateful_set().filter(|_| settings.is_none()) {
-                let mut configurations = self.sources.configurations.iter();
-                let sibling = configurations.find(|own| own.name.rsplit_once('-').is_some_and(|(name, _)| name == set));
-                let options = ServerOptions { settings: sibling.map(|config| &config.server), ..options };
-                host.layout = Host::from_log(log, options, node.storage.datadir.as_deref()).layout;
-            }
-            node.has_bootstrap_container = host.platform.is_bootstrap_container();
-            node.host = Some(Host { generated: GeneratedOptions::new(&host.platform, log, settings), ..host });
-            node.runs = history.log.map(|id| self.model.server_runs(id)).unwrap_or_default();
-            // Where a manager is in charge, an inactive unit says nothing about the server.
-            let is_managed = node.host.as_ref().is_some_and(|host| host.platform.manager.is_some());
-            node.unit = history.live.unit.map(|(unit, _)| unit.clone()).filter(|unit| unit.is_active || !is_managed);
-            let resource = history.live.supervision.and_then(|supervision| supervision.pacemaker.as_ref());
-            node.holds = resource.filter(|_| is_managed).map(|resource| resource.holds.clone()).unwrap_or_default();
-            node.are_holds_known = resource.is_some();
-            node.is_refused_by_supervisor = history.live.is_refused_by_supervisor();
-            node.position = self.position(history, log, candidate);
-            node.is_marked_safe = match candidate {
-                Some(candidate) => candidate.marked_safe == Some(true),
-                None => {
-                    self.model.saved_positions().iter().any(|saved| saved.node == history.name && saved.is_marked_safe)
-                }
-            };
-            node.lacks_state_file = self.model.has_lost_state_file(history)
-                || (self.model.is_before_first_bootstrap() && !node.has_nil_state_uuid);
-            // A start that no log shows can have found no primary component either, if no node is serving.
-            let is_unlogged_start = live_state.is_none()
-                && history
-                    .current()
-                    .is_some_and(|current| (current.state, current.basis) == (OperationalState::Joining, Basis::Live));
-            node.has_met_all = self.model.has_met_all_without_primary(history);
-            node.awaits_primary = self.model.awaits_primary(history) || (is_unlogged_start && !self.has_serving_node);
-            node.seqno_before_restore = self.model.older_data(history).map(|older| older.shutdown.gtid.seqno);
-            node.has_missed_death = self.model.has_missed_death(log)
-                || (present.needs_check
-                    && self.model.awaited_members_that_refuse_connections().contains(&history.name));
-            node.may_lack_galera_options = settings.is_none()
-                && log.processes.iter().any(|process| process.is_unused)
-                && log.facts.get(LogFact::Provider).is_none();
-            node.has_never_joined = self.model.has_never_joined(history);
-            node.was_emptied_by_sst =
-                node.runs.has_interrupted_sst_script && history.has_user_databases() == Some(false);
-            node.is_new = self.model.is_new(history);
-            node.has_unused_rsync_sst = self.model.has_unused_rsync_sst(history);
-            node.has_placeholder_name = !log.is_named_after_host();
-            node.is_data_in_cluster = self.data_history(history).is_some_and(|data| data.is_contained(history.name));
+            self.read_host(&mut node, history, log);
+            read_supervision(&mut node, history);
+            self.read_runs(&mut node, history, log, present);
+            self.read_data(&mut node, history, log);
         } else if let Some((_, Hold::Banned)) = self.model.hold_in_peer_records(history) {
             node.holds.push(Hold::Banned);
         }
-        let is_standalone = history.present_state() == Some(OperationalState::Standalone);
-        if (!is_standalone || node.unique.is_some()) && history.log.is_some() && self.model.was_last_member(history) {
-            node.last_service = LastService::LastMember;
-        } else if is_standalone {
-            node.last_service = LastService::Standalone;
-        }
-        node.condition = node.condition_in(PresentState { state: live_state.unwrap_or(present.state), ..present });
-        // Nothing is known about a host that does not answer, unless a peer would have noticed its loss.
-        let is_unproven = matches!(node.condition, Condition::Unknown | Condition::PresumedMember);
-        let has_observer = self.has_serving_node || self.model.has_serving_arbitrator();
-        if is_unproven && node.is_host_unreachable && !has_observer {
-            node.condition = Condition::Unreachable;
-        }
-        // Nobody logs the departure of a member that a bootstrap has left behind.
-        if is_unproven && node.host.is_none() {
-            node.last_view = self.model.last_view_of(history);
-        }
-        if !node.condition.is_member() && !node.has_current_evidence() {
-            node.departure_seqno = self.model.departure_seqno(history);
-        }
+
+        node.last_service = self.last_service(&node, history);
+        self.read_condition(&mut node, history, PresentState { state: live_state.unwrap_or(present.state), ..present });
+
         let is_desync_on = history.live.status().and_then(|status| status.is_desync_on);
         let is_idle_donor = || present.state == OperationalState::Donor && !self.is_donating(history.name);
         node.is_desynced = node.condition.is_member() && is_desync_on.unwrap_or_else(is_idle_donor);
@@ -520,6 +506,127 @@ impl NodeReader<'_> {
             && node.runs.last != LastRun::Stopped
             && !matches!(present.state, OperationalState::Aborted | OperationalState::Disconnected);
         node
+    }
+
+    /// Records what the `grastate.dat` of a node shows.
+    fn read_saved_positions(&self, node: &mut Node, history: &NodeHistory<'_>) {
+        let mut saved = self.model.saved_positions().iter().filter(|saved| saved.node == history.name);
+        node.has_saved_seqno = saved.clone().any(|saved| saved.gtid.seqno >= 0);
+        node.was_member = node.has_saved_seqno || !history.primary_entries.is_empty();
+        node.has_nil_state_uuid = saved.any(|saved| &*saved.gtid.uuid == NIL_STATE_UUID);
+    }
+
+    /// Records what the history of the data shows about the writes that only this node may have.
+    fn read_own_writes(&self, node: &mut Node, history: &NodeHistory<'_>) {
+        let data = self.data_history(history).and_then(|data| data.node(history.name));
+        node.has_outvoted_write = data.is_none_or(|data| data.outvoted_at.is_some()) || history.log.is_none();
+
+        let divergence = data.and_then(|data| data.divergence());
+        node.has_fewer_own_writes =
+            divergence.is_some_and(|divergence| self.model.has_written_more_than(history.cluster, divergence));
+    }
+
+    /// Records what the commands for a node depend on. Its storage must have been read.
+    fn read_host(&self, node: &mut Node, history: &NodeHistory<'_>, log: &Log) {
+        let settings = self.sources.configurations.iter().find(|config| config.name == history.name);
+        // Somebody may have kept only the logs of a collection.
+        node.is_collected = log.is_collected
+            && (history.live.collection.is_some() || history.live.container.is_some() || settings.is_some());
+        node.has_placeholder_name = !log.is_named_after_host();
+        node.may_lack_galera_options = settings.is_none()
+            && log.processes.iter().any(|process| process.is_unused)
+            && log.facts.get(LogFact::Provider).is_none();
+
+        let options = ServerOptions {
+            settings: settings.map(|config| &config.server),
+            container: history.live.container,
+            facts: settings.map(|config| &*config.host),
+            catalog: None,
+        };
+        let mut host = Host::from_log(log, options, node.storage.datadir.as_deref());
+
+        // The pods of a StatefulSet share their option files, which `collect` reads only in those that are running.
+        if settings.is_none()
+            && let Some((set, _)) = host.platform.stateful_set()
+        {
+            let is_in_set = |config: &&NodeConfig| config.name.rsplit_once('-').is_some_and(|(name, _)| name == set);
+            let sibling = self.sources.configurations.iter().find(is_in_set);
+            let options = ServerOptions { settings: sibling.map(|config| &config.server), ..options };
+            host.layout = Host::from_log(log, options, node.storage.datadir.as_deref()).layout;
+        }
+
+        node.has_bootstrap_container = host.platform.is_bootstrap_container();
+        node.host = Some(Host { generated: GeneratedOptions::new(&host.platform, log, settings), ..host });
+    }
+
+    /// Records how the starts of a server went, and what the last one waits for. `is_observed` must have been set.
+    fn read_runs(&self, node: &mut Node, history: &NodeHistory<'_>, log: &Log, present: PresentState) {
+        node.runs = history.log.map(|id| self.model.server_runs(id)).unwrap_or_default();
+
+        // A start that no log shows can have found no primary component either, if no node is serving.
+        let is_unlogged_start = !node.is_observed
+            && history
+                .current()
+                .is_some_and(|current| (current.state, current.basis) == (OperationalState::Joining, Basis::Live));
+        node.awaits_primary = self.model.awaits_primary(history) || (is_unlogged_start && !self.has_serving_node);
+        node.has_met_all = self.model.has_met_all_without_primary(history);
+
+        node.has_missed_death = self.model.has_missed_death(log)
+            || (present.needs_check && self.model.awaited_members_that_refuse_connections().contains(&history.name));
+    }
+
+    /// Records where the data of a node ends, and where it came from. Its saved positions and runs must have been read.
+    fn read_data(&self, node: &mut Node, history: &NodeHistory<'_>, log: &Log) {
+        let candidates = self.sources.decision.map_or(&[][..], |decision| &decision.nodes);
+        let candidate = candidates.iter().find(|candidate| candidate.name == node.name);
+        node.position = self.position(history, log, candidate);
+        node.seqno_before_restore = self.model.older_data(history).map(|older| older.shutdown.gtid.seqno);
+        node.is_data_in_cluster = self.data_history(history).is_some_and(|data| data.is_contained(history.name));
+
+        node.is_marked_safe = match candidate {
+            Some(candidate) => candidate.marked_safe == Some(true),
+            None => self.model.saved_positions().iter().any(|saved| saved.node == history.name && saved.is_marked_safe),
+        };
+        node.lacks_state_file = self.model.has_lost_state_file(history)
+            || (self.model.is_before_first_bootstrap() && !node.has_nil_state_uuid);
+
+        node.has_never_joined = self.model.has_never_joined(history);
+        node.is_new = self.model.is_new(history);
+        node.was_emptied_by_sst = node.runs.has_interrupted_sst_script && history.has_user_databases() == Some(false);
+        node.has_unused_rsync_sst = self.model.has_unused_rsync_sst(history);
+    }
+
+    /// Returns with which other nodes the server of `node` last accepted writes.
+    fn last_service(&self, node: &Node, history: &NodeHistory<'_>) -> LastService {
+        let is_standalone = history.present_state() == Some(OperationalState::Standalone);
+        if (!is_standalone || node.unique.is_some()) && history.log.is_some() && self.model.was_last_member(history) {
+            LastService::LastMember
+        } else if is_standalone {
+            LastService::Standalone
+        } else {
+            LastService::Shared
+        }
+    }
+
+    /// Records the relation of a node in the state `present` to the primary component, and when it has left that. All
+    /// of its own evidence must have been read.
+    fn read_condition(&self, node: &mut Node, history: &NodeHistory<'_>, present: PresentState) {
+        node.condition = node.condition_in(present);
+        let is_unproven = matches!(node.condition, Condition::Unknown | Condition::PresumedMember);
+
+        // Nothing is known about a host that does not answer, unless a peer would have noticed its loss.
+        let has_observer = self.has_serving_node || self.model.has_serving_arbitrator();
+        if is_unproven && node.is_host_unreachable && !has_observer {
+            node.condition = Condition::Unreachable;
+        }
+
+        // Nobody logs the departure of a member that a bootstrap has left behind.
+        if is_unproven && node.host.is_none() {
+            node.last_view = self.model.last_view_of(history);
+        }
+        if !node.condition.is_member() && !node.has_current_evidence() {
+            node.departure_seqno = self.model.departure_seqno(history);
+        }
     }
 
     fn data_history(&self, node: &NodeHistory<'_>) -> Option<&DataHistory> {
@@ -538,6 +645,7 @@ impl NodeReader<'_> {
         if self.model.has_lost_state_file(node) {
             return Position::Unknown;
         }
+
         let saved = self.model.saved_positions().iter().find(|saved| saved.node == node.name);
         // While a node is serving, the stopped ones are no candidates for a bootstrap.
         let data = self.data_history(node).and_then(|data| data.node(node.name));
@@ -576,6 +684,20 @@ impl NodeReader<'_> {
     }
 }
 
+/// Records what systemd and Pacemaker say about the server of a node. Its host must have been read.
+fn read_supervision(node: &mut Node, history: &NodeHistory<'_>) {
+    // Where a manager is in charge, an inactive unit says nothing about the server.
+    let is_managed = node.host.as_ref().is_some_and(|host| host.platform.manager.is_some());
+    node.unit = history.live.unit.map(|(unit, _)| unit.clone()).filter(|unit| unit.is_active || !is_managed);
+
+    let resource = history.live.supervision.and_then(|supervision| supervision.pacemaker.as_ref());
+    if is_managed && let Some(resource) = resource {
+        node.holds.clone_from(&resource.holds);
+    }
+    node.are_holds_known = resource.is_some();
+    node.is_refused_by_supervisor = history.live.is_refused_by_supervisor();
+}
+
 /// Returns the sizes on a node. If it was not measured, the mounts of its container may still show its data directory.
 fn storage_of(node: &NodeHistory<'_>) -> Storage {
     let mut storage = node.storage().cloned().unwrap_or_default();
@@ -600,6 +722,7 @@ fn parting_time(model: &ClusterModel<'_>, unique: &BTreeMap<String, UniqueData>)
     if unique.values().any(is_older) {
         return None;
     }
+
     let divergences = model.data_histories().iter().flat_map(|(_, history)| history.unique_data());
     let split_at = divergences.map(|(_, data)| data.divergence.point.as_ref()?.line.at).min().flatten();
     // A node can have been restarted or stopped since it diverged, so its last outage may be too late.
@@ -609,6 +732,7 @@ fn parting_time(model: &ClusterModel<'_>, unique: &BTreeMap<String, UniqueData>)
     };
     let diverged = model.nodes().filter(|node| unique.contains_key(&sanitize(node.name)));
     let mut since = diverged.map(departure).min()??;
+
     // A stale node that was bootstrapped had left before the nodes that are ahead of it.
     for outage in model.nodes().filter(|node| !node.is_arbitrator).flat_map(|node| node.outages.iter().rev()) {
         if outage.end.is_none_or(|end| end.at >= Some(since)) {

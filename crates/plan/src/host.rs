@@ -103,10 +103,12 @@ impl<'a> ServerOptions<'a> {
             // `collect` stores the files of a node below NAME.node.
             Some(sanitize(file.rsplit_once(".node/").map_or(file.clone(), |(_, path)| format!("/{path}")).as_str()))
         };
+
         let mut found = Vec::new();
         if self.settings.is_some_and(|settings| settings.is_on("wsrep_new_cluster")) {
             found.push(BootstrapSetting { kind: BootstrapSettingKind::NewCluster, file: file_of("wsrep_new_cluster") });
         }
+
         let name = "wsrep_cluster_address";
         if self.value(name).is_some_and(|address| address.split('?').next() == Some("gcomm://")) {
             let is_in_command = self.container.is_some_and(|container| container.option(name).is_some());
@@ -141,23 +143,14 @@ impl Host {
     /// Reads the paths from a node's log and from its options, which take precedence. `collected_datadir` is the
     /// directory that `collect` has found.
     pub(crate) fn from_log(log: &Log, options: ServerOptions<'_>, collected_datadir: Option<&str>) -> Self {
-        let version = log.facts.get(LogFact::ServerVersion).and_then(Version::parse);
-        let (platform, mut bootstrap_settings) = (detect_platform(log), options.bootstrap_settings());
-        match platform.manager {
-            None | Some(Manager::Unknown) => {}
-            // The agent passes its own wsrep_cluster_address.
-            Some(Manager::Pacemaker) => bootstrap_settings.retain(|own| own.kind == BootstrapSettingKind::NewCluster),
-            Some(Manager::Kolla) => {
-                for file in bootstrap_settings.iter_mut().flat_map(|setting| &mut setting.file) {
-                    *file = kolla().source_of(file).to_owned();
-                }
-            }
-            // The managers of containers write the options again at each start.
-            Some(_) => bootstrap_settings.clear(),
-        }
+        let platform = detect_platform(log);
+        let bootstrap_settings = effective_bootstrap_settings(options, &platform);
+
         let tls_files = options.tls_files(log);
         let tls_paths = Vec::from_iter(tls_files.iter().map(|(_, path)| path.as_str()));
         let sst_method = options.value("wsrep_sst_method").or(log.facts.get(LogFact::SstMethod));
+        let version = log.facts.get(LogFact::ServerVersion).and_then(Version::parse);
+
         Self {
             platform,
             layout: DataLayout::new(log, options, collected_datadir, &tls_paths),
@@ -171,6 +164,24 @@ impl Host {
             may_have_provider_plugin: version.is_none_or(|version| version >= Version(11, 0, 0)),
         }
     }
+}
+
+/// Returns the bootstrap settings that the manager of `platform` leaves in effect, each with the file to edit.
+fn effective_bootstrap_settings(options: ServerOptions<'_>, platform: &Platform) -> Vec<BootstrapSetting> {
+    let mut settings = options.bootstrap_settings();
+    match platform.manager {
+        None | Some(Manager::Unknown) => {}
+        // The agent passes its own wsrep_cluster_address.
+        Some(Manager::Pacemaker) => settings.retain(|setting| setting.kind == BootstrapSettingKind::NewCluster),
+        Some(Manager::Kolla) => {
+            for file in settings.iter_mut().flat_map(|setting| &mut setting.file) {
+                *file = kolla().source_of(file).to_owned();
+            }
+        }
+        // The managers of containers write the options again at each start.
+        Some(_) => settings.clear(),
+    }
+    settings
 }
 
 /// Returns `path` without a trailing slash if commands can use it as a directory: it must be absolute, printable, not

@@ -111,36 +111,35 @@ impl DataLayout {
         tls_files: &[&str],
     ) -> Self {
         let state_dir = log.facts.get(LogFact::StateDir).and_then(usable_directory);
-        // `collect` assumes the default if no option file has a directory, but the server's command may have another.
-        let collected = collected_datadir.filter(|datadir| state_dir.as_deref().is_none_or(|state| state == *datadir));
-        // The log shows the directory of the buffer pool dump, which `innodb_data_home_dir` moves.
-        let engine_home = options.value("innodb_data_home_dir").and_then(usable_directory);
-        let logged = log.facts.get(LogFact::TableDir).filter(|directory| usable_directory(directory) != engine_home);
-        let datadir = options.value("datadir").or(logged).or(collected).and_then(usable_directory);
+        let datadir = find_datadir(log, options, collected_datadir, state_dir.as_deref());
 
         let binary_logs = binary_logs(options, datadir.as_deref());
         let mut separate_files = engine_files(options, datadir.as_deref());
         separate_files.extend(binary_logs.iter().cloned());
         separate_files.retain(|set| Some(&set.directory) != datadir.as_ref());
+
         // Option files that somebody has picked by hand may lack the one with the directories.
         let has_options = options.settings.is_some() && (log.is_collected || !separate_files.is_empty());
         // The command of a container says nothing about its option files, which `collect` cannot read in a stopped pod.
         let has_container = options.container.is_some() && (options.settings.is_some() || !separate_files.is_empty());
-        if let Some(directory) = state_dir.as_ref().filter(|_| datadir.is_some() && state_dir != datadir) {
-            add_files(&mut separate_files, FileKind::StateFile, directory.clone(), "g*state.dat".to_owned());
+
+        if let (Some(state_dir), Some(datadir)) = (&state_dir, &datadir)
+            && state_dir != datadir
+        {
+            add_files(&mut separate_files, FileKind::StateFile, state_dir.clone(), "g*state.dat".to_owned());
         }
 
-        let values = |list: &FactList<String>| Vec::from_iter(list.items.iter().map(|item| item.value.clone()));
-        let names = |list: &FactList<String>| Vec::from_iter(list.items.iter().map(|item| sanitize(&item.value)));
-        let tables =
-            |list: &FactList<String>| list.items.iter().map(|item| sanitize(&linked_table_name(&item.value))).collect();
         let facts = options.facts;
+        let linked_tables = facts.and_then(|facts| facts.linked_tables.as_ref());
+        let outside_files = facts.and_then(|facts| facts.outside_files.as_ref());
+        let data_links = facts.and_then(|facts| facts.data_links.as_ref());
+        let foreign_files = facts.and_then(|facts| facts.foreign_files.as_ref());
         Self {
             is_known: has_options || has_container,
-            outside_tables: facts.and_then(|facts| facts.linked_tables.as_ref()).map(tables),
-            outside_table_files: facts.and_then(|facts| facts.outside_files.as_ref()).map(values).unwrap_or_default(),
-            links: facts.and_then(|facts| facts.data_links.as_ref()).map(names).unwrap_or_default(),
-            foreign_files: facts.and_then(|facts| facts.foreign_files.as_ref()).map(names),
+            outside_tables: linked_tables.map(escaped_table_names),
+            outside_table_files: outside_files.map(listed_values).unwrap_or_default(),
+            links: data_links.map(escaped_values).unwrap_or_default(),
+            foreign_files: foreign_files.map(escaped_values),
             key_entries: datadir.as_deref().map(|datadir| key_entries(options, datadir, tls_files)).unwrap_or_default(),
             format_arguments: format_arguments(options),
             datadir,
@@ -189,6 +188,36 @@ impl DataLayout {
         let mut emptied = self.engine_directories().into_iter().chain(self.datadir.as_deref());
         emptied.any(|parent| Path::new(directory).starts_with(parent))
     }
+}
+
+/// Returns the data directory according to the options, or else to the log, or else to `collect`.
+fn find_datadir(
+    log: &Log,
+    options: ServerOptions<'_>,
+    collected_datadir: Option<&str>,
+    state_dir: Option<&str>,
+) -> Option<String> {
+    // `collect` assumes the default if no option file has a directory, but the server's command may have another.
+    let collected = collected_datadir.filter(|datadir| state_dir.is_none_or(|state| state == *datadir));
+
+    // The log shows the directory of the buffer pool dump, which `innodb_data_home_dir` moves.
+    let engine_home = options.value("innodb_data_home_dir").and_then(usable_directory);
+    let logged = log.facts.get(LogFact::TableDir).filter(|directory| usable_directory(directory) != engine_home);
+
+    options.value("datadir").or(logged).or(collected).and_then(usable_directory)
+}
+
+fn listed_values(list: &FactList<String>) -> Vec<String> {
+    list.items.iter().map(|item| item.value.clone()).collect()
+}
+
+fn escaped_values(list: &FactList<String>) -> Vec<String> {
+    list.items.iter().map(|item| sanitize(&item.value)).collect()
+}
+
+/// Returns the values for [`DataLayout::outside_tables`].
+fn escaped_table_names(linked_tables: &FactList<String>) -> BTreeSet<String> {
+    linked_tables.items.iter().map(|item| sanitize(&linked_table_name(&item.value))).collect()
 }
 
 /// Adds a pattern to the set of its kind and directory, which is created if necessary.

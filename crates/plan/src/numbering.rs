@@ -22,6 +22,7 @@ pub(crate) fn number_plan(plan: &mut Plan) {
             recovery.outline = Outline::Omitted;
         }
     }
+
     let count = number_steps(&mut plan.steps, 0);
     if has_manual_bootstrap {
         number_steps(&mut plan.continuation, count);
@@ -35,6 +36,7 @@ pub(crate) fn number_steps(steps: &mut [Step], previous: usize) -> usize {
         listed.extend(0..steps.len());
     }
     let groups = Vec::from_iter(listed.chunk_by(|&left, &right| belong_together(&steps[left], &steps[right])));
+
     let (mut number, mut start) = (previous, 0);
     for (position, group) in groups.iter().enumerate() {
         let after_group = group[group.len() - 1] + 1;
@@ -42,6 +44,7 @@ pub(crate) fn number_steps(steps: &mut [Step], previous: usize) -> usize {
             Some(next) => (after_group..next[0]).find(|&index| !is_completion(&steps[index])).unwrap_or(next[0]),
             None => steps.len(),
         };
+
         number += 1;
         steps[start..end].iter_mut().for_each(|step| step.number = number);
         let has_operation = group.iter().any(|&index| !is_precaution(&steps[index]));

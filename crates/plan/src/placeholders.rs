@@ -23,15 +23,30 @@ pub(crate) fn find(steps: &[Step], shell: &Shell) -> Vec<Placeholder> {
         let check = step.postcondition.as_ref().map(|postcondition| &postcondition.run);
         commands.extend(step.run.iter().chain(check).chain([&step.paste, &step.example]).map(String::as_str));
     }
+
     if !commands.iter().any(|command| may_have_placeholder(command)) {
         return Vec::new();
     }
+
+    let mut placeholders = Vec::new();
+    for (name, meaning, run) in all_placeholders(shell) {
+        let marker = format!("<{name}>");
+        if commands.iter().any(|command| command.contains(&marker)) {
+            placeholders.push(Placeholder { name: name.to_owned(), meaning: meaning.to_owned(), run });
+        }
+    }
+    placeholders
+}
+
+/// Returns the name and the meaning of every placeholder, and the command that finds its value.
+fn all_placeholders(shell: &Shell) -> Vec<(&'static str, &'static str, String)> {
     let instances = shell.commands(Operation::ListInstances).concat();
     let (resource, list_resources) = match shell.is_host() {
         true => ("the name of the resource of the type ocf:heartbeat:galera", "sudo pcs resource config"),
         false => ("the name of the MariaDB resource", "kubectl get mariadb --all-namespaces"),
     };
-    let known = [
+
+    vec![
         ("container", "the container of the node that the step names", instances.clone()),
         ("namespace", "the namespace of the pods", "kubectl get statefulsets --all-namespaces".to_owned()),
         ("position", "the UUID:SEQNO that the chosen node has printed", String::new()),
@@ -71,13 +86,5 @@ pub(crate) fn find(steps: &[Step], shell: &Shell) -> Vec<Placeholder> {
             shell.sql("SELECT user, host FROM mysql.user"),
         ),
         ("database", "a database of your application", shell.sql("SHOW DATABASES")),
-    ];
-    let mut placeholders = Vec::new();
-    for (name, meaning, run) in known {
-        let marker = format!("<{name}>");
-        if commands.iter().any(|command| command.contains(&marker)) {
-            placeholders.push(Placeholder { name: name.to_owned(), meaning: meaning.to_owned(), run });
-        }
-    }
-    placeholders
+    ]
 }

@@ -1,4 +1,7 @@
 //! Decides which steps a cluster needs, and in which order.
+//!
+//! [`plan`] returns none of the drafted steps unless the [`safety`] check has accepted it. That check reads the
+//! observed state, and not the planner's view of the nodes, which the faults have changed.
 
 mod choice;
 mod deployment;
@@ -36,7 +39,9 @@ use super::{
 ///
 /// The [`safety`] check reads only `observed`. If a step fails it, the plan ends before that step and says what is missing.
 pub fn plan(observed: &ClusterState, repairs: &Repairs) -> Option<Plan> {
-    let (mut plan, steps) = (unchecked_plan(repairs)?, Steps::new(&repairs.state));
+    let mut plan = unchecked_plan(repairs)?;
+    let steps = Steps::new(&repairs.state);
+
     if let Err(violation) = safety::check(observed, &plan.steps) {
         tracing::debug!("plan: step {} is not safe: {}", violation.index + 1, violation.missing);
         plan.steps.truncate(violation.index);
@@ -44,6 +49,7 @@ pub fn plan(observed: &ClusterState, repairs: &Repairs) -> Option<Plan> {
         plan.steps.push(Step { stage, ..steps.close_gap() });
         plan.obstacles = vec![violation.missing];
     }
+
     if let Err(violation) = safety::check_continuation(observed, &plan) {
         tracing::debug!("plan: the manual bootstrap is not safe: {}", violation.missing);
         plan.continuation.clear();
@@ -52,10 +58,12 @@ pub fn plan(observed: &ClusterState, repairs: &Repairs) -> Option<Plan> {
         plan.steps.iter_mut().for_each(|step| step.offers_continuation = false);
         continue_with_recommendation(&mut plan, observed, repairs);
     }
+
     if !plan.has_manual_bootstrap() {
         plan.postponed = obstacles::postponed_repairs(repairs, &plan.steps);
     }
     evidence::collect_first(&mut plan, repairs);
+
     let collect = steps.collect();
     plan.steps.iter_mut().chain(&mut plan.continuation).for_each(|step| step.add_default_branch(&collect));
     plan.placeholders = placeholders::find(&[&plan.steps[..], &plan.continuation].concat(), &steps.cluster_shell());
@@ -66,13 +74,17 @@ pub fn plan(observed: &ClusterState, repairs: &Repairs) -> Option<Plan> {
 
 /// If `first` ends with a decision that has a usual answer, appends the plan for that answer as its continuation.
 fn continue_with_recommendation(first: &mut Plan, observed: &ClusterState, repairs: &Repairs) {
-    let Some((decision, earlier)) = first.steps.split_last_mut().filter(|_| observed.choices.keep.is_none()) else {
+    if observed.choices.keep.is_some() {
         return;
-    };
+    }
+    let Some((decision, earlier)) = first.steps.split_last_mut() else { return };
     let Some(kept) = decision.recommended.clone() else { return };
-    let (mut observed, mut repairs) = (observed.clone(), repairs.clone());
+
+    let mut observed = observed.clone();
+    let mut repairs = repairs.clone();
     observed.keep(&kept, KeepBasis::Recommended);
     repairs.state.keep(&kept, KeepBasis::Recommended);
+
     let before_steps = repairs.state.clone();
     for node in &mut repairs.state.nodes {
         if earlier.iter().any(|step| step.action == Action::Stop && step.nodes.contains(&node.name)) {
@@ -80,27 +92,35 @@ fn continue_with_recommendation(first: &mut Plan, observed: &ClusterState, repai
         }
     }
     let Some(next) = draft_plan(&repairs).filter(|next| next.obstacles.is_empty()) else { return };
-    let is_done = |step: &Step| {
-        let is_same = |done: &Step| (done.action, &done.nodes, &done.run) == (step.action, &step.nodes, &step.run);
-        let is_dump = |done: &Step| done.action == Action::Dump && done.nodes == step.nodes;
-        match step.action {
-            Action::Stop => earlier.iter().any(|done| done.action == Action::Stop && done.nodes == step.nodes),
-            Action::Fix => earlier.iter().any(|done| is_same(done) && done.subject == step.subject),
-            _ if step.stage != RunbookStage::Isolate => false,
-            _ if step.subject == Some(Subject::Layout) => earlier.iter().any(|done| done.covers(step)),
-            Action::Inspect | Action::Dump => earlier.iter().any(is_dump),
-            _ => earlier.iter().any(is_same),
-        }
-    };
+
     let mut continuation = vec![Steps::introduce_kept_data(&kept)];
-    for step in next.steps.into_iter().filter(|step| !is_done(step)) {
+    for step in next.steps.into_iter().filter(|step| !is_done_before_decision(step, earlier)) {
         continuation.push(Step { stage: step.stage.max(RunbookStage::Rejoin), ..step });
     }
+
     let earlier = [earlier, std::slice::from_ref(decision)].concat();
     let continuation = finish(&before_steps, &earlier, continuation);
     match safety::check(&observed, &[&earlier[..], &continuation].concat()) {
-        Ok(()) => (decision.offers_continuation, first.continuation) = (true, continuation),
+        Ok(()) => {
+            decision.offers_continuation = true;
+            first.continuation = continuation;
+        }
         Err(violation) => tracing::debug!("plan: the continuation for {kept} is not safe: {}", violation.missing),
+    }
+}
+
+/// Returns whether a step of the continuation would repeat the work of the steps `earlier`, which precede the decision.
+fn is_done_before_decision(step: &Step, earlier: &[Step]) -> bool {
+    let is_same = |done: &Step| (done.action, &done.nodes, &done.run) == (step.action, &step.nodes, &step.run);
+    let is_dump = |done: &Step| done.action == Action::Dump && done.nodes == step.nodes;
+
+    match step.action {
+        Action::Stop => earlier.iter().any(|done| done.action == Action::Stop && done.nodes == step.nodes),
+        Action::Fix => earlier.iter().any(|done| is_same(done) && done.subject == step.subject),
+        _ if step.stage != RunbookStage::Isolate => false,
+        _ if step.subject == Some(Subject::Layout) => earlier.iter().any(|done| done.covers(step)),
+        Action::Inspect | Action::Dump => earlier.iter().any(is_dump),
+        _ => earlier.iter().any(is_same),
     }
 }
 
@@ -121,105 +141,26 @@ fn finish(state: &ClusterState, earlier: &[Step], planned: Vec<Step>) -> Vec<Ste
 
 /// Returns the plan without the steps that [`finish`] adds.
 fn draft_plan(repairs: &Repairs) -> Option<Plan> {
-    let Repairs { state, faults, prevention, .. } = repairs;
+    let Repairs { state, faults, .. } = repairs;
     if faults.is_empty() && !state.nodes.iter().any(must_rejoin) && !state.arbitrators.iter().any(is_absent) {
         return None;
     }
-    let nodes = decide_on_data(state);
-    let mut planner = Planner {
-        state,
-        faults,
-        known_obstacles: &repairs.obstacles,
-        steps: Steps::new(state),
-        situation: Situation::of(state, faults, &nodes),
-        nodes,
-        arbitrators: state.arbitrators.clone(),
-        planned: Vec::new(),
-        manual_bootstrap: Vec::new(),
-        online_fixes: Vec::new(),
-        fixes_after_saving: Vec::new(),
-        arbitrator_fixes: Vec::new(),
-        offline_fixes: Vec::new(),
-        fixes_after_failed_transfer: Vec::new(),
-        investigations: Vec::new(),
-        obstacles: Vec::new(),
+
+    let mut planner = Planner::new(repairs);
+    let presumed_primary = match planner.situation {
+        Situation::PresumedRunning => planner.presumed_primary().map(|node| node.name.clone()),
+        _ => None,
     };
-    let presumed_primary = planner.presumed_primary().filter(|_| planner.situation == Situation::PresumedRunning);
-    let presumed_primary = presumed_primary.map(|node| node.name.clone());
+
     planner.isolate();
     planner.check_layouts();
     planner.dump_nodes();
-    // Service comes first, so whatever its return does not need waits until the cluster runs again.
-    let first = planner.node_that_restores_service();
-    let (urgent, later): (Vec<&Fault>, Vec<&Fault>) =
-        faults.iter().filter(|fault| !fault.is_corrected).partition(|fault| match &first {
-            Some(node) => planner.is_needed_to_bootstrap(fault, node),
-            None => !planner.can_wait_for_quorum(fault),
-        });
-    let is_urgent = |node: &Node| first.as_ref().is_none_or(|first| first.name == node.name);
-    let repairs_first = planner.can_repair_before_check(&urgent);
-    if !repairs_first {
-        planner.check_primary_component(RunbookStage::Confirm);
-    }
-    for inspection in &repairs.inspections {
-        for step in planner.steps.remedy(inspection, RunbookStage::Confirm, Action::Inspect) {
-            // The first screen has the leads themselves.
-            planner.push(if step.run.is_empty() {
-                step.omitted_from_outline()
-            } else {
-                Step { outline: Outline::Text, ..step }
-            });
-        }
-    }
-    planner.confirm(&urgent);
-    planner.prepare_containers();
-    planner.fix(&urgent, is_urgent);
-    planner.dump_after_shortage();
-    if repairs_first {
-        planner.check_primary_component(RunbookStage::Rejoin);
-    }
-    planner.restart_only_member(&repairs.obstacles);
-    let has_primary_component = planner.restore_primary_component().is_continue();
-    if has_primary_component && (first.is_some() || !later.is_empty()) {
-        let start = planner.planned.len();
-        planner.confirm(&later);
-        planner.fix(&later, |node| !is_urgent(node));
-        planner.planned[start..].iter_mut().for_each(|step| step.stage = RunbookStage::Rejoin);
-    }
-    if has_primary_component && planner.rejoin().is_continue() {
-        planner.start_arbitrators();
-        planner.apply_pending_changes();
-        planner.allow_rollouts();
-        planner.examine_members_left_behind();
-        std::mem::take(&mut planner.investigations).into_iter().for_each(|step| planner.push(step));
-        planner.verify();
+    if planner.repair_and_restore_service(&repairs.inspections).is_continue() && planner.rejoin().is_continue() {
+        planner.complete_recovery();
     }
     planner.respect_manager(presumed_primary.as_ref());
-    let headline = faults.first();
-    let title = match planner.situation {
-        Situation::Running | Situation::PresumedRunning => "Rejoin the nodes that are not in the cluster",
-        Situation::Undecided => "Decide which data to keep",
-        _ => "Restore the primary component",
-    };
-    let complete = |planned| tls::repair_together(repairs, obstacles::remove_before_starts(repairs, planned));
-    let workplace = planner.steps.describe_workplace().or_else(|| describe_unnamed_nodes(&planner.planned));
-    let steps = complete(planner.planned);
-    Some(Plan {
-        diagnosis: headline.map(|fault| fault.rank),
-        title: headline.map_or(title, |fault| &fault.title).to_owned(),
-        situation: describe_nodes(&state.nodes),
-        positions: state.positions.clone(),
-        fix: None,
-        evidence_end: state.evidence_end,
-        assumption: planner.steps.describe_assumption(),
-        workplace,
-        obstacles: planner.obstacles,
-        placeholders: Vec::new(),
-        continuation: manual_bootstrap::own_steps(complete(planner.manual_bootstrap), &steps),
-        steps,
-        postponed: Vec::new(),
-        prevention: prevention.clone(),
-    })
+
+    Some(planner.into_plan(repairs))
 }
 
 /// Returns the nodes with the planner's view of their data: a diagnosis may add doubts to those of the model, and
@@ -227,44 +168,56 @@ fn draft_plan(repairs: &Repairs) -> Option<Plan> {
 fn decide_on_data(state: &ClusterState) -> Vec<Node> {
     let mut nodes = state.nodes.clone();
     let kept = state.kept_node();
-    for (index, node) in nodes.iter_mut().enumerate() {
-        if node.unique.is_none() && node.needs.data == Suspicion::MayHaveDiverged {
-            let origin = if state.is_comparison { Origin::Comparison } else { Origin::Fault };
-            node.unique = Some(UniqueData::contested(origin, Side::Suspected(index)));
-        }
-        // Each start in a loop uses seqnos, so a lower position does not show that the looping node has all data.
-        let may_be_ahead = node.host.is_none() && !node.was_dropped() && !node.is_in_bootstrap_loop;
-        if may_be_ahead && state.has_bootstrap_loop() {
-            let origin = Origin::History { reason: Reason::AheadOfBootstrap, is_likely: false };
-            node.unique.get_or_insert(UniqueData {
-                origin,
-                is_contested: false,
-                side: Side::Suspected(index),
-                table: None,
-            });
-        }
-        if let Some(unique) = node.unique.as_mut().filter(|_| node.needs.has_local_rows) {
-            unique.table = None;
-        }
+
+    for (index, (node, observed)) in nodes.iter_mut().zip(&state.nodes).enumerate() {
+        add_doubts(node, Side::Suspected(index), state);
         // A server that waits for its peers has not failed, unless a fix needs its restart.
         node.needs.is_failing_to_start &= !node.is_waiting() || node.needs.restart;
-        let Some(kept) = kept else {
-            if node.is_damaged() && node.condition.is_member() {
-                node.needs.data = Suspicion::None;
-            }
-            continue;
-        };
-        let is_unproven_bootstrap = needs_bootstrap(kept) && state.bootstrap.as_ref() != Some(&kept.name);
-        let has_other_history = kept.unique.is_some() || kept.needs.data == Suspicion::MayHaveDiverged;
-        if node.name == kept.name {
-            (node.unique, node.needs.data) = (None, Suspicion::None);
-        } else if kept.unique.is_some() && kept.runs_with(&state.nodes[index]) {
-            node.unique = None;
-        } else if node.unique.is_none() && (has_other_history || is_unproven_bootstrap) {
-            node.unique = Some(UniqueData::contested(Origin::NotKept, Side::NotKept));
+
+        if let Some(kept) = kept {
+            apply_choice(node, observed, kept, state);
+        } else if node.is_damaged() && node.condition.is_member() {
+            node.needs.data = Suspicion::None;
         }
     }
     nodes
+}
+
+/// Adds the doubts about the data of a node that the model does not have. `side` identifies data that only they set
+/// apart.
+fn add_doubts(node: &mut Node, side: Side, state: &ClusterState) {
+    if node.unique.is_none() && node.needs.data == Suspicion::MayHaveDiverged {
+        let origin = if state.is_comparison { Origin::Comparison } else { Origin::Fault };
+        node.unique = Some(UniqueData::contested(origin, side));
+    }
+
+    // Each start in a loop uses seqnos, so a lower position does not show that the looping node has all data.
+    let may_be_ahead = node.host.is_none() && !node.was_dropped() && !node.is_in_bootstrap_loop;
+    if may_be_ahead && state.has_bootstrap_loop() {
+        let origin = Origin::History { reason: Reason::AheadOfBootstrap, is_likely: false };
+        node.unique.get_or_insert(UniqueData { origin, is_contested: false, side, table: None });
+    }
+
+    if node.needs.has_local_rows
+        && let Some(unique) = &mut node.unique
+    {
+        unique.table = None;
+    }
+}
+
+/// Judges the data of a node against that of `kept`. `observed` is the same node without the planner's doubts.
+fn apply_choice(node: &mut Node, observed: &Node, kept: &Node, state: &ClusterState) {
+    let is_unproven_bootstrap = needs_bootstrap(kept) && state.bootstrap.as_ref() != Some(&kept.name);
+    let has_other_history = kept.unique.is_some() || kept.needs.data == Suspicion::MayHaveDiverged;
+
+    if node.name == kept.name {
+        node.unique = None;
+        node.needs.data = Suspicion::None;
+    } else if kept.unique.is_some() && kept.runs_with(observed) {
+        node.unique = None;
+    } else if node.unique.is_none() && (has_other_history || is_unproven_bootstrap) {
+        node.unique = Some(UniqueData::contested(Origin::NotKept, Side::NotKept));
+    }
 }
 
 /// Returns whether the cluster must be bootstrapped to continue with the data of `kept`. A component without a state
@@ -294,24 +247,30 @@ fn needs_start(arbitrator: &Node) -> bool {
 /// Returns whether a member must stop taking writes while a person chooses between two histories. Every further write
 /// would have to be merged by hand, but a majority of the nodes stays in service.
 fn stops_writes_for_choice(node: &Node, state: &ClusterState) -> bool {
-    use Reason::{AheadOfBootstrap, AheadOfCluster, NoPosition, OtherComponent, OtherUuid};
     let nodes = &state.nodes;
-    let is_split = |other: &Node| match other.unique {
+    let component_size = nodes.iter().filter(|other| other.name == node.name || node.runs_with(other)).count();
+
+    // A side that is no larger is not worth an outage if it has closed its provider, or is the one that has split off.
+    let other_side = Vec::from_iter(nodes.iter().filter(|other| has_rival_history(other)));
+    let has_prevailed = other_side.len() <= component_size
+        && other_side
+            .iter()
+            .all(|other| other.condition == Condition::Detached || was_bootstrapped_beside(other, node, state));
+
+    node.condition.is_member() && !has_prevailed && 2 * component_size <= nodes.len()
+}
+
+/// Returns whether the model shows that a node has a second history, for or against which a person must decide.
+fn has_rival_history(node: &Node) -> bool {
+    use Reason::{AheadOfBootstrap, AheadOfCluster, NoPosition, OtherComponent, OtherUuid};
+    match node.unique {
         Some(UniqueData { origin: Origin::History { reason, is_likely }, is_contested: true, .. }) => match reason {
             OtherComponent | OtherUuid | NoPosition => true,
             AheadOfBootstrap | AheadOfCluster => is_likely,
             _ => false,
         },
         _ => false,
-    };
-    let component_size = nodes.iter().filter(|other| other.name == node.name || node.runs_with(other)).count();
-    // A side that is no larger is not worth an outage if it has closed its provider, or is the one that has split off.
-    let other_side = Vec::from_iter(nodes.iter().filter(|other| is_split(other)));
-    let has_prevailed = other_side.len() <= component_size
-        && other_side
-            .iter()
-            .all(|other| other.condition == Condition::Detached || was_bootstrapped_beside(other, node, state));
-    node.condition.is_member() && !has_prevailed && 2 * component_size <= nodes.len()
+    }
 }
 
 /// Returns whether `node` has formed a second primary component by a bootstrap, while `member` kept running in the first.
@@ -353,42 +312,18 @@ impl Situation {
     fn of(state: &ClusterState, faults: &[Fault], nodes: &[Node]) -> Self {
         let has = |condition| nodes.iter().any(|node| node.condition == condition);
         let has_trusted = |condition| nodes.iter().any(|node| node.condition == condition && node.unique.is_none());
+        let is_in_last_view = |node: &Node| node.condition == Condition::PresumedMember && !node.has_left_earlier();
+
         // The log of a single node does not show whether there are others.
         let may_have_other_nodes =
             nodes.len() <= 1 && state.choices.without.is_empty() && state.choices.size != Some(1);
-        // A node whose own log shows that it has failed is not the primary component.
-        let is_out_of_sight =
-            |node: &Node| node.condition == Condition::Unreachable && !(node.needs.restart && node.host.is_some());
-        // A start that shows no problem may have reached a member whose log is missing.
-        let mut remedies = faults.iter().flat_map(|fault| &fault.remedies);
-        let is_seen =
-            |node: &Node| node.host.is_some() || (node.supervisor.is_some() && node.condition == Condition::Down);
-        let is_known_to_be_down =
-            nodes.iter().all(is_seen) && remedies.any(|remedy| remedy.kind == RemedyKind::Bootstrap);
-        let are_others_down = |starting: &Node| {
-            let mut others = nodes.iter().filter(|other| other.name != starting.name);
-            !state.has_unseen_members
-                && others.all(|other| {
-                    let has_logged_end = other.runs.last == LastRun::Stopped || other.runs.failed_starts > 0;
-                    other.condition == Condition::Down && (other.is_observed || has_logged_end)
-                })
-        };
-        let is_starting = |node: &Node| {
-            let waits_in_vain = node.awaits_primary && are_others_down(node);
-            node.condition == Condition::Joining
-                && !node.needs.is_failing_to_start
-                && !node.is_waiting()
-                && !is_known_to_be_down
-                && !waits_in_vain
-        };
-        let may_be_running =
-            state.bootstrap.is_none() && nodes.iter().any(|node| is_out_of_sight(node) || is_starting(node));
         // Such a manager does not let a server wait for quorum.
         let is_restarted = Steps::new(state).platform().restarts_servers();
-        let is_in_last_view = |node: &Node| node.condition == Condition::PresumedMember && !node.has_left_earlier();
+
         let is_cluster_denied = evidence::denies_running_cluster(state, faults);
         let may_join_unseen = state.describe_unseen_cluster_risk().is_none() && !is_cluster_denied;
         let unseen_cluster = if may_join_unseen { Self::PresumedRunning } else { Self::EvidenceMissing };
+
         if state.kept_node().is_some_and(needs_bootstrap) {
             Self::Stopped
         } else if state.choices.keep.is_none() && nodes.iter().any(Node::is_contested) {
@@ -409,12 +344,41 @@ impl Situation {
             Self::Recovering
         } else if nodes.iter().any(|node| node.has_met_all) {
             Self::Stopped
-        } else if has(Condition::Unknown) || may_have_other_nodes || may_be_running {
+        } else if has(Condition::Unknown) || may_have_other_nodes || may_be_running(state, faults, nodes) {
             unseen_cluster
         } else {
             Self::Stopped
         }
     }
+}
+
+/// Returns whether a node that is unreachable or starting suggests a primary component that the evidence does not show.
+fn may_be_running(state: &ClusterState, faults: &[Fault], nodes: &[Node]) -> bool {
+    // A node whose own log shows that it has failed is not the primary component.
+    let is_out_of_sight =
+        |node: &Node| node.condition == Condition::Unreachable && !(node.needs.restart && node.host.is_some());
+
+    let is_seen = |node: &Node| node.host.is_some() || (node.supervisor.is_some() && node.condition == Condition::Down);
+    let is_known_to_be_down =
+        nodes.iter().all(is_seen) && faults.iter().any(|fault| fault.has_remedy(RemedyKind::Bootstrap));
+    // A start that shows no problem may have reached a member whose log is missing.
+    let is_starting = |node: &Node| !is_known_to_be_down && has_healthy_start(node, state, nodes);
+
+    state.bootstrap.is_none() && nodes.iter().any(|node| is_out_of_sight(node) || is_starting(node))
+}
+
+/// Returns whether a node is starting, and nothing suggests that its start fails or finds no primary component.
+fn has_healthy_start(node: &Node, state: &ClusterState, nodes: &[Node]) -> bool {
+    let mut others = nodes.iter().filter(|other| other.name != node.name);
+    let waits_in_vain = node.awaits_primary && !state.has_unseen_members && others.all(is_proven_down);
+
+    node.condition == Condition::Joining && !node.needs.is_failing_to_start && !node.is_waiting() && !waits_in_vain
+}
+
+/// Returns whether an observation or the node's own log shows that its server is down.
+fn is_proven_down(node: &Node) -> bool {
+    let has_logged_end = node.runs.last == LastRun::Stopped || node.runs.failed_starts > 0;
+    node.condition == Condition::Down && (node.is_observed || has_logged_end)
 }
 
 /// Returns whether a minority of the nodes has no evidence, but had left before all others went down. The cluster is then
@@ -425,6 +389,7 @@ fn has_stopped_after_unseen_nodes(state: &ClusterState, nodes: &[Node]) -> bool 
     let is_out = |node: &&Node| {
         !node.is_host_unreachable && (node.condition == Condition::Down || (node.awaits_primary && !node.is_waiting()))
     };
+
     // After an orderly shutdown, only a start that has found no cluster suggests that nobody has done so.
     let may_be_bootstrapped = nodes.iter().any(|node| node.reason_not_to_join_unseen_cluster().is_some())
         && !unseen.iter().any(|node| node.is_host_unreachable)
@@ -432,6 +397,7 @@ fn has_stopped_after_unseen_nodes(state: &ClusterState, nodes: &[Node]) -> bool 
     // Under Pacemaker, such a plan bans every node, which would stop one that is Primary.
     let would_ban_unchecked =
         Steps::new(state).platform().restarts_servers() && unseen.iter().any(|node| node.is_host_unreachable);
+
     (1..seen.len()).contains(&unseen.len())
         && !may_be_bootstrapped
         && !would_ban_unchecked
@@ -452,6 +418,7 @@ fn can_recover(state: &ClusterState, nodes: &[Node]) -> bool {
     };
     // A StatefulSet cannot keep a single pod stopped.
     let can_unblock = |blockers: &Vec<String>| !blockers.is_empty() && !Steps::new(state).has_stateful_set();
+
     state.choices.without.is_empty()
         && state.recovery_blockers.as_ref().is_none_or(can_unblock)
         && nodes.len() + state.arbitrators.len() > 1
@@ -488,22 +455,144 @@ struct Planner<'a> {
     obstacles: Vec<String>,
 }
 
-impl Planner<'_> {
+impl<'a> Planner<'a> {
+    /// Creates a planner that has planned no step yet.
+    fn new(repairs: &'a Repairs) -> Self {
+        let Repairs { state, faults, .. } = repairs;
+        let nodes = decide_on_data(state);
+
+        Self {
+            state,
+            faults,
+            known_obstacles: &repairs.obstacles,
+            steps: Steps::new(state),
+            situation: Situation::of(state, faults, &nodes),
+            nodes,
+            arbitrators: state.arbitrators.clone(),
+            planned: Vec::new(),
+            manual_bootstrap: Vec::new(),
+            online_fixes: Vec::new(),
+            fixes_after_saving: Vec::new(),
+            arbitrator_fixes: Vec::new(),
+            offline_fixes: Vec::new(),
+            fixes_after_failed_transfer: Vec::new(),
+            investigations: Vec::new(),
+            obstacles: Vec::new(),
+        }
+    }
+
+    /// Confirms and repairs the faults, and restores the primary component. Ends the plan if that is not possible yet.
+    fn repair_and_restore_service(&mut self, inspections: &[RemedyStep]) -> ControlFlow<()> {
+        // Service comes first, so whatever its return does not need waits until the cluster runs again.
+        let first = self.node_that_restores_service();
+        let open_faults = self.faults.iter().filter(|fault| !fault.is_corrected);
+        let (urgent, later): (Vec<&Fault>, Vec<&Fault>) = open_faults.partition(|fault| match &first {
+            Some(node) => self.is_needed_to_bootstrap(fault, node),
+            None => !self.can_wait_for_quorum(fault),
+        });
+        let is_urgent = |node: &Node| first.as_ref().is_none_or(|first| first.name == node.name);
+
+        let repairs_first = self.can_repair_before_check(&urgent);
+        if !repairs_first {
+            self.check_primary_component(RunbookStage::Confirm);
+        }
+        self.inspect(inspections);
+        self.confirm(&urgent);
+        self.prepare_containers();
+        self.fix(&urgent, is_urgent);
+        self.dump_after_shortage();
+        if repairs_first {
+            self.check_primary_component(RunbookStage::Rejoin);
+        }
+
+        self.restart_only_member(self.known_obstacles);
+        self.restore_primary_component()?;
+
+        if first.is_some() || !later.is_empty() {
+            let start = self.planned.len();
+            self.confirm(&later);
+            self.fix(&later, |node| !is_urgent(node));
+            self.planned[start..].iter_mut().for_each(|step| step.stage = RunbookStage::Rejoin);
+        }
+        Continue(())
+    }
+
+    /// Appends the read-only steps that belong to no fault.
+    fn inspect(&mut self, inspections: &[RemedyStep]) {
+        for inspection in inspections {
+            for step in self.steps.remedy(inspection, RunbookStage::Confirm, Action::Inspect) {
+                // The first screen has the leads themselves.
+                if step.run.is_empty() {
+                    self.push(step.omitted_from_outline());
+                } else {
+                    self.push(Step { outline: Outline::Text, ..step });
+                }
+            }
+        }
+    }
+
+    /// Appends the steps that had to wait until the data nodes have rejoined, and the last checks.
+    fn complete_recovery(&mut self) {
+        self.start_arbitrators();
+        self.apply_pending_changes();
+        self.allow_rollouts();
+
+        self.examine_members_left_behind();
+        for step in std::mem::take(&mut self.investigations) {
+            self.push(step);
+        }
+        self.verify();
+    }
+
+    /// Returns the planned steps as a plan, with the repairs of the known obstacles inserted.
+    fn into_plan(self, repairs: &Repairs) -> Plan {
+        let headline = self.faults.first();
+        let default_title = match self.situation {
+            Situation::Running | Situation::PresumedRunning => "Rejoin the nodes that are not in the cluster",
+            Situation::Undecided => "Decide which data to keep",
+            _ => "Restore the primary component",
+        };
+        let workplace = self.steps.describe_workplace().or_else(|| describe_unnamed_nodes(&self.planned));
+
+        let complete = |planned| tls::repair_together(repairs, obstacles::remove_before_starts(repairs, planned));
+        let steps = complete(self.planned);
+        let continuation = manual_bootstrap::own_steps(complete(self.manual_bootstrap), &steps);
+
+        Plan {
+            diagnosis: headline.map(|fault| fault.rank),
+            title: headline.map_or(default_title, |fault| &fault.title).to_owned(),
+            situation: describe_nodes(&self.state.nodes),
+            positions: self.state.positions.clone(),
+            fix: None,
+            evidence_end: self.state.evidence_end,
+            assumption: self.steps.describe_assumption(),
+            workplace,
+            obstacles: self.obstacles,
+            placeholders: Vec::new(),
+            continuation,
+            steps,
+            postponed: Vec::new(),
+            prevention: repairs.prevention.clone(),
+        }
+    }
+
     /// Appends a step like [`Self::record`], with the check and the commands that must precede it.
     fn push(&mut self, step: Step) {
         if matches!(step.action, Action::Stop | Action::Restart) {
-            let takes_writes =
-                |node: &Node| node.last_service == LastService::Standalone && node.condition == Condition::Detached;
-            let is_empty_side = |node: &Node| {
-                let is_inferred = self.state.keep_basis == KeepBasis::Inferred && self.state.kept_node().is_some();
-                is_inferred && node.unique.is_some() && node.is_serving()
-            };
-            let must_be_empty = |node: &Node| (node.is_new && takes_writes(node)) || is_empty_side(node);
-            for node in self.select(|node| step.nodes.contains(&node.name) && must_be_empty(node)) {
+            for node in self.select(|node| step.nodes.contains(&node.name) && self.is_presumed_empty(node)) {
                 self.record(Step { stage: step.stage, ..self.steps.check_still_empty(&node) });
             }
         }
         self.record(self.with_holds_released(self.with_changes_applied(step)));
+    }
+
+    /// Returns whether the plan relies on a server being empty, although clients can write to it.
+    fn is_presumed_empty(&self, node: &Node) -> bool {
+        let takes_writes = node.last_service == LastService::Standalone && node.condition == Condition::Detached;
+        let is_choice_inferred = self.state.keep_basis == KeepBasis::Inferred && self.state.kept_node().is_some();
+        let is_empty_side = is_choice_inferred && node.unique.is_some() && node.is_serving();
+
+        (node.is_new && takes_writes) || is_empty_side
     }
 
     /// Appends a step unless it is already planned, and records its effect on the nodes.
@@ -514,11 +603,13 @@ impl Planner<'_> {
         for arbitrator in self.arbitrators.clone().iter().filter(must_stop) {
             self.record(self.steps.stop_arbitrator(arbitrator));
         }
+
         for node in self.nodes.iter_mut().chain(&mut self.arbitrators).filter(|node| step.nodes.contains(&node.name)) {
             match step.action {
                 Action::Stop => node.condition = Condition::Down,
                 Action::Start | Action::Restart | Action::Bootstrap | Action::ForcePrimary | Action::Wait => {
-                    (node.condition, node.needs.restart) = (Condition::Member, false);
+                    node.condition = Condition::Member;
+                    node.needs.restart = false;
                     node.unique = None;
                     if node.is_damaged() {
                         node.needs.data = Suspicion::None;
@@ -528,6 +619,7 @@ impl Planner<'_> {
                 _ => {}
             }
         }
+
         if !self.planned.iter().any(|earlier| earlier.covers(&step)) {
             append(&mut self.planned, step);
         }
@@ -555,14 +647,35 @@ impl Planner<'_> {
 
     /// Stops further damage: a restart of the last member, a restart loop, and writes to data that will be replaced.
     fn isolate(&mut self) {
-        let (state, steps) = (self.state, self.steps);
         let has_left_galera = |node: &Node| {
             node.last_service == LastService::Standalone && node.condition == Condition::Detached && node.was_member
         };
         for node in self.select(has_left_galera) {
             self.push(Steps::ask_whether_standalone_is_intended(&node));
         }
+
         self.rule_out_old_component();
+        self.keep_last_member_running();
+        self.add_protections_of_faults();
+
+        for node in self.select(|node| self.has_stale_safe_flag(node)) {
+            self.push(Steps::distrust_safe_flag(&node));
+        }
+        if !self.state.choices.without.is_empty() {
+            self.push(self.steps.give_up(&self.state.choices.without));
+        }
+
+        self.keep_unique_data_out();
+        self.stop_before_manager_restarts();
+        self.stop_restart_loops();
+
+        for node in self.select(|node| self.must_stop_writes(node)) {
+            self.push(self.steps.stop_writes(&node));
+        }
+    }
+
+    /// Warns against a restart of the only member while other nodes must rejoin.
+    fn keep_last_member_running(&mut self) {
         if let [last] = self.select(|node| node.condition.is_member()).as_slice()
             && last.condition == Condition::Member
             && !last.is_refused_by_supervisor
@@ -570,8 +683,12 @@ impl Planner<'_> {
             && self.nodes.iter().any(must_rejoin)
             && !self.nodes.iter().any(|node| node.condition == Condition::Unknown)
         {
-            self.push(steps.keep_running(last));
+            self.push(self.steps.keep_running(last));
         }
+    }
+
+    /// Appends the remedies of the faults that say what to avoid.
+    fn add_protections_of_faults(&mut self) {
         // In a stopped cluster, only the data that the plan would clear needs protection.
         let is_stopped = self.situation == Situation::Stopped;
         for fault in self.faults.iter().filter(|fault| !is_stopped || fault.has_remedy(RemedyKind::Rebuild)) {
@@ -581,40 +698,36 @@ impl Planner<'_> {
                 self.push(Step { outline, ..Step::new(RunbookStage::Isolate, Action::Protect, remedy.step.clone()) });
             }
         }
-        for node in self.select(|node| self.has_stale_safe_flag(node)) {
-            self.push(Steps::distrust_safe_flag(&node));
+    }
+
+    /// Keeps the nodes that may have writes that the cluster lacks from joining it.
+    fn keep_unique_data_out(&mut self) {
+        let steps = self.steps;
+        if self.situation == Situation::Undecided {
+            for node in self.select(|node| node.unique.is_some() && !node.condition.is_member()) {
+                self.push(steps.keep_out(&node));
+            }
         }
-        if !state.choices.without.is_empty() {
-            self.push(steps.give_up(&state.choices.without));
-        }
-        let is_undecided = self.situation == Situation::Undecided;
-        for node in self.select(|node| is_undecided && node.unique.is_some() && !node.condition.is_member()) {
-            self.push(steps.keep_out(&node));
-        }
+
         for node in self.select(|node| node.unique.is_some() && node.condition == Condition::Joining) {
             self.push(steps.stop_starting(&node, RunbookStage::Isolate, " at once, before an SST replaces its data"));
         }
-        self.stop_before_manager_restarts();
-        // Pods are then stopped all at once, or not at all.
-        let is_left_to_platform =
-            self.stops_all_pods() || self.bans_all_nodes() || self.stops_all_units() || self.is_left_to_manager();
+    }
+
+    /// Stops the servers whose starts keep failing, and keeps the quorum of a member that depends on them.
+    fn stop_restart_loops(&mut self) {
+        let steps = self.steps;
         let dependent_member = self.member_that_depends_on_crash_loop();
-        let is_looping = |node: &Node| {
-            // The bootstrap stops a waiting server, after a check that it has not become Primary.
-            let is_stopped_later = node.is_waiting() && self.situation == Situation::Stopped;
-            (node.needs.is_failing_to_start || dependent_member.is_some())
-                && !node.condition.is_member()
-                && !is_stopped_later
-                && !node.has_inactive_unit()
-                && !is_left_to_platform
-        };
-        let looping: Vec<Node> = self.select(|node| is_looping(node) && !self.has_planned(Action::Stop, node));
+        let may_loop = |node: &Node| node.needs.is_failing_to_start || dependent_member.is_some();
+        let looping = self.select(|node| may_loop(node) && self.needs_stop_to_end_loop(node));
+
         // However current the evidence was, somebody may have repaired and bootstrapped one of them since.
         if matches!(self.situation, Situation::Stopped | Situation::HostsMissing | Situation::EvidenceMissing) {
             for node in &looping {
                 self.push(Step { stage: RunbookStage::Isolate, ..steps.check_not_primary(node) });
             }
         }
+
         for node in looping {
             let reason = ", so that no further start fails during the repair";
             let mut step = steps.stop_starting(&node, RunbookStage::Isolate, reason);
@@ -624,17 +737,34 @@ impl Planner<'_> {
             }
             self.push(step);
         }
+
         if let Some(member) = dependent_member {
             let peers = self.select(|node| node.name != member.name);
             // `push` would treat the wait as a rejoin.
             append(&mut self.planned, steps.keep_quorum(&member, &peers));
         }
-        let must_stop_writes = |node: &Node| match is_undecided {
-            true if node.condition.is_member() => stops_writes_for_choice(node, state),
-            _ => node.unique.is_some() && node.is_serving(),
-        };
-        for node in self.select(must_stop_writes) {
-            self.push(steps.stop_writes(&node));
+    }
+
+    /// Returns whether a node outside the cluster can be started again automatically, and no other step prevents that.
+    fn needs_stop_to_end_loop(&self, node: &Node) -> bool {
+        if node.condition.is_member() || node.has_inactive_unit() || self.has_planned(Action::Stop, node) {
+            return false;
+        }
+
+        // The bootstrap stops a waiting server, after a check that it has not become Primary.
+        let is_stopped_later = node.is_waiting() && self.situation == Situation::Stopped;
+        // Pods are then stopped all at once, or not at all.
+        let is_left_to_platform =
+            self.stops_all_pods() || self.bans_all_nodes() || self.stops_all_units() || self.is_left_to_manager();
+        !is_stopped_later && !is_left_to_platform
+    }
+
+    /// Returns whether a node takes writes that the plan may have to discard or to merge.
+    fn must_stop_writes(&self, node: &Node) -> bool {
+        if self.situation == Situation::Undecided && node.condition.is_member() {
+            stops_writes_for_choice(node, self.state)
+        } else {
+            node.unique.is_some() && node.is_serving()
         }
     }
 
@@ -647,6 +777,7 @@ impl Planner<'_> {
                 && !node.is_contested()
         };
         let nodes = self.select(is_left_behind);
+
         for node in &nodes {
             self.push(Step { stage: RunbookStage::Isolate, ..self.steps.check_not_primary(node) });
         }
@@ -663,10 +794,11 @@ impl Planner<'_> {
     /// Returns whether a stopped node has `safe_to_bootstrap: 1`, although another node is running or has newer data.
     fn has_stale_safe_flag(&self, node: &Node) -> bool {
         // A seqno that was logged before an unclean end is only a lower bound.
-        let own = node.seqno().filter(|_| !matches!(node.position, Position::AtLeast(_)));
+        let exact_seqno = node.seqno().filter(|_| !matches!(node.position, Position::AtLeast(_)));
         let is_ahead = |other: &Node| {
-            other.condition == Condition::Member || other.seqno().zip(own).is_some_and(|(other, own)| other > own)
+            other.condition == Condition::Member || exact_seqno.is_some_and(|seqno| other.seqno() > Some(seqno))
         };
+
         let is_chosen = self.state.choices.keep.as_ref().or(self.state.bootstrap.as_ref()) == Some(&node.name);
         let is_flagged = node.is_marked_safe && node.condition == Condition::Down && node.unique.is_none();
         is_flagged && !is_chosen && self.nodes.iter().any(is_ahead)
@@ -705,6 +837,7 @@ impl Planner<'_> {
             let is_affected = |node: &Node| repeats_recovery(node) || node.condition == Condition::Unreachable;
             *name == first.name || self.nodes.iter().any(|node| node.name == *name && is_affected(node))
         };
+
         let is_on_first = fault.nodes.is_empty() || fault.nodes.contains(&first.name);
         let mut fixes = fault.remedies.iter().filter(|remedy| remedy.kind == RemedyKind::Fix && !remedy.is_online);
         fixes.any(|fix| if fix.nodes.is_empty() { is_on_first } else { fix.nodes.iter().any(runs_server) })
@@ -721,6 +854,7 @@ impl Planner<'_> {
         let without_fault = conditions.into_iter().find_map(|condition| {
             trusted().find(|node| node.condition == condition && (condition.is_member() || !node.needs.restart))
         });
+
         // If the cluster has no other member, a node without a log is the only candidate, although it is at fault.
         let is_unseen = |node: &&Node| node.condition == Condition::Unreachable && node.host.is_none();
         without_fault.or_else(|| trusted().find(is_unseen).filter(|_| !self.state.has_unseen_members))
@@ -739,6 +873,7 @@ impl Planner<'_> {
             }
             None => node.has_missed_death,
         };
+
         let is_in_doubt = node.host.is_none() || node.has_missed_death || node.may_be_frozen();
         let is_whole_cluster = self.nodes.len() > 1 && !self.state.has_unseen_members;
         (is_in_doubt && is_whole_cluster && others.all(is_out) && !self.steps.has_stateful_set()).then_some(node)
@@ -758,6 +893,7 @@ impl Planner<'_> {
         if self.situation != Situation::PresumedRunning || !self.nodes.iter().any(must_rejoin) {
             return;
         }
+
         let check = match self.doubtful_primary() {
             Some(node) => {
                 self.offer_manual_bootstrap(self.steps.check_doubtful_primary(node, self.can_bootstrap_manually()))
@@ -768,59 +904,89 @@ impl Planner<'_> {
     }
 
     fn confirm(&mut self, faults: &[&Fault]) {
-        let steps = self.steps;
-        let mut investigated: Vec<&String> = Vec::new();
+        let mut investigated: Vec<String> = Vec::new();
         for fault in faults {
-            // The plan itself compares the positions or the data, which is all that the checks of such a fault ask for.
-            let has_kind = |kind| fault.remedies.iter().any(|remedy| remedy.kind == kind);
-            let is_settled_by_plan = match self.situation {
-                Situation::Stopped | Situation::HostsMissing => has_kind(RemedyKind::Bootstrap),
-                _ => false,
-            };
-            let is_proven_by_files =
-                fault.remedies.iter().any(|remedy| remedy.repair.is_some() || self.is_settled_by_replacement(remedy));
-            if is_proven_by_files || (is_settled_by_plan && !has_kind(RemedyKind::Fix)) {
+            if !self.needs_confirmation(fault) {
                 continue;
             }
-            let mut checks: Vec<&Check> = fault.checks.iter().collect();
-            checks.sort_by_key(|check| check.optional_program.is_some());
-            let confirmation =
-                checks.into_iter().map(|check| self.confirmation(fault, check)).find(|steps| !steps.is_empty());
-            confirmation.into_iter().flatten().for_each(|step| self.push(step));
-            let earlier = investigated.clone();
-            for remedy in fault.remedies.iter().filter(|remedy| remedy.kind == RemedyKind::Investigate) {
-                // Several faults of one node tend to ask for the same examination in other words.
-                let is_repeated = !remedy.nodes.is_empty() && remedy.nodes.iter().all(|node| earlier.contains(&node));
-                // The model has read the vote already, and the plan is based on its result.
-                let has_lost_vote = |name: &String| {
-                    self.nodes
-                        .iter()
-                        .any(|node| node.name == *name && matches!(node.reason(), Some(Reason::LostVote { .. })))
-                };
-                let is_settled = fault.is_inconsistency && !remedy.is_online && remedy.nodes.iter().any(has_lost_vote);
-                // Without a member there is nowhere to run an online step, and the plan does not wait for its result.
-                let lacks_member = !self.has_primary_component() || self.doubtful_primary().is_some();
-                if is_repeated || is_settled || (remedy.is_online && lacks_member) {
-                    continue;
-                }
-                investigated.extend(&remedy.nodes);
-                let can_simply_start = |name: &String| {
-                    let node = self.state.nodes.iter().find(|node| node.name == *name);
-                    node.is_some_and(|node| !node.needs.is_failing_to_start && node.needs.data == Suspicion::None)
-                };
-                let needs_only_start =
-                    !has_kind(RemedyKind::Fix) && !fault.is_inconsistency && fault.nodes.iter().all(can_simply_start);
-                if self.can_wait_for_quorum(fault)
-                    || (needs_only_start && self.select(|node| fault.nodes.contains(&node.name)).iter().any(is_absent))
-                {
-                    self.investigations.extend(steps.remedy(remedy, RunbookStage::Verify, Action::Inspect));
-                    continue;
-                }
+
+            for step in self.best_confirmation(fault) {
+                self.push(step);
+            }
+            let examined = self.investigate(fault, &investigated);
+            investigated.extend(examined);
+        }
+    }
+
+    /// Returns whether the checks and investigations of a fault can show more than the files and the plan do.
+    fn needs_confirmation(&self, fault: &Fault) -> bool {
+        // The plan itself compares the positions or the data, which is all that the checks of such a fault ask for.
+        let is_settled_by_plan = matches!(self.situation, Situation::Stopped | Situation::HostsMissing)
+            && fault.has_remedy(RemedyKind::Bootstrap)
+            && !fault.has_remedy(RemedyKind::Fix);
+        let is_proven_by_files =
+            fault.remedies.iter().any(|remedy| remedy.repair.is_some() || self.is_settled_by_replacement(remedy));
+
+        !is_proven_by_files && !is_settled_by_plan
+    }
+
+    /// Returns the steps of the first usable check of a fault. Checks that need an optional program come last.
+    fn best_confirmation(&self, fault: &Fault) -> Vec<Step> {
+        let mut checks: Vec<&Check> = fault.checks.iter().collect();
+        checks.sort_by_key(|check| check.optional_program.is_some());
+
+        let mut confirmations = checks.into_iter().map(|check| self.confirmation(fault, check));
+        confirmations.find(|steps| !steps.is_empty()).unwrap_or_default()
+    }
+
+    /// Plans the searches for the cause of a fault, and returns the nodes that they examine. `investigated` are the
+    /// nodes that are examined for earlier faults.
+    fn investigate(&mut self, fault: &Fault, investigated: &[String]) -> Vec<String> {
+        let steps = self.steps;
+        let mut examined = Vec::new();
+
+        for remedy in fault.remedies.iter().filter(|remedy| remedy.kind == RemedyKind::Investigate) {
+            // Several faults of one node tend to ask for the same examination in other words.
+            let is_repeated = !remedy.nodes.is_empty() && remedy.nodes.iter().all(|node| investigated.contains(node));
+            // Without a member there is nowhere to run an online step, and the plan does not wait for its result.
+            let lacks_member = !self.has_primary_component() || self.doubtful_primary().is_some();
+            if is_repeated || self.is_settled_by_vote(fault, remedy) || (remedy.is_online && lacks_member) {
+                continue;
+            }
+
+            examined.extend_from_slice(&remedy.nodes);
+            if self.can_wait_for_quorum(fault) || self.needs_only_start(fault) {
+                self.investigations.extend(steps.remedy(remedy, RunbookStage::Verify, Action::Inspect));
+            } else {
                 for step in steps.remedy(remedy, RunbookStage::Confirm, Action::Inspect) {
                     self.push(step);
                 }
             }
         }
+        examined
+    }
+
+    /// Returns whether an investigation concerns the loser of a vote. The model has read the vote already, and the plan
+    /// is based on its result.
+    fn is_settled_by_vote(&self, fault: &Fault, investigation: &RemedyStep) -> bool {
+        let has_lost_vote = |node: &Node| matches!(node.reason(), Some(Reason::LostVote { .. }));
+        let is_on_loser = self.nodes.iter().any(|node| investigation.nodes.contains(&node.name) && has_lost_vote(node));
+
+        fault.is_inconsistency && !investigation.is_online && is_on_loser
+    }
+
+    /// Returns whether a node of a fault is absent, and a start is all that the nodes of that fault need.
+    fn needs_only_start(&self, fault: &Fault) -> bool {
+        if fault.has_remedy(RemedyKind::Fix) || fault.is_inconsistency {
+            return false;
+        }
+
+        let can_simply_start = |name: &String| {
+            let node = self.state.nodes.iter().find(|node| node.name == *name);
+            node.is_some_and(|node| !node.needs.is_failing_to_start && node.needs.data == Suspicion::None)
+        };
+        let has_absent_node = self.nodes.iter().any(|node| fault.nodes.contains(&node.name) && is_absent(node));
+        has_absent_node && fault.nodes.iter().all(can_simply_start)
     }
 
     /// Returns the steps that run `check` on the nodes where it works as printed, and where its result can change the plan.
@@ -831,6 +997,7 @@ impl Planner<'_> {
             let node = self.nodes.iter().find(|node| Some(node.name.as_str()) == name);
             fault.repair_decided_by(check, node).map(|fix| Steps::confirm(other_title, check, name, fix))
         };
+
         // A check for several nodes is written for a server, and not for garbd.
         let is_for_servers = self.nodes.iter().any(|node| check.nodes.contains(&node.name));
         let works_on = |name: &&String| {
@@ -839,6 +1006,7 @@ impl Planner<'_> {
             };
             check.works_on(node)
         };
+
         if check.nodes.is_empty() {
             let works = check.requires == Requirement::Host || !self.donors().is_empty();
             return Vec::from_iter(confirm(None).filter(|_| works));
@@ -848,56 +1016,81 @@ impl Planner<'_> {
 
     /// Repairs `faults`, and removes what keeps the selected nodes from joining.
     fn fix(&mut self, faults: &[&Fault], is_selected: impl Fn(&Node) -> bool) {
-        let (state, steps) = (self.state, self.steps);
         self.remove_bootstrap_settings(&is_selected);
         // A repair could bring the two sides together, and the server would then make the choice.
-        if self.situation == Situation::Undecided && !state.is_comparison {
-            // The correction of a setting starts no server, and is needed whichever data is kept. The same is true of space
-            // on a node that has left the cluster.
-            let has_left = |name: &String| {
-                state.nodes.iter().any(|node| node.name == *name && node.condition == Condition::Detached)
-            };
-            let is_needed =
-                |fault: &&Fault| fault.difference.is_some() || (fault.is_shortage && fault.nodes.iter().all(has_left));
-            for fault in self.faults.iter().filter(is_needed) {
-                let fixes =
-                    self.fixes_of(fault).into_iter().filter(|fix| fix.precondition != Precondition::NodeStopped);
-                fixes.for_each(|fix| self.push(fix));
-            }
+        if self.situation == Situation::Undecided && !self.state.is_comparison {
+            self.fix_before_choice();
             return;
         }
+
         for fault in faults {
             let fixes = self.fixes_of(fault);
             let changed: Vec<String> = fixes.iter().flat_map(|fix| fix.nodes.clone()).collect();
             for fix in fixes {
-                let is_arbitrator = |name: &String| state.arbitrators.iter().any(|node| node.name == *name);
-                let repairs_arbitrator =
-                    fix.action == Action::Fix && !fix.nodes.is_empty() && fix.nodes.iter().all(is_arbitrator);
-                // garbd has no cluster to join before the bootstrap.
-                if repairs_arbitrator && self.situation == Situation::Stopped {
-                    self.arbitrator_fixes.push(Step { stage: RunbookStage::Rejoin, ..fix });
-                } else if self.endangers_unique_data(fix.risk, &fix.nodes) || self.changes_files_to_save(&fix) {
-                    self.fixes_after_saving.push(Step { stage: RunbookStage::Rejoin, ..fix });
-                } else if fix.precondition == Precondition::NodeStopped {
-                    self.push_offline_fix(fix);
-                } else {
-                    self.push_fix(fix);
-                }
+                self.schedule_fix(fix);
             }
             if fault.changes_tls_files {
-                let keeps_running = |node: &Node| node.condition.is_member() || node.condition == Condition::NonPrimary;
-                for node in self.select(|node| keeps_running(node) && changed.contains(&node.name)) {
-                    self.push_fix(steps.reload_tls(&node));
-                }
-                // The reloads after a typed repair are planned together with all others.
-                if fault.remedies.iter().all(|remedy| remedy.repair.is_none()) {
-                    self.arbitrators.iter_mut().for_each(|node| node.needs.restart |= changed.contains(&node.name));
+                self.reload_tls_files(fault, &changed);
+            }
+        }
+
+        for step in self.reset_desync() {
+            self.push_fix(step);
+        }
+        for node in self.select(|node| node.is_masked() && is_selected(node)) {
+            self.push_fix(self.steps.unmask(&node));
+        }
+    }
+
+    /// Appends the fixes that are safe while a person has not chosen the data to keep.
+    fn fix_before_choice(&mut self) {
+        let state = self.state;
+        // The correction of a setting starts no server, and is needed whichever data is kept. The same is true of space
+        // on a node that has left the cluster.
+        let has_left =
+            |name: &String| state.nodes.iter().any(|node| node.name == *name && node.condition == Condition::Detached);
+        let is_needed =
+            |fault: &&Fault| fault.difference.is_some() || (fault.is_shortage && fault.nodes.iter().all(has_left));
+
+        for fault in self.faults.iter().filter(is_needed) {
+            for fix in self.fixes_of(fault) {
+                if fix.precondition != Precondition::NodeStopped {
+                    self.push(fix);
                 }
             }
         }
-        self.reset_desync().into_iter().for_each(|step| self.push_fix(step));
-        for node in self.select(|node| node.is_masked() && is_selected(node)) {
-            self.push_fix(steps.unmask(&node));
+    }
+
+    /// Appends a fix, or postpones it to the part of the plan in which it is safe and can work.
+    fn schedule_fix(&mut self, fix: Step) {
+        let is_arbitrator = |name: &String| self.state.arbitrators.iter().any(|node| node.name == *name);
+        let repairs_arbitrator =
+            fix.action == Action::Fix && !fix.nodes.is_empty() && fix.nodes.iter().all(is_arbitrator);
+
+        // garbd has no cluster to join before the bootstrap.
+        if repairs_arbitrator && self.situation == Situation::Stopped {
+            self.arbitrator_fixes.push(Step { stage: RunbookStage::Rejoin, ..fix });
+        } else if self.endangers_unique_data(fix.risk, &fix.nodes) || self.changes_files_to_save(&fix) {
+            self.fixes_after_saving.push(Step { stage: RunbookStage::Rejoin, ..fix });
+        } else if fix.precondition == Precondition::NodeStopped {
+            self.push_offline_fix(fix);
+        } else {
+            self.push_fix(fix);
+        }
+    }
+
+    /// Makes the running servers among `changed` load the TLS files that the fixes of `fault` have replaced.
+    fn reload_tls_files(&mut self, fault: &Fault, changed: &[String]) {
+        let keeps_running = |node: &Node| node.condition.is_member() || node.condition == Condition::NonPrimary;
+        for node in self.select(|node| keeps_running(node) && changed.contains(&node.name)) {
+            self.push_fix(self.steps.reload_tls(&node));
+        }
+
+        // The reloads after a typed repair are planned together with all others.
+        if fault.remedies.iter().all(|remedy| remedy.repair.is_none()) {
+            for arbitrator in &mut self.arbitrators {
+                arbitrator.needs.restart |= changed.contains(&arbitrator.name);
+            }
         }
     }
 
@@ -931,6 +1124,7 @@ impl Planner<'_> {
                 _ => self.push(self.steps.stop(&node, RunbookStage::Fix, "")),
             }
         }
+
         if fix.nodes.is_empty() || !remaining.is_empty() {
             self.push_fix(fix.clone().on(fix.role, &remaining));
         }
@@ -945,7 +1139,8 @@ impl Planner<'_> {
 
     /// Returns the steps that reset `wsrep_desync` on the members that still have it.
     fn reset_desync(&mut self) -> Vec<Step> {
-        let (can_reset, mut resets) = (self.situation.has_primary_component(), Vec::new());
+        let can_reset = self.situation.has_primary_component();
+        let mut resets = Vec::new();
         for node in self.nodes.iter_mut().filter(|node| can_reset && node.is_desynced && is_trusted(node)) {
             node.is_desynced = false;
             append(&mut resets, self.steps.reset_desync(node));
@@ -970,6 +1165,7 @@ impl Planner<'_> {
     fn fixes_of(&mut self, fault: &Fault) -> Vec<Step> {
         let steps = self.steps;
         let mut fixes: Vec<Step> = Vec::new();
+
         for remedy in &fault.remedies {
             let as_steps = || steps.remedy(remedy, RunbookStage::Fix, Action::Fix);
             match remedy.kind {
@@ -981,10 +1177,7 @@ impl Planner<'_> {
                 // An alternative cannot be postponed, because the node may not start until the cause is fixed.
                 RemedyKind::Alternative if remedy.is_online && !self.can_run_sql(&remedy.nodes) => {}
                 RemedyKind::Alternative if self.endangers_unique_data(remedy.risk, &remedy.nodes) => {}
-                RemedyKind::Alternative => match fixes.pop() {
-                    Some(fix) => fixes.push(fix.unless("Alternative:", as_steps())),
-                    None => fixes.extend(as_steps()),
-                },
+                RemedyKind::Alternative => append_alternative(&mut fixes, "Alternative:", as_steps()),
                 RemedyKind::Stop => {
                     if let Some(stop) = self.stop_of_member(&remedy.nodes)
                         && let Some(fix) = fixes.pop()
@@ -1001,10 +1194,7 @@ impl Planner<'_> {
                 }
                 _ if self.lacks_nodes_for(remedy) && remedy.kind.is_left_to_planner(remedy.risk) => {
                     let last_resort = Steps::defer_to_complete_plan(remedy);
-                    match fixes.pop() {
-                        Some(fix) => fixes.push(fix.unless("If that does not help:", vec![last_resort])),
-                        None => fixes.push(last_resort),
-                    }
+                    append_alternative(&mut fixes, "If that does not help:", vec![last_resort]);
                 }
                 _ if self.lacks_nodes_for(remedy) => fixes.extend(as_steps()),
                 RemedyKind::ResetDesync => fixes.extend(self.reset_desync()),
@@ -1099,8 +1289,6 @@ impl Planner<'_> {
 
     fn bootstrap(&mut self) -> ControlFlow<()> {
         let (state, steps) = (self.state, self.steps);
-        let name = state.choices.keep.as_ref().or(state.bootstrap.as_ref());
-        let chosen = self.nodes.iter().find(|node| Some(&node.name) == name).cloned();
         if self.has_pods_without_claims() {
             self.obstacles.push("The data of the pods is not on volume claims.".to_owned());
             self.push(Steps::protect_ephemeral_data());
@@ -1109,61 +1297,94 @@ impl Planner<'_> {
         if self.has_no_usable_data() {
             return self.ask_for_backup();
         }
+
+        let name = state.choices.keep.as_ref().or(state.bootstrap.as_ref());
+        let chosen = self.nodes.iter().find(|node| Some(&node.name) == name).cloned();
+        self.stop_for_bootstrap(chosen.as_ref());
+
+        let Some(chosen) = chosen else { return self.gather_positions() };
+        if !is_trusted(&chosen) {
+            let obstacle = format!("{} is the most advanced node, but its data may be wrong.", chosen.name);
+            return self.ask_for_source(&obstacle);
+        }
+        let had_newer_data =
+            |node: &&Node| node.name != chosen.name && node.is_replaced_data_on(&chosen) == Some(false);
+        if state.choices.keep.is_none()
+            && let Some(restored) = state.nodes.iter().find(had_newer_data)
+        {
+            self.push(steps.choose_without_older_data(restored, Some(&chosen)));
+            return Break(());
+        }
+
+        self.check_positions(&chosen);
+        self.prepare_state_file(&chosen);
+        self.push(steps.bootstrap(&chosen));
+        self.end_bootstrap(&chosen);
+        Continue(())
+    }
+
+    /// Makes sure that no server runs. Until a node is `chosen`, the hosts that cannot be reached are left alone.
+    fn stop_for_bootstrap(&mut self, chosen: Option<&Node>) {
+        let steps = self.steps;
         let is_left_alone = |node: &Node| node.is_host_unreachable && chosen.is_none();
         let running = self.select(|node| node.condition != Condition::Down && !is_left_alone(node));
+
         // Somebody may have restored the cluster since the evidence was gathered.
-        if (chosen.is_some() || !steps.platform().is_host())
-            && !self.stops_all_pods()
-            && !self.bans_all_nodes()
-            && !self.stops_all_units()
-        {
+        let needs_check = chosen.is_some() || !steps.platform().is_host();
+        let is_left_to_platform = self.stops_all_pods() || self.bans_all_nodes() || self.stops_all_units();
+        if needs_check && !is_left_to_platform {
             let role = if running.is_empty() { NodeRole::Every } else { NodeRole::Joiner };
             for node in self.select(|node| node.condition == Condition::Down) {
                 self.push(steps.check_stopped(&node, role));
             }
         }
+
         for node in &running {
             let stop = if node.condition == Condition::Joining { Steps::stop_starting } else { Steps::stop };
             self.push(stop(steps, node, RunbookStage::Rejoin, ", because the cluster must be bootstrapped"));
         }
-        let Some(chosen) = chosen else { return self.gather_positions() };
-        if !is_trusted(&chosen) {
-            return self
-                .ask_for_source(&format!("{} is the most advanced node, but its data may be wrong.", chosen.name));
-        }
-        let had_newer_data =
-            |node: &&Node| node.name != chosen.name && node.is_replaced_data_on(&chosen) == Some(false);
-        if let Some(restored) = state.nodes.iter().find(had_newer_data).filter(|_| state.choices.keep.is_none()) {
-            self.push(steps.choose_without_older_data(restored, Some(&chosen)));
-            return Break(());
-        }
+    }
+
+    /// Checks that the positions on which the choice of `chosen` is based have not changed.
+    fn check_positions(&mut self, chosen: &Node) {
+        let (state, steps) = (self.state, self.steps);
         // Each attempt of a manager to bootstrap the chosen node moves it further ahead, which does not change the choice.
         let is_in_bootstrap_loop = |node: &Node| {
             node.name == chosen.name
                 && (node.is_in_bootstrap_loop || (node.runs.has_tried_bootstrap && node.is_refused_by_supervisor))
         };
-        let (mut unplaced, is_chosen) = (Vec::new(), state.is_keep_chosen());
+
+        let mut without_position = Vec::new();
         for node in state.nodes.iter().filter(|node| !is_in_bootstrap_loop(node)) {
             match steps.check_position(node) {
                 Some(check) => self.push(check),
-                None => unplaced.extend((!is_chosen && !node.is_marked_safe && is_trusted(node)).then_some(node)),
+                None => without_position.push(node),
             }
         }
+        if state.is_keep_chosen() {
+            return;
+        }
+
         // Their peers have shown that they left earlier, which says nothing about a bootstrap after the collection.
-        for node in unplaced.into_iter().filter(|node| node.is_collected && !node.is_new && !node.lacks_state_file) {
-            self.push(steps.check_never_bootstrapped(node));
+        for node in without_position {
+            let has_state_file = node.is_collected && !node.is_new && !node.lacks_state_file;
+            if has_state_file && !node.is_marked_safe && is_trusted(node) {
+                self.push(steps.check_never_bootstrapped(node));
+            }
         }
-        let is_proven = state.bootstrap.as_ref() == Some(&chosen.name);
+    }
+
+    /// Edits the `grastate.dat` of the chosen node, if its bootstrap needs that.
+    fn prepare_state_file(&mut self, chosen: &Node) {
+        let is_proven = self.state.bootstrap.as_ref() == Some(&chosen.name);
         if chosen.has_nil_state_uuid && is_proven && matches!(chosen.position, Position::Recovered(_)) {
-            self.push(steps.restore_state_uuid(&chosen));
+            self.push(self.steps.restore_state_uuid(chosen));
         }
+
         // A server without that file may be bootstrapped as it is.
         if !chosen.is_marked_safe && !chosen.lacks_state_file {
-            self.push(steps.mark_safe(&chosen));
+            self.push(self.steps.mark_safe(chosen));
         }
-        self.push(steps.bootstrap(&chosen));
-        self.end_bootstrap(&chosen);
-        Continue(())
     }
 
     /// Ends the plan with the steps that let the next one choose a node to bootstrap.
@@ -1174,32 +1395,45 @@ impl Planner<'_> {
         if !doubts.is_empty() {
             self.obstacles.push(format!("{NO_NODE_TO_BOOTSTRAP} {}", doubts.join(" ")));
         }
-        // Another recovery would report the same position again.
-        let has_older_data = |node: &Node| matches!(node.position, Position::OlderThanLog(_));
-        let is_unproven =
-            |node: &Node| !has_final_position(node) && !node.runs.ends_with_recovery && !has_older_data(node);
+
         // The recovery of a position fails for the same reason as the start.
-        let unproven = self.select(|node| is_unproven(node) && !node.is_damaged());
+        let unproven = self.select(|node| needs_position_recovery(node) && !node.is_damaged());
         if unproven.is_empty() {
-            let best = self.most_advanced_stopped_node();
-            let may_be_ahead = |node: &Node| is_unproven(node) || node.seqno() > best.as_ref().and_then(Node::seqno);
-            let damaged = self.select(|node| node.is_damaged() && may_be_ahead(node));
-            let older = self.select(has_older_data);
-            self.push(match older.first() {
-                _ if self.state.may_lack_nodes => steps.count_nodes(),
-                Some(node) => steps.choose_without_older_data(node, best.as_ref()),
-                None => match best {
-                    Some(best) if !damaged.is_empty() => steps.choose_without_damaged_data(&names(&damaged), &best),
-                    best => steps.choose_source(best.as_ref().filter(|best| self.are_other_histories_empty(best))),
-                },
-            });
+            self.push(self.question_about_source());
             return Break(());
         }
+
         let in_files = self.recover_positions(&unproven);
-        self.ask_for_positions(match &names(&self.select(|node| node.is_host_unreachable))[..] {
-            [] => steps.collect_positions(&in_files),
-            hosts => steps.await_hosts(hosts, &in_files),
-        })
+        let unreachable_hosts = names(&self.select(|node| node.is_host_unreachable));
+        let request = if unreachable_hosts.is_empty() {
+            steps.collect_positions(&in_files)
+        } else {
+            steps.await_hosts(&unreachable_hosts, &in_files)
+        };
+        self.ask_for_positions(request)
+    }
+
+    /// Returns the step that asks a person for what the choice of a node depends on, if no further position can be
+    /// recovered.
+    fn question_about_source(&self) -> Step {
+        let steps = self.steps;
+        if self.state.may_lack_nodes {
+            return steps.count_nodes();
+        }
+
+        let best = self.most_advanced_stopped_node();
+        if let Some(restored) = self.nodes.iter().find(|node| has_older_data(node)) {
+            return steps.choose_without_older_data(restored, best.as_ref());
+        }
+        let Some(best) = best else { return steps.choose_source(None) };
+
+        let may_be_ahead = |node: &Node| needs_position_recovery(node) || node.seqno() > best.seqno();
+        let damaged = self.select(|node| node.is_damaged() && may_be_ahead(node));
+        if damaged.is_empty() {
+            steps.choose_source(self.are_other_histories_empty(&best).then_some(&best))
+        } else {
+            steps.choose_without_damaged_data(&names(&damaged), &best)
+        }
     }
 
     /// Recovers the positions of the stopped ones among `nodes`, and returns those whose positions are then in files.
@@ -1226,48 +1460,31 @@ impl Planner<'_> {
 
     /// Rejoins the nodes one at a time, those with trusted data first. Ends the plan if one cannot rejoin yet.
     fn rejoin(&mut self) -> ControlFlow<()> {
-        let (state, steps) = (self.state, self.steps);
-        let mut members = state.nodes.iter().filter(|node| node.condition.is_member()).peekable();
-        let has_no_intact_member = members.peek().is_some() && members.all(|node| node.is_damaged());
-        if has_no_intact_member && state.choices.keep.is_none() && self.nodes.iter().any(must_rejoin) {
+        let steps = self.steps;
+        if self.lacks_intact_donor() {
             return self
                 .ask_for_source("No member has data that is known to be intact, so there is no donor for an SST.");
         }
-        for node in self.select(|node| !is_trusted(node) && node.condition != Condition::Down) {
-            let stop = if node.condition == Condition::Joining { Steps::stop_starting } else { Steps::stop };
-            let reason = if node.condition.is_member() { ", so that it cannot become a donor" } else { "" };
-            self.push(stop(steps, &node, RunbookStage::Rejoin, reason));
-        }
-        if state.choices.keep.is_some()
-            && state.keep_basis != KeepBasis::Inferred
-            && self.situation != Situation::Stopped
-        {
-            let was_read_only = |node: &&Node| stops_writes_for_choice(node, state);
-            for node in state.nodes.iter().filter(was_read_only) {
-                if self.donors().contains(&node.name) {
-                    self.push(steps.allow_writes(node));
-                }
-            }
-        }
-        for fix in std::mem::take(&mut self.online_fixes) {
-            let member = Vec::from_iter(self.donors().into_iter().take(1));
-            self.push(fix.on(NodeRole::Member, &member));
-        }
-        // A joiner that garbd refuses can cost the members their quorum.
-        for arbitrator in self.arbitrators.clone().iter().filter(|node| node.needs.restart && !needs_start(node)) {
-            self.push(steps.restart_arbitrator(arbitrator));
-        }
+
+        self.stop_untrusted_nodes();
+        self.allow_writes_after_choice();
+        self.prepare_cluster_for_joins();
         self.clean_up_after_transfers();
-        let untrusted = self.select(|node| !is_trusted(node));
+
+        let mut untrusted = self.select(|node| !is_trusted(node));
         // A StatefulSet creates its pods in its own order, so all volumes must be ready before the first start.
         if !steps.has_stateful_set() {
             self.rejoin_trusted_nodes();
         }
-        untrusted.iter().for_each(|node| self.examine_if_unexplained(node));
-        let untrusted = [untrusted, self.excluded_pods()].concat();
+
+        for node in &untrusted {
+            self.examine_if_unexplained(node);
+        }
+        untrusted.extend(self.excluded_pods());
         if !self.clear_data(&untrusted) {
             return Break(());
         }
+
         if steps.has_stateful_set() {
             self.start_pods();
         }
@@ -1275,19 +1492,73 @@ impl Planner<'_> {
             self.push_join(steps.start(&node, Some(&self.known_donors())));
         }
         self.replace_bootstrap_containers();
-        for node in untrusted.iter().filter(|node| node.unique.is_some()) {
-            // The name of a dump depends on the state in which it was taken.
-            let observed = state.nodes.iter().find(|observed| observed.name == node.name);
-            let dumped = Node { condition: observed.map_or(node.condition, |own| own.condition), ..node.clone() };
-            self.push(steps.merge(&dumped, self.has_planned(Action::Dump, node)));
-        }
+
+        self.merge_unique_data(&untrusted);
         Continue(())
+    }
+
+    /// Returns whether a node must rejoin, although all members are damaged and nobody has chosen the data of one.
+    fn lacks_intact_donor(&self) -> bool {
+        let mut members = self.state.nodes.iter().filter(|node| node.condition.is_member()).peekable();
+        let has_no_intact_member = members.peek().is_some() && members.all(|node| node.is_damaged());
+
+        has_no_intact_member && self.state.choices.keep.is_none() && self.nodes.iter().any(must_rejoin)
+    }
+
+    /// Stops the servers whose data an SST must replace.
+    fn stop_untrusted_nodes(&mut self) {
+        let steps = self.steps;
+        for node in self.select(|node| !is_trusted(node) && node.condition != Condition::Down) {
+            let stop = if node.condition == Condition::Joining { Steps::stop_starting } else { Steps::stop };
+            let reason = if node.condition.is_member() { ", so that it cannot become a donor" } else { "" };
+            self.push(stop(steps, &node, RunbookStage::Rejoin, reason));
+        }
+    }
+
+    /// Lets the remaining members take writes again, if they were read-only while a person chose the data.
+    fn allow_writes_after_choice(&mut self) {
+        let state = self.state;
+        let was_person_asked = state.choices.keep.is_some() && state.keep_basis != KeepBasis::Inferred;
+        if !was_person_asked || self.situation == Situation::Stopped {
+            return;
+        }
+
+        for node in &state.nodes {
+            let was_read_only = stops_writes_for_choice(node, state);
+            if was_read_only && self.donors().contains(&node.name) {
+                self.push(self.steps.allow_writes(node));
+            }
+        }
+    }
+
+    /// Makes the fixes that had to wait for a primary component, and restarts the arbitrators that need it.
+    fn prepare_cluster_for_joins(&mut self) {
+        for fix in std::mem::take(&mut self.online_fixes) {
+            let member = Vec::from_iter(self.donors().into_iter().take(1));
+            self.push(fix.on(NodeRole::Member, &member));
+        }
+
+        // A joiner that garbd refuses can cost the members their quorum.
+        for arbitrator in self.arbitrators.clone().iter().filter(|node| node.needs.restart && !needs_start(node)) {
+            self.push(self.steps.restart_arbitrator(arbitrator));
+        }
+    }
+
+    /// Has a person recover the rows that only one of the `rebuilt` nodes had.
+    fn merge_unique_data(&mut self, rebuilt: &[Node]) {
+        for node in rebuilt.iter().filter(|node| node.unique.is_some()) {
+            // The name of a dump depends on the state in which it was taken.
+            let observed = self.state.nodes.iter().find(|observed| observed.name == node.name);
+            let dumped = Node { condition: observed.unwrap_or(node).condition, ..node.clone() };
+            self.push(self.steps.merge(&dumped, self.has_planned(Action::Dump, node)));
+        }
     }
 
     /// Has a person look for what keeps a node out, if no input is from it and no step repairs or examines it.
     fn examine_if_unexplained(&mut self, node: &Node) {
         let is_unseen =
             self.state.nodes.iter().any(|observed| observed.name == node.name && observed.is_unseen_and_out());
+
         // A death does not explain why the server has not come back.
         let is_diagnosed = self.faults.iter().any(|fault| {
             let is_only_start = |remedy: &RemedyStep| {
@@ -1301,6 +1572,7 @@ impl Planner<'_> {
             .planned
             .iter()
             .any(|step| step.action == Action::Fix && step.repair.is_some() && step.nodes == [&*node.name]);
+
         if is_unseen && !is_diagnosed && !is_repaired && node.holds.is_empty() {
             self.push(Steps::examine_unseen(node));
         }
@@ -1353,49 +1625,61 @@ impl Planner<'_> {
     }
 
     fn rejoin_in_order(&mut self, joiners: &[Node]) {
-        let steps = self.steps;
         if joiners.iter().any(|node| node.needs.is_failing_to_start && node.last_transfer != LastTransfer::Complete) {
-            let was_running = |node: &Node| !self.has_planned(Action::Bootstrap, node);
-            for member in
-                self.select(|node| node.condition == Condition::Member && is_trusted(node) && was_running(node))
-            {
-                // `push` would treat the wait as a rejoin, and forget that the member needs a restart.
-                append(&mut self.planned, steps.wait_for_donor(&member));
-            }
+            self.wait_for_donors();
         }
         for node in joiners.iter().filter(|node| node.may_lack_galera_options && node.condition == Condition::Down) {
             self.push(Steps::check_galera_options(node));
         }
+
         for node in joiners {
-            self.examine_if_unexplained(node);
-            self.stop_unseen_start(node);
-            if self.prepare_for_sst(node) {
-                self.push_join(steps.start(node, Some(&self.known_donors())));
-                continue;
-            }
-            let keeps_data = node.condition == Condition::Down && is_trusted(node) && !node.may_need_rebuild();
-            if let Some(start) = steps.start_at_position(node).filter(|_| keeps_data) {
-                start.into_iter().for_each(|step| self.push_join(step));
-                continue;
-            }
-            let step = match node.condition {
-                _ if !is_trusted(node) => steps.start(node, Some(&self.known_donors())),
-                Condition::Joining => self.wait_for_start(node),
-                Condition::NonPrimary if !node.needs.restart => steps
-                    .wait(node, "Wait for the node to reconnect to the primary component.")
-                    .outlined("Wait for {nodes} to join, or restart after a minute.")
-                    .or_else("If it is still non-Primary after a minute:", vec![steps.restart(node)]),
-                Condition::NonPrimary | Condition::Detached if node.may_need_rebuild() => {
-                    steps.restart(node).or_else(REBUILD_IF_START_FAILS, self.rebuild(node))
-                }
-                Condition::NonPrimary | Condition::Detached => steps.restart(node),
-                _ if node.may_need_rebuild() => {
-                    steps.start(node, None).or_else(REBUILD_IF_START_FAILS, self.rebuild(node))
-                }
-                _ => steps.start(node, None),
-            };
-            self.push_join(step);
+            self.rejoin_node(node);
         }
+    }
+
+    /// Waits for the members that may still be working on a transfer that has failed.
+    fn wait_for_donors(&mut self) {
+        let was_running = |node: &Node| !self.has_planned(Action::Bootstrap, node);
+        let members = self.select(|node| node.condition == Condition::Member && is_trusted(node) && was_running(node));
+
+        for member in members {
+            // `push` would treat the wait as a rejoin, and forget that the member needs a restart.
+            append(&mut self.planned, self.steps.wait_for_donor(&member));
+        }
+    }
+
+    /// Appends the steps after which one node is a member.
+    fn rejoin_node(&mut self, node: &Node) {
+        let steps = self.steps;
+        self.examine_if_unexplained(node);
+        self.stop_unseen_start(node);
+
+        let is_cleared = self.prepare_for_sst(node);
+        if is_cleared || !is_trusted(node) {
+            self.push_join(steps.start(node, Some(&self.known_donors())));
+            return;
+        }
+
+        let keeps_data = node.condition == Condition::Down && !node.may_need_rebuild();
+        if keeps_data && let Some(start) = steps.start_at_position(node) {
+            start.into_iter().for_each(|step| self.push_join(step));
+            return;
+        }
+
+        let step = match node.condition {
+            Condition::Joining => self.wait_for_start(node),
+            Condition::NonPrimary if !node.needs.restart => steps
+                .wait(node, "Wait for the node to reconnect to the primary component.")
+                .outlined("Wait for {nodes} to join, or restart after a minute.")
+                .or_else("If it is still non-Primary after a minute:", vec![steps.restart(node)]),
+            Condition::NonPrimary | Condition::Detached if node.may_need_rebuild() => {
+                steps.restart(node).or_else(REBUILD_IF_START_FAILS, self.rebuild(node))
+            }
+            Condition::NonPrimary | Condition::Detached => steps.restart(node),
+            _ if node.may_need_rebuild() => steps.start(node, None).or_else(REBUILD_IF_START_FAILS, self.rebuild(node)),
+            _ => steps.start(node, None),
+        };
+        self.push_join(step);
     }
 
     /// Returns the wait for a start in progress. If a repair asks for a start, another one follows in case this one fails.
@@ -1430,6 +1714,7 @@ impl Planner<'_> {
         let steps = self.steps;
         let mut donors = self.donors();
         donors.retain(|donor| *donor != node.name);
+
         let mut rebuild = Vec::from_iter(steps.check_layout(node, RunbookStage::Rejoin));
         rebuild.push(steps.stop(node, RunbookStage::Rejoin, ""));
         rebuild.extend(steps.clear_data(node, false));
@@ -1449,100 +1734,156 @@ impl Planner<'_> {
 
     /// Restarts the members on which a fix has not taken effect yet, each while another member is known to run.
     fn apply_pending_changes(&mut self) {
-        let steps = self.steps;
         for node in self.select(|node| node.condition.is_member()) {
             let fixes = Vec::from_iter(self.offline_fixes.extract_if(.., |fix| fix.nodes.contains(&node.name)));
-            if fixes.is_empty() && !node.needs.has_pending_change {
-                // The flag becomes a danger once other nodes have joined.
-                let has_flag = match steps.shell(&node.name).host.platform.has_bootstrap_flag {
-                    Some(has_flag) => has_flag,
-                    None => {
-                        node.last_service == LastService::LastMember
-                            && steps.shell(&node.name).may_have_bootstrap_flag()
-                    }
-                };
-                let has_joiners = self.state.nodes.iter().any(must_rejoin);
-                if has_flag && has_joiners && !steps.has_stateful_set() {
-                    self.remove_bootstrap_flag(&node, RunbookStage::Rejoin);
-                }
-                continue;
-            }
-            if self.nodes.iter().all(|other| other.name == node.name || other.condition != Condition::Member) {
-                let later = Steps::restart_later(&node);
-                self.push(if fixes.is_empty() { later } else { later.unless("During that restart:", fixes) });
-                continue;
-            }
-            self.remove_bootstrap_flag(&node, RunbookStage::Rejoin);
-            if fixes.is_empty() {
-                self.push_join(steps.restart(&node));
-            } else {
-                self.push(steps.stop_member(&node, RunbookStage::Rejoin));
-                fixes.into_iter().for_each(|fix| self.push(fix));
-                self.push_join(steps.start(&node, None));
+            if !fixes.is_empty() || node.needs.has_pending_change {
+                self.restart_member(&node, fixes);
+            } else if self.has_dangerous_bootstrap_flag(&node) {
+                self.remove_bootstrap_flag(&node, RunbookStage::Rejoin);
             }
         }
     }
 
+    /// Restarts a member, and makes `fixes` while it is stopped. Postpones both if no other member is known to run.
+    fn restart_member(&mut self, node: &Node, fixes: Vec<Step>) {
+        let steps = self.steps;
+        let is_only_member =
+            self.nodes.iter().all(|other| other.name == node.name || other.condition != Condition::Member);
+        if is_only_member {
+            let later = Steps::restart_later(node);
+            self.push(if fixes.is_empty() { later } else { later.unless("During that restart:", fixes) });
+            return;
+        }
+
+        self.remove_bootstrap_flag(node, RunbookStage::Rejoin);
+        if fixes.is_empty() {
+            self.push_join(steps.restart(node));
+        } else {
+            self.push(steps.stop_member(node, RunbookStage::Rejoin));
+            fixes.into_iter().for_each(|fix| self.push(fix));
+            self.push_join(steps.start(node, None));
+        }
+    }
+
+    /// Returns whether a member has or probably has a bootstrap flag, which becomes a danger once other nodes have
+    /// joined.
+    fn has_dangerous_bootstrap_flag(&self, member: &Node) -> bool {
+        let shell = self.steps.shell(&member.name);
+        let has_flag = match shell.host.platform.has_bootstrap_flag {
+            Some(has_flag) => has_flag,
+            None => member.last_service == LastService::LastMember && shell.may_have_bootstrap_flag(),
+        };
+        let has_joiners = self.state.nodes.iter().any(must_rejoin);
+
+        has_flag && has_joiners && !self.steps.has_stateful_set()
+    }
+
     fn verify(&mut self) {
         let steps = self.steps;
+        let mut checks = self.checks_of_all_nodes();
+        let Some(last) = checks.pop() else { return };
+
+        let last = self.offer_restarts(last);
+        let (mut last, decision) = self.offer_rebuilds(last);
+        if self.may_leave_differences() {
+            last = last.unless(RESOLVE_DIFFERENCES, Vec::new());
+        }
+        if self.may_leave_node_stopped() {
+            last = last.or_else(START_UNKNOWN_NODE, vec![steps.collect()]);
+        }
+        let comparison = self.compare_tables();
+        if comparison.is_empty() && self.has_joiner() {
+            last = last.unless(COMPARE_AFTER_SST, Vec::new());
+        }
+        checks.push(last);
+
+        self.push_with_cluster_size(checks);
+        self.planned.extend(steps.verify_roles());
+        self.planned.extend(comparison);
+        self.check_known_difference();
+        self.planned.extend(decision);
+    }
+
+    /// Returns the checks that each node is a healthy member. Consecutive nodes with the same check share a step.
+    fn checks_of_all_nodes(&self) -> Vec<Step> {
         let mut checks = Vec::new();
         for node in &self.nodes {
-            append(&mut checks, steps.verify(node));
+            append(&mut checks, self.steps.verify(node));
         }
+
         if checks.len() > 1 {
             checks = checks.into_iter().map(|step| step.clone().on(NodeRole::Member, &step.nodes)).collect();
         }
-        let Some(mut last) = checks.pop() else { return };
+        checks
+    }
+
+    /// Returns whether nothing suggests that the next start of a node is a bootstrap.
+    fn joins_at_start(&self, node: &Node) -> bool {
+        let shell = self.steps.shell(&node.name);
+        !shell.may_have_bootstrap_flag() && shell.bootstrap_settings().is_empty()
+    }
+
+    /// Adds the branch to `check` that restarts the members for which a fault suggests that.
+    fn offer_restarts(&self, check: Step) -> Step {
         // A member is restarted only while another one keeps the primary component alive.
-        let joins_at_start = |node: &Node| {
-            let shell = steps.shell(&node.name);
-            !shell.may_have_bootstrap_flag() && shell.bootstrap_settings().is_empty()
-        };
-        if self.donors().len() > 1 {
-            let members = self.select(|node| {
-                node.needs.restart
-                    && !node.needs.has_pending_change
-                    && node.condition.is_member()
-                    && joins_at_start(node)
-            });
-            if !members.is_empty() {
-                let text = format!(
-                    "If the problem persists on {}, or a changed option needs a restart:",
-                    list(&names(&members))
-                );
-                last = last.unless(text, members.iter().map(|node| steps.restart(node)).collect());
-            }
+        if self.donors().len() <= 1 {
+            return check;
         }
-        let (state, donors) = (self.state, self.donors());
+
+        let may_need_restart =
+            |node: &Node| node.needs.restart && !node.needs.has_pending_change && node.condition.is_member();
+        let members = self.select(|node| may_need_restart(node) && self.joins_at_start(node));
+        if members.is_empty() {
+            return check;
+        }
+
+        let text =
+            format!("If the problem persists on {}, or a changed option needs a restart:", list(&names(&members)));
+        check.unless(text, members.iter().map(|node| self.steps.restart(node)).collect())
+    }
+
+    /// Adds the branches to `check` that rebuild the members whose data is in doubt. If one is damaged and nobody has
+    /// chosen the data to keep, returns a decision in addition to the unchanged `check`.
+    fn offer_rebuilds(&self, mut check: Step) -> (Step, Option<Step>) {
         let is_doubtful = |node: &&Node| node.condition.is_member() && (node.is_damaged() || node.may_need_rebuild());
-        let doubtful: Vec<&Node> = state.nodes.iter().filter(is_doubtful).collect();
+        let doubtful: Vec<&Node> = self.state.nodes.iter().filter(is_doubtful).collect();
         let doubtful_names: Vec<String> = doubtful.iter().map(|node| node.name.clone()).collect();
-        let option =
-            steps.describe_rebuild_option(&doubtful_names, donors.iter().find(|name| !doubtful_names.contains(name)));
-        let mut decision = None;
-        if state.choices.keep.is_some() {
+        if doubtful.is_empty() {
+            return (check, None);
+        }
+
+        if self.state.choices.keep.is_some() {
             let is_left = |node: &Node| node.may_need_rebuild() && doubtful_names.contains(&node.name);
-            for node in self
-                .select(|node| is_left(node) && joins_at_start(node) && !self.has_planned(Action::MoveDataAside, node))
-            {
-                last =
-                    last.unless(format!("If the problem persists on {}, rebuild it:", node.name), self.rebuild(&node));
+            let can_rebuild = |node: &Node| self.joins_at_start(node) && !self.has_planned(Action::MoveDataAside, node);
+            for node in self.select(|node| is_left(node) && can_rebuild(node)) {
+                let text = format!("If the problem persists on {}, rebuild it:", node.name);
+                check = check.unless(text, self.rebuild(&node));
             }
-        } else if doubtful.iter().any(|node| node.is_damaged()) {
+            return (check, None);
+        }
+
+        let donor = self.donors().into_iter().find(|name| !doubtful_names.contains(name));
+        let option = self.steps.describe_rebuild_option(&doubtful_names, donor.as_ref());
+        if doubtful.iter().any(|node| node.is_damaged()) {
             let text =
                 format!("Decide whether the damage is confirmed, because the server is still a member. {option}");
-            decision = Some(Step::new(RunbookStage::Verify, Action::Decide, text));
-        } else if !doubtful.is_empty() {
-            last = last.unless(format!("If the fix does not help, an SST does. {option}"), Vec::new());
+            (check, Some(Step::new(RunbookStage::Verify, Action::Decide, text)))
+        } else {
+            (check.unless(format!("If the fix does not help, an SST does. {option}"), Vec::new()), None)
         }
-        let size =
-            self.nodes.iter().chain(&self.arbitrators).filter(|node| node.condition == Condition::Member).count();
+    }
+
+    /// Returns whether an inconsistency of unknown origin may outlast the plan, because no node is rebuilt.
+    fn may_leave_differences(&self) -> bool {
         let has_rebuild = self.planned.iter().any(|step| step.action == Action::MoveDataAside);
         let may_still_differ = |fault: &Fault| fault.is_inconsistency && fault.difference.is_none();
-        if !has_rebuild && !state.is_comparison && self.faults.iter().any(may_still_differ) {
-            last = last.unless(RESOLVE_DIFFERENCES, Vec::new());
-        }
-        // No step could start a node whose state or name the evidence does not show.
+
+        !has_rebuild && !self.state.is_comparison && self.faults.iter().any(may_still_differ)
+    }
+
+    /// Returns whether the plan starts no server, and repairs a node whose state or name the evidence does not show. No
+    /// step could start such a node.
+    fn may_leave_node_stopped(&self) -> bool {
         let has_start =
             self.planned.iter().any(|step| matches!(step.action, Action::Start | Action::Restart | Action::Bootstrap));
         let is_unknown =
@@ -1552,31 +1893,35 @@ impl Planner<'_> {
                 && fix.role != NodeRole::Operator
                 && (fix.nodes.is_empty() || fix.nodes.iter().any(is_unknown))
         };
-        if !has_start && !state.is_comparison && self.planned.iter().any(is_on_unknown_node) {
-            last = last.or_else(START_UNKNOWN_NODE, vec![steps.collect()]);
-        }
-        let comparison = self.compare_tables();
-        if comparison.is_empty() && self.has_joiner() {
-            last = last.unless(COMPARE_AFTER_SST, Vec::new());
-        }
-        let is_size_known = size > 1 && size == state.nodes.len() + self.arbitrators.len();
-        for mut step in checks.into_iter().chain([last]).map(|check| check.joining(size)) {
+
+        !has_start && !self.state.is_comparison && self.planned.iter().any(is_on_unknown_node)
+    }
+
+    /// Appends the last checks, each with the cluster size that it expects.
+    fn push_with_cluster_size(&mut self, checks: Vec<Step>) {
+        let size =
+            self.nodes.iter().chain(&self.arbitrators).filter(|node| node.condition == Condition::Member).count();
+        let is_size_known = size > 1 && size == self.state.nodes.len() + self.arbitrators.len();
+
+        for check in checks {
+            let mut step = check.joining(size);
             if !is_size_known {
                 "every node reports Primary, Synced and the full cluster size".clone_into(&mut step.check);
             }
             self.planned.push(step);
         }
-        self.planned.extend(steps.verify_roles());
-        self.planned.extend(comparison);
-        let mut differences = self.faults.iter().filter_map(|fault| fault.difference.as_ref());
-        if let Some(difference) = differences.next() {
-            let complete = self.select(|node| difference.complete.contains(&node.name));
-            if !complete.is_empty() && complete.iter().all(|node| self.has_planned(Action::MoveDataAside, node)) {
-                self.planned.push(Steps::repeat_skipped_changes(difference));
-            }
-            self.planned.push(Steps::compare_nodes(difference));
+    }
+
+    /// Compares the nodes for the first difference that a fault describes. If the plan has rebuilt all nodes that had
+    /// every change, a person first repeats the skipped ones.
+    fn check_known_difference(&mut self) {
+        let Some(difference) = self.faults.iter().find_map(|fault| fault.difference.as_ref()) else { return };
+
+        let complete = self.select(|node| difference.complete.contains(&node.name));
+        if !complete.is_empty() && complete.iter().all(|node| self.has_planned(Action::MoveDataAside, node)) {
+            self.planned.push(Steps::repeat_skipped_changes(difference));
         }
-        self.planned.extend(decision);
+        self.planned.push(Steps::compare_nodes(difference));
     }
 }
 
@@ -1598,10 +1943,30 @@ fn has_final_position(node: &Node) -> bool {
     node.position.at_stop().is_some()
 }
 
+/// Returns whether the data of a node ends before the position that its log shows.
+fn has_older_data(node: &Node) -> bool {
+    matches!(node.position, Position::OlderThanLog(_))
+}
+
+/// Returns whether the final position of a node is unknown, and a recovery could show it.
+fn needs_position_recovery(node: &Node) -> bool {
+    // Another recovery would report the same position again.
+    let is_recovered = node.runs.ends_with_recovery || has_older_data(node);
+    !has_final_position(node) && !is_recovered
+}
+
 /// Appends a step, or adds its nodes to the last one if that is the same step.
 pub(crate) fn append(steps: &mut Vec<Step>, step: Step) {
     if !steps.last_mut().is_some_and(|last| last.absorb(&step)) {
         steps.push(step);
+    }
+}
+
+/// Adds `alternative` as a branch of the last fix, with `text` as its condition. Appends it if there is no fix.
+fn append_alternative(fixes: &mut Vec<Step>, text: &str, alternative: Vec<Step>) {
+    match fixes.pop() {
+        Some(fix) => fixes.push(fix.unless(text, alternative)),
+        None => fixes.extend(alternative),
     }
 }
 
@@ -1619,6 +1984,7 @@ fn describe_unnamed_nodes(steps: &[Step]) -> Option<String> {
         (NodeRole::Joiner, "The joiner is the node in the last line 'requested state transfer' of any member's log."),
         (NodeRole::Donor, "The donor is the node that follows 'Selected' in the last line 'requested state transfer'."),
     ];
+
     let is_unnamed = |role: NodeRole| steps.iter().any(|step| step.role == role && step.nodes.is_empty());
     let sentences =
         Vec::from_iter(DESCRIPTIONS.into_iter().filter(|(role, _)| is_unnamed(*role)).map(|(_, text)| text));
@@ -1637,9 +2003,11 @@ fn describe_nodes(nodes: &[Node]) -> String {
         (Condition::Unreachable, "not known to be in the cluster"),
         (Condition::Unknown, "in an unknown state"),
     ];
+
     let members = Vec::from_iter(nodes.iter().filter(|node| node.condition == Condition::Member));
     let is_on_other_side = |node: &&Node| matches!(node.reason(), Some(Reason::OtherComponent | Reason::OtherUuid));
     let is_split = members.iter().any(is_on_other_side) && members.iter().any(|node| !node.runs_with(members[0]));
+
     let mut sentences = Vec::new();
     for (condition, description) in DESCRIPTIONS {
         let names: Vec<&str> =

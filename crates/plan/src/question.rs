@@ -106,7 +106,7 @@ impl Question {
     /// Returns the command that answers the question on a node, or `None` if a person must find the answer.
     pub(crate) fn test(&self, shell: &Shell) -> Option<Postcondition> {
         let read = |arguments: &str| shell.commands_with(self.operation()?, arguments, CommandValues::new()).pop();
-        let words = |words: &[&str]| Vec::from_iter(words.iter().map(|word| (*word).to_owned()));
+
         let (run, expected_words, forbidden_words) = match self {
             Self::IsSynced => (shell.sql(STATUS_QUERY), words(&["Primary", "Synced"]), Vec::new()),
             Self::IsNotPrimary => (shell.sql(STATUS_QUERY), Vec::new(), words(&["Primary"])),
@@ -115,22 +115,10 @@ impl Question {
                 expected.extend(seqno.map(|seqno| seqno.to_string()));
                 (shell.sql(POSITION_QUERY), expected, Vec::new())
             }
-            Self::IsStopped => {
-                let running = match shell.is_host() {
-                    true => ACTIVE_UNIT.to_vec(),
-                    false if shell.host.platform.is_kolla() => [ACTIVE_UNIT, ACTIVE_CONTAINER].concat(),
-                    false => ACTIVE_CONTAINER.to_vec(),
-                };
-                (shell.commands(Operation::IsActive).pop()?, Vec::new(), words(&running))
-            }
+            Self::IsStopped => (shell.commands(Operation::IsActive).pop()?, Vec::new(), running_states(shell)),
             Self::HasNotRunAlone => (format!("{} && echo unmarked", read("")?), words(&["unmarked"]), Vec::new()),
             Self::HasPosition => return None,
-            Self::IsNotAheadOf(Gtid { uuid, seqno }) => {
-                let uuid = shell_word(uuid, CaptureType::Uuid).unwrap_or_default();
-                let select_seqno = format!(r#"awk -F': ?' '$2 == "{uuid}" {{ print $3 }}'"#);
-                let compare = format!(r#"awk '{{ print }} /^[0-9]+$/ && $1 <= {seqno} {{ print "included" }}'"#);
-                (format!("{} | {select_seqno} | {compare}", read("")?), words(&["included"]), Vec::new())
-            }
+            Self::IsNotAheadOf(limit) => (compare_with_limit(&read("")?, limit), words(&["included"]), Vec::new()),
             Self::IsAtRecoveredPosition(position) => (read("")?, vec![position.to_string()], Vec::new()),
             Self::IsAtSavedSeqno { seqno, may_be_reset } => {
                 let pattern = if *may_be_reset { format!("({seqno}|-1)") } else { seqno.to_string() };
@@ -139,6 +127,32 @@ impl Question {
         };
         Some(Postcondition { run, expected_words, forbidden_words })
     }
+}
+
+fn words(words: &[&str]) -> Vec<String> {
+    words.iter().map(|word| (*word).to_owned()).collect()
+}
+
+/// Returns the states of the node's unit or container in which its server may be running.
+fn running_states(shell: &Shell) -> Vec<String> {
+    if shell.is_host() {
+        words(&ACTIVE_UNIT)
+    } else if shell.host.platform.is_kolla() {
+        words(&[ACTIVE_UNIT, ACTIVE_CONTAINER].concat())
+    } else {
+        words(&ACTIVE_CONTAINER)
+    }
+}
+
+/// Returns a pipeline that prints `included` if the command `print_position` prints the state UUID of `limit`, with
+/// its seqno or a lower one.
+fn compare_with_limit(print_position: &str, limit: &Gtid) -> String {
+    let Gtid { uuid, seqno } = limit;
+    let uuid = shell_word(uuid, CaptureType::Uuid).unwrap_or_default();
+
+    let select_seqno = format!(r#"awk -F': ?' '$2 == "{uuid}" {{ print $3 }}'"#);
+    let compare = format!(r#"awk '{{ print }} /^[0-9]+$/ && $1 <= {seqno} {{ print "included" }}'"#);
+    format!("{print_position} | {select_seqno} | {compare}")
 }
 
 impl Step {

@@ -37,25 +37,15 @@ impl Repairs {
         let mut repairs = Self::none(observed);
         let (failures, warnings): (Vec<Fault>, Vec<Fault>) = faults.into_iter().partition(|fault| fault.is_failure);
         for node in &mut repairs.state.nodes {
-            let is_at_fault = node.unique.is_some() || failures.iter().any(|fault| fault.nodes.contains(&node.name));
-            // A server may run without Galera on purpose.
-            if node.last_service == LastService::Standalone && !is_at_fault {
-                node.condition = Condition::Unknown;
-            }
-            node.needs.is_failing_to_start = is_failing_to_start(node, is_at_fault, &failures);
-            // A server that is still starting accepts no statement that would reload its TLS files.
-            node.needs.restart |=
-                node.is_waiting() && failures.iter().any(|fault| fault.replaces_tls_files_of(&node.name));
-            let has_unusable_sst = node.has_sst_filled_volume() || observed.lacks_redo_log(node);
-            if has_unusable_sst && (node.condition == Condition::Down || node.needs.is_failing_to_start) {
-                node.needs.data = Suspicion::Damaged;
-            }
+            assess_start(node, observed, &failures);
         }
+
         // Warnings must not distract from an outage, but they are worth a plan of their own.
         let is_intact = |node: &Node| node.condition.is_member() || node.condition == Condition::Unknown;
         if failures.is_empty() && repairs.state.nodes.iter().all(is_intact) {
             warnings.into_iter().for_each(|warning| repairs.add(warning));
         }
+
         for failure in failures {
             // The absence of a node needs no steps of its own beside a cause.
             let is_symptom = failure.basis == Basis::Effect || repairs.concerns_synced_joiner(&failure);
@@ -83,27 +73,54 @@ impl Repairs {
 
     /// Adds a fault, together with its prevention advice and what its remedies demand of the nodes.
     fn add(&mut self, mut fault: Fault) {
-        let is_lost = |name: &String| self.state.choices.without.contains(name);
-        fault.remedies.retain(|remedy| remedy.nodes.is_empty() || !remedy.nodes.iter().all(is_lost));
-        if let Some(kept) = &self.state.choices.keep {
-            let asks_for_choice = |remedy: &RemedyStep| {
-                (remedy.kind, remedy.risk) == (RemedyKind::Fix, Risk::DataLoss)
-                    && remedy.nodes.len() > 1
-                    && remedy.nodes.contains(kept)
-            };
-            fault.remedies.retain(|remedy| !asks_for_choice(remedy));
-            // The plan itself keeps the clients away from a node that lacks tables.
-            if fault.difference.as_ref().is_some_and(|difference| !difference.incomplete.is_empty()) {
-                fault.remedies.retain(|remedy| remedy.kind != RemedyKind::Protect);
+        self.drop_settled_remedies(&mut fault);
+        self.schedule_starts(&mut fault);
+        self.schedule_arbitrator_restarts(&fault);
+
+        for advice in &fault.prevention {
+            if !self.prevention.contains(advice) {
+                self.prevention.push(advice.clone());
             }
         }
+
+        if fault.is_failure {
+            self.apply_remedies(&fault);
+            if let Some(difference) = &fault.difference {
+                self.apply_difference(difference);
+            }
+        }
+        self.faults.push(fault);
+    }
+
+    /// Removes the remedies that are obsolete because nodes were given up, or because the data to keep is chosen.
+    fn drop_settled_remedies(&self, fault: &mut Fault) {
+        let state = &self.state;
+        let is_lost = |name: &String| state.choices.without.contains(name);
+        fault.remedies.retain(|remedy| remedy.nodes.is_empty() || !remedy.nodes.iter().all(is_lost));
+
+        let Some(kept) = &state.choices.keep else { return };
+        let asks_for_choice = |remedy: &RemedyStep| {
+            (remedy.kind, remedy.risk) == (RemedyKind::Fix, Risk::DataLoss)
+                && remedy.nodes.len() > 1
+                && remedy.nodes.contains(kept)
+        };
+        fault.remedies.retain(|remedy| !asks_for_choice(remedy));
+
+        // The plan itself keeps the clients away from a node that lacks tables.
+        if fault.difference.as_ref().is_some_and(|difference| !difference.incomplete.is_empty()) {
+            fault.remedies.retain(|remedy| remedy.kind != RemedyKind::Protect);
+        }
+
         // The files of the hosts show which setting, if any, has caused the second bootstrap, so no guess is needed.
-        let is_second_bootstrap = self.state.choices.keep.is_some()
-            && self.state.keep_basis == KeepBasis::Inferred
-            && fault.remedies.iter().any(|remedy| remedy.kind == RemedyKind::Discard);
-        if is_second_bootstrap && self.state.nodes.iter().all(|node| node.unit.is_some()) {
+        let is_second_bootstrap = state.keep_basis == KeepBasis::Inferred && fault.has_remedy(RemedyKind::Discard);
+        if is_second_bootstrap && state.nodes.iter().all(|node| node.unit.is_some()) {
             fault.remedies.retain(|remedy| remedy.kind != RemedyKind::Fix || remedy.repair.is_some());
         }
+    }
+
+    /// Marks the nodes that must be started after the remedies of a fault. A remedy no longer mentions a start that has
+    /// a step of its own.
+    fn schedule_starts(&mut self, fault: &mut Fault) {
         let known_nodes = if fault.are_nodes_known { &fault.nodes[..] } else { &[] };
         for remedy in fault.remedies.iter_mut().filter(|remedy| remedy.kind != RemedyKind::Prevention) {
             if let Some(then) = &remedy.then
@@ -112,22 +129,16 @@ impl Repairs {
                 remedy.step.clone_from(&then.fix_text);
             }
         }
-        for remedy in fault.remedies.iter().filter(|remedy| remedy.kind == RemedyKind::Restart || remedy.then.is_some())
-        {
+    }
+
+    /// Marks the arbitrators that a remedy of the fault starts or restarts.
+    fn schedule_arbitrator_restarts(&mut self, fault: &Fault) {
+        let has_start = |remedy: &&RemedyStep| remedy.kind == RemedyKind::Restart || remedy.then.is_some();
+        for remedy in fault.remedies.iter().filter(has_start) {
             for arbitrator in self.state.arbitrators.iter_mut().filter(|node| remedy.nodes.contains(&node.name)) {
                 arbitrator.needs.restart = true;
             }
         }
-        for advice in &fault.prevention {
-            if !self.prevention.contains(advice) {
-                self.prevention.push(advice.clone());
-            }
-        }
-        if fault.is_failure {
-            self.apply_remedies(&fault);
-            fault.difference.iter().for_each(|difference| self.apply_difference(difference));
-        }
-        self.faults.push(fault);
     }
 
     /// Marks the nodes that must be started after a remedy. Returns false if the plan will have no step for that,
@@ -149,6 +160,7 @@ impl Repairs {
         if names.is_empty() {
             return nodes.iter().any(|node| !node.condition.is_member() && node.condition != Condition::Unknown);
         }
+
         let is_restart = matches!(then.action, FollowUp::Restart | FollowUp::RollingRestart);
         // The fault lasts until a start that completes a fix, unlike one that follows an optional step.
         let completes_fix = remedy.kind == RemedyKind::Fix;
@@ -172,12 +184,14 @@ impl Repairs {
         // Otherwise a vote has already made the node with all changes a side of its own.
         let has_complete_member =
             nodes.iter().any(|node| node.condition.is_member() && difference.complete.contains(&node.name));
+
         for node in nodes {
             node.needs.has_local_rows |= difference.with_local_rows.contains(&node.name);
             if has_complete_member && node.condition.is_member() && difference.outdated.contains(&node.name) {
                 node.needs.data = Suspicion::MayHaveDiverged;
             }
         }
+
         if !difference.incomplete.is_empty() && !difference.complete.is_empty() {
             self.apply_omission(difference);
         }
@@ -210,44 +224,80 @@ impl Repairs {
 
     /// Records what the remedies of a failure say about the nodes: which need a restart, and whose data must go.
     fn apply_remedies(&mut self, fault: &Fault) {
-        let (nodes, is_comparison) = (&mut self.state.nodes, fault.basis == Basis::Comparison);
+        let nodes = &mut self.state.nodes;
         // Which node has other data follows from votes and views, and not from who logged the error.
         let is_divergence_known = nodes.iter().any(|node| node.unique.is_some());
+
         // A server that has left after an apply error is inconsistent, even if the lines of the vote are missing.
         for node in nodes.iter_mut().filter(|node| fault.is_inconsistency && fault.nodes.contains(&node.name)) {
             if node.condition == Condition::Detached && node.unique.is_none() {
                 node.needs.data = node.needs.data.max(Suspicion::Damaged);
             }
         }
+
         let mut has_milder_remedy = false;
         for remedy in &fault.remedies {
             let needs_restart = remedy.kind == RemedyKind::Restart
                 || (remedy.kind == RemedyKind::Fix && remedy.risk >= Risk::Restart && remedy.then.is_none());
             let is_targeted = |node: &&mut Node| remedy.role != NodeRole::Every && remedy.nodes.contains(&node.name);
+
             for node in nodes.iter_mut().filter(is_targeted) {
                 node.needs.restart |= needs_restart;
                 if remedy.kind == RemedyKind::Restart {
                     presume_out_of_service(node);
                 }
+
                 // A healthy start is in progress, which may already be the SST that the remedy asks for.
                 if node.condition == Condition::Joining && !node.needs.is_failing_to_start {
                     continue;
                 }
-                let has_won_vote = fault.is_inconsistency && node.condition.is_member();
-                let suspicion = match remedy.kind {
-                    RemedyKind::Discard if node.is_new || is_divergence_known || has_won_vote => Suspicion::None,
-                    RemedyKind::Discard => Suspicion::MayHaveDiverged,
-                    RemedyKind::Rebuild if is_comparison && has_milder_remedy => Suspicion::MayNeedRebuild,
-                    RemedyKind::Rebuild if is_comparison => Suspicion::MayHaveDiverged,
-                    RemedyKind::Rebuild if has_won_vote => Suspicion::None,
-                    RemedyKind::Rebuild if fault.is_inconsistency || has_milder_remedy => Suspicion::MayNeedRebuild,
-                    RemedyKind::Rebuild => Suspicion::Damaged,
-                    _ => Suspicion::None,
-                };
+                let suspicion = suspicion_of(node, remedy.kind, fault, is_divergence_known, has_milder_remedy);
                 node.needs.data = node.needs.data.max(suspicion);
             }
             has_milder_remedy |= matches!(remedy.kind, RemedyKind::Fix | RemedyKind::Restart);
         }
+    }
+}
+
+/// Returns what a remedy of this kind says about the data of its node. `has_milder_remedy` says whether a fix or a
+/// restart precedes it in `fault`.
+fn suspicion_of(
+    node: &Node,
+    kind: RemedyKind,
+    fault: &Fault,
+    is_divergence_known: bool,
+    has_milder_remedy: bool,
+) -> Suspicion {
+    let is_comparison = fault.basis == Basis::Comparison;
+    let has_won_vote = fault.is_inconsistency && node.condition.is_member();
+
+    match kind {
+        RemedyKind::Discard if node.is_new || is_divergence_known || has_won_vote => Suspicion::None,
+        RemedyKind::Discard => Suspicion::MayHaveDiverged,
+        RemedyKind::Rebuild if is_comparison && has_milder_remedy => Suspicion::MayNeedRebuild,
+        RemedyKind::Rebuild if is_comparison => Suspicion::MayHaveDiverged,
+        RemedyKind::Rebuild if has_won_vote => Suspicion::None,
+        RemedyKind::Rebuild if fault.is_inconsistency || has_milder_remedy => Suspicion::MayNeedRebuild,
+        RemedyKind::Rebuild => Suspicion::Damaged,
+        _ => Suspicion::None,
+    }
+}
+
+/// Records whether the start of a node fails, must be repeated, or cannot succeed with the files that it has.
+fn assess_start(node: &mut Node, observed: &ClusterState, failures: &[Fault]) {
+    let is_at_fault = node.unique.is_some() || failures.iter().any(|fault| fault.nodes.contains(&node.name));
+    // A server may run without Galera on purpose.
+    if node.last_service == LastService::Standalone && !is_at_fault {
+        node.condition = Condition::Unknown;
+    }
+
+    node.needs.is_failing_to_start = is_failing_to_start(node, is_at_fault, failures);
+    // A server that is still starting accepts no statement that would reload its TLS files.
+    node.needs.restart |= node.is_waiting() && failures.iter().any(|fault| fault.replaces_tls_files_of(&node.name));
+
+    let has_unusable_sst = node.has_sst_filled_volume() || observed.lacks_redo_log(node);
+    if has_unusable_sst && (node.condition == Condition::Down || node.needs.is_failing_to_start) {
+        node.needs.data = Suspicion::Damaged;
     }
 }
 
@@ -261,12 +311,6 @@ fn presume_out_of_service(node: &mut Node) {
 /// Returns whether the start of a node fails and may be repeated. The time that a start has taken is never a reason.
 fn is_failing_to_start(node: &Node, is_at_fault: bool, failures: &[Fault]) -> bool {
     let failed_starts = node.runs.failed_starts;
-    let mut causes = failures.iter().filter(|fault| !matches!(fault.basis, Basis::Effect | Basis::Comparison));
-    let is_of_this_start = |fault: &Fault| {
-        let is_related = fault.nodes.contains(&node.name) || fault.observed_by.contains(&node.name);
-        is_related && node.runs.started_at.is_some_and(|start| fault.last_seen >= Some(start.trunc_subsecs(0)))
-    };
-
     match node.condition {
         // A live probe may fall into the pause before the first automatic restart. A start that is requested during
         // that attempt would only wait for it, and it has the old configuration.
@@ -274,30 +318,49 @@ fn is_failing_to_start(node: &Node, is_at_fault: bool, failures: &[Fault]) -> bo
             let may_restart = failed_starts == 1 || node.unit.as_ref().is_some_and(|unit| unit.is_active);
             failed_starts >= 2 || (may_restart && node.is_observed && is_at_fault)
         }
-        Condition::Joining if node.is_volume_too_small() => true,
-        // Whatever has failed before, a stop would discard what has arrived.
-        Condition::Joining if node.transfer.is_some_and(|sizes| sizes.is_making_progress()) => false,
-        Condition::Joining
-            if (node.transfer.is_none() || failures.iter().any(|fault| fault.opens_ports_of(&node.name)))
-                && failures.iter().any(|fault| fault.edits_options_of(&node.name)) =>
-        {
-            true
-        }
-        Condition::Joining if node.has_running_transfer() => causes.any(|fault| ends_transfer(fault, node)),
-        Condition::Joining if failed_starts >= 2 => {
-            causes.any(|fault| fault.recurrence != Recurrence::Timeout || is_of_this_start(fault))
-        }
-        // A rotated log has lost the start line of this server, which still waits with the settings that it had then.
-        Condition::Joining if node.awaits_primary && node.runs.started_at.is_none() => causes.any(|fault| {
-            fault.replaces_tls_files_of(&node.name)
-                || fault.remedies.iter().any(|remedy| remedy.then.is_some() && remedy.nodes.contains(&node.name))
-        }),
-        // A joiner keeps asking for a donor until one is free, but only with the options that it has read at its start.
-        Condition::Joining if node.last_transfer == LastTransfer::WithoutDonor => {
-            causes.any(|fault| is_of_this_start(fault) && fault.needs_new_start_of(&node.name))
-        }
-        Condition::Joining => causes.any(is_of_this_start),
+        Condition::Joining => will_current_start_fail(node, failures),
         _ => false,
+    }
+}
+
+/// Returns whether the start that is in progress on a node will fail.
+fn will_current_start_fail(node: &Node, failures: &[Fault]) -> bool {
+    if node.is_volume_too_small() {
+        return true;
+    }
+    // Whatever has failed before, a stop would discard what has arrived.
+    if node.transfer.is_some_and(|sizes| sizes.is_making_progress()) {
+        return false;
+    }
+
+    let has_no_transfer = node.transfer.is_none() || failures.iter().any(|fault| fault.opens_ports_of(&node.name));
+    if has_no_transfer && failures.iter().any(|fault| fault.edits_options_of(&node.name)) {
+        return true;
+    }
+
+    let mut causes = failures.iter().filter(|fault| !matches!(fault.basis, Basis::Effect | Basis::Comparison));
+    causes.any(|fault| ends_start(fault, node))
+}
+
+/// Returns whether a fault shows that the start that is in progress on `node` will fail.
+fn ends_start(fault: &Fault, node: &Node) -> bool {
+    let is_related = fault.nodes.contains(&node.name) || fault.observed_by.contains(&node.name);
+    let is_of_this_start =
+        is_related && node.runs.started_at.is_some_and(|start| fault.last_seen >= Some(start.trunc_subsecs(0)));
+
+    if node.has_running_transfer() {
+        ends_transfer(fault, node)
+    } else if node.runs.failed_starts >= 2 {
+        fault.recurrence != Recurrence::Timeout || is_of_this_start
+    } else if node.awaits_primary && node.runs.started_at.is_none() {
+        // A rotated log has lost the start line of this server, which still waits with the settings that it had then.
+        fault.replaces_tls_files_of(&node.name)
+            || fault.remedies.iter().any(|remedy| remedy.then.is_some() && remedy.nodes.contains(&node.name))
+    } else if node.last_transfer == LastTransfer::WithoutDonor {
+        // A joiner keeps asking for a donor until one is free, but only with the options that it has read at its start.
+        is_of_this_start && fault.needs_new_start_of(&node.name)
+    } else {
+        is_of_this_start
     }
 }
 

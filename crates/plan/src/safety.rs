@@ -117,6 +117,71 @@ impl<'a> SimulatedNode<'a> {
             doubts: Doubts::about(node),
         }
     }
+
+    /// Checks that a step on this node neither loses its data nor lets that data form a cluster by mistake.
+    fn check_data_is_safe(&self, step: &Step) -> Result<(), String> {
+        let name = &self.node.name;
+        let action = step.action;
+
+        let may_replace_data = starts_server(action) || (action == Action::Fix && step.risk == Risk::DataLoss);
+        if self.has_unique_writes && (may_replace_data || creates_primary(action)) {
+            return Err(format!("{name} may have writes that the cluster lacks, and its data has not been saved."));
+        }
+
+        let deletes_data = step.precondition == Precondition::DataExpendable;
+        if deletes_data && self.has_unique_writes && self.copy != DataCopy::Verified {
+            return Err(format!(
+                "{name} may have writes that the cluster lacks, and there is no verified copy of them."
+            ));
+        }
+
+        if starts_server(action) && self.has_bootstrap_setting && !step.removes_bootstrap_setting {
+            return Err(format!("A start of {name} would form a new cluster, because it has a bootstrap setting."));
+        }
+
+        if action == Action::MoveDataAside && (self.is_kept || self.condition != Condition::Down) {
+            return Err(format!("The data of {name} cannot be moved aside, because it is in use."));
+        }
+        Ok(())
+    }
+
+    /// Returns whether this node is known not to be ahead of `chosen`, which `pc.bootstrap` makes primary.
+    fn is_behind(&self, chosen: &Node) -> bool {
+        match self.condition {
+            Condition::Down => self.is_compared || self.node.has_stopped_behind(chosen),
+            Condition::NonPrimary => self.node.seqno().is_some_and(|seqno| Some(seqno) <= chosen.seqno()),
+            _ => false,
+        }
+    }
+
+    /// Records the effect of a step on this node alone. `is_certain` means that no branch skips the step.
+    fn apply(&mut self, step: &Step, is_certain: bool) {
+        let shows_position = match step.question {
+            Some(Question::IsNotAheadOf(_) | Question::HasPosition) => true,
+            Some(Question::HasNotRunAlone) => self.node.was_dropped(),
+            _ => false,
+        };
+        self.is_compared |= shows_position && is_certain && self.condition == Condition::Down;
+
+        match step.action {
+            Action::CopyData if is_certain && self.condition == Condition::Down => self.copy = DataCopy::Unverified,
+            Action::VerifyCopy if is_certain && self.copy != DataCopy::None => self.copy = DataCopy::Verified,
+            Action::Inspect
+                if step.question == Some(Question::IsNotPrimary)
+                    && is_certain
+                    && self.condition == Condition::PresumedMember =>
+            {
+                self.is_in_main_component = false;
+            }
+            Action::Stop => self.condition = Condition::Down,
+            Action::MoveDataAside => self.has_unique_writes = false,
+            Action::Start if step.postcondition.is_none() => self.condition = Condition::Joining,
+            Action::Start | Action::Restart | Action::Bootstrap | Action::ForcePrimary | Action::Wait => {
+                self.condition = Condition::Member;
+            }
+            _ => {}
+        }
+    }
 }
 
 #[derive(Clone)]
@@ -159,44 +224,62 @@ impl<'a> Simulation<'a> {
         }
     }
 
+    /// Checks a step and its branches, and then records its effect.
     fn play(&mut self, step: &Step) -> Result<(), String> {
-        if let Some(gap) = self.state.gaps.first().filter(|_| step.action.is_change()) {
+        if step.action.is_change()
+            && let Some(gap) = self.state.gaps.first()
+        {
             return Err(describe_gap(gap));
         }
-        if matches!(step.action, Action::Fix | Action::ReloadTls | Action::ForcePrimary)
-            && let Some(running) = self.nodes.iter().find(|node| {
-                node.has_unique_writes && node.condition.may_connect() && !step.banned_nodes.contains(&node.node.name)
-            })
-        {
-            let name = &running.node.name;
-            return Err(format!(
-                "{name} may have writes that the cluster lacks, and could rejoin before they are saved."
-            ));
-        }
-        // Scaling creates every pod, whichever ones the step names.
-        let scales_up = step.action == Action::Start && step.role == NodeRole::Operator;
-        if let Some(pod) = self.nodes.iter().find(|node| scales_up && node.is_excluded && node.has_unique_writes) {
-            return Err(format!("Scaling up would start {}, and its data has not been saved.", pod.node.name));
-        }
-        // So does a play.
-        if let Some(unsaved) = self.nodes.iter().find(|node| step.runs_play && node.has_unique_writes) {
-            return Err(format!("The play would start {}, and its data has not been saved.", unsaved.node.name));
-        }
+        self.check_indirect_joins(step)?;
         if let Some(safeguard) = self.missing_safeguard(step) {
             return Err(safeguard.describe_danger());
         }
+
         // A branch is taken instead of the step, or because the step has had no effect.
         for branch in &step.branches {
             let mut alternative = self.before_branch(step);
             branch.steps.iter().try_for_each(|step| alternative.play(step))?;
         }
+
         if step.action == Action::Bootstrap && step.nodes.is_empty() {
             self.check_bootstrap_of_highest()?;
         }
         for node in self.nodes.iter().filter(|node| step.nodes.contains(&node.node.name)) {
             self.check_step(step, node)?;
         }
+
         self.record(step);
+        Ok(())
+    }
+
+    /// Checks that a step cannot make a node with unsaved writes join, whether or not it names that node.
+    fn check_indirect_joins(&self, step: &Step) -> Result<(), String> {
+        let unsaved = || self.nodes.iter().filter(|node| node.has_unique_writes);
+
+        let may_reconnect = matches!(step.action, Action::Fix | Action::ReloadTls | Action::ForcePrimary);
+        if may_reconnect
+            && let Some(running) =
+                unsaved().find(|node| node.condition.may_connect() && !step.banned_nodes.contains(&node.node.name))
+        {
+            let name = &running.node.name;
+            return Err(format!(
+                "{name} may have writes that the cluster lacks, and could rejoin before they are saved."
+            ));
+        }
+
+        // Scaling creates every pod, whichever ones the step names.
+        let scales_up = step.action == Action::Start && step.role == NodeRole::Operator;
+        if scales_up && let Some(pod) = unsaved().find(|node| node.is_excluded) {
+            return Err(format!("Scaling up would start {}, and its data has not been saved.", pod.node.name));
+        }
+
+        // So does a play.
+        if step.runs_play
+            && let Some(started) = unsaved().next()
+        {
+            return Err(format!("The play would start {}, and its data has not been saved.", started.node.name));
+        }
         Ok(())
     }
 
@@ -204,6 +287,7 @@ impl<'a> Simulation<'a> {
     fn record(&mut self, step: &Step) {
         self.update_doubts(step);
         self.is_decided |= step.action == Action::Decide && self.state.kept_node().is_some();
+
         if step.action == Action::Bootstrap && step.nodes.is_empty() {
             self.has_bootstrapped = true;
             self.nodes.iter_mut().for_each(|node| node.has_unique_writes |= !node.is_compared);
@@ -213,6 +297,7 @@ impl<'a> Simulation<'a> {
                 self.apply(step, index);
             }
         }
+
         let skips = step.branches.iter().map(|branch| branch.skips).max().unwrap_or_default();
         self.optional_steps = self.optional_steps.saturating_sub(1).max(skips);
     }
@@ -234,66 +319,85 @@ impl<'a> Simulation<'a> {
 
     /// Checks a step on one of its nodes.
     fn check_step(&self, step: &Step, target: &SimulatedNode<'_>) -> Result<(), String> {
-        let (name, action) = (&target.node.name, step.action);
-        let starts = matches!(action, Action::Start | Action::Restart);
-        let creates_primary = matches!(action, Action::Bootstrap | Action::ForcePrimary);
-        let contested = self.state.nodes.iter().find(|node| node.is_contested()).filter(|_| !self.is_decided);
-
-        if let Some(contested) = contested.filter(|_| starts || creates_primary || action == Action::MoveDataAside) {
+        let action = step.action;
+        let needs_decision = starts_server(action) || creates_primary(action) || action == Action::MoveDataAside;
+        if needs_decision && let Some(contested) = self.undecided_node() {
             return Err(format!("Nobody has decided whether the data on {} is right.", contested.name));
         }
-        let may_replace_data = starts || (action == Action::Fix && step.risk == Risk::DataLoss);
-        if target.has_unique_writes && (may_replace_data || creates_primary) {
-            return Err(format!("{name} may have writes that the cluster lacks, and its data has not been saved."));
+
+        target.check_data_is_safe(step)?;
+        self.check_service_continues(step, target)?;
+        self.check_cluster_to_join(step, target)?;
+
+        if creates_primary(action) { self.check_bootstrap(action, target) } else { Ok(()) }
+    }
+
+    /// Returns a node whose data is contested, unless it is settled which data is kept.
+    fn undecided_node(&self) -> Option<&'a Node> {
+        if self.is_decided {
+            return None;
         }
-        let deletes_data = step.precondition == Precondition::DataExpendable;
-        if deletes_data && target.has_unique_writes && target.copy != DataCopy::Verified {
-            return Err(format!(
-                "{name} may have writes that the cluster lacks, and there is no verified copy of them."
-            ));
+        self.state.nodes.iter().find(|node| node.is_contested())
+    }
+
+    /// Checks that a step takes neither a member of the main primary component nor the last server out of service,
+    /// unless the operator has chosen the data to keep.
+    fn check_service_continues(&self, step: &Step, target: &SimulatedNode<'_>) -> Result<(), String> {
+        if self.state.is_keep_chosen() {
+            return Ok(());
         }
-        if starts && target.has_bootstrap_setting && !step.removes_bootstrap_setting {
-            return Err(format!("A start of {name} would form a new cluster, because it has a bootstrap setting."));
-        }
-        if action == Action::MoveDataAside && (target.is_kept || target.condition != Condition::Down) {
-            return Err(format!("The data of {name} cannot be moved aside, because it is in use."));
-        }
-        let is_last_member = || self.members().all(|member| member.node.name == *name);
-        let takes_out_of_service = match action {
-            // A clean shutdown gives up the member's vote, so the others keep their quorum.
-            Action::Stop if step.precondition == Precondition::PrimaryComponent => is_last_member(),
-            // The last member of a running cluster has all of its data, so it can be bootstrapped again.
-            Action::Stop if step.precondition == Precondition::OnlyMember => {
-                self.nodes.iter().any(|other| other.node.name != *name && other.condition != Condition::Down)
-            }
-            Action::Stop | Action::MoveDataAside => true,
-            Action::StopWrites => contested.is_none(),
-            Action::Restart => is_last_member(),
-            _ => false,
-        };
-        if target.is_in_main_component && takes_out_of_service && !self.state.is_keep_chosen() {
+
+        let name = &target.node.name;
+        if target.is_in_main_component && self.takes_out_of_service(step, name) {
             return Err(format!(
                 "{name} is a member of the primary component, and nothing proves that its data is wrong."
             ));
         }
-        let stops_server = matches!(action, Action::Stop | Action::Restart);
-        if stops_server && self.may_end_service(step, target) && !self.state.is_keep_chosen() {
+
+        let stops_server = matches!(step.action, Action::Stop | Action::Restart);
+        if stops_server && self.may_end_service(step, target) {
             return Err(format!("{name} may be the last server in service, and nobody has chosen to stop it."));
         }
+        Ok(())
+    }
+
+    /// Returns whether a step takes the member `name` out of service in a way that only the operator may choose.
+    fn takes_out_of_service(&self, step: &Step, name: &str) -> bool {
+        let is_last_member = || self.members().all(|member| member.node.name == name);
+        match step.action {
+            // A clean shutdown gives up the member's vote, so the others keep their quorum.
+            Action::Stop if step.precondition == Precondition::PrimaryComponent => is_last_member(),
+            // The last member of a running cluster has all of its data, so it can be bootstrapped again.
+            Action::Stop if step.precondition == Precondition::OnlyMember => {
+                self.nodes.iter().any(|other| other.node.name != name && other.condition != Condition::Down)
+            }
+            Action::Stop | Action::MoveDataAside => true,
+            Action::StopWrites => self.undecided_node().is_none(),
+            Action::Restart => is_last_member(),
+            _ => false,
+        }
+    }
+
+    /// Checks that the primary component that a step requires, or that `target` joins through it, has the right data.
+    fn check_cluster_to_join(&self, step: &Step, target: &SimulatedNode<'_>) -> Result<(), String> {
+        let name = &target.node.name;
+        let starts = starts_server(step.action);
         if starts && let Some(donor) = self.members().find(|member| member.has_unique_writes) {
             return Err(format!("{} has different data and could become the donor of {name}.", donor.node.name));
         }
+
+        let is_cluster_unseen = !self.has_bootstrapped && self.members().next().is_none();
         if step.precondition == Precondition::PrimaryComponent
-            && !self.has_bootstrapped
-            && self.members().next().is_none()
+            && is_cluster_unseen
             && let Some(missing) = self.state.describe_unseen_cluster_risk()
         {
             return Err(missing);
         }
+
         if starts && !self.has_bootstrapped && self.may_restore_component_without_positions() {
             return Err("pc.recovery could restore the cluster from nodes that do not know their positions.".to_owned());
         }
-        if creates_primary { self.check_bootstrap(action, target) } else { Ok(()) }
+        Ok(())
     }
 
     /// Checks that a new primary component is the only one, and that its data is proven or chosen.
@@ -307,10 +411,12 @@ impl<'a> Simulation<'a> {
                 !other.condition.is_member() && !matches!(other.condition, Condition::Unknown | Condition::Unreachable)
             }
         };
+
         let may_have_other_side = action == Action::ForcePrimary && self.state.has_unseen_members;
         if self.has_bootstrapped || may_have_other_side || !self.nodes.iter().all(cannot_be_primary) {
             return Err(format!("A primary component on {name} might not be the only one."));
         }
+
         if action == Action::Bootstrap && !target.is_kept && self.most_advanced != Some(name) {
             return Err(format!("Nothing proves that {name} is the most advanced node."));
         }
@@ -334,65 +440,49 @@ impl<'a> Simulation<'a> {
 
     /// Records the effect of a step on one node.
     fn apply(&mut self, step: &Step, index: usize) {
+        let target = self.nodes[index].node;
         if step.precondition == Precondition::OnlyMember {
-            self.most_advanced = Some(&self.nodes[index].node.name);
+            self.most_advanced = Some(&target.name);
         }
-        let is_proven = self.most_advanced == Some(&self.nodes[index].node.name);
-        if matches!(step.action, Action::Bootstrap | Action::ForcePrimary) {
-            self.has_bootstrapped = true;
-            let chosen = self.nodes[index].node;
-            for (other_index, other) in self.nodes.iter_mut().enumerate() {
-                let is_behind = match step.action {
-                    Action::Bootstrap => is_proven,
-                    _ if other.condition == Condition::Down => {
-                        other.is_compared || other.node.has_stopped_behind(chosen)
-                    }
-                    _ => {
-                        other.condition == Condition::NonPrimary
-                            && other.node.seqno().is_some_and(|own| Some(own) <= chosen.seqno())
-                    }
-                };
-                other.has_unique_writes |= other_index != index && !is_behind && !other.node.is_new;
-            }
+        if creates_primary(step.action) {
+            self.record_new_primary(step.action, target, index);
         }
+
         if step.removes_bootstrap_setting {
             // The pods of a StatefulSet share their template and their option files.
-            let name = &self.nodes[index].node.name;
-            let is_shared = Shell::for_node(name, self.state).host.platform.stateful_set().is_some();
+            let is_shared = Shell::for_node(&target.name, self.state).host.platform.stateful_set().is_some();
             for (other_index, other) in self.nodes.iter_mut().enumerate() {
                 other.has_bootstrap_setting &= other_index != index && !is_shared;
             }
         }
-        let (node, is_certain) = (&mut self.nodes[index], self.optional_steps == 0);
-        let shows_position = match step.question {
-            Some(Question::IsNotAheadOf(_) | Question::HasPosition) => true,
-            Some(Question::HasNotRunAlone) => node.node.was_dropped(),
-            _ => false,
-        };
-        node.is_compared |= shows_position && is_certain && node.condition == Condition::Down;
-        match step.action {
-            Action::CopyData if is_certain && node.condition == Condition::Down => node.copy = DataCopy::Unverified,
-            Action::VerifyCopy if is_certain && node.copy != DataCopy::None => node.copy = DataCopy::Verified,
-            Action::Inspect
-                if step.question == Some(Question::IsNotPrimary)
-                    && is_certain
-                    && node.condition == Condition::PresumedMember =>
-            {
-                node.is_in_main_component = false;
-            }
-            Action::Stop => node.condition = Condition::Down,
-            Action::MoveDataAside => node.has_unique_writes = false,
-            Action::Start if step.postcondition.is_none() => node.condition = Condition::Joining,
-            Action::Start | Action::Restart | Action::Bootstrap | Action::ForcePrimary | Action::Wait => {
-                node.condition = Condition::Member;
-            }
-            _ => {}
+
+        let is_certain = self.optional_steps == 0;
+        self.nodes[index].apply(step, is_certain);
+    }
+
+    /// Records that `action` has formed a primary component on `chosen`, the node at `index`. Any other node that is
+    /// neither new nor proven to be behind it may then have writes that the cluster lacks.
+    fn record_new_primary(&mut self, action: Action, chosen: &Node, index: usize) {
+        self.has_bootstrapped = true;
+
+        let is_proven = self.most_advanced == Some(&chosen.name);
+        for (other_index, other) in self.nodes.iter_mut().enumerate() {
+            let is_behind = if action == Action::Bootstrap { is_proven } else { other.is_behind(chosen) };
+            other.has_unique_writes |= other_index != index && !is_behind && !other.node.is_new;
         }
     }
 
     fn members(&self) -> impl Iterator<Item = &SimulatedNode<'a>> {
         self.nodes.iter().filter(|node| node.condition.is_member())
     }
+}
+
+fn starts_server(action: Action) -> bool {
+    matches!(action, Action::Start | Action::Restart)
+}
+
+fn creates_primary(action: Action) -> bool {
+    matches!(action, Action::Bootstrap | Action::ForcePrimary)
 }
 
 fn describe_gap(gap: &EvidenceGap) -> String {

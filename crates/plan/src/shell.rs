@@ -8,7 +8,7 @@ use galera_rca_model::platform::{is_safe_name, is_stateful_set_pod};
 use galera_rca_node::container::DEFAULT_DATADIRS;
 use galera_rca_node::state_file::NIL_STATE_UUID;
 use galera_rca_node::storage::Storage;
-use galera_rca_rules::command::platform::Supervisor;
+use galera_rca_rules::command::platform::{Platform, Supervisor};
 use galera_rca_rules::schema::CaptureType;
 use galera_rca_rules::tables::platform::{Manager, Operation};
 use galera_rca_text::fill::{CommandValues, FilledCommand, fill_with};
@@ -39,47 +39,27 @@ pub(crate) struct Shell {
 impl Shell {
     /// Creates the commands for the node `name`. A node without a log is assumed to run like the first one with a log.
     pub(crate) fn for_node(name: &str, state: &ClusterState) -> Self {
-        let own = state.nodes.iter().chain(&state.arbitrators).find(|node| node.name == name);
-        let mut host = own.and_then(|node| node.host.clone()).unwrap_or_else(|| {
-            let model = state.nodes.iter().find_map(|node| node.host.as_ref());
-            let platform = state.platforms.get(name).cloned();
-            let platform = platform.or_else(|| Some(model?.platform.without_target())).unwrap_or_default();
-            // The pods of a StatefulSet have the same paths, and so have the containers of Kolla.
-            let sibling = model
-                .filter(|_| platform.supervisor == Supervisor::Kubernetes || platform.is_kolla())
-                .cloned()
-                .unwrap_or_default();
-            let collected = || usable_directory(own?.storage.datadir.as_deref()?);
-            let DataLayout { is_known, datadir, separate_files, binary_logs, format_arguments, .. } = sibling.layout;
-            let datadir = datadir.or_else(collected);
-            let layout = DataLayout {
-                is_known,
-                datadir,
-                separate_files,
-                binary_logs,
-                format_arguments,
-                ..DataLayout::default()
-            };
-            let generated = model.map(|host| host.generated.clone()).unwrap_or_default();
-            Host { platform, layout, generated, may_have_provider_plugin: true, ..Host::default() }
-        });
-        let storage = own.map(|node| &node.storage).filter(|storage| storage.datadir == host.layout.datadir);
-        host.platform.is_arbitrator |= state.arbitrators.iter().any(|node| node.name == name);
+        let node = state.nodes.iter().chain(&state.arbitrators).find(|node| node.name == name);
+        let mut host = node.and_then(|node| node.host.clone()).unwrap_or_else(|| assume_host(name, node, state));
+        host.platform.is_arbitrator |= state.arbitrators.iter().any(|arbitrator| arbitrator.name == name);
+
         let is_pod = host.platform.supervisor == Supervisor::Kubernetes && is_stateful_set_pod(name);
         let is_pacemaker_node = host.platform.manager == Some(Manager::Pacemaker)
-            && own.is_some_and(|node| !node.has_placeholder_name && is_safe_name(name));
+            && node.is_some_and(|node| !node.has_placeholder_name && is_safe_name(name));
         if is_pod || is_pacemaker_node {
             host.platform.target.get_or_insert_with(|| name.to_owned());
         }
         if host.platform.is_arbitrator && host.platform.is_host() {
             host.platform.manager = None;
         }
+
+        let storage = node.map(|node| &node.storage).filter(|storage| storage.datadir == host.layout.datadir);
         Self {
             name: name.to_owned(),
             host,
-            position: own.and_then(|node| node.position.at_stop().cloned()),
+            position: node.and_then(|node| node.position.at_stop().cloned()),
             has_position_placeholder: false,
-            has_tried_bootstrap: own.is_some_and(|node| node.runs.has_tried_bootstrap),
+            has_tried_bootstrap: node.is_some_and(|node| node.runs.has_tried_bootstrap),
             storage: storage.cloned().unwrap_or_default(),
             number: state.nodes.iter().position(|node| node.name == name).map_or(0, |index| index + 1),
         }
@@ -157,6 +137,7 @@ impl Shell {
                     template = template.replace(&format!("{{{name}}}"), &format!("{{datadir}}/{{{name}}}"));
                 }
             }
+
             let command = self.fill(&template, values.clone());
             let can_run = (platform.is_host() && !platform.is_foreign(&template)) || adapted.needs_running_server;
             if !command.missing.is_empty() || !can_run {
@@ -176,6 +157,7 @@ impl Shell {
         );
         values
             .extend(self.host.platform.resource.clone().map(|name| ("resource".to_owned(), (name, CaptureType::Host))));
+
         let mut lines = Vec::new();
         for template in templates {
             if template.starts_with("kubectl ") {
@@ -208,18 +190,21 @@ impl Shell {
         if self.has_position_placeholder {
             template = template.replace("{position}", "<position>");
         }
+
         // This is the server's own value for an unknown position.
         let position = self.position.as_ref().map_or_else(|| format!("{NIL_STATE_UUID}:-1"), Gtid::to_string);
         values.insert("position".to_owned(), (position, CaptureType::Host));
         values
             .extend(self.position.as_ref().map(|gtid| ("uuid".to_owned(), (gtid.uuid.to_string(), CaptureType::Uuid))));
         values.extend(self.host.provider.clone().map(|path| ("provider".to_owned(), (path, CaptureType::Path))));
+
         match self.host.layout.state_dir.as_ref().or(self.host.layout.datadir.as_ref()) {
             Some(directory) => {
                 values.insert("state_file".to_owned(), (format!("{directory}/grastate.dat"), CaptureType::Path));
             }
             None => template = template.replace("{state_file}", "{datadir}/grastate.dat"),
         }
+
         if let Some(datadir) = &self.host.layout.datadir {
             values.insert("datadir".to_owned(), (datadir.clone(), CaptureType::Path));
         } else if let Some(query) = self.host.platform.templates(Operation::PrintDatadir, "").pop() {
@@ -228,6 +213,7 @@ impl Shell {
             let datadir = self.host.layout.state_dir.as_deref().unwrap_or(DEFAULT_DATADIRS[0]);
             values.insert("datadir".to_owned(), (datadir.to_owned(), CaptureType::Path));
         }
+
         fill_with(&template, &values)
     }
 
@@ -250,6 +236,31 @@ impl Shell {
     pub(crate) fn bootstrap_settings(&self) -> &[BootstrapSetting] {
         &self.host.bootstrap_settings
     }
+}
+
+/// Returns the platform and the paths of the node `name`, which has no log. What `collect` has not found is taken from
+/// the first node with a log.
+fn assume_host(name: &str, node: Option<&Node>, state: &ClusterState) -> Host {
+    let model = state.nodes.iter().find_map(|other| other.host.as_ref());
+    let platform = match (state.platforms.get(name), model) {
+        (Some(collected), _) => collected.clone(),
+        (None, Some(model)) => model.platform.without_target(),
+        (None, None) => Platform::default(),
+    };
+
+    // The pods of a StatefulSet have the same paths, and so have the containers of Kolla.
+    let has_same_paths = platform.supervisor == Supervisor::Kubernetes || platform.is_kolla();
+    let sibling_layout = match model {
+        Some(model) if has_same_paths => model.layout.clone(),
+        _ => DataLayout::default(),
+    };
+    let DataLayout { is_known, datadir, separate_files, binary_logs, format_arguments, .. } = sibling_layout;
+    let datadir = datadir.or_else(|| usable_directory(node?.storage.datadir.as_deref()?));
+    let layout =
+        DataLayout { is_known, datadir, separate_files, binary_logs, format_arguments, ..DataLayout::default() };
+
+    let generated = model.map(|host| host.generated.clone()).unwrap_or_default();
+    Host { platform, layout, generated, may_have_provider_plugin: true, ..Host::default() }
 }
 
 /// Returns the values for placeholders that stand for paths.

@@ -45,29 +45,30 @@ impl SaveTarget {
     pub(crate) fn new(shell: &Shell, state: &ClusterState) -> Self {
         let layout = &shell.host.layout;
         let datadir = layout.datadir.clone().unwrap_or_else(|| UNKNOWN_DATADIR.to_owned());
-        let (storage, name) = (&shell.storage, shell.unique_file_name(""));
+        let name = shell.unique_file_name("");
         let stamp = state.evidence_end.map(|end| end.truncated_to_second().format("-%Y%m%d-%H%M%S").to_string());
-        let chosen = state
-            .choices
-            .save_to
-            .as_ref()
-            .filter(|directory| !(shell.is_host() && layout.is_emptied_by_sst(directory)));
+
+        let is_emptied_by_sst = |directory: &str| shell.is_host() && layout.is_emptied_by_sst(directory);
+        let chosen = state.choices.save_to.as_ref().filter(|directory| !is_emptied_by_sst(directory.as_str()));
         let is_beside_data = chosen.is_none() && shell.is_host();
         let (directory, prefix) = match chosen {
             Some(directory) => (directory.clone(), format!("{directory}/{name}")),
             None if is_beside_data => (parent_of(&datadir), format!("{datadir}.")),
             None => (".".to_owned(), name),
         };
-        let has_own_volume = storage.has_own_volume().filter(|_| shell.is_host());
-        let shared_volume = storage.volume.as_ref().filter(|_| has_own_volume == Some(false));
+
+        let storage = &shell.storage;
+        let has_own_volume = if shell.is_host() { storage.has_own_volume() } else { None };
+        let shares_volume = has_own_volume == Some(false);
+        let free_on_shared_volume = storage.volume.as_ref().filter(|_| shares_volume).map(|volume| volume.free);
+        let free = if is_beside_data { storage.free_in_parent.or(free_on_shared_volume) } else { None };
+        let can_rename = is_beside_data && shares_volume && layout.links.is_empty() && layout.kept_entries().is_empty();
+
         Self {
             size: storage.data_bytes(),
-            free: storage.free_in_parent.or(shared_volume.map(|volume| volume.free)).filter(|_| is_beside_data),
+            free,
             is_on_own_volume: has_own_volume == Some(true),
-            can_rename: is_beside_data
-                && has_own_volume == Some(false)
-                && layout.links.is_empty()
-                && layout.kept_entries().is_empty(),
+            can_rename,
             stamp: stamp.unwrap_or_default(),
             datadir,
             directory,

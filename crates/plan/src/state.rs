@@ -395,6 +395,7 @@ impl ClusterState {
         let Some(EvidenceGap::SeveralClusters { clusters, .. }) = self.gaps.extract_if(.., is_decided).next() else {
             return;
         };
+
         let origin = Origin::History { reason: Reason::OtherUuid, is_likely: true };
         for (index, names) in clusters.iter().enumerate().filter(|(_, names)| !names.contains(name)) {
             for node in self.nodes.iter_mut().filter(|node| names.contains(&node.name)) {
@@ -466,6 +467,7 @@ impl ClusterState {
         };
         let has_candidate = self.has_unseen_members || self.nodes.len() <= 1 || self.nodes.iter().any(is_candidate);
         let later_node = self.nodes.iter().find(|node| !has_candidate && !node.has_left_earlier());
+
         let (name, reason) = self
             .nodes
             .iter()

@@ -445,7 +445,8 @@ impl<'a> Steps<'a> {
     /// Stops a server that may be starting. While it waits for a primary component, or after a failed SST, a server can
     /// ignore SIGTERM (seen on 10.11 and 11.8). `systemctl stop` then blocks for 15 minutes and leaves it running.
     pub(crate) fn stop_starting(self, node: &Node, stage: RunbookStage, reason: &str) -> Step {
-        let (shell, stop) = (self.shell(&node.name), self.stop(node, stage, reason));
+        let shell = self.shell(&node.name);
+        let stop = self.stop(node, stage, reason);
         let run = shell.commands(Operation::StopWithTimeout);
         if run.is_empty() {
             return stop;
@@ -453,23 +454,29 @@ impl<'a> Steps<'a> {
         if !shell.supports(Operation::Kill) {
             return Step { run, ..stop };
         }
+
         let mut text = "Kill the server. It has accepted no writes since it started, so no data is lost.".to_owned();
-        let voters = self.state.nodes.iter().chain(&self.state.arbitrators);
-        if let [only] = Vec::from_iter(voters.filter(|other| other.condition.is_member()))[..]
-            && (only.condition == Condition::Member || !only.has_missed_death)
-            && self
-                .state
-                .nodes
-                .iter()
-                .any(|other| other.name == only.name && (other.host.is_some() || other.condition == Condition::Member))
-        {
+        if let Some(only) = self.member_at_risk_from_kill() {
             text += &format!(
                 " First wait until wsrep_cluster_size is 1 on {}, which would lose its quorum if its only peer died.",
                 only.name
             );
         }
+
         let kill = Step { text, run: shell.commands(Operation::Kill), branches: Vec::new(), ..stop.clone() };
         Step { run, ..stop }.or_else("If the command times out and the server never finished starting:", vec![kill])
+    }
+
+    /// Returns the only member of the primary component, if it is a data node that a killed peer could cost its quorum.
+    fn member_at_risk_from_kill(self) -> Option<&'a Node> {
+        let voters = self.state.nodes.iter().chain(&self.state.arbitrators);
+        let members = Vec::from_iter(voters.filter(|node| node.condition.is_member()));
+        let [only] = members[..] else { return None };
+
+        let is_credible = only.condition == Condition::Member || !only.has_missed_death;
+        let has_evidence = |node: &Node| node.host.is_some() || node.condition == Condition::Member;
+        let is_known_data_node = self.state.nodes.iter().any(|node| node.name == only.name && has_evidence(node));
+        (is_credible && is_known_data_node).then_some(only)
     }
 
     /// Stops a server that may be starting like [`Self::stop_starting`], in one step that can be part of a branch.
@@ -485,27 +492,29 @@ impl<'a> Steps<'a> {
 
     /// Removes a setting with which the next start of `node` would form a new cluster.
     pub(crate) fn remove_bootstrap_setting(self, node: &Node, setting: &BootstrapSetting, stage: RunbookStage) -> Step {
-        let (shell, place) = (self.shell(&node.name), setting.file.as_deref().unwrap_or("the container's command"));
-        let names = Vec::from_iter(self.state.nodes.iter().map(|node| node.name.as_str()));
+        let shell = self.shell(&node.name);
+        let place = setting.file.as_deref().unwrap_or("the container's command");
         let change = match setting.kind {
             BootstrapSettingKind::NewCluster => format!("Remove wsrep_new_cluster from {place}"),
             BootstrapSettingKind::EmptyAddress => {
-                format!(
-                    "List the addresses of {} after gcomm:// in wsrep_cluster_address of {}, in {place}",
-                    list(&names),
-                    node.name
-                )
+                let names = list(&Vec::from_iter(self.state.nodes.iter().map(|node| node.name.as_str())));
+                let name = &node.name;
+                format!("List the addresses of {names} after gcomm:// in wsrep_cluster_address of {name}, in {place}")
             }
         };
-        let step =
-            Step::new(stage, Action::Fix, format!("{change}, because a start would otherwise form a new cluster."))
-                .summarized(format!("{change}."))
-                .about(Subject::BootstrapSetting(setting.clone()));
-        let mut step = Step { removes_bootstrap_setting: true, ..step.on_node(NodeRole::Faulty, node) };
+
+        let text = format!("{change}, because a start would otherwise form a new cluster.");
+        let mut step = Step::new(stage, Action::Fix, text)
+            .summarized(format!("{change}."))
+            .about(Subject::BootstrapSetting(setting.clone()))
+            .on_node(NodeRole::Faulty, node);
+        step.removes_bootstrap_setting = true;
         step.lasting_change = shell.host.generated.describe_lasting_change(Some(place));
+
         if shell.host.platform.is_bootstrap_file(place) {
             return step.performing(&shell, Operation::EndBootstrap, Risk::Low);
         }
+
         if let Some(run) = shell.commands(Operation::PrintBootstrapSettings).pop() {
             let (word, check) = match setting.kind {
                 BootstrapSettingKind::NewCluster => ("TRUE", "wsrep-new-cluster is FALSE"),
@@ -741,6 +750,7 @@ impl<'a> Steps<'a> {
     pub(crate) fn collect_before_joining(self) -> Step {
         let collect = self.collect();
         let text = format!("Do not start or restart any server yet. {}", collect.text);
+
         let mut summary = "Do not start any server yet. Get a new plan from the logs of all nodes.".to_owned();
         if let Some(node) = self.state.nodes.iter().find(|node| node.last_service == LastService::Standalone) {
             summary = format!("{summary} Save the data on {} before it joins a cluster.", node.name);
@@ -752,6 +762,7 @@ impl<'a> Steps<'a> {
         {
             summary = format!("{summary} {} was the last member, so it is probably the one to bootstrap.", last.name);
         }
+
         self.offer_single_node(Step { text, ..collect }.summarized(summary))
     }
 
@@ -774,6 +785,7 @@ impl<'a> Steps<'a> {
     pub(crate) fn confirm(other_title: Option<&str>, check: &Check, node: Option<&str>, fix: &RemedyStep) -> Step {
         let variant = check.variants.iter().find(|(name, _)| Some(name.as_str()) == node);
         let command = variant.map_or(&check.run, |(_, run)| run);
+
         let mut text = match other_title {
             None => "Confirm the cause.".to_owned(),
             Some(title) => format!("Confirm the additional diagnosis \"{title}\"."),
@@ -781,11 +793,13 @@ impl<'a> Steps<'a> {
         if let Some(program) = check.optional_program {
             text = format!("{text} Skip this step if {program} is not installed.");
         }
+
         let step = Step::new(Confirm, Action::Inspect, text).running([command.clone()], Risk::None);
         let step = match node {
             Some(node) => step.on(NodeRole::Faulty, &[node.to_owned()]),
             None => Step { on: check.on.clone(), ..step },
         };
+
         let outcome = format!(
             "{} If the cause is not confirmed, skip the step \"{} …\" and see the other causes in `galera-rca --full`.",
             check.refutation,
@@ -800,39 +814,48 @@ impl<'a> Steps<'a> {
             let risk = if remedy.risk == Risk::DataLoss { Risk::DataLoss } else { Risk::Low };
             return vec![Step { risk, ..self.repair(repair, stage) }];
         }
+
         let repair = (action == Action::Fix).then(|| remedy.as_repair());
         // The restart is a step of its own.
         let risk = if remedy.risk == Risk::Restart && action == Action::Fix { Risk::Low } else { remedy.risk };
         let precondition = if remedy.is_offline { Precondition::NodeStopped } else { Precondition::None };
-        let step =
+        let unplaced =
             Step { paste: remedy.paste.clone(), precondition, repair, ..Step::new(stage, action, remedy.step.clone()) };
-        let step = self.naming_generated_file(step, remedy).about(Subject::Remedy(remedy.as_repair().change));
-        let step_on = |nodes: &[String]| {
-            let shell = self.shell(nodes.first().map_or("", String::as_str));
-            let step = step.clone().on(remedy.role, nodes).running(shell.remedy(&remedy.run, &remedy.values), risk);
-            let example =
-                if step.paste.is_empty() { shell.example(&remedy.example, &remedy.values) } else { String::new() };
-            let mut step = Step { example, ..step };
-            if remedy.kind == RemedyKind::Investigate
-                && remedy.risk == Risk::None
-                && remedy.example.is_empty()
-                && !nodes.is_empty()
-            {
-                step = step.unless("If you find nothing, continue with the next step.", Vec::new());
-            }
-            // The text to paste is then the same command, without `sudo` or the container.
-            if step.run.is_empty() { step } else { Step { paste: String::new(), ..step } }
-        };
-        if (remedy.run.is_empty() && remedy.example.is_empty()) || remedy.nodes.is_empty() {
-            return vec![step_on(&remedy.nodes)];
+        let unplaced = self.naming_generated_file(unplaced, remedy).about(Subject::Remedy(remedy.as_repair().change));
+
+        let has_commands = !remedy.run.is_empty() || !remedy.example.is_empty();
+        if !has_commands || remedy.nodes.is_empty() {
+            return vec![self.place_remedy(unplaced, remedy, &remedy.nodes, risk)];
         }
+
         let mut steps: Vec<Step> = Vec::new();
-        for step in remedy.nodes.chunks(1).map(step_on) {
-            if !remedy.run.is_empty() || !steps.last_mut().is_some_and(|last| last.absorb(&step)) {
+        for node in &remedy.nodes {
+            let step = self.place_remedy(unplaced.clone(), remedy, std::slice::from_ref(node), risk);
+            let is_absorbed = remedy.run.is_empty() && steps.last_mut().is_some_and(|last| last.absorb(&step));
+            if !is_absorbed {
                 steps.push(step);
             }
         }
         steps
+    }
+
+    /// Places the `step` of a remedy on `nodes`, with the commands and the example for the first of them.
+    fn place_remedy(self, step: Step, remedy: &RemedyStep, nodes: &[String], risk: Risk) -> Step {
+        let shell = self.shell(nodes.first().map_or("", String::as_str));
+        let mut step = step.on(remedy.role, nodes).running(shell.remedy(&remedy.run, &remedy.values), risk);
+        step.example =
+            if step.paste.is_empty() { shell.example(&remedy.example, &remedy.values) } else { String::new() };
+
+        // The text to paste is the same command, without `sudo` or the container.
+        if !step.run.is_empty() {
+            step.paste.clear();
+        }
+
+        let is_harmless_search = remedy.kind == RemedyKind::Investigate && remedy.risk == Risk::None;
+        if is_harmless_search && remedy.example.is_empty() && !nodes.is_empty() {
+            step = step.unless("If you find nothing, continue with the next step.", Vec::new());
+        }
+        step
     }
 
     pub(crate) fn reload_tls(self, node: &Node) -> Step {
@@ -879,24 +902,13 @@ impl<'a> Steps<'a> {
         );
         let mut step = Step::new(Rejoin, Action::Decide, text);
         for node in sides {
-            let seqno = if matches!(node.position, Position::AtLeast(_)) { None } else { node.seqno() };
-            let position = seqno.map(|seqno| format!(" (seqno {seqno})")).unwrap_or_default();
-            let (name, argument) = (&node.name, node_argument(&node.name));
-            let mut text = format!("Use `--keep {argument}` to keep the data on {name}{position}.");
-            if node.needs.lacks_tables {
-                text = format!("{text} Note that an SST has left it without some tables.");
-            } else if node.unique.is_some() {
-                text = format!("{text} Note that {}.", describe_divergence(node));
-            }
-            step = step.unless(text, Vec::new());
+            step = step.unless(describe_keep_option(node), Vec::new());
         }
-        let mut otherwise = String::new();
-        if let Some(foreign) = sides.iter().find(|node| node.reason() == Some(Reason::OtherUuid)) {
-            let name = &foreign.name;
-            otherwise = format!(" If {name} belongs to another cluster, correct its wsrep_cluster_address instead.");
-            step = step.unless(otherwise.trim_start(), Vec::new());
+
+        if let Some(advice) = advise_on_foreign_node(sides) {
+            step = step.unless(advice, Vec::new());
         }
-        if sides.iter().any(|node| node.reason() == Some(Reason::NoPosition)) {
+        if has_side_without_position(sides) {
             step =
                 step.unless("`galera-rca compare --rows DB` shows which node has the most complete data.", Vec::new());
         }
@@ -904,19 +916,28 @@ impl<'a> Steps<'a> {
             let text = format!("To keep the data of the nodes other than {}, run it with their logs too.", only.name);
             step = step.unless(text, vec![self.collect()]);
         }
+
+        step.summarized(self.summarize_choice(sides))
+    }
+
+    /// Returns the sentences with which FIX asks for the choice between the data of `sides`.
+    fn summarize_choice(self, sides: &[Node]) -> String {
         if self.state.is_comparison {
             let names = list(&Vec::from_iter(sides.iter().filter(|node| node.unique.is_some()).map(|node| &node.name)));
-            return step.summarized(format!(
+            return format!(
                 "Decide whether the data on {names} or on the other nodes is right, and run the comparison again with \
                  --keep NODE."
-            ));
+            );
         }
-        if sides.iter().any(|node| node.reason() == Some(Reason::NoPosition)) {
-            return step.summarized(COMPARE_UNVERIFIED_DATA);
+        if has_side_without_position(sides) {
+            return COMPARE_UNVERIFIED_DATA.to_owned();
         }
+
+        let warning = warn_against_starts(&list(&self.nodes_at_risk(sides)));
         let options = Vec::from_iter(sides.iter().map(|node| format!("`--keep {}`", node_argument(&node.name))));
-        let (warning, options) = (warn_against_starts(&list(&self.nodes_at_risk(sides))), options.join(" or "));
-        step.summarized(format!("{warning} Back up both sides, and get the runbook with {options}.{otherwise}"))
+        let options = options.join(" or ");
+        let otherwise = advise_on_foreign_node(sides).map(|advice| format!(" {advice}")).unwrap_or_default();
+        format!("{warning} Back up both sides, and get the runbook with {options}.{otherwise}")
     }
 
     /// Returns the nodes that may have data of their own. One of the `sides` can have further nodes, whose data is at risk
@@ -932,10 +953,12 @@ impl<'a> Steps<'a> {
         /// The winners of a vote go on committing, so the node that they have expelled does not have everything either.
         const LATER_WRITES_ARE_SET_ASIDE: &str =
             "Writes that the others have committed since it left then remain only in their saved data.";
-        let (name, option) = (&best.name, format!("`--keep {}`", node_argument(&best.name)));
-        let nodes = &self.state.nodes;
+
+        let name = &best.name;
+        let option = format!("`--keep {}`", node_argument(name));
         let at_risk = list(&self.nodes_at_risk(sides));
         let warning = warn_against_starts(&at_risk);
+
         let (advice, summary) = match advantage {
             Advantage::HasSkippedChanges if best.is_contested() => (
                 format!(
@@ -962,9 +985,8 @@ impl<'a> Steps<'a> {
                 (advice.clone(), format!("{warning} {advice}"))
             }
             Advantage::HasNewerData => {
-                let members = list(&Vec::from_iter(
-                    nodes.iter().filter(|node| node.condition.is_member()).map(|node| &node.name),
-                ));
+                let members = self.state.nodes.iter().filter(|node| node.condition.is_member());
+                let members = list(&Vec::from_iter(members.map(|node| &node.name)));
                 let advice = format!("Unless clients have written on {members}, keep the newer data of {name}");
                 (format!("{advice}."), format!("{warning} {advice}. Otherwise back up both sides first."))
             }
@@ -975,10 +997,12 @@ impl<'a> Steps<'a> {
                 (advice.clone(), format!("{summary} {advice}"))
             }
         };
+
         // These two leave too much to weigh for the plan to go on.
         let is_usual = !matches!(advantage, Advantage::HasSkippedChanges | Advantage::IsInService);
-        Step { text: format!("{} {advice}", choice.text), recommended: is_usual.then(|| name.clone()), ..choice }
-            .summarized(summary)
+        let recommended = is_usual.then(|| name.clone());
+        let text = format!("{} {advice}", choice.text);
+        Step { text, recommended, ..choice }.summarized(summary)
     }
 
     /// Ends a plan with the request for the positions of the `unknown` nodes, without which no side of `choice` can be
@@ -1071,6 +1095,7 @@ impl<'a> Steps<'a> {
             "Do not bootstrap {name}. Its data is older than its log indicates, for example after a restore from a \
              snapshot. {question}"
         );
+
         let mut step = Step::new(Rejoin, Action::Decide, text);
         if let Some(Node { name: best, .. }) = best {
             step.recommended = Some(best.clone());
@@ -1081,6 +1106,7 @@ impl<'a> Steps<'a> {
             );
             step = step.unless(option, Vec::new());
         }
+
         let option = format!("`--without {argument}` restores the cluster without {name}.");
         step.unless(option, Vec::new())
             .unless(format!("If the newer data of {name} still exists, put it back first:"), vec![self.collect()])
@@ -1142,6 +1168,7 @@ impl<'a> Steps<'a> {
                  they are until then."
             )
         };
+
         let when_back = match nodes.iter().any(Node::is_waiting) {
             true => "When the host is back, start its server:",
             false => "Otherwise, wait until the host is back:",
@@ -1193,41 +1220,11 @@ impl<'a> Steps<'a> {
     /// Returns the step that ends a plan whose next step is not safe.
     pub(crate) fn close_gap(self) -> Step {
         match self.state.gaps.first() {
-            Some(EvidenceGap::SeveralClusters { recommended: Some(name), .. }) => {
-                let text = format!(
-                    "If these nodes are meant to be one cluster, find out which side has your data (SHOW DATABASES). If it is \
-                     on no other side, keep the data of {name}, whose side was in service first. Otherwise, name another \
-                     node with `--keep`."
-                );
-                Step {
-                    recommended: Some(name.clone()),
-                    ..Step::new(Rejoin, Action::Decide, text.clone()).summarized(text)
-                }
-            }
+            Some(EvidenceGap::SeveralClusters { recommended: Some(name), .. }) => Self::recommend_cluster(name),
             Some(EvidenceGap::SeveralClusters { clusters, may_be_one, .. }) => {
                 let text = "Collect the logs of one cluster at a time, and run `galera-rca runbook` on them.";
                 let step = Step::new(Rejoin, Action::Collect, text);
-                let merge = "If these nodes are meant to be one cluster, run the command with `--keep NODE` for the \
-                             node with the correct data. That plan backs up the data of the other clusters before \
-                             replacing it.";
-                if !may_be_one {
-                    return step;
-                }
-                // A node that has left one cluster and founded another is listed in both.
-                let is_unique = |name: &&String| clusters.iter().filter(|nodes| nodes.contains(name)).count() == 1;
-                // A node that is out of service may be a joiner that has never received the data of its cluster.
-                let is_member = |name: &String| {
-                    self.state.nodes.iter().any(|node| node.name == *name && node.condition.is_member())
-                };
-                let rank = |name: &&String| (!is_unique(name), !is_member(name));
-                let firsts = clusters.iter().filter_map(|nodes| nodes.iter().min_by_key(rank));
-                let options = Vec::from_iter(firsts.map(|name| format!("`--keep {}`", node_argument(name))));
-                step.unless(merge, Vec::new()).summarized(format!(
-                    "If these nodes are meant to be one cluster, send all clients to the side with the right data, and get \
-                     the runbook with {}, which saves the other data. Otherwise, \
-                     analyze one cluster at a time.",
-                    options.join(" or ")
-                ))
+                if *may_be_one { self.offer_to_merge_clusters(step, clusters) } else { step }
             }
             Some(EvidenceGap::TimeWindow) => {
                 Step::new(Rejoin, Action::Collect, "Get the runbook for the remaining steps.")
@@ -1236,80 +1233,140 @@ impl<'a> Steps<'a> {
         }
     }
 
+    /// Ends a plan with the choice among several clusters, of which that of the node `name` was in service first.
+    fn recommend_cluster(name: &str) -> Step {
+        let text = format!(
+            "If these nodes are meant to be one cluster, find out which side has your data (SHOW DATABASES). If it is \
+             on no other side, keep the data of {name}, whose side was in service first. Otherwise, name another \
+             node with `--keep`."
+        );
+        let step = Step::new(Rejoin, Action::Decide, text.clone()).summarized(text);
+        Step { recommended: Some(name.to_owned()), ..step }
+    }
+
+    /// Adds the way to continue if the nodes of `clusters` are meant to be one cluster.
+    fn offer_to_merge_clusters(self, step: Step, clusters: &[Vec<String>]) -> Step {
+        // A node that has left one cluster and founded another is listed in both.
+        let is_unique = |name: &String| clusters.iter().filter(|nodes| nodes.contains(name)).count() == 1;
+        // A node that is out of service may be a joiner that has never received the data of its cluster.
+        let is_member =
+            |name: &String| self.state.nodes.iter().any(|node| node.name == *name && node.condition.is_member());
+
+        let mut options = Vec::new();
+        for names in clusters {
+            if let Some(name) = names.iter().min_by_key(|&name| (!is_unique(name), !is_member(name))) {
+                options.push(format!("`--keep {}`", node_argument(name)));
+            }
+        }
+
+        let merge = "If these nodes are meant to be one cluster, run the command with `--keep NODE` for the \
+                     node with the correct data. That plan backs up the data of the other clusters before \
+                     replacing it.";
+        let summary = format!(
+            "If these nodes are meant to be one cluster, send all clients to the side with the right data, and get \
+             the runbook with {}, which saves the other data. Otherwise, analyze one cluster at a time.",
+            options.join(" or ")
+        );
+        step.unless(merge, Vec::new()).summarized(summary)
+    }
+
     pub(crate) fn collect(self) -> Step {
         self.collect_with(&[])
     }
 
     /// Collects new evidence. The next plan also reads the files into which the positions of `recovered` were written.
     pub(crate) fn collect_with(self, recovered: &[Node]) -> Step {
-        let ClusterState { nodes, choices, .. } = self.state;
         if self.state.is_comparison {
             return Step::new(Rejoin, Action::Collect, "Run `galera-rca compare` again for the remaining steps.");
         }
+
+        let selection = self.collect_arguments();
+        let mut text = self.describe_collection(selection.as_deref());
+
+        let mut files = String::new();
+        let mut downloads = Vec::new();
+        for node in recovered {
+            let file = self.shell(&node.name).file_name(RECOVERY_FILE_SUFFIX);
+            files += &format!(" --node {}={file}", node_argument(&node.name));
+            if let Some(login) = self.ssh_login(node) {
+                downloads.push(format!("ssh {login} cat {file} > {file}.new && mv {file}.new {file}"));
+            }
+        }
+
+        let mut commands = Vec::new();
+        if let Some(selection) = selection {
+            // Without `--output`, the archive gets a new name. An earlier one may have the only copy of some logs.
+            let archive = r#""$(ls -t galera-*.tar.gz | head -1)""#;
+            let options = self.options_for_next_plan(recovered);
+            commands.extend(downloads);
+            commands.push(format!("galera-rca collect {selection}"));
+            commands.push(format!("galera-rca runbook{options} {archive}{files}"));
+        } else if !files.is_empty() {
+            text = format!("{text} Add these options for the recovered positions: `{}`.", files.trim_start());
+        }
+
+        let step = Step::new(Rejoin, Action::Collect, text).running(commands, Risk::None);
+        step.outlined("Get a new plan from current logs of all nodes.")
+    }
+
+    /// Says what to collect, and where. `selection` has the arguments that select the nodes, if they are known.
+    fn describe_collection(self, selection: Option<&str>) -> String {
         let mut text = "Collect the logs and grastate.dat of all nodes, and run `galera-rca runbook` on them for the \
                         remaining steps."
             .to_owned();
-        let known: Vec<&String> = nodes.iter().map(|node| &node.name).chain(&choices.without).collect();
-        // A log need not name every member, and collecting only from the known nodes could lead to this plan again.
-        let may_lack_nodes = match choices.size {
-            Some(size) => known.len() < size,
-            None if !self.state.platforms.is_empty() => known.len() == 1 && !self.has_stateful_set(),
-            None => {
-                known.len() == 1
-                    || self.state.has_unseen_members
-                    || nodes.iter().any(|node| node.host.is_none() && !node.is_host_unreachable)
-            }
-        };
-        let selection = self.collect_arguments();
-        if nodes.iter().any(|node| node.has_placeholder_name) && self.platform().is_host() && selection.is_none() {
+
+        let names = data_node_names(self.state);
+        let has_placeholder_name = self.state.nodes.iter().any(|node| node.has_placeholder_name);
+        if has_placeholder_name && self.platform().is_host() && selection.is_none() {
             text = format!("{text} For hosts, the command is `galera-rca collect HOST1 HOST2 HOST3`.");
-        } else if may_lack_nodes && !known.is_empty() {
+        } else if !names.is_empty() && self.may_have_more_nodes_than(names.len()) {
             text =
-                format!("{text} If wsrep_cluster_address lists hosts other than {}, include them too.", list(&known));
+                format!("{text} If wsrep_cluster_address lists hosts other than {}, include them too.", list(&names));
         }
-        let keep = choices
-            .keep
-            .iter()
-            .filter(|_| self.state.is_keep_chosen())
-            .map(|node| format!(" --keep {}", node_argument(node)));
-        let without = choices.without.iter().map(|node| format!(" --without {}", node_argument(node)));
-        // The logs that show the size of the cluster are deleted with their pods.
-        let loses_size = !recovered.is_empty() && self.has_stateful_set() && !self.state.may_lack_nodes;
-        let size = choices.size.or(loses_size.then(|| known.len() + self.state.arbitrators.len()));
-        let save_to = choices.save_to.iter().map(|directory| format!(" --save-to {}", node_argument(directory)));
-        let options: String =
-            keep.chain(without).chain(size.map(|size| format!(" --size {size}"))).chain(save_to).collect();
-        let (mut files, mut downloads) = (String::new(), Vec::new());
-        for node in recovered {
-            let (name, file) = (node_argument(&node.name), self.shell(&node.name).file_name(RECOVERY_FILE_SUFFIX));
-            files = format!("{files} --node {name}={file}");
-            downloads.extend(
-                self.ssh_login(node)
-                    .map(|login| format!("ssh {login} cat {file} > {file}.new && mv {file}.new {file}")),
-            );
-        }
+
         if self.platform().is_remote {
             text.push_str(" Run these commands on your workstation.");
         }
-        // Without `--output`, the archive gets a new name. An earlier one may have the only copy of some logs.
-        let archive = r#""$(ls -t galera-*.tar.gz | head -1)""#;
-        let commands = match selection {
-            Some(selection) => [
-                downloads,
-                vec![
-                    format!("galera-rca collect {selection}"),
-                    format!("galera-rca runbook{options} {archive}{files}"),
-                ],
-            ]
-            .concat(),
-            None if files.is_empty() => Vec::new(),
+        text
+    }
+
+    /// Returns whether the cluster may have more nodes than the `known_count` that have a name. A log need not name
+    /// every member, and collecting only from the known nodes could lead to this plan again.
+    fn may_have_more_nodes_than(self, known_count: usize) -> bool {
+        match self.state.choices.size {
+            Some(size) => known_count < size,
+            None if !self.state.platforms.is_empty() => known_count == 1 && !self.has_stateful_set(),
             None => {
-                text = format!("{text} Add these options for the recovered positions: `{}`.", files.trim_start());
-                Vec::new()
+                let lacks_log = self.state.nodes.iter().any(|node| node.host.is_none() && !node.is_host_unreachable);
+                known_count == 1 || self.state.has_unseen_members || lacks_log
             }
-        };
-        let step = Step::new(Rejoin, Action::Collect, text).running(commands, Risk::None);
-        step.outlined("Get a new plan from current logs of all nodes.")
+        }
+    }
+
+    /// Returns the options that pass the operator's choices and the cluster size to the next plan, each after a space.
+    fn options_for_next_plan(self, recovered: &[Node]) -> String {
+        let choices = &self.state.choices;
+        let mut options = String::new();
+        if let Some(name) = &choices.keep
+            && self.state.is_keep_chosen()
+        {
+            options += &format!(" --keep {}", node_argument(name));
+        }
+        for name in &choices.without {
+            options += &format!(" --without {}", node_argument(name));
+        }
+
+        // The logs that show the size of the cluster are deleted with their pods.
+        let loses_size = !recovered.is_empty() && self.has_stateful_set() && !self.state.may_lack_nodes;
+        let known_size = data_node_names(self.state).len() + self.state.arbitrators.len();
+        if let Some(size) = choices.size.or(loses_size.then_some(known_size)) {
+            options += &format!(" --size {size}");
+        }
+
+        if let Some(directory) = &choices.save_to {
+            options += &format!(" --save-to {}", node_argument(directory));
+        }
+        options
     }
 
     /// Collects the evidence of all nodes, because the only log leaves `question` open.
@@ -1335,11 +1392,13 @@ impl<'a> Steps<'a> {
     pub(crate) fn collect_positions(self, recovered: &[Node]) -> Step {
         let (step, next) = (self.collect_with(recovered), self.describe_next_plan());
         let step = Step { text: format!("{} {next}", step.text), ..step };
+
         let is_unseen = |node: &&Node| node.host.is_none() && !self.state.platforms.contains_key(&node.name);
         let unseen = Vec::from_iter(self.state.nodes.iter().filter(is_unseen).map(|node| node.name.clone()));
         if unseen.is_empty() {
             return step.summarized(format!("Get a new plan from the positions. {next}"));
         }
+
         let names = list(&unseen);
         let lost = format!("If the files of {names} are lost, {}", rerun_without(&unseen));
         let summary = format!("Add the files of {names}, and get a new plan. {next} {lost}");
@@ -1466,6 +1525,7 @@ impl<'a> Steps<'a> {
     pub(crate) fn keep_quorum(self, member: &Node, peers: &[Node]) -> Step {
         let text = "Wait until the server has noticed that the others are gone, and check that it is still Primary. Its \
                     quorum may have depended on the servers that crashed.";
+
         let mut force = Vec::new();
         for peer in peers {
             force.push(match peer.condition.is_member() {
@@ -1474,6 +1534,7 @@ impl<'a> Steps<'a> {
             });
         }
         force.push(self.force_primary(member));
+
         // The server reports Primary until `evs.suspect_timeout` has passed, but with the size of its old view.
         let size = 1 + peers.iter().chain(&self.state.arbitrators).filter(|peer| peer.condition.is_member()).count();
         let mut wait = Step::new(Isolate, Action::Wait, text).until_synced(&self.shell(&member.name));
@@ -1519,6 +1580,7 @@ impl<'a> Steps<'a> {
         let progress =
             node.transfer.as_ref().and_then(describe_progress).filter(|_| node.condition == Condition::Joining);
         let text = "Wait for the node to join. Do not interrupt a state transfer.";
+
         let may_be_blocked = matches!(
             node.last_transfer,
             LastTransfer::Unfinished | LastTransfer::Running { has_outlasted_failures: false, .. }
@@ -1529,6 +1591,7 @@ impl<'a> Steps<'a> {
                 "Wait for {nodes} to join. Do not interrupt a state transfer. If no data arrives, open ports 4444 and 4568.",
             );
         }
+
         let Some(progress) = progress else {
             let in_vain = "If neither its log nor its data directory has changed for five minutes, the wait is in vain: \
                            run `galera-rca collect`, and make a new plan from its archive.";
@@ -1536,6 +1599,7 @@ impl<'a> Steps<'a> {
                 "Wait for {nodes} to join. Do not interrupt a state transfer. If no log or data changes for 5 minutes, collect again.",
             );
         };
+
         let step = self.wait(node, &format!("{text} {progress} To see how far it is, run `galera-rca collect` again."));
         let is_growing = node.transfer.is_some_and(|sizes| sizes.rate.is_some() || sizes.is_making_progress());
         step.summarized(if is_growing { format!("{text} {progress}") } else { text.to_owned() })
@@ -1561,36 +1625,37 @@ impl<'a> Steps<'a> {
 
         // The members that a comparison leaves in service can still differ from the kept one in other objects.
         let has_other_donors = self.state.is_comparison && donors.is_some_and(|donors| donors.len() > 1);
-        if let Some(kept) = self.state.choices.keep.as_ref().filter(|_| has_other_donors) {
+        if has_other_donors && let Some(kept) = &self.state.choices.keep {
             text +=
                 &format!(" Before the start, set wsrep_sst_donor to {kept} in its option file; undo that afterward.");
         }
 
         let mut step = Step::new(Rejoin, Action::Start, text);
-        if self.state.choices.keep.is_none()
-            && !self.state.nodes.iter().any(|other| other.is_observed)
-            && self.state.nodes.iter().any(|other| {
-                other.condition == Condition::Member
-                    && !other.is_refused_by_supervisor
-                    && !other.depends_on_crashed_peers
-            })
-        {
+        if self.relies_on_logged_member() {
             step.outline = Outline::Start { instruction: "Start {nodes}", condition: Some("a peer is still Primary") };
         }
         if node.host.is_none() && donors.is_none() {
             step.text = format!("{action} {SAVE_UNSEEN_DATA}");
             step = step.outlined("Start {nodes}. If a server has run there without Galera, save its data first.");
         }
-        let mut step = offer_to_resume(step, node).on_node(role_of(node), node).performing(
-            &shell,
-            Operation::Start,
-            Risk::Restart,
-        );
+
+        step = offer_to_resume(step, node).on_node(role_of(node), node);
+        step = step.performing(&shell, Operation::Start, Risk::Restart);
         if donors.is_some() && shell.is_host() && self.save_target(node).has_large_data() {
             let text = "If a recent backup is faster to restore than an SST, follow `galera-rca runbook restore-node` instead.";
             step = step.unless(text, Vec::new());
         }
+
         offer_to_give_up(step.requiring(Precondition::PrimaryComponent).until_synced(&shell), node)
+    }
+
+    /// Returns whether only the logs show a stable member for a node to join, and no data was named to keep.
+    fn relies_on_logged_member(self) -> bool {
+        let is_stable_member = |node: &Node| {
+            node.condition == Condition::Member && !node.is_refused_by_supervisor && !node.depends_on_crashed_peers
+        };
+        let is_any_observed = self.state.nodes.iter().any(|node| node.is_observed);
+        self.state.choices.keep.is_none() && !is_any_observed && self.state.nodes.iter().any(is_stable_member)
     }
 
     pub(crate) fn restart(self, node: &Node) -> Step {
@@ -1600,6 +1665,7 @@ impl<'a> Steps<'a> {
         if node.host.is_none() && !node.condition.is_member() {
             step.text = format!("{action} {SAVE_UNSEEN_DATA}");
         }
+
         let is_outside_unit = node.condition == Condition::Detached
             && shell.host.platform.manager.is_none()
             && node.unit.as_ref().is_some_and(|unit| !unit.is_active);
@@ -1642,6 +1708,34 @@ fn warn_against_starts(nodes: &str) -> String {
     format!("Do not start or restart {nodes} yet: an SST would erase unique data.")
 }
 
+/// Says which option keeps the data of `node`, and what to know about that data.
+fn describe_keep_option(node: &Node) -> String {
+    let seqno = if matches!(node.position, Position::AtLeast(_)) { None } else { node.seqno() };
+    let position = seqno.map(|seqno| format!(" (seqno {seqno})")).unwrap_or_default();
+    let name = &node.name;
+    let argument = node_argument(name);
+    let text = format!("Use `--keep {argument}` to keep the data on {name}{position}.");
+
+    if node.needs.lacks_tables {
+        format!("{text} Note that an SST has left it without some tables.")
+    } else if node.unique.is_some() {
+        format!("{text} Note that {}.", describe_divergence(node))
+    } else {
+        text
+    }
+}
+
+/// Returns the alternative to a choice if one of its `sides` has another state UUID than the cluster.
+fn advise_on_foreign_node(sides: &[Node]) -> Option<String> {
+    let name = &sides.iter().find(|node| node.reason() == Some(Reason::OtherUuid))?.name;
+    Some(format!("If {name} belongs to another cluster, correct its wsrep_cluster_address instead."))
+}
+
+/// Returns whether one of the `sides` has joined without a position or a state transfer.
+fn has_side_without_position(sides: &[Node]) -> bool {
+    sides.iter().any(|node| node.reason() == Some(Reason::NoPosition))
+}
+
 /// Adds to a start what to do if the server is frozen. With the state of its unit or container, that is a fault of its own.
 fn offer_to_resume(start: Step, node: &Node) -> Step {
     if !node.may_be_frozen() {
@@ -1670,6 +1764,11 @@ fn offer_to_give_up(step: Step, node: &Node) -> Step {
 fn rerun_without(names: &[String]) -> String {
     let options = Vec::from_iter(names.iter().map(|name| format!("--without {}", node_argument(name))));
     format!("get the runbook with `{}`.", options.join(" "))
+}
+
+/// Returns the names of the data nodes, and then of those that the operator gave up.
+fn data_node_names(state: &ClusterState) -> Vec<&String> {
+    state.nodes.iter().map(|node| &node.name).chain(&state.choices.without).collect()
 }
 
 /// The warning for the start of a node without a log. No file shows that a server has run without Galera.

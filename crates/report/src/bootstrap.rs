@@ -18,49 +18,53 @@ use super::text::{TextOptions, TextWriter};
 /// # Errors
 /// Returns an error if writing to `out` fails.
 pub fn write(out: &mut dyn Write, answer: &BootstrapAnswer, options: TextOptions) -> io::Result<()> {
-    let BootstrapAnswer { decision: answer, appear_running, plan, .. } = answer;
+    let decision = &answer.decision;
     let mut page = TextWriter { out, options };
-    match &answer.bootstrap {
-        Some(name) => {
-            page.write_headline(AnsiColor::Green.on_default().bold(), "BOOTSTRAP", &escape(name))?;
-        }
-        None => {
-            let headline = match plan.as_ref().and_then(Plan::bootstrapped_node) {
-                _ if !appear_running.is_empty() => {
-                    "The cluster appears to be running, so do not bootstrap any node".to_owned()
-                }
-                Some(name) => format!("Do not bootstrap {name} before the earlier steps of the runbook below"),
-                None => "Do not bootstrap any node based on these files".to_owned(),
-            };
-            // Scripts match the first word of the output, which is `BOOTSTRAP` or `NONE`.
-            page.write_headline(AnsiColor::Red.on_default().bold(), "NONE YET", &headline)?;
-            if !appear_running.is_empty() {
-                page.write_field("STATUS", &describe_running(appear_running))?;
-            }
-            for refusal in &answer.refusals {
-                page.write_field("MISSING", &escape(&refusal.doubt))?;
-                page.write_field("", &format!("  Provide {}", escape(&refusal.ask)))?;
-                // Commands are never wrapped, so that they can be copied and run unchanged.
-                if let Some(command) = &refusal.run {
-                    let command = page.paint(AnsiColor::Cyan.on_default(), &escape(command));
-                    page.write_labeled_line("", &format!("     {command}"))?;
-                }
-            }
-        }
+    match &decision.bootstrap {
+        Some(name) => page.write_headline(AnsiColor::Green.on_default().bold(), "BOOTSTRAP", &escape(name))?,
+        None => write_refusals(&mut page, answer)?,
     }
-    for (index, node) in answer.excluded.iter().enumerate() {
+
+    for (index, node) in decision.excluded.iter().enumerate() {
         page.write_field(if index == 0 { "EXCLUDED" } else { "" }, &escape(&describe_excluded(node)))?;
     }
-    for (index, node) in answer.nodes.iter().enumerate() {
+    for (index, node) in decision.nodes.iter().enumerate() {
         page.write_field(if index == 0 { "EVIDENCE" } else { "" }, &escape(&describe_node(node)))?;
     }
 
-    let Some(plan) = plan else { return Ok(()) };
+    let Some(plan) = &answer.plan else { return Ok(()) };
     // The lines above have the positions and the refusals already.
     let mut plan = Plan { positions: Vec::new(), ..plan.clone() };
     plan.obstacles.retain(|obstacle| !obstacle.starts_with(NO_NODE_TO_BOOTSTRAP));
     writeln!(out)?;
     super::runbook::write_text(out, Some(&plan), options)
+}
+
+/// Writes that no node may be bootstrapped yet, and which evidence is missing to choose one.
+fn write_refusals(page: &mut TextWriter<'_>, answer: &BootstrapAnswer) -> io::Result<()> {
+    let appears_running = !answer.appear_running.is_empty();
+    let headline = match answer.plan.as_ref().and_then(Plan::bootstrapped_node) {
+        _ if appears_running => "The cluster appears to be running, so do not bootstrap any node".to_owned(),
+        Some(name) => format!("Do not bootstrap {name} before the earlier steps of the runbook below"),
+        None => "Do not bootstrap any node based on these files".to_owned(),
+    };
+
+    // Scripts match the first word of the output, which is `BOOTSTRAP` or `NONE`.
+    page.write_headline(AnsiColor::Red.on_default().bold(), "NONE YET", &headline)?;
+    if appears_running {
+        page.write_field("STATUS", &describe_running(&answer.appear_running))?;
+    }
+
+    for refusal in &answer.decision.refusals {
+        page.write_field("MISSING", &escape(&refusal.doubt))?;
+        page.write_field("", &format!("  Provide {}", escape(&refusal.ask)))?;
+        // Commands are never wrapped, so that they can be copied and run unchanged.
+        if let Some(command) = &refusal.run {
+            let command = page.paint(AnsiColor::Cyan.on_default(), &escape(command));
+            page.write_labeled_line("", &format!("     {command}"))?;
+        }
+    }
+    Ok(())
 }
 
 fn describe_running(nodes: &[String]) -> String {

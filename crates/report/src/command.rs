@@ -20,6 +20,7 @@ pub fn wrap_command(command: &str, width: usize) -> Vec<String> {
     if command.contains('\n') {
         return command.lines().map(str::to_owned).collect();
     }
+
     let syntax = scan(command);
     if let Some(start) = syntax.comment.filter(|_| display_width(command) > width) {
         let options = textwrap::Options::new(width).subsequent_indent("# ").break_words(false);
@@ -27,6 +28,7 @@ pub fn wrap_command(command: &str, width: usize) -> Vec<String> {
         let code = wrap_command(command[..start].trim_end(), width).into_iter().filter(|line| !line.is_empty());
         return comment.into_iter().map(String::from).chain(code).collect();
     }
+
     let mut command = command.to_owned();
     for range in syntax.literals.into_iter().rev().filter(|range| range.len() > width) {
         // The shell cannot continue a quotation on an indented line, so `printf` joins a list of provider options.
@@ -44,6 +46,7 @@ fn fill_lines(command: &str, breaks: &[Break], width: usize) -> Vec<String> {
     let hanging_indent = if command.starts_with("( ") { "    " } else { "  " };
     let mut lines = Vec::new();
     let (mut remaining, mut start, mut indent) = (breaks, 0, "");
+
     while !remaining.is_empty() {
         let line_until = |end: &Break| format!("{indent}{}{}", &command[start..end.at], end.continuation);
         let mut chosen = 0;
@@ -61,6 +64,7 @@ fn fill_lines(command: &str, breaks: &[Break], width: usize) -> Vec<String> {
                 break;
             }
         }
+
         let end = &remaining[chosen];
         lines.push(line_until(end));
         indent = if end.kind == BreakKind::Required { "  " } else { hanging_indent };
@@ -106,15 +110,20 @@ struct Syntax {
     comment: Option<usize>,
 }
 
+/// Finds the places at which a one-line `command` may be broken, its literal texts and its comment.
 fn scan(command: &str) -> Syntax {
-    let (mut literals, mut comment) = (Vec::new(), None);
+    let mut breaks = Vec::new();
+    let mut literals = Vec::new();
+    let mut comment = None;
     // Each open quotation or parenthesis, with the character that closes it.
     let mut open: Vec<(char, Language)> = Vec::new();
-    let (mut breaks, mut is_escaped) = (Vec::new(), false);
+    let mut is_escaped = false;
+
     for (at, character) in command.char_indices() {
         let (before, after) = (&command[..at], &command[at + character.len_utf8()..]);
         let (closer, language) = open.last().copied().unwrap_or((' ', Language::Shell));
         let single_quote = open.iter().position(|(closer, _)| *closer == '\'');
+
         match (character, language) {
             _ if std::mem::take(&mut is_escaped) => {}
             // Nothing hides the end of single quotes, whatever has been opened in them.
@@ -138,13 +147,8 @@ fn scan(command: &str) -> Syntax {
                 break;
             }
             (' ', Language::Shell) if !after.starts_with([' ', '#', ')']) && before != "(" => {
-                let follows_operator = [" &&", " ||", " |"].iter().any(|operator| before.ends_with(operator));
-                let kind = match before.ends_with(" &&") && open.len() == 1 && command.starts_with("( ") {
-                    true => BreakKind::Required,
-                    false if follows_operator || before.ends_with(';') => BreakKind::AfterOperator,
-                    false => BreakKind::BetweenWords,
-                };
-                breaks.push(Break { at, kind, continuation: if follows_operator { "" } else { " \\" } });
+                let is_in_chain = open.len() == 1 && command.starts_with("( ");
+                breaks.push(shell_break_after(before, is_in_chain));
             }
             (_, Language::FreeForm) if character == ' ' || (character == ',' && !after.starts_with(' ')) => {
                 let at = at + usize::from(character == ',');
@@ -153,8 +157,24 @@ fn scan(command: &str) -> Syntax {
             _ => {}
         }
     }
+
     breaks.push(Break { at: command.len(), kind: BreakKind::Required, continuation: "" });
     Syntax { breaks, literals, comment }
+}
+
+/// Returns the break at the space that follows the shell text `before`. `is_in_chain` tells whether that space is
+/// directly inside the parentheses with which the command begins.
+fn shell_break_after(before: &str, is_in_chain: bool) -> Break {
+    let follows_operator = [" &&", " ||", " |"].iter().any(|operator| before.ends_with(operator));
+    let kind = if is_in_chain && before.ends_with(" &&") {
+        BreakKind::Required
+    } else if follows_operator || before.ends_with(';') {
+        BreakKind::AfterOperator
+    } else {
+        BreakKind::BetweenWords
+    };
+
+    Break { at: before.len(), kind, continuation: if follows_operator { "" } else { " \\" } }
 }
 
 /// Returns the language of the quotation that `quote` opens between the texts `before` and `after`.

@@ -30,26 +30,13 @@ const UNLOGGED_END: &str = "The end of this cannot be seen in the log. The incid
 /// Returns an error if writing to `out` fails.
 pub fn write(out: &mut dyn Write, event: &FollowEvent, options: TextOptions, is_terminal: bool) -> io::Result<()> {
     let mut page = EventWriter { text: TextWriter { out, options }, is_terminal };
-    let (plain, green) = (Style::new(), AnsiColor::Green.on_default().bold());
+    let plain = Style::new();
+    let green = AnsiColor::Green.on_default().bold();
+
     match event {
         FollowEvent::Opened(event) => page.write_incident(event, label_of(&event.status), &event.details.impact),
-        FollowEvent::Updated(event) => match event.change {
-            Some(Change::Worse) => page.write_incident(event, label_of(&event.status), &event.news),
-            Some(Change::NextStep) => {
-                let label = format!("UPDATED  #{}", event.status.number);
-                page.write_event_line(event.at, severity_style(event.status.severity), &label, &event.news)
-            }
-            _ => page.write_event_line(event.at, plain, &format!("#{}", event.status.number), &event.news),
-        },
-        FollowEvent::Resolved(event) => {
-            let (label, summary) = match event.resolution {
-                Some(Resolution::Withdrawn) => ("WITHDRAWN", String::new()),
-                Some(Resolution::Unobserved) => ("CLOSED", String::new()),
-                _ => ("RESOLVED", summarize_end(&event.details)),
-            };
-            let text = format!("{summary}{}. {}", event.status.title, event.news);
-            page.write_event_line(event.at, green, &format!("{label}  #{}", event.status.number), text.trim_end())
-        }
+        FollowEvent::Updated(event) => page.write_update(event),
+        FollowEvent::Resolved(event) => page.write_resolution(event, green),
         FollowEvent::Event(notice) => {
             page.write_event_line(notice.at, plain, &format!("#{}", notice.incident.unwrap_or_default()), &notice.text)
         }
@@ -85,11 +72,37 @@ impl EventWriter<'_> {
         writeln!(self.text.out, "{}  {}", self.text.paint(style, &heading), rows.join(&separator))
     }
 
+    /// Writes a change of an open incident: a block if it has become worse, and otherwise one line.
+    fn write_update(&mut self, event: &IncidentEvent) -> io::Result<()> {
+        let status = &event.status;
+        match event.change {
+            Some(Change::Worse) => self.write_incident(event, label_of(status), &event.news),
+            Some(Change::NextStep) => {
+                let label = format!("UPDATED  #{}", status.number);
+                self.write_event_line(event.at, severity_style(status.severity), &label, &event.news)
+            }
+            _ => self.write_event_line(event.at, Style::new(), &format!("#{}", status.number), &event.news),
+        }
+    }
+
+    /// Writes the line with which an incident ends.
+    fn write_resolution(&mut self, event: &IncidentEvent, style: Style) -> io::Result<()> {
+        let (label, summary) = match event.resolution {
+            Some(Resolution::Withdrawn) => ("WITHDRAWN", String::new()),
+            Some(Resolution::Unobserved) => ("CLOSED", String::new()),
+            _ => ("RESOLVED", summarize_end(&event.details)),
+        };
+
+        let text = format!("{summary}{}. {}", event.status.title, event.news);
+        self.write_event_line(event.at, style, &format!("{label}  #{}", event.status.number), text.trim_end())
+    }
+
     fn write_follow_summary(&mut self, summary: &FollowSummary) -> io::Result<()> {
         let gaps = if summary.gaps == 0 { "no gaps".to_owned() } else { count_with_noun(summary.gaps as usize, "gap") };
         let (lines, open) =
             (count_with_noun(summary.lines as usize, "line"), count_with_noun(summary.open.len(), "incident"));
         self.write_event_line(summary.at, Style::new().bold(), "END", &format!("{lines} read, {gaps}, {open} open"))?;
+
         let mut nodes = summary.now.clone();
         nodes.retain(|node| node.own_log || node.state != OperationalState::Unknown);
         self.text.write_field("STATUS", &super::summary::summarize_nodes(&nodes, Some(summary.at)))?;
@@ -108,6 +121,7 @@ impl EventWriter<'_> {
         let (headline, cause) = if has_effect { (headline, &status.title) } else { (&*status.title, &status.cause) };
         let label = format!("{label}  #{}", status.number);
         self.write_event_line(event.at, severity_style(status.severity), &label, headline)?;
+
         let place = details.evidence.first().map(|line| format!(" ({}:{})", line.input, line.line));
         self.text.write_field("CAUSE", &format!("{cause}{}", place.unwrap_or_default()))?;
         for (index, lead) in details.leads.iter().enumerate() {
@@ -116,6 +130,7 @@ impl EventWriter<'_> {
         if !status.node_known {
             self.text.write_field("NODE", &describe_unnamed_peer(&status.node.to_string()))?;
         }
+
         self.write_next_step(event)?;
         self.text.write_field("NOTE", if details.is_end_unlogged { UNLOGGED_END } else { "" })
     }
@@ -130,6 +145,7 @@ impl EventWriter<'_> {
         } else if let Some(check) = details.success_check.as_ref() {
             self.write_command("CHECK", &super::summary::introduce_success_check(check), &check.run)?;
         }
+
         if let Some(fix) = &details.fix {
             let mut label = "FIX";
             for (number, items) in fix.numbered() {
@@ -179,10 +195,12 @@ pub fn status_line(name: &str, state: &FollowedNode, incidents: &[&IncidentStatu
     } else {
         String::new()
     };
+
     let is_affected =
         |status: &&&IncidentStatus| status.node.contains(name) || status.nodes_out.iter().any(|out| out == name);
     let open = Vec::from_iter(incidents.iter().filter(is_affected).map(|status| format!("#{}", status.number)));
     let open = if open.is_empty() { String::new() } else { format!("  open: {}", open.join(" ")) };
+
     let line = printable(format!("{name}  {}{seqno}{members}{open}", state.state).as_bytes());
     let line: String = line.chars().take(options.width).collect();
     let style = match (state.is_working(), open.is_empty()) {
@@ -221,101 +239,134 @@ pub fn prometheus_metrics(
     incidents: &[&IncidentStatus],
     health: &FollowerHealth<'_>,
 ) -> String {
-    let FollowerHealth { lines, gaps, now, sinks } = health;
-    let mut out = String::new();
-    let mut write_family = |name: &str, kind: &str, help: &str, rows: &[(String, String)]| {
-        let _ = writeln!(out, "# HELP {name} {help}\n# TYPE {name} {kind}");
-        for (labels, value) in rows {
-            let _ = writeln!(out, "{name}{labels} {value}");
+    let mut metrics = MetricsWriter::default();
+    metrics.write_nodes(states);
+    metrics.write_incidents(incidents);
+    metrics.write_follower(health);
+    metrics.write_sinks(&health.sinks);
+    metrics.text
+}
+
+/// One line of a metric family: its labels with their braces, if it has any, and its value.
+type Sample = (String, String);
+
+/// Collects metric families in the Prometheus text exposition format.
+#[derive(Default)]
+struct MetricsWriter {
+    text: String,
+}
+
+impl MetricsWriter {
+    /// Writes the state, the view and the seqno of each node.
+    fn write_nodes(&mut self, states: &BTreeMap<String, FollowedNode>) {
+        let synced = node_samples(states, |node| Some(u8::from(node.is_synced())));
+        self.write_gauge("galera_rca_node_synced", "1 if the node is Synced, otherwise 0.", &synced);
+
+        let primary = node_samples(states, |node| node.own_log.then_some(u8::from(node.primary)));
+        let help = "1 if the node is in the primary component, otherwise 0.";
+        self.write_gauge("galera_rca_node_primary", help, &primary);
+
+        let members = node_samples(states, |node| node.own_log.then_some(node.members));
+        self.write_gauge("galera_rca_node_members", "Number of members in the node's latest view.", &members);
+
+        let seqnos = node_samples(states, exported_seqno);
+        self.write_gauge("galera_rca_node_seqno", "The node's seqno at its last state change.", &seqnos);
+    }
+
+    /// Writes the open incidents, and whether one of them has taken the cluster down.
+    fn write_incidents(&mut self, incidents: &[&IncidentStatus]) {
+        let identities = incident_samples(incidents, identity_labels);
+        self.write_gauge("galera_rca_incident", "1 for each open incident.", &identities);
+
+        let details = incident_samples(incidents, info_labels);
+        let help = "The present effect and root cause of each open incident.";
+        self.write_gauge("galera_rca_incident_info", help, &details);
+
+        let is_down = incidents.iter().any(|status| status.effect == Impact::ClusterDown);
+        let help = "1 while an open incident shows that no node serves clients, otherwise 0.";
+        self.write_gauge("galera_rca_cluster_down", help, &[unlabeled(u8::from(is_down))]);
+    }
+
+    /// Writes the counters and the heartbeat of the `follow` process.
+    fn write_follower(&mut self, health: &FollowerHealth<'_>) {
+        self.write_counter("galera_rca_lines_total", "Number of log lines read.", &[unlabeled(health.lines)]);
+
+        let help = "Number of gaps in the input, where lines may have been missed.";
+        self.write_counter("galera_rca_gaps_total", help, &[unlabeled(health.gaps)]);
+
+        // A metrics file outlives the process that wrote it, so it needs a heartbeat. Rounding to whole minutes keeps
+        // rewrites rare.
+        let heartbeat = health.now - health.now % 60;
+        let help = "Unix time at which follow was last running, rounded down to the minute.";
+        self.write_gauge("galera_rca_heartbeat_timestamp_seconds", help, &[unlabeled(heartbeat)]);
+    }
+
+    /// Writes the delivery status of each sink.
+    fn write_sinks(&mut self, sinks: &[SinkHealth<'_>]) {
+        let up = sink_samples(sinks, |sink| sink.is_up.into());
+        self.write_gauge("galera_rca_sink_up", "0 while requests to the sink are failing, otherwise 1.", &up);
+
+        let queued = sink_samples(sinks, |sink| sink.queued as u64);
+        let help = "Number of events waiting for delivery to the sink.";
+        self.write_gauge("galera_rca_sink_queued_events", help, &queued);
+
+        let dropped = sink_samples(sinks, |sink| sink.dropped);
+        let help = "Number of events dropped without delivery to the sink.";
+        self.write_counter("galera_rca_sink_dropped_events_total", help, &dropped);
+    }
+
+    fn write_gauge(&mut self, name: &str, help: &str, samples: &[Sample]) {
+        self.write_family(name, "gauge", help, samples);
+    }
+
+    fn write_counter(&mut self, name: &str, help: &str, samples: &[Sample]) {
+        self.write_family(name, "counter", help, samples);
+    }
+
+    fn write_family(&mut self, name: &str, kind: &str, help: &str, samples: &[Sample]) {
+        let _ = writeln!(self.text, "# HELP {name} {help}\n# TYPE {name} {kind}");
+        for (labels, value) in samples {
+            let _ = writeln!(self.text, "{name}{labels} {value}");
         }
-    };
-    let node_rows = |value: &dyn Fn(&FollowedNode) -> Option<String>| {
-        let row = |(name, state): (&String, &FollowedNode)| {
-            Some((format!("{{node=\"{}\"}}", escape_label(name)), value(state)?))
-        };
-        states.iter().filter_map(row).collect::<Vec<_>>()
-    };
-    let bool_value = |flag: bool| Some(u8::from(flag).to_string());
-    write_family(
-        "galera_rca_node_synced",
-        "gauge",
-        "1 if the node is Synced, otherwise 0.",
-        &node_rows(&|node| bool_value(node.is_synced())),
-    );
-    let primary = node_rows(&|node| node.own_log.then_some(bool_value(node.primary))?);
-    write_family(
-        "galera_rca_node_primary",
-        "gauge",
-        "1 if the node is in the primary component, otherwise 0.",
-        &primary,
-    );
-    let members = node_rows(&|node| node.own_log.then(|| node.members.to_string()));
-    write_family("galera_rca_node_members", "gauge", "Number of members in the node's latest view.", &members);
-    // Alerting rules take the presence of this metric to mean that the node's own log has reported a state. It is
-    // therefore also written without a known position, as -1 (Galera's undefined seqno).
-    let undefined_seqno = |node: &FollowedNode| (node.own_log && node.state != OperationalState::Unknown).then_some(-1);
-    let seqno = node_rows(&|node| node.seqno.or(undefined_seqno(node)).map(|seqno| seqno.to_string()));
-    write_family("galera_rca_node_seqno", "gauge", "The node's seqno at its last state change.", &seqno);
-    let incident_rows = |labels: fn(&IncidentStatus) -> String| {
-        Vec::from_iter(incidents.iter().map(|status| (labels(status), "1".to_owned())))
-    };
-    write_family("galera_rca_incident", "gauge", "1 for each open incident.", &incident_rows(identity_labels));
-    write_family(
-        "galera_rca_incident_info",
-        "gauge",
-        "The present effect and root cause of each open incident.",
-        &incident_rows(info_labels),
-    );
-    let is_down = incidents.iter().any(|status| status.effect == Impact::ClusterDown);
-    write_family(
-        "galera_rca_cluster_down",
-        "gauge",
-        "1 while an open incident shows that no node serves clients, otherwise 0.",
-        &[(String::new(), u8::from(is_down).to_string())],
-    );
-    write_family(
-        "galera_rca_lines_total",
-        "counter",
-        "Number of log lines read.",
-        &[(String::new(), lines.to_string())],
-    );
-    write_family(
-        "galera_rca_gaps_total",
-        "counter",
-        "Number of gaps in the input, where lines may have been missed.",
-        &[(String::new(), gaps.to_string())],
-    );
-    // A metrics file outlives the process that wrote it, so it needs a heartbeat. Rounding to whole minutes keeps
-    // rewrites rare.
-    let heartbeat = [(String::new(), (now - now % 60).to_string())];
-    write_family(
-        "galera_rca_heartbeat_timestamp_seconds",
-        "gauge",
-        "Unix time at which follow was last running, rounded down to the minute.",
-        &heartbeat,
-    );
-    let sink_rows = |value: fn(&SinkHealth<'_>) -> u64| {
-        Vec::from_iter(sinks.iter().map(|sink| (format!("{{sink=\"{}\"}}", sink.name), value(sink).to_string())))
-    };
-    write_family(
-        "galera_rca_sink_up",
-        "gauge",
-        "0 while requests to the sink are failing, otherwise 1.",
-        &sink_rows(|sink| sink.is_up.into()),
-    );
-    write_family(
-        "galera_rca_sink_queued_events",
-        "gauge",
-        "Number of events waiting for delivery to the sink.",
-        &sink_rows(|sink| sink.queued as u64),
-    );
-    write_family(
-        "galera_rca_sink_dropped_events_total",
-        "counter",
-        "Number of events dropped without delivery to the sink.",
-        &sink_rows(|sink| sink.dropped),
-    );
-    out
+    }
+}
+
+/// Returns the value of a node's seqno metric.
+///
+/// Alerting rules take the presence of this metric to mean that the node's own log has reported a state. It is
+/// therefore also written without a known position, as -1 (Galera's undefined seqno).
+fn exported_seqno(node: &FollowedNode) -> Option<i64> {
+    let has_reported_state = node.own_log && node.state != OperationalState::Unknown;
+    node.seqno.or(has_reported_state.then_some(-1))
+}
+
+/// Returns a sample for each node that has a value.
+fn node_samples<T: ToString>(
+    states: &BTreeMap<String, FollowedNode>,
+    value_of: impl Fn(&FollowedNode) -> Option<T>,
+) -> Vec<Sample> {
+    let mut samples = Vec::new();
+    for (name, state) in states {
+        if let Some(value) = value_of(state) {
+            samples.push((format!("{{node=\"{}\"}}", escape_label(name)), value.to_string()));
+        }
+    }
+    samples
+}
+
+/// Returns a sample with the value 1 for each incident.
+fn incident_samples(incidents: &[&IncidentStatus], labels_of: fn(&IncidentStatus) -> String) -> Vec<Sample> {
+    incidents.iter().map(|status| (labels_of(status), "1".to_owned())).collect()
+}
+
+/// Returns a sample for each sink.
+fn sink_samples(sinks: &[SinkHealth<'_>], value_of: fn(&SinkHealth<'_>) -> u64) -> Vec<Sample> {
+    sinks.iter().map(|sink| (format!("{{sink=\"{}\"}}", sink.name), value_of(sink).to_string())).collect()
+}
+
+/// Returns the only sample of a family without labels.
+fn unlabeled(value: impl ToString) -> Sample {
+    (String::new(), value.to_string())
 }
 
 /// Returns the labels that stay the same while an incident pages, so that an alerting rule fires once.

@@ -56,6 +56,7 @@ pub fn write_ndjson(out: &mut dyn Write, document: &Document) -> io::Result<()> 
         "cluster_outage": document.cluster_outage,
     });
     write_record(out, "summary", &summary)?;
+
     for input in &document.inputs {
         write_record(out, "input", input)?;
     }
@@ -65,6 +66,7 @@ pub fn write_ndjson(out: &mut dyn Write, document: &Document) -> io::Result<()> 
     if let Some(bootstrap) = &document.bootstrap {
         write_record(out, "bootstrap", bootstrap)?;
     }
+
     for message in &document.unexplained {
         write_record(out, "unexplained", message)?;
     }

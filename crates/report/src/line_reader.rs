@@ -85,11 +85,13 @@ impl IndexedLineReader {
             entry.line_numbers.contains(&number) && self.file_name(entry.file) == evidence.input
         };
         let mut candidates: Vec<usize> = (0..entries.len()).filter(|index| may_contain(&entries[*index])).collect();
+
         let is_earlier = |index: &usize| {
             entries[*index].last_timestamp.map(|until| until.utc_or_local()) < evidence.time.map(|time| time.instant())
         };
         let earlier = candidates.iter().take_while(|index| is_earlier(index)).count();
         candidates.rotate_left(earlier);
+
         let mut best: Option<(usize, usize)> = None;
         for index in candidates.into_iter().take(MAX_SEARCHED_BLOCKS) {
             let lines = self.block_lines(index);
@@ -171,12 +173,13 @@ impl IndexedLineReader {
     /// Reads and decodes the block for an index entry. If that fails, each of its lines holds the error message.
     fn read_block(&self, entry_index: usize) -> Rc<[DisplayLine]> {
         let entries = &self.log.index.entries;
-        let BlockIndexEntry { file, ref rows, line_numbers: ref numbers, block_ref: ref kept, .. } =
-            entries[entry_index];
-        let mut at =
-            self.log.cluster_time(entry_index.checked_sub(1).and_then(|before| entries[before].last_timestamp));
-        let line_numbers = (*numbers.start()..).take(rows.len());
-        let block = match kept.load() {
+        let entry = &entries[entry_index];
+        let file = entry.file;
+        let line_numbers = (*entry.line_numbers.start()..).take(entry.rows.len());
+        let previous_timestamp = entry_index.checked_sub(1).and_then(|before| entries[before].last_timestamp);
+        let mut at = self.log.cluster_time(previous_timestamp);
+
+        let block = match entry.block_ref.load() {
             Ok(block) => block,
             Err(error) => {
                 return line_numbers
@@ -184,26 +187,31 @@ impl IndexedLineReader {
                     .collect();
             }
         };
+
+        let mut lines = Vec::new();
         let mut clock_offset_secs = 0;
-        let to_line = |(index, (number, raw)): (usize, (u64, &[u8]))| {
-            let (inner, raw) = (block.origins.get(index), raw.trim_ascii_end());
-            let timestamp = parse_line_prefix(raw).and_then(|prefix| prefix.timestamp.or_else(|| inner?.envelope_time));
-            at = self.log.cluster_time(timestamp).or(at).or_else(|| self.log.cluster_time(inner?.envelope_time));
-            clock_offset_secs = timestamp.map_or(clock_offset_secs, |timestamp| {
-                self.log.clock.offset_at(timestamp.utc_or_local()).round() as i64
-            });
-            let text =
-                printable(&raw[..raw.len().min(MAX_LINE_BYTES)]) + if raw.len() > MAX_LINE_BYTES { "…" } else { "" };
-            DisplayLine {
-                file,
-                number: inner.map_or(number, |inner| file_line_number(inner.raw_line)),
-                at,
-                clock_offset_secs,
-                text,
+        for (index, (number, raw)) in line_numbers.zip(block.text.split(|byte| *byte == b'\n')).enumerate() {
+            let raw = raw.trim_ascii_end();
+            let origin = block.origins.get(index);
+            let envelope_time = origin.and_then(|origin| origin.envelope_time);
+            let timestamp = parse_line_prefix(raw).and_then(|prefix| prefix.timestamp.or(envelope_time));
+
+            at = self.log.cluster_time(timestamp).or(at).or_else(|| self.log.cluster_time(envelope_time));
+            if let Some(timestamp) = timestamp {
+                clock_offset_secs = self.log.clock.offset_at(timestamp.utc_or_local()).round() as i64;
             }
-        };
-        line_numbers.zip(block.text.split(|byte| *byte == b'\n')).enumerate().map(to_line).collect()
+
+            let number = origin.map_or(number, |origin| file_line_number(origin.raw_line));
+            lines.push(DisplayLine { file, number, at, clock_offset_secs, text: display_text(raw) });
+        }
+        lines.into()
     }
+}
+
+/// Escapes a line, and truncates it to [`MAX_LINE_BYTES`].
+fn display_text(raw: &[u8]) -> String {
+    let ellipsis = if raw.len() > MAX_LINE_BYTES { "…" } else { "" };
+    printable(&raw[..raw.len().min(MAX_LINE_BYTES)]) + ellipsis
 }
 
 impl DisplayLine {

@@ -76,44 +76,64 @@ pub(crate) fn describe_range_end(document: &Document) -> Option<String> {
 /// Groups the nodes by state, with the worst state first, and describes each group, as in `node1, node2: Synced`.
 fn describe_node_groups(nodes: &[NodeStatus], logs_end: Option<ReportTimestamp>) -> Vec<String> {
     let mut nodes: Vec<&NodeStatus> = nodes.iter().collect();
-    let group_key = |node: &NodeStatus| {
-        let is_unseen = !node.own_log && node.state == OperationalState::Unknown;
-        (
-            is_unseen,
-            node.displayed_state(),
-            (node.awaits_primary(), node.has_missed_end_of_wait()),
-            (node.is_in_restart_loop(), node.is_member_without_service().then_some(node.because)),
-            node.state.has_ended().then_some(node.serves),
-            node.missed_loss().is_none(),
-            node.last_state.filter(|_| is_unseen),
-        )
-    };
     nodes.sort_by_key(|node| group_key(node));
-    let is_same_group = |left: &&NodeStatus, right: &&NodeStatus| {
-        let apart = left.since.zip(right.since).map(|(left, right)| (left.instant() - right.instant()).abs());
-        let failed_differently = apart > Some(SAME_TIME_WINDOW) || left.qualifier() != right.qualifier();
-        group_key(left) == group_key(right) && !(left.state.has_failed() && failed_differently)
-    };
     let is_watched =
         nodes.iter().any(|node| node.own_log && node.displayed_state().is_available() && node.missed_loss().is_none());
+
     let mut descriptions = Vec::new();
-    for (index, group) in nodes.chunk_by(is_same_group).enumerate() {
-        let may_be_outdated =
-            group.iter().all(|node| (node.state, node.serves) == (OperationalState::Synced, Answer::Probably));
-        let state = match group[0].describe_last_sighting(logs_end).filter(|_| !is_watched) {
-            Some(sighting) => Some(sighting),
-            None if may_be_outdated => Some("Synced at the end of the logs".to_owned()),
-            None => describe_state(group, index == 0, logs_end),
+    for (index, group) in nodes.chunk_by(|left, right| is_same_group(left, right)).enumerate() {
+        let Some(first) = group.first() else { continue };
+        let state = match first.describe_last_sighting(logs_end) {
+            Some(sighting) if !is_watched => Some(sighting),
+            _ if may_be_outdated(group) => Some("Synced at the end of the logs".to_owned()),
+            _ => describe_state(group, index == 0, logs_end),
         };
-        let unseen = Vec::from_iter(group.iter().copied().filter(|node| !node.own_log));
-        let cites_logs = may_be_outdated || group.iter().any(|node| node.available_state_at_log_end().is_some());
-        let remark = match cites_logs && !unseen.is_empty() && group[0].displayed_state().is_available() {
-            true => format!(" ({} according to peers)", join_as_prose(&unseen)),
-            false => String::new(),
-        };
-        descriptions.extend(state.map(|state| format!("{}: {state}{remark}", join_as_label(group))));
+
+        if let Some(state) = state {
+            descriptions.push(format!("{}: {state}{}", join_as_label(group), peer_report_remark(group)));
+        }
     }
     descriptions
+}
+
+/// Returns the key that orders the groups. All nodes of a group have the same one.
+fn group_key(node: &NodeStatus) -> impl Ord + use<> {
+    let is_unseen = !node.own_log && node.state == OperationalState::Unknown;
+    (
+        is_unseen,
+        node.displayed_state(),
+        (node.awaits_primary(), node.has_missed_end_of_wait()),
+        (node.is_in_restart_loop(), node.is_member_without_service().then_some(node.because)),
+        node.state.has_ended().then_some(node.serves),
+        node.missed_loss().is_none(),
+        node.last_state.filter(|_| is_unseen),
+    )
+}
+
+/// Returns whether two nodes share a description. Failed nodes must also have failed alike and at about the same time.
+fn is_same_group(left: &NodeStatus, right: &NodeStatus) -> bool {
+    let apart = left.since.zip(right.since).map(|(left, right)| (left.instant() - right.instant()).abs());
+    let failed_differently = apart > Some(SAME_TIME_WINDOW) || left.qualifier() != right.qualifier();
+    group_key(left) == group_key(right) && !(left.state.has_failed() && failed_differently)
+}
+
+/// Returns whether all nodes of a group are Synced, but only probably still serve clients.
+fn may_be_outdated(group: &[&NodeStatus]) -> bool {
+    group.iter().all(|node| node.state == OperationalState::Synced && node.serves == Answer::Probably)
+}
+
+/// Names the nodes without a log in an available group whose description refers to the logs. Returns an empty string
+/// for any other group.
+fn peer_report_remark(group: &[&NodeStatus]) -> String {
+    let without_log = Vec::from_iter(group.iter().copied().filter(|node| !node.own_log));
+    let cites_logs = may_be_outdated(group) || group.iter().any(|node| node.available_state_at_log_end().is_some());
+    let is_available = group.first().is_some_and(|node| node.displayed_state().is_available());
+
+    if cites_logs && is_available && !without_log.is_empty() {
+        format!(" ({} according to peers)", join_as_prose(&without_log))
+    } else {
+        String::new()
+    }
 }
 
 /// Describes nodes that are in the same state. Only the worst group and failed nodes are shown with a time.
@@ -122,10 +142,12 @@ fn describe_state(group: &[&NodeStatus], is_worst: bool, logs_end: Option<Report
     let latest = group.iter().max_by_key(|node| (node.available_state_at_log_end().is_some(), node.since))?;
     let first = group.iter().filter_map(|node| node.since).min();
     let apart = first.zip(latest.since).map(|(first, last)| last.instant() - first.instant());
+
     // "Since" the latest time is true of the whole group, but "shut down at" that time is not.
     let window = if latest.state == OperationalState::Stopped { TimeDelta::zero() } else { SAME_TIME_WINDOW };
     let agree = group.iter().all(|node| node.qualifier() == latest.qualifier()) && apart <= Some(window);
     let in_full = agree && (is_worst || latest.state.has_failed());
+
     let may_have_begun_earlier =
         apart.is_some_and(|apart| apart.num_seconds() > 0) || group.iter().any(|node| node.may_have_begun_earlier);
     let common = NodeStatus { may_have_begun_earlier, ..(*latest).clone() };
@@ -153,77 +175,132 @@ pub(crate) fn is_cluster_shut_down(document: &Document) -> bool {
 
 /// States when and for how long no node served clients, or returns `None` if that never happened.
 pub(crate) fn describe_outage(document: &Document) -> Option<String> {
-    let ClusterOutage { from, to, seconds, uncertain_seconds, is_certain } = document.cluster_outage?;
+    let outage = document.cluster_outage?;
     if is_cluster_shut_down(document) {
         return Some("All nodes were shut down cleanly.".to_owned());
     }
+
+    let with_outage = document.incidents.iter().rfind(|incident| !incident.cluster_outages.is_empty());
+    let count = with_outage.map_or(0, |incident| incident.cluster_outages.len());
+    let wording = OutageWording::new(document, outage, count);
+
     // Next to the diagnosis of a later or earlier incident, a past outage would seem to be its effect.
     let shown = document.headline_incident().or(document.incidents.last());
-    let with_outage = document.incidents.iter().rfind(|incident| !incident.cluster_outages.is_empty());
-    let start = document.end_time().map_or_else(|| from.format_date_time(), |end| from.format_relative_to(end));
-    let duration = format_duration_range(seconds, uncertain_seconds);
-    if let Some((shown, other)) = shown.zip(with_outage).filter(|(shown, other)| shown.number != other.number)
-        && to.is_some()
+    if let (Some(shown), Some(other)) = (shown, with_outage)
+        && shown.number != other.number
+        && outage.to.is_some()
     {
         let is_later =
             other.number > shown.number && !document.is_open_failure() && document.selected_incident().is_none();
-        return is_later.then(|| format!("Later, from {start}, the whole cluster was unavailable for {duration}."));
+        return is_later.then(|| wording.describe_as_later());
     }
-    let may_serve = |node: &&NodeStatus| node.serves != Answer::No && !node.excluded && !node.is_arbitrator;
-    let doubtful = Vec::from_iter(document.now.iter().filter(may_serve));
-    let exception = match &doubtful[..] {
-        _ if is_certain || doubtful.iter().any(|node| node.is_in_restart_loop()) => String::new(),
-        [] => ", unless another host was bootstrapped".to_owned(),
-        [only] if !only.own_log => format!(", unless {} (no log) was bootstrapped", only.node),
-        [only] => format!(", unless {} was bootstrapped after its log ends", only.node),
-        several => format!(", unless one of {} was bootstrapped", join_as_prose(several)),
-    };
-    let count = with_outage.map_or(0, |incident| incident.cluster_outages.len());
-    if count >= MIN_OUTAGES_IN_LOOP {
-        return Some(match to {
-            Some(to) => {
-                let end = to.format_relative_to(from);
-                format!("The whole cluster was unavailable at least {count} times, most recently until {end}.")
-            }
-            None => format!(
-                "The whole cluster is unavailable. It went down at least {count} times, most recently at {start}{exception}."
-            ),
-        });
-    }
-    if let Some(uncertain) = uncertain_seconds {
-        let latest =
-            ReportTimestamp::from(from.truncated_to_second() + TimeDelta::seconds(uncertain)).format_relative_to(from);
-        let began = format!("The whole cluster went down between {start} and {latest}");
-        return Some(match to {
-            Some(to) => format!("{began}, and was unavailable until {} ({duration}).", to.format_relative_to(from)),
-            None => format!("{began}, and has been unavailable since{exception}."),
-        });
-    }
-    // No outage begins with a start, so the log of that node has lost the end of the server before it.
-    let is_start = |node: &NodeStatus| {
-        let is_failed_start = node.startup_failed && node.may_have_begun_earlier && node.since >= Some(from);
-        is_failed_start || ((node.awaits_primary() || node.may_have_begun_earlier) && node.since == Some(from))
-    };
-    Some(match to {
-        None if document.now.iter().any(is_start) => {
-            format!("The whole cluster has been unavailable since {start} or earlier{exception}.")
-        }
-        Some(to) if count > 1 => {
-            format!("The whole cluster was unavailable twice, last from {start} to {}.", to.format_relative_to(from))
-        }
-        Some(to) => {
-            let has_earlier = document.incidents.iter().filter(|other| !other.cluster_outages.is_empty()).count() > 1;
-            let last = if has_earlier { " last" } else { "" };
-            format!(
-                "The whole cluster was{last} unavailable for {duration} ({start} to {}).",
-                to.format_relative_to(from)
-            )
-        }
-        None if seconds >= MIN_ONGOING_OUTAGE_SECONDS => {
-            format!("The whole cluster has been unavailable for at least {duration}, since {start}{exception}.")
-        }
-        None => format!("The whole cluster has been unavailable since {start}{exception}."),
+
+    Some(match outage.to {
+        Some(to) => wording.describe_ended(to),
+        None => wording.describe_ongoing(),
     })
+}
+
+/// The parts of the sentences about an outage of the whole cluster.
+struct OutageWording<'a> {
+    document: &'a Document,
+    outage: ClusterOutage,
+    /// The number of outages in the latest incident that has any.
+    count: usize,
+    start: String,
+    duration: String,
+}
+
+impl<'a> OutageWording<'a> {
+    fn new(document: &'a Document, outage: ClusterOutage, count: usize) -> Self {
+        let start = match document.end_time() {
+            Some(end) => outage.from.format_relative_to(end),
+            None => outage.from.format_date_time(),
+        };
+        let duration = format_duration_range(outage.seconds, outage.uncertain_seconds);
+        Self { document, outage, count, start, duration }
+    }
+
+    /// Describes an outage that followed the incident of the report.
+    fn describe_as_later(&self) -> String {
+        format!("Later, from {}, the whole cluster was unavailable for {}.", self.start, self.duration)
+    }
+
+    /// Describes an outage that ended at `to`.
+    fn describe_ended(&self, to: ReportTimestamp) -> String {
+        let Self { document, outage, count, start, duration } = self;
+        let end = to.format_relative_to(outage.from);
+
+        if *count >= MIN_OUTAGES_IN_LOOP {
+            return format!("The whole cluster was unavailable at least {count} times, most recently until {end}.");
+        }
+        if let Some(began) = self.describe_uncertain_start() {
+            return format!("{began}, and was unavailable until {end} ({duration}).");
+        }
+        if *count > 1 {
+            return format!("The whole cluster was unavailable twice, last from {start} to {end}.");
+        }
+
+        let has_earlier = document.incidents.iter().filter(|other| !other.cluster_outages.is_empty()).count() > 1;
+        let last = if has_earlier { " last" } else { "" };
+        format!("The whole cluster was{last} unavailable for {duration} ({start} to {end}).")
+    }
+
+    /// Describes an outage that has not ended.
+    fn describe_ongoing(&self) -> String {
+        let Self { document, outage, count, start, duration } = self;
+        let exception = self.describe_exception();
+
+        if *count >= MIN_OUTAGES_IN_LOOP {
+            return format!(
+                "The whole cluster is unavailable. It went down at least {count} times, most recently at \
+                 {start}{exception}."
+            );
+        }
+        if let Some(began) = self.describe_uncertain_start() {
+            return format!("{began}, and has been unavailable since{exception}.");
+        }
+
+        // No outage begins with a start, so the log of that node has lost the end of the server before it.
+        if document.now.iter().any(|node| begins_with_start(node, outage.from)) {
+            format!("The whole cluster has been unavailable since {start} or earlier{exception}.")
+        } else if outage.seconds >= MIN_ONGOING_OUTAGE_SECONDS {
+            format!("The whole cluster has been unavailable for at least {duration}, since {start}{exception}.")
+        } else {
+            format!("The whole cluster has been unavailable since {start}{exception}.")
+        }
+    }
+
+    /// States the period in which the outage began, or returns `None` if its start is exact.
+    fn describe_uncertain_start(&self) -> Option<String> {
+        let from = self.outage.from;
+        let uncertainty = TimeDelta::seconds(self.outage.uncertain_seconds?);
+        let latest = ReportTimestamp::from(from.truncated_to_second() + uncertainty).format_relative_to(from);
+        Some(format!("The whole cluster went down between {} and {latest}", self.start))
+    }
+
+    /// Returns the clause that names the bootstrap which may have ended the outage unnoticed, or an empty string.
+    fn describe_exception(&self) -> String {
+        let may_serve = |node: &&NodeStatus| node.serves != Answer::No && !node.excluded && !node.is_arbitrator;
+        let doubtful = Vec::from_iter(self.document.now.iter().filter(may_serve));
+        if self.outage.is_certain || doubtful.iter().any(|node| node.is_in_restart_loop()) {
+            return String::new();
+        }
+
+        match &doubtful[..] {
+            [] => ", unless another host was bootstrapped".to_owned(),
+            [only] if !only.own_log => format!(", unless {} (no log) was bootstrapped", only.node),
+            [only] => format!(", unless {} was bootstrapped after its log ends", only.node),
+            several => format!(", unless one of {} was bootstrapped", join_as_prose(several)),
+        }
+    }
+}
+
+/// Returns whether the outage that is dated `from` seems to begin with a start of `node`.
+fn begins_with_start(node: &NodeStatus, from: ReportTimestamp) -> bool {
+    let is_failed_start = node.startup_failed && node.may_have_begun_earlier && node.since >= Some(from);
+    let is_first_sign = (node.awaits_primary() || node.may_have_begun_earlier) && node.since == Some(from);
+    is_failed_start || is_first_sign
 }
 
 /// Formats a duration that may be shorter by `uncertain_seconds`, as in `6s to 21s` or `up to 21s`.

@@ -130,6 +130,7 @@ impl SectionWriter<'_> {
             SectionKind::OtherDiagnosis(..) if follows_other_diagnosis => {}
             _ => previous.iter().try_for_each(|_| self.page.write_blank_line())?,
         }
+
         match section.kind {
             SectionKind::Diagnosis(diagnosis, label) | SectionKind::OtherDiagnosis(diagnosis, label) => {
                 if matches!(section.kind, SectionKind::OtherDiagnosis(..)) && !follows_other_diagnosis {
@@ -216,11 +217,13 @@ impl SectionWriter<'_> {
         grid.add_row(&table.header[..columns]);
         grid.add_rows(table.rows.iter().map(|row| row[..columns].iter().map(|cell| printable(cell.0.as_bytes()))));
         grid.column_iter_mut().for_each(|column| _ = column.set_padding((0, 2)));
+
         let indent = grid.column_max_content_widths().first().map_or(0, |width| usize::from(*width)) + 2;
         let mut lines = grid.lines();
         self.page.write_blank_line()?;
         let header = self.page.paint(Style::new().bold(), lines.next().unwrap_or_default().trim_end());
         writeln!(self.page.out, "{header}")?;
+
         for (line, row) in lines.zip(&table.rows) {
             writeln!(self.page.out, "{}", line.trim_end())?;
             for cause in wrap(&row[columns].0, self.page.options.width.saturating_sub(indent)) {
@@ -232,39 +235,55 @@ impl SectionWriter<'_> {
 
     /// Writes a table. Events are long sentences, so they are written next to the label column instead.
     fn write_table(&mut self, table: &Table<'_>, kind: SectionKind<'_>) -> io::Result<()> {
-        let (rows, omitted) = table.limited_rows(match kind {
+        let max_rows = match kind {
             SectionKind::Timeline => MAX_HISTORY_EVENTS,
             SectionKind::Inputs | SectionKind::WriteUp | SectionKind::Settings { .. } => usize::MAX,
             _ => MAX_TABLE_ROWS,
-        });
+        };
+        let (rows, omitted) = table.limited_rows(max_rows);
+
         let mut grid = comfy_table::Table::new();
         let mut day = None;
         for row in rows {
             match (kind, row.as_slice()) {
                 (SectionKind::WriteUp, [Cell(_, CellKind::Time(at)), event, source]) => {
-                    let time = at.map_or_else(|| "?".to_owned(), ReportTimestamp::format_time);
-                    self.page.write_field(&time, &format!("{} ({})", event.0, source.0))?;
+                    self.write_event(*at, &format!("{} ({})", event.0, source.0))?;
                 }
                 (SectionKind::Timeline, [Cell(_, CellKind::Time(at)), event]) => {
-                    if let Some(date) = at.map(ReportTimestamp::date).filter(|date| day.replace(*date) != Some(*date)) {
+                    if let Some(date) = at.map(ReportTimestamp::date)
+                        && day != Some(date)
+                    {
+                        day = Some(date);
                         writeln!(self.page.out, "{date}")?;
                     }
-                    self.page
-                        .write_field(&at.map_or_else(|| "?".to_owned(), ReportTimestamp::format_time), &event.0)?;
+                    self.write_event(*at, &event.0)?;
                 }
                 _ => {
                     grid.add_row(row.iter().map(|cell| cell.0.as_str()));
                 }
             }
         }
+
         if !grid.is_empty() {
-            grid.load_style(presets::NOTHING);
-            grid.set_content_arrangement(ContentArrangement::Dynamic);
-            grid.set_width(u16::try_from(self.page.options.width).unwrap_or(u16::MAX));
-            grid.set_header(table.header.iter().copied());
-            grid.to_string().lines().try_for_each(|line| writeln!(self.page.out, "{}", line.trim_end()))?;
+            self.write_grid(grid, &table.header)?;
         }
         self.page.write_field("", &omitted.unwrap_or_default())
+    }
+
+    /// Writes an event with its time in the label column.
+    fn write_event(&mut self, at: Option<ReportTimestamp>, text: &str) -> io::Result<()> {
+        let time = at.map_or_else(|| "?".to_owned(), ReportTimestamp::format_time);
+        self.page.write_field(&time, text)
+    }
+
+    /// Writes rows under `header`, without borders and within the width of the terminal.
+    fn write_grid(&mut self, mut grid: comfy_table::Table, header: &[&str]) -> io::Result<()> {
+        grid.load_style(presets::NOTHING);
+        grid.set_content_arrangement(ContentArrangement::Dynamic);
+        grid.set_width(u16::try_from(self.page.options.width).unwrap_or(u16::MAX));
+        grid.set_header(header.iter().copied());
+
+        grid.to_string().lines().try_for_each(|line| writeln!(self.page.out, "{}", line.trim_end()))
     }
 }
 
@@ -392,6 +411,7 @@ impl TextWriter<'_> {
         let shows_risk = risks == RiskWarnings::All || step.risk == Risk::DataLoss;
         let risk = if shows_risk { risk_suffix(step.risk) } else { String::new() };
         self.write_list_entry(label, marker, &format!("{on}{}{risk}", step.text))?;
+
         for line in &step.diff {
             self.write_labeled_line("", &format!("{margin}{}", self.paint(diff_style(line), line)))?;
         }
@@ -401,11 +421,13 @@ impl TextWriter<'_> {
         for line in step.paste.lines() {
             self.write_verbatim("", &format!("{margin}{line}"))?;
         }
+
         for check in &step.checks {
             let end = if check.run.is_some() { ':' } else { '.' };
             self.write_field("", &format!("{margin}{}{end}", check.text))?;
             check.run.iter().try_for_each(|command| self.write_step_command(&margin, command))?;
         }
+
         for branch in &step.branches {
             self.write_field("", &format!("{margin}{}", branch.text))?;
             for step in &branch.steps {

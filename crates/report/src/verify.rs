@@ -4,8 +4,8 @@ use std::io::{self, Write};
 
 use anstyle::{AnsiColor, Style};
 use galera_rca_diagnosis::verify::{CheckMethod, PlannedCheck};
-use galera_rca_document::Document;
 use galera_rca_document::printable::printable;
+use galera_rca_document::{DiagnosisCheck, Document};
 use galera_rca_readiness::conditions::{Argument, BoundCondition};
 
 use super::text::{TextOptions, TextWriter};
@@ -29,6 +29,7 @@ pub fn write_plan(
     if checks.is_empty() {
         return page.write_headline(Style::new().bold(), "NOTHING", "to verify: no diagnosis has a check");
     }
+
     let runnable = checks.iter().filter(|(planned, _)| !matches!(planned.method, CheckMethod::Skip(_))).count();
     let headline = match runnable {
         0 => "no checks can run on this host".to_owned(),
@@ -41,36 +42,51 @@ pub fn write_plan(
     }
 
     for diagnosis_checks in checks.chunk_by(|(left, _), (right, _)| left.diagnosis_index == right.diagnosis_index) {
-        let Some(diagnosis) =
-            diagnosis_checks.first().and_then(|(planned, _)| document.diagnoses.get(planned.diagnosis_index))
-        else {
-            continue;
-        };
+        let Some((first, _)) = diagnosis_checks.first() else { continue };
+        let Some(diagnosis) = document.diagnoses.get(first.diagnosis_index) else { continue };
+
         page.write_section_title(&format!("{}. {}", diagnosis.rank, diagnosis.title))?;
         for (planned, commands) in diagnosis_checks {
-            let Some(check) = diagnosis.verify.get(planned.check_index) else { continue };
-            match (&planned.method, &check.spec.condition) {
-                (CheckMethod::Skip(reason), _) => {
-                    let command = page.paint(AnsiColor::Cyan.on_default(), &printable(check.run.as_bytes()));
-                    page.write_labeled_line("MANUAL", &command)?;
-                    page.write_field("", &format!("  {}", printable(reason.as_bytes())))?;
-                }
-                (_, Some(condition)) => page.write_field("CHECK", &describe_condition(condition, &check.on))?,
-                // Its commands are listed below and need no heading.
-                (_, None) => {}
-            }
-            for (index, command) in commands.iter().enumerate() {
-                let label = match &planned.method {
-                    CheckMethod::Run { .. } if index == 0 => "CHECK",
-                    CheckMethod::Run { .. } => "FALLBACK",
-                    _ => "",
-                };
-                let command = page.paint(AnsiColor::Cyan.on_default(), &printable(command.as_bytes()));
-                page.write_labeled_line(label, &command)?;
+            if let Some(check) = diagnosis.verify.get(planned.check_index) {
+                write_check(&mut page, check, &planned.method, commands)?;
             }
         }
     }
     Ok(())
+}
+
+/// Writes what one check decides or why it must be run by hand, followed by the `commands` that will run for it.
+fn write_check(
+    page: &mut TextWriter<'_>,
+    check: &DiagnosisCheck,
+    method: &CheckMethod,
+    commands: &[String],
+) -> io::Result<()> {
+    match (method, &check.spec.condition) {
+        (CheckMethod::Skip(reason), _) => {
+            write_command(page, "MANUAL", &check.run)?;
+            page.write_field("", &format!("  {}", printable(reason.as_bytes())))?;
+        }
+        (_, Some(condition)) => page.write_field("CHECK", &describe_condition(condition, &check.on))?,
+        // Its commands are listed below and need no heading.
+        (_, None) => {}
+    }
+
+    for (index, command) in commands.iter().enumerate() {
+        let label = match method {
+            CheckMethod::Run { .. } if index == 0 => "CHECK",
+            CheckMethod::Run { .. } => "FALLBACK",
+            _ => "",
+        };
+        write_command(page, label, command)?;
+    }
+    Ok(())
+}
+
+/// Writes an escaped command on one line.
+fn write_command(page: &mut TextWriter<'_>, label: &str, command: &str) -> io::Result<()> {
+    let command = page.paint(AnsiColor::Cyan.on_default(), &printable(command.as_bytes()));
+    page.write_labeled_line(label, &command)
 }
 
 /// Formats a condition with its nodes and arguments, as in `Is this true on db1 (/srv/cert.pem)? The file exists.`

@@ -74,38 +74,51 @@ const RAISE_MEMORY_LIMIT: &str =
 
 fn container_failure(member: Member<'_>, is_failing: bool) -> Option<CheckFinding> {
     let container = member.container;
-    let finding = |check_id| {
-        let finding = finding_for(check_id, &[member], |member| Some(&member.container.state_line))?;
-        Some(finding.with_text("image", container.image.as_deref().unwrap_or("of the server")))
-    };
-    let is_routine = |reason: &str, has_message: bool| {
-        RESTART_REASONS.contains(&reason) || (STARTUP_REASONS.contains(&reason) && !has_message)
-    };
+    if container.image.as_deref() == Some(STOP_IMAGE) {
+        return None;
+    }
+
     match &container.state {
-        _ if container.image.as_deref() == Some(STOP_IMAGE) => None,
-        ContainerState::Paused => finding("container-paused"),
-        ContainerState::Waiting { reason, message } if !is_routine(reason, message.is_some()) => {
+        ContainerState::Paused => state_finding("container-paused", member),
+        ContainerState::Waiting { reason, message } if !is_routine_wait(reason, message.as_deref()) => {
             let check_id = if reason.contains("Image") { "container-image-missing" } else { "container-cannot-start" };
             let detail = message.as_ref().map_or_else(|| reason.clone(), |message| format!("{reason}: {message}"));
-            Some(finding(check_id)?.with_text("reason", detail.trim_end_matches('.')))
+            Some(state_finding(check_id, member)?.with_text("reason", detail.trim_end_matches('.')))
         }
-        _ if is_failing && container.last_exit.as_ref()?.is_oom_kill => {
-            let limit = container.memory_limit.as_ref()?;
-            let limit = limit.parse::<u64>().map_or_else(|_| limit.clone(), |bytes| format!("{} MiB", bytes >> 20));
-            let setting = match container.runtime {
-                Runtime::Kubernetes(_) => "resources.limits.memory in the pod template",
-                Runtime::Engine(_) => "--memory of the container, which Compose calls mem_limit",
-            };
-            let finding = finding("container-out-of-memory")?
-                .with_text("setting", setting)
-                .with_text("limit", limit)
-                .with_text("restarts", container.restart_count);
-            // An operator would undo a change to its StatefulSet.
-            let has_own_set = container.pod().is_some_and(|pod| pod.stateful_set.is_some() && pod.operator.is_none());
-            Some(CheckFinding { example: has_own_set.then_some(RAISE_MEMORY_LIMIT), ..finding })
-        }
+        _ if is_failing && container.last_exit.as_ref()?.is_oom_kill => out_of_memory(member),
         _ => None,
     }
+}
+
+/// Returns whether a container waits only because it is starting or restarting.
+fn is_routine_wait(reason: &str, message: Option<&str>) -> bool {
+    RESTART_REASONS.contains(&reason) || (STARTUP_REASONS.contains(&reason) && message.is_none())
+}
+
+/// Creates a finding that cites the state of a container.
+fn state_finding(check_id: &'static str, member: Member<'_>) -> Option<CheckFinding> {
+    let finding = finding_for(check_id, &[member], |member| Some(&member.container.state_line))?;
+    Some(finding.with_text("image", member.container.image.as_deref().unwrap_or("of the server")))
+}
+
+/// Reports that a container was killed at its memory limit. Returns `None` if it has no limit.
+fn out_of_memory(member: Member<'_>) -> Option<CheckFinding> {
+    let container = member.container;
+    let limit = container.memory_limit.as_ref()?;
+    let limit = limit.parse::<u64>().map_or_else(|_| limit.clone(), |bytes| format!("{} MiB", bytes >> 20));
+    let setting = match container.runtime {
+        Runtime::Kubernetes(_) => "resources.limits.memory in the pod template",
+        Runtime::Engine(_) => "--memory of the container, which Compose calls mem_limit",
+    };
+
+    let finding = state_finding("container-out-of-memory", member)?
+        .with_text("setting", setting)
+        .with_text("limit", limit)
+        .with_text("restarts", container.restart_count);
+
+    // An operator would undo a change to its StatefulSet.
+    let has_own_set = container.pod().is_some_and(|pod| pod.stateful_set.is_some() && pod.operator.is_none());
+    Some(CheckFinding { example: has_own_set.then_some(RAISE_MEMORY_LIMIT), ..finding })
 }
 
 /// Reports the pods that their StatefulSet has not created, together with the pod that it is waiting for.
@@ -113,6 +126,7 @@ fn missing_pods(members: &[Member<'_>]) -> Option<CheckFinding> {
     let is_missing = |member: &Member<'_>| member.container.state == ContainerState::NotCreated;
     let missing = Vec::from_iter(members.iter().copied().filter(is_missing));
     let set = missing.first()?.container.pod()?.stateful_set.as_ref()?;
+
     let is_wanted = |member: &Member<'_>| {
         let ordinal = member.container.name.rsplit('-').next().and_then(|ordinal| ordinal.parse::<u64>().ok());
         let end = set.replicas.map(|replicas| set.first_ordinal.saturating_add(replicas));
@@ -122,6 +136,7 @@ fn missing_pods(members: &[Member<'_>]) -> Option<CheckFinding> {
         |member: &Member<'_>| !is_missing(member) && member.container.pod().is_some_and(|pod| !pod.is_ready);
     let is_scaled_down = !missing.iter().any(is_wanted);
     let blocker = members.iter().copied().find(is_unready).filter(|_| !set.is_parallel && !is_scaled_down);
+
     let is_any_serving = members.iter().any(|member| member.is_in_service());
     let is_deadlock = !is_any_serving && blocker.is_some_and(Member::waits_for_peers);
     let check_id = match (is_scaled_down, is_deadlock) {
@@ -129,12 +144,14 @@ fn missing_pods(members: &[Member<'_>]) -> Option<CheckFinding> {
         (false, true) => "pods-wait-for-each-other",
         (false, false) => "pod-not-created",
     };
+
     let involved = Vec::from_iter(blocker.into_iter().chain(missing.iter().copied()));
     let mut finding = finding_for(check_id, &involved, |member| Some(&member.container.state_line))?;
     finding.prevents_start = is_deadlock;
     if let Some(blocker) = blocker {
         finding = finding.with_text("blocker", blocker.node.name);
     }
+
     let names = Vec::from_iter(missing.iter().map(|member| member.node.name));
     let finding = finding.with_text("replicas", set.replicas.unwrap_or_default());
     Some(finding.with_text("set", &set.name).with_text("missing", format_name_list(&names)))
@@ -161,13 +178,16 @@ pub(super) fn risks(model: &ClusterModel<'_>, configurations: &[NodeConfig]) -> 
         let in_template = || member.container.pod()?.stateful_set.as_ref()?.template_bootstrap_flag.as_ref();
         member.container.bootstrap_flag.as_ref().or_else(in_template).filter(|_| !member.container.is_of_kolla())
     }));
+
     let leftover = finding_for("kolla-recovery-interrupted", &members, |member| {
         member.container.bootstrap_flag.as_ref().filter(|_| member.container.is_of_kolla())
     });
     findings.extend(leftover.map(|finding| CheckFinding { prevents_start: true, ..finding }));
+
     findings.extend(finding_for("container-probe-port-only", &members, |member| {
         member.container.readiness_probe.as_ref().filter(|probe| probe.only_opens_port).map(|probe| &probe.line)
     }));
+
     // All nodes are started alike, so one log that shows the entrypoint also stands for the nodes without a log.
     let logs = Vec::from_iter(members.iter().filter_map(|member| member.log));
     let has_official_entrypoint = logs.iter().any(|log| log.facts.get(LogFact::EntrypointLines).is_some());
@@ -182,48 +202,73 @@ pub(super) fn risks(model: &ClusterModel<'_>, configurations: &[NodeConfig]) -> 
 /// Reports each volume that holds the data directory of several nodes. The nodes that are out of service are at fault,
 /// because the server that was there first keeps running.
 fn shared_volumes(members: &[Member<'_>], configurations: &[NodeConfig]) -> Vec<CheckFinding> {
-    let mut users: BTreeMap<_, Vec<(Member<'_>, &Mount)>> = BTreeMap::new();
+    let mut users_by_location: BTreeMap<DataLocation<'_>, Vec<(Member<'_>, &Mount)>> = BTreeMap::new();
     for member in members {
-        let options = configurations.iter().find(|configuration| configuration.name == member.node.name);
-        let datadir = member.container.option("datadir").or_else(|| options?.server.value("datadir"));
-        let Some(mount) = member.container.data_mount(datadir) else { continue };
-        let name = match &mount.source {
-            MountSource::Volume(name) | MountSource::Claim(name) => name,
-            // Pods with the same host path are on different hosts.
-            MountSource::HostPath(path) if member.container.pod().is_none() => path,
-            _ => continue,
-        };
-        // Each engine has volumes of its own, and is collected into an archive of its own.
-        let archive = Path::new(&mount.line.input).ancestors().nth(2);
-        let subdirectory = datadir.and_then(|datadir| Path::new(datadir).strip_prefix(&mount.destination).ok());
-        // A `subPathExpr` gives each pod its own directory.
-        if !mount.sub_path.as_ref().is_some_and(|path| path.contains("$(")) {
-            let key = (
-                archive,
-                member.container.host().map(|host| &host.login),
-                name,
-                &mount.sub_path,
-                subdirectory.unwrap_or(Path::new("")),
-            );
-            users.entry(key).or_default().push((*member, mount));
+        if let Some((location, mount)) = locate_data(*member, configurations) {
+            users_by_location.entry(location).or_default().push((*member, mount));
         }
     }
-    let mut findings = Vec::new();
-    for ((_, _, volume, ..), users) in users.into_iter().filter(|(_, users)| users.len() > 1) {
-        let sharing = Vec::from_iter(users.iter().map(|(member, _)| *member));
-        let mount_of = |member: Member<'_>| users.iter().find(|(user, _)| user.node.name == member.node.name);
-        let Some(mut finding) =
-            finding_for("container-shared-volume", &sharing, |member| Some(&mount_of(member)?.1.line))
-        else {
-            continue;
-        };
-        if !sharing.iter().all(|member| member.is_in_service()) {
-            finding.node =
-                sharing.iter().filter(|member| !member.is_in_service()).map(|member| member.node.name).collect();
-        }
-        findings.push(finding.with_text("volume", volume));
+
+    let shared = users_by_location.iter().filter(|(_, users)| users.len() > 1);
+    shared.filter_map(|(location, users)| shared_volume(location.volume, users)).collect()
+}
+
+/// Where a data directory is stored. Nodes with equal locations write to the same files.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct DataLocation<'a> {
+    /// Each engine has volumes of its own, and is collected into an archive of its own.
+    archive: Option<&'a Path>,
+    /// The login on the host of the engine.
+    login: Option<&'a str>,
+    volume: &'a str,
+    /// The part of the volume that is mounted.
+    sub_path: Option<&'a str>,
+    /// The path of the data directory below the mount point.
+    subdirectory: &'a Path,
+}
+
+/// Returns the location and the mount of a node's data directory, or `None` if no other node can share it.
+fn locate_data<'a>(member: Member<'a>, configurations: &'a [NodeConfig]) -> Option<(DataLocation<'a>, &'a Mount)> {
+    let container = member.container;
+    let options = configurations.iter().find(|configuration| configuration.name == member.node.name);
+    let datadir = container.option("datadir").or_else(|| options?.server.value("datadir"));
+    let mount = container.data_mount(datadir)?;
+
+    let volume = match &mount.source {
+        MountSource::Volume(name) | MountSource::Claim(name) => name,
+        // Pods with the same host path are on different hosts.
+        MountSource::HostPath(path) if container.pod().is_none() => path,
+        _ => return None,
+    };
+    // A `subPathExpr` gives each pod its own directory.
+    if mount.sub_path.as_ref().is_some_and(|path| path.contains("$(")) {
+        return None;
     }
-    findings
+
+    let subdirectory = datadir.and_then(|datadir| Path::new(datadir).strip_prefix(&mount.destination).ok());
+    let location = DataLocation {
+        archive: Path::new(&mount.line.input).ancestors().nth(2),
+        login: container.host().map(|host| host.login.as_str()),
+        volume,
+        sub_path: mount.sub_path.as_deref(),
+        subdirectory: subdirectory.unwrap_or(Path::new("")),
+    };
+    Some((location, mount))
+}
+
+/// Reports that all `users` keep their data in the same directory of `volume`.
+fn shared_volume<'a>(volume: &str, users: &[(Member<'a>, &'a Mount)]) -> Option<CheckFinding> {
+    let sharing = Vec::from_iter(users.iter().map(|(member, _)| *member));
+    let mut finding = finding_for("container-shared-volume", &sharing, |member| {
+        let &(_, mount) = users.iter().find(|(user, _)| user.node.name == member.node.name)?;
+        Some(&mount.line)
+    })?;
+
+    if !sharing.iter().all(|member| member.is_in_service()) {
+        let out_of_service = sharing.iter().filter(|member| !member.is_in_service());
+        finding.node = out_of_service.map(|member| member.node.name).collect();
+    }
+    Some(finding.with_text("volume", volume))
 }
 
 impl Member<'_> {

@@ -13,39 +13,50 @@ use galera_rca_text::prose::format_name_list;
 /// every segment. So do the `arbitrators` that the logs show.
 pub(crate) fn findings(nodes: &[NodeConfig], arbitrators: usize) -> Vec<CheckFinding> {
     let nodes: Vec<&NodeConfig> = nodes.iter().filter(|node| node.is_galera_enabled()).collect();
-    let listed = nodes.iter().map(|node| listed_member_count(node)).max().unwrap_or(0);
-    let unknown_count = listed.saturating_sub(nodes.len()).max(arbitrators);
+    let listed_count = nodes.iter().map(|node| listed_member_count(node)).max().unwrap_or(0);
+    let unknown_count = listed_count.saturating_sub(nodes.len()).max(arbitrators);
+
     let unknown = Voter { name: "", known_weight: None, segment: None, is_arbitrator: false };
     let voters = nodes.iter().map(|node| voter(node)).chain(std::iter::repeat_n(unknown, unknown_count));
     let layout = Layout { voters: voters.collect() };
-    let describe = |finding: CheckFinding| {
-        let settings = nodes.iter().filter(|node| finding.node.contains(&node.name));
-        let settings: Vec<_> = settings.filter_map(|node| node.provider_options_setting()).collect();
-        let finding = finding.with_settings(settings).with_text("total", layout.total_weight());
-        finding.with_text("unknown", describe_unknown(unknown_count))
-    };
 
+    let mut findings = Vec::new();
+    for finding in node_findings(&layout).into_iter().chain(segment_finding(&layout)) {
+        let decisive = nodes.iter().filter(|node| finding.node.contains(&node.name));
+        let settings: Vec<_> = decisive.filter_map(|node| node.provider_options_setting()).collect();
+        let finding = finding.with_settings(settings).with_text("total", layout.total_weight());
+        findings.push(finding.with_text("unknown", describe_unknown(unknown_count)));
+    }
+    findings
+}
+
+/// Returns a finding for each node whose weight decides the quorum.
+fn node_findings(layout: &Layout<'_>) -> Vec<CheckFinding> {
     let mut findings = Vec::new();
     for voter in layout.decisive_members().filter(|voter| voter.known_weight.is_some()) {
         // Two nodes of equal weight are reported as a two-node cluster.
         if layout.voters.iter().any(|other| other.weight() < voter.weight()) {
-            findings.push(describe(
-                CheckFinding::new("node-decides-quorum", voter.name).with_text("weight", voter.weight()),
-            ));
+            findings.push(CheckFinding::new("node-decides-quorum", voter.name).with_text("weight", voter.weight()));
         }
     }
-    let (mut names, mut descriptions) = (Vec::new(), Vec::new());
+    findings
+}
+
+/// Returns one finding about all segments that decide the quorum, or `None` if there are none.
+fn segment_finding(layout: &Layout<'_>) -> Option<CheckFinding> {
+    let mut names = Vec::new();
+    let mut descriptions = Vec::new();
     for segment in layout.decisive_segments() {
         let members: Vec<&str> = layout.segment(segment).map(|voter| voter.name).collect();
         let weight = layout.segment_weight(segment);
         descriptions.push(format!("segment {segment} ({}, weight {weight})", format_name_list(&members)));
         names.extend(members);
     }
-    if !descriptions.is_empty() {
-        let finding = CheckFinding::for_nodes("segment-decides-quorum", &names);
-        findings.push(describe(finding.with_text("segments", descriptions.join(" or "))));
+
+    if descriptions.is_empty() {
+        return None;
     }
-    findings
+    Some(CheckFinding::for_nodes("segment-decides-quorum", &names).with_text("segments", descriptions.join(" or ")))
 }
 
 /// Describes a node. An invalid value counts as the default here, because another check reports it.

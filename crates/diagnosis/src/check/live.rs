@@ -19,45 +19,51 @@ pub(crate) fn status_observations(snapshots: &[StatusSnapshot]) -> Vec<LiveObser
     let mut names = Vec::from_iter(snapshots.iter().map(|snapshot| snapshot.node.as_str()));
     names.sort_unstable();
     names.dedup();
+
     let mut observations = Vec::new();
     for name in names {
         let of_node = Vec::from_iter(snapshots.iter().filter(|snapshot| snapshot.node == name));
         let (earlier, Some(status)) = comparison_pair(&of_node) else { continue };
-        let seqno = status.seqno("wsrep_last_committed");
-        let settings = of_node.iter().rfind(|snapshot| snapshot.has_settings());
-        let value = |name: &str| status.text(name).or_else(|| settings?.text(name));
-        let state = OperationalState::from_status(value);
-        let report = StatusReport {
-            state,
-            seqno,
-            state_uuid: status.text("wsrep_cluster_state_uuid").map(String::from),
-            is_inconsistent: value("wsrep_local_state_comment").is_some_and(|state| state.starts_with("Inconsistent")),
-            is_desync_on: value("wsrep_desync").map(|value| matches!(value, "ON" | "1")),
-            member_id: status.text("wsrep_gcomm_uuid").map(String::from),
-            cluster_size: status.text("wsrep_cluster_size").and_then(|size| size.parse().ok()),
-            member_addresses: status
-                .text("wsrep_incoming_addresses")
-                .unwrap_or_default()
-                .split(',')
-                .filter(|address| !address.is_empty())
-                .map(String::from)
-                .collect(),
-            view_count: status.seqno("wsrep_cluster_conf_id"),
-            follows_logs: node_dir(&status.input).1 == Grouping::Server,
-            is_committing: earlier
-                .and_then(|earlier| earlier.seqno("wsrep_last_committed"))
-                .is_some_and(|before| seqno > Some(before)),
-        };
-        let decisive =
-            if state == OperationalState::NonPrimary { "wsrep_cluster_status" } else { "wsrep_local_state_comment" };
-        let citation = status.get(decisive).map(|variable| Citation {
-            input: status.input.clone(),
-            line: variable.line,
-            text: variable.text.clone(),
-        });
+        let settings = of_node.iter().copied().rfind(|snapshot| snapshot.has_settings());
+
+        let report = status_report(status, earlier, settings);
+        let citation = cite_state(status, report.state);
         observations.push(LiveObservation { node: name.to_owned(), fact: LiveFact::Status(report), citation });
     }
     observations
+}
+
+/// Summarizes the latest `status` of a node. `settings` supplies the variables that it lacks.
+fn status_report(
+    status: &StatusSnapshot,
+    earlier: Option<&StatusSnapshot>,
+    settings: Option<&StatusSnapshot>,
+) -> StatusReport {
+    let value = |name: &str| status.text(name).or_else(|| settings?.text(name));
+    let seqno = status.seqno("wsrep_last_committed");
+    let earlier_seqno = earlier.and_then(|earlier| earlier.seqno("wsrep_last_committed"));
+    let addresses = status.text("wsrep_incoming_addresses").unwrap_or_default().split(',');
+
+    StatusReport {
+        state: OperationalState::from_status(value),
+        seqno,
+        state_uuid: status.text("wsrep_cluster_state_uuid").map(String::from),
+        is_inconsistent: value("wsrep_local_state_comment").is_some_and(|state| state.starts_with("Inconsistent")),
+        is_desync_on: value("wsrep_desync").map(|value| matches!(value, "ON" | "1")),
+        member_id: status.text("wsrep_gcomm_uuid").map(String::from),
+        cluster_size: status.text("wsrep_cluster_size").and_then(|size| size.parse().ok()),
+        member_addresses: addresses.filter(|address| !address.is_empty()).map(String::from).collect(),
+        view_count: status.seqno("wsrep_cluster_conf_id"),
+        follows_logs: node_dir(&status.input).1 == Grouping::Server,
+        is_committing: earlier_seqno.is_some_and(|before| seqno > Some(before)),
+    }
+}
+
+/// Cites the variable of `status` that shows `state`.
+fn cite_state(status: &StatusSnapshot, state: OperationalState) -> Option<Citation> {
+    let name = if state == OperationalState::NonPrimary { "wsrep_cluster_status" } else { "wsrep_local_state_comment" };
+    let variable = status.get(name)?;
+    Some(Citation { input: status.input.clone(), line: variable.line, text: variable.text.clone() })
 }
 
 /// Reads the output of `systemctl show` for the units that a server may have, as `collect` saves it in the file
@@ -73,6 +79,7 @@ pub fn unit_observation(node: &str, input: &str, text: &str) -> Option<LiveObser
         let Some((line, load_state)) = property("LoadState").filter(|(_, state)| *state != "not-found") else {
             continue;
         };
+
         let unit = UnitState {
             name: value("Id").to_owned(),
             is_active: !matches!(value("ActiveState"), "inactive" | "failed" | ""),
@@ -82,6 +89,7 @@ pub fn unit_observation(node: &str, input: &str, text: &str) -> Option<LiveObser
         };
         units.push((unit, Citation { input: input.to_owned(), line, text: format!("LoadState={load_state}") }));
     }
+
     let (unit, citation) = units.into_iter().min_by_key(|(unit, _)| (!unit.is_active, !unit.is_masked))?;
     Some(LiveObservation { node: node.to_owned(), fact: LiveFact::Unit(unit), citation: Some(citation) })
 }

@@ -45,7 +45,7 @@ use galera_rca_plan::bootstrap::Refusal;
 use galera_rca_plan::bootstrap::evidence::NodeStateFile;
 use galera_rca_readiness::configuration::{self, GcacheTargets};
 use galera_rca_readiness::corrections::build_patch;
-use galera_rca_readiness::tls::{self, CollectedTls, TlsEvidence, TlsFile, TlsFileSet, ValidityWindow};
+use galera_rca_readiness::tls::{self, CollectedTls, TlsEvidence, TlsFile, TlsFileSet, TrustTable, ValidityWindow};
 pub use galera_rca_readiness::{HostEnv, NodeOptionFiles};
 use galera_rca_readiness::{Readiness, backup_filter, cluster, joining, volumes, with_hidden_obstacles};
 
@@ -128,103 +128,38 @@ impl NodeFiles {
         host_env: &dyn HostEnv,
         document: &mut Document,
     ) -> (Vec<Finding<'static>>, Readiness) {
-        let CheckOptions { now, min_validity, downtime, interval, .. } = self.options;
         let (logs, snapshots) = (model.logs(), &by_node.snapshots);
-        let targets = GcacheTargets { downtime, write_rate: status::write_rate(snapshots, interval) };
-        let mut of_members = snapshots.clone();
-        for node in model.nodes().filter(|node| model.is_bootstrapped_by_mistake(node)) {
-            of_members.retain(|snapshot| snapshot.node != node.name);
-        }
-        let mut findings = with_hidden_obstacles(nodes, |nodes| {
-            let mut findings = Vec::from_iter(nodes.iter().flat_map(|node| configuration::findings(node, targets)));
-            findings.extend(cluster::findings(nodes, &of_members, model.last_cluster_name()));
-            findings.extend(backup_filter::findings(nodes));
-            joining::add_findings(&mut findings, nodes, &self.sst_accounts(nodes), model);
-            findings
-        });
-        document.corrections = nodes.iter().filter_map(|node| build_patch(node, targets)).collect();
-        findings.extend(settings::findings(differences));
-        findings.extend(volumes::findings(&by_node.activities, nodes, model));
-        // Logs and status snapshots also show the members that the address list leaves out.
-        if logs.is_empty() && snapshots.is_empty() {
-            findings.extend(cluster::check_two_nodes(nodes));
-        }
-        let arbitrators = model.nodes().filter(|node| node.is_arbitrator && node.open_outage().is_none()).count();
-        findings.extend(layout::findings(nodes, arbitrators));
-        findings.extend(divergence::findings(nodes));
-        findings.extend(durability::finding(self, nodes, snapshots));
-        findings.extend(container::risks(model, nodes));
-        let stopped = if snapshots.is_empty() { Vec::new() } else { self.stopped_positions(model) };
-        // The model has found these snapshots to be older than the log, so they do not show a present fault.
-        let is_outdated = |snapshot: &&StatusSnapshot| {
-            let mut conflicts =
-                model.nodes().filter(|node| node.name == snapshot.node).filter_map(|node| node.live.conflict);
-            conflicts.any(|conflict| !conflict.is_snapshot_newer)
-        };
-        let current: Vec<StatusSnapshot> =
-            snapshots.iter().filter(|snapshot| !is_outdated(snapshot)).cloned().collect();
-        let mut observed = status::findings(&current, &stopped);
-        observed.retain_mut(|finding| status::qualify_standalone(finding, nodes, model));
-        if self.options.forecasts_startup && model.is_before_first_bootstrap() {
-            observed.clear();
-        }
-        // Logs that show this UUID also show whether the nodes have received an SST since, which a snapshot does not.
-        if !model.has_view_without_position() {
-            observed.extend(status::cluster::check_nil_state_uuid(snapshots));
-        }
+        let write_rate = status::write_rate(snapshots, self.options.interval);
+        let targets = GcacheTargets { downtime: self.options.downtime, write_rate };
 
-        let missing = &mut document.missing_evidence;
-        missing.extend(nodes.iter().flat_map(missing_includes));
-        missing.extend(nodes.iter().filter_map(missing_networks));
-        missing.extend(live::conflicts(model));
-        missing.extend(container::unread_logs(model));
+        let mut findings = self.configuration_findings(nodes, targets, differences, by_node, model);
+        document.corrections = nodes.iter().filter_map(|node| build_patch(node, targets)).collect();
+
+        let mut observed = self.status_findings(nodes, snapshots, model);
         let failures = container::failures(model);
         document.coverage.has_server_data |= !failures.is_empty();
-        // The state of such a container already says why it has no log.
-        let has_never_run = |node: &str| {
-            self.containers().any(|(name, own)| name == node && own.is_stopped() && own.last_exit.is_none())
-        };
-        observed.extend(self.gaps.iter().filter(|gap| !has_never_run(&gap.node)).filter_map(CollectionGap::finding));
-        observed.extend(super::gaps::frozen_servers(&self.gaps, nodes, model));
+        observed.extend(self.gap_findings(nodes, model));
         observed.extend(failures);
         observed.extend(pacemaker::findings(model));
-        for gap in self.gaps.iter().filter(|gap| gap.finding().is_none() && !gap.is_server_stopped()) {
-            missing.push(MissingEvidence {
-                what: printable(format!("what could not be collected from {}", gap.node).as_bytes()),
-                why: printable(gap.text.as_bytes()),
-            });
-        }
+
+        let missing = &mut document.missing_evidence;
+        missing.extend(self.missing_inputs(nodes, model));
         if let Some(release) = self.options.upgrade_to {
             let (obstacles, unverified) = upgrade::findings(release, nodes, logs, snapshots);
             findings.extend(obstacles);
             missing.extend(unverified);
         }
-        let files = self.tls_files(if self.options.only_obstacles { &[] } else { nodes }, host_env, missing);
-        let end_of_logs = || Some(logs.iter().filter_map(Log::utc_end_time).max()?.and_utc());
-        let now = self.collection_time().or(now).or_else(end_of_logs);
-        missing.extend((now.is_none() && !files.is_empty()).then(|| MissingEvidence {
-            what: "the current date".to_owned(),
-            why: "certificates cannot be checked without it".to_owned(),
-        }));
-        let (dated_files, collected) =
-            if now.is_some() { (&files[..], &self.collected_tls[..]) } else { Default::default() };
-        let evidence = TlsEvidence { files: dated_files, configurations: nodes, collected, snapshots, model };
-        let (tls_findings, trust) =
-            tls::nodes::analyze(evidence, ValidityWindow { now: now.unwrap_or_default(), min_validity });
+
+        let tls_files = self.tls_files(if self.options.only_obstacles { &[] } else { nodes }, host_env, missing);
+        let (tls_findings, trust) = self.check_tls(&tls_files, nodes, snapshots, model, missing);
         findings.extend(tls_findings);
+        missing.dedup();
+        document.tls = trust.channels.iter().any(|channel| channel.has_refusal()).then(|| trust.clone());
+
         joining::add_causes_of_errors(&mut findings, nodes, operations, model);
         nodes.iter().for_each(|node| configuration::share_pasted_provider_options(node, &mut findings));
-        document.tls = trust.channels.iter().any(|channel| channel.has_refusal()).then(|| trust.clone());
-        missing.dedup();
+        self.add_inputs(document, nodes, &tls_files, by_node);
 
-        let inputs = nodes.iter().flat_map(option_file_inputs).chain(tls_inputs(&files));
-        for input in inputs {
-            document.coverage.has_server_data |= input.lines > 0;
-            document.inputs.push(input);
-        }
-        document.inputs.extend(self.statuses.iter().map(|status| summarize_status(status, by_node)));
-        document.coverage.has_server_data |= !snapshots.is_empty();
-        document.inputs.sort_by(|left, right| left.name.cmp(&right.name));
         let has_forecasts = self.options.forecasts_startup && self.options.upgrade_to.is_none() && self.tls.is_empty();
         if has_forecasts {
             findings.extend(release::findings(self, nodes, logs, snapshots));
@@ -233,19 +168,162 @@ impl NodeFiles {
         for finding in findings.iter_mut().chain(&mut observed) {
             finding.containers.clone_from(&platforms);
         }
+
         let readiness = Readiness::evaluate(findings.iter_mut().chain(&mut observed), nodes, trust, model);
         if has_forecasts {
-            add_forecasts(
-                document,
-                nodes,
-                &[findings.as_slice(), &observed].concat(),
-                !logs.is_empty() || !snapshots.is_empty(),
-            );
+            let has_observations = !logs.is_empty() || !snapshots.is_empty();
+            add_forecasts(document, nodes, &[findings.as_slice(), &observed].concat(), has_observations);
         }
+
         findings.retain(|finding| finding.obstacle.is_some() || finding.prevents_start || !self.options.only_obstacles);
         let configured = findings.into_iter().filter_map(|finding| to_finding(finding, Source::Check));
         let observed = observed.into_iter().filter_map(|finding| to_finding(finding, Source::Status));
         (configured.chain(observed).collect(), readiness)
+    }
+
+    /// Returns the findings about how the nodes, their volumes and their containers are configured.
+    fn configuration_findings(
+        &self,
+        nodes: &[NodeConfig],
+        targets: GcacheTargets,
+        differences: &[Difference],
+        by_node: &StatusByNode,
+        model: &ClusterModel<'_>,
+    ) -> Vec<CheckFinding> {
+        let snapshots = &by_node.snapshots;
+        let mut of_members = snapshots.clone();
+        for node in model.nodes().filter(|node| model.is_bootstrapped_by_mistake(node)) {
+            of_members.retain(|snapshot| snapshot.node != node.name);
+        }
+
+        let mut findings =
+            with_hidden_obstacles(nodes, |nodes| self.option_findings(nodes, targets, &of_members, model));
+        findings.extend(settings::findings(differences));
+        findings.extend(volumes::findings(&by_node.activities, nodes, model));
+
+        // Logs and status snapshots also show the members that the address list leaves out.
+        if model.logs().is_empty() && snapshots.is_empty() {
+            findings.extend(cluster::check_two_nodes(nodes));
+        }
+        let arbitrators = model.nodes().filter(|node| node.is_arbitrator && node.open_outage().is_none()).count();
+        findings.extend(layout::findings(nodes, arbitrators));
+
+        findings.extend(divergence::findings(nodes));
+        findings.extend(durability::finding(self, nodes, snapshots));
+        findings.extend(container::risks(model, nodes));
+        findings
+    }
+
+    /// Runs the checks of the options in which one obstacle can hide another.
+    fn option_findings(
+        &self,
+        nodes: &[NodeConfig],
+        targets: GcacheTargets,
+        member_snapshots: &[StatusSnapshot],
+        model: &ClusterModel<'_>,
+    ) -> Vec<CheckFinding> {
+        let mut findings = Vec::from_iter(nodes.iter().flat_map(|node| configuration::findings(node, targets)));
+        findings.extend(cluster::findings(nodes, member_snapshots, model.last_cluster_name()));
+        findings.extend(backup_filter::findings(nodes));
+        joining::add_findings(&mut findings, nodes, &self.sst_accounts(nodes), model);
+        findings
+    }
+
+    /// Returns the faults that the status snapshots show.
+    fn status_findings(
+        &self,
+        nodes: &[NodeConfig],
+        snapshots: &[StatusSnapshot],
+        model: &ClusterModel<'_>,
+    ) -> Vec<CheckFinding> {
+        let stopped = if snapshots.is_empty() { Vec::new() } else { self.stopped_positions(model) };
+        let current = Vec::from_iter(snapshots.iter().filter(|snapshot| !is_outdated(snapshot, model)).cloned());
+
+        let mut findings = status::findings(&current, &stopped);
+        findings.retain_mut(|finding| status::qualify_standalone(finding, nodes, model));
+        if self.options.forecasts_startup && model.is_before_first_bootstrap() {
+            findings.clear();
+        }
+
+        // Logs that show this UUID also show whether the nodes have received an SST since, which a snapshot does not.
+        if !model.has_view_without_position() {
+            findings.extend(status::cluster::check_nil_state_uuid(snapshots));
+        }
+        findings
+    }
+
+    /// Returns the faults that have kept `collect` from fetching something.
+    fn gap_findings(&self, nodes: &[NodeConfig], model: &ClusterModel<'_>) -> Vec<CheckFinding> {
+        // The state of a container that has never run already says why it has no log.
+        let unexplained = self.gaps.iter().filter(|gap| !self.has_never_run(&gap.node));
+        let mut findings = Vec::from_iter(unexplained.filter_map(CollectionGap::finding));
+        findings.extend(super::gaps::frozen_servers(&self.gaps, nodes, model));
+        findings
+    }
+
+    /// Returns whether `node` has a stopped container that has never exited.
+    fn has_never_run(&self, node: &str) -> bool {
+        self.containers()
+            .any(|(name, container)| name == node && container.is_stopped() && container.last_exit.is_none())
+    }
+
+    /// Lists the files, logs and snapshots that were not provided or could not be collected.
+    fn missing_inputs(&self, nodes: &[NodeConfig], model: &ClusterModel<'_>) -> Vec<MissingEvidence> {
+        let mut missing = Vec::from_iter(nodes.iter().flat_map(missing_includes));
+        missing.extend(nodes.iter().filter_map(missing_networks));
+        missing.extend(live::conflicts(model));
+        missing.extend(container::unread_logs(model));
+
+        for gap in self.gaps.iter().filter(|gap| gap.finding().is_none() && !gap.is_server_stopped()) {
+            missing.push(MissingEvidence {
+                what: printable(format!("what could not be collected from {}", gap.node).as_bytes()),
+                why: printable(gap.text.as_bytes()),
+            });
+        }
+        missing
+    }
+
+    /// Checks the TLS settings and `files`. If the date is unknown, it is added to `missing` and the files are skipped.
+    fn check_tls(
+        &self,
+        files: &[TlsFileSet],
+        nodes: &[NodeConfig],
+        snapshots: &[StatusSnapshot],
+        model: &ClusterModel<'_>,
+        missing: &mut Vec<MissingEvidence>,
+    ) -> (Vec<CheckFinding>, TrustTable) {
+        let end_of_logs = || Some(model.logs().iter().filter_map(Log::utc_end_time).max()?.and_utc());
+        let now = self.collection_time().or(self.options.now).or_else(end_of_logs);
+        if now.is_none() && !files.is_empty() {
+            missing.push(MissingEvidence {
+                what: "the current date".to_owned(),
+                why: "certificates cannot be checked without it".to_owned(),
+            });
+        }
+
+        let (files, collected) = if now.is_some() { (files, &self.collected_tls[..]) } else { Default::default() };
+        let evidence = TlsEvidence { files, configurations: nodes, collected, snapshots, model };
+        let window = ValidityWindow { now: now.unwrap_or_default(), min_validity: self.options.min_validity };
+        tls::nodes::analyze(evidence, window)
+    }
+
+    /// Adds the option files, TLS files and status inputs to the inputs of `document`.
+    fn add_inputs(
+        &self,
+        document: &mut Document,
+        nodes: &[NodeConfig],
+        tls_files: &[TlsFileSet],
+        by_node: &StatusByNode,
+    ) {
+        for input in nodes.iter().flat_map(option_file_inputs).chain(tls_inputs(tls_files)) {
+            document.coverage.has_server_data |= input.lines > 0;
+            document.inputs.push(input);
+        }
+
+        document.inputs.extend(self.statuses.iter().map(|status| summarize_status(status, by_node)));
+        document.coverage.has_server_data |= !by_node.snapshots.is_empty();
+
+        document.inputs.sort_by(|left, right| left.name.cmp(&right.name));
     }
 
     /// Returns the account in the `wsrep_sst_auth` of each node for which a catalog or a description has it.
@@ -403,6 +481,7 @@ impl NodeFiles {
                 }
             }
         }
+
         for (node, reason) in tls::nodes::remove_unusable_descriptions(&mut tls_files) {
             let what = printable(format!("a new bundle with the TLS files of {node}").as_bytes());
             missing.push(MissingEvidence { what, why: format!("{reason}, so its certificates were not checked") });
@@ -441,6 +520,7 @@ impl NodeFiles {
                 seqno: file.state.seqno,
             })
             .collect();
+
         for (id, log) in logs_with_ids(model.logs()).filter(|(id, _)| model.server_exit(&[*id]).is_some()) {
             let node = node_name(log);
             if let Some(stored) = model.final_position(&[id]).stored
@@ -453,6 +533,12 @@ impl NodeFiles {
     }
 }
 
+/// Returns whether the model has found a snapshot to be older than the log, so that it does not show a present fault.
+fn is_outdated(snapshot: &StatusSnapshot, model: &ClusterModel<'_>) -> bool {
+    let mut conflicts = model.nodes().filter(|node| node.name == snapshot.node).filter_map(|node| node.live.conflict);
+    conflicts.any(|conflict| !conflict.is_snapshot_newer)
+}
+
 /// Adds the startup forecast of each node to `document`. If the input shows what the servers really do
 /// (`has_observations`), that is the better headline, so only a certain failure is added, except for a collection.
 fn add_forecasts(document: &mut Document, nodes: &[NodeConfig], findings: &[CheckFinding], has_observations: bool) {
@@ -462,6 +548,7 @@ fn add_forecasts(document: &mut Document, nodes: &[NodeConfig], findings: &[Chec
         let is_unchecked = !node.is_galera_enabled()
             && forecast.as_ref().is_none_or(|forecast| forecast.outcome != StartupOutcome::Standalone);
         document.coverage.is_inconclusive |= is_unchecked;
+
         let forecast = forecast.filter(|forecast| {
             !has_observations || node.is_collected() || forecast.outcome >= StartupOutcome::Standalone
         });

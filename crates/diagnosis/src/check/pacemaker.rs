@@ -25,7 +25,7 @@ struct Member<'a> {
 
 /// Returns the findings about the resource on all nodes.
 pub(super) fn findings(model: &ClusterModel<'_>) -> Vec<CheckFinding> {
-    let mut groups: BTreeMap<(&'static str, Hold), Vec<Member<'_>>> = BTreeMap::new();
+    let mut held_members: BTreeMap<(&'static str, Hold), Vec<Member<'_>>> = BTreeMap::new();
     let mut findings = Vec::new();
     for node in model.nodes() {
         let Some(supervision) = node.live.supervision else {
@@ -34,27 +34,30 @@ pub(super) fn findings(model: &ClusterModel<'_>) -> Vec<CheckFinding> {
         };
         let Some(resource) = &supervision.pacemaker else { continue };
         let member = Member { node, supervision, resource };
+
+        let check_id =
+            if node.live.is_not_running() { "pacemaker-keeps-server-stopped" } else { "pacemaker-does-not-monitor" };
         for hold in &resource.holds {
-            let check_id = if node.live.is_not_running() {
-                "pacemaker-keeps-server-stopped"
-            } else {
-                "pacemaker-does-not-monitor"
-            };
-            groups.entry((check_id, *hold)).or_default().push(member);
+            held_members.entry((check_id, *hold)).or_default().push(member);
         }
+
         findings.extend(timed_out_promotion(model, member).or_else(|| unlogged_failed_start(model, node)));
-        if let Some(process) = supervision.process.as_ref().filter(|process| process.is_in_server_unit()) {
-            findings.push(finding_for("pacemaker-server-in-unit", model, &[member], |_| {
-                supervision.cite(&process.control_group)
-            }));
-        }
+        findings.extend(server_in_unit(model, member));
     }
-    for ((check_id, hold), members) in groups {
+
+    for ((check_id, hold), members) in held_members {
         let mut finding = finding_for(check_id, model, &members, |member| member.supervision.cite(&hold));
         finding.prevents_start = members.iter().all(|member| member.node.live.is_not_running());
         findings.push(finding.with_text("reason", describe(hold)));
     }
     findings
+}
+
+/// Reports a server that a unit of the server packages has started, although Pacemaker has a resource for it.
+fn server_in_unit(model: &ClusterModel<'_>, member: Member<'_>) -> Option<CheckFinding> {
+    let supervision = member.supervision;
+    let process = supervision.process.as_ref().filter(|process| process.is_in_server_unit())?;
+    Some(finding_for("pacemaker-server-in-unit", model, &[member], |_| supervision.cite(&process.control_group)))
 }
 
 /// Reports why Pacemaker does not start a node which was not collected, according to the records on another host.
@@ -89,6 +92,7 @@ fn timed_out_promotion(model: &ClusterModel<'_>, member: Member<'_>) -> Option<C
     let record = member.resource.nodes.iter().find(|record| record.name == member.node.name);
     let failure =
         record.or(member.resource.own_state())?.failed_start().filter(|failure| failure.operation == "promote")?;
+
     let seconds = member.resource.timeout("promote")?.trim_end_matches('s').parse::<u64>();
     let out_since = member.node.open_outage().and_then(|outage| outage.start.at);
     let is_too_short = seconds.is_ok_and(|seconds| seconds < MIN_SST_SECONDS)
@@ -98,6 +102,7 @@ fn timed_out_promotion(model: &ClusterModel<'_>, member: Member<'_>) -> Option<C
     if !failure.has_timed_out() && !is_too_short {
         return None;
     }
+
     let finding =
         finding_for("pacemaker-promotion-timed-out", model, &[member], |_| member.supervision.cite(&failure.status));
     let finding = finding.with_text("limit", member.resource.timeout("promote")?);

@@ -1,79 +1,177 @@
 //! Answers the question whether a node will start and join its cluster, from the findings about its configuration.
+//!
+//! [`decide`] makes every decision and returns a [`Decision`]. The sentences are written from that value alone.
 
 use galera_rca_document::printable::printable;
 use galera_rca_document::startup::StartupForecast;
+use galera_rca_log::parse::version::Series;
 use galera_rca_node::configuration::table::{OptionTable, tables_for};
 use galera_rca_readiness::Stage;
 use galera_rca_readiness::joining::unchecked_facts;
-use galera_rca_rules::tables::{StartupOutcome, config_check};
+use galera_rca_rules::tables::{ConfigCheck, StartupOutcome, config_check};
 
 use super::{CheckFinding, NodeConfig};
 use crate::diagnose::commands::checks::Placeholders;
 use galera_rca_readiness::configuration::options::join_series;
 
+/// The forecast for one node, before it is put into words. Nothing in it is escaped.
+struct Decision<'a> {
+    node: &'a str,
+    verdict: Verdict,
+    /// The finding that determines the verdict, and its check.
+    reason: Option<(&'a CheckFinding, &'static ConfigCheck)>,
+    /// The release series of the node, if it is known.
+    series: Option<Series>,
+    /// The option tables against which the node was checked.
+    tables: &'static [OptionTable],
+    unchecked: Unchecked,
+}
+
+/// The outcome of a start, and the two cases in which more is known than the outcome says.
+#[derive(Clone, Copy)]
+enum Verdict {
+    /// The node joins, and the checks have also covered what was collected from its host.
+    NoObstacleFound,
+    /// The node does not join, but only its state transfer fails.
+    GetsNoState,
+    Plain(StartupOutcome),
+}
+
+/// What the checks could not cover.
+enum Unchecked {
+    /// The host was examined, except for these facts.
+    Facts(Vec<String>),
+    /// Only the option files were examined.
+    Host,
+    /// Only the option files were examined, and some that they include were not provided.
+    HostAndIncludedFiles,
+}
+
 /// Returns the forecast for one of `nodes`. `findings` may include those of other nodes.
 ///
 /// Returns `None` if the server is not MariaDB, or if the Galera settings may be in a file that was not provided.
 pub(crate) fn forecast(node: &NodeConfig, nodes: &[NodeConfig], findings: &[CheckFinding]) -> Option<StartupForecast> {
-    let tables = tables_for(node.series());
-    let mut outcome = if node.is_galera_enabled() { StartupOutcome::Joins } else { StartupOutcome::NotGalera };
-    let mut reason = None;
-    let only_fails_transfer =
-        |finding: &CheckFinding| finding.obstacle.as_ref().is_some_and(|obstacle| obstacle.blocks == Stage::Transfer);
-    for finding in findings {
-        let own = finding.startup_outcome().filter(|_| finding.node.contains(&node.name));
-        let Some(other) = own.or(finding.keeps_out.contains(&node.name).then_some(StartupOutcome::DoesNotJoin)) else {
-            continue;
-        };
-        if other > outcome
-            || (other == outcome && reason.is_some_and(only_fails_transfer) && !only_fails_transfer(finding))
-        {
-            (outcome, reason) = (other, Some(finding));
-        }
-    }
-    let is_complete = node.configuration.not_provided.is_empty();
-    if tables.is_empty() || (outcome == StartupOutcome::NotGalera && !is_complete) {
+    let decision = decide(node, nodes, findings)?;
+    Some(StartupForecast {
+        node: printable(decision.node.as_bytes()),
+        outcome: decision.verdict.outcome(),
+        rule: decision.reason.map(|(finding, _)| finding.check_id.to_owned()),
+        summary: write_summary(&decision),
+        scope: write_scope(&decision),
+    })
+}
+
+/// Decides what the start of `node` will lead to. Returns `None` if the inputs do not allow a forecast.
+fn decide<'a>(node: &'a NodeConfig, nodes: &[NodeConfig], findings: &'a [CheckFinding]) -> Option<Decision<'a>> {
+    let series = node.series();
+    let tables = tables_for(series);
+    let (outcome, finding) = worst_outcome(node, findings);
+    let has_all_files = node.configuration.not_provided.is_empty();
+    if tables.is_empty() || (outcome == StartupOutcome::NotGalera && !has_all_files) {
         return None;
     }
-    let name = printable(node.name.as_bytes());
-    let name = if name == "this node" { "This node" } else { &name };
-    let mut summary = match outcome {
-        StartupOutcome::Joins if node.is_collected() => {
-            format!("{name}: found no obstacle to its start, connection or state transfer")
-        }
-        StartupOutcome::DoesNotJoin if reason.is_some_and(only_fails_transfer) => {
-            format!("{name} will start and connect, but will not get state")
-        }
-        StartupOutcome::Joins => format!("{name} will start and can join the cluster"),
-        StartupOutcome::MayNotJoin => format!("{name} will start, but may not join the cluster"),
-        StartupOutcome::MayNotStart => format!("{name} may not start"),
-        StartupOutcome::NotGalera => format!("{name} will not join a cluster: this is not a Galera configuration"),
-        StartupOutcome::DoesNotJoin => format!("{name} will start, but will not join the cluster"),
-        StartupOutcome::Standalone => format!("{name} will start standalone and will not join the cluster"),
-        StartupOutcome::DoesNotStart => format!("{name} will not start"),
+
+    let verdict = match outcome {
+        StartupOutcome::Joins if node.is_collected() => Verdict::NoObstacleFound,
+        StartupOutcome::DoesNotJoin if finding.is_some_and(only_fails_transfer) => Verdict::GetsNoState,
+        _ => Verdict::Plain(outcome),
     };
-    if let Some(finding) = reason {
-        summary = format!("{summary}: {}", finding.render_text(&config_check(finding.check_id)?.title));
-    }
-    let series = join_series(tables.iter().map(OptionTable::series), "and");
-    let versions = match node.series() {
-        Some(own) if own.to_string() != series => format!("MariaDB {series} (the closest match for {own})"),
-        _ => format!("MariaDB {series}"),
+    let reason = match finding {
+        Some(finding) => Some((finding, config_check(finding.check_id)?)),
+        None => None,
     };
-    let unchecked = if is_complete { "The data directory" } else { "Some included files, the data directory" };
-    let scope = if node.is_collected() || node.is_local {
-        format!(
-            "Checked against the options of {versions}. Not checked: {}.",
-            printable(unchecked_facts(nodes).join(", ").as_bytes())
-        )
+
+    let unchecked = if node.is_collected() || node.is_local {
+        Unchecked::Facts(unchecked_facts(nodes))
+    } else if has_all_files {
+        Unchecked::Host
     } else {
-        format!("Checked against the options of {versions}. {unchecked} and the network were not checked.")
+        Unchecked::HostAndIncludedFiles
     };
-    Some(StartupForecast {
-        node: printable(node.name.as_bytes()),
-        outcome,
-        rule: reason.map(|finding| finding.check_id.to_owned()),
-        summary,
-        scope,
-    })
+    Some(Decision { node: &node.name, verdict, reason, series, tables, unchecked })
+}
+
+/// Returns the worst outcome for `node`, and the first finding that leads to it. Among findings with the same outcome,
+/// one that only fails the state transfer gives way to any other.
+fn worst_outcome<'a>(node: &NodeConfig, findings: &'a [CheckFinding]) -> (StartupOutcome, Option<&'a CheckFinding>) {
+    let mut worst = if node.is_galera_enabled() { StartupOutcome::Joins } else { StartupOutcome::NotGalera };
+    let mut reason: Option<&CheckFinding> = None;
+    for finding in findings {
+        let Some(outcome) = outcome_for(node, finding) else { continue };
+        let fails_earlier = reason.is_some_and(only_fails_transfer) && !only_fails_transfer(finding);
+        if outcome > worst || (outcome == worst && fails_earlier) {
+            worst = outcome;
+            reason = Some(finding);
+        }
+    }
+    (worst, reason)
+}
+
+/// Returns the outcome that `finding` has for `node`, or `None` if it does not affect the start of that node.
+fn outcome_for(node: &NodeConfig, finding: &CheckFinding) -> Option<StartupOutcome> {
+    match finding.startup_outcome() {
+        Some(outcome) if finding.node.contains(&node.name) => Some(outcome),
+        _ => finding.keeps_out.contains(&node.name).then_some(StartupOutcome::DoesNotJoin),
+    }
+}
+
+fn only_fails_transfer(finding: &CheckFinding) -> bool {
+    finding.obstacle.as_ref().is_some_and(|obstacle| obstacle.blocks == Stage::Transfer)
+}
+
+impl Verdict {
+    fn outcome(self) -> StartupOutcome {
+        match self {
+            Self::NoObstacleFound => StartupOutcome::Joins,
+            Self::GetsNoState => StartupOutcome::DoesNotJoin,
+            Self::Plain(outcome) => outcome,
+        }
+    }
+}
+
+/// Writes the verdict, followed by its reason.
+fn write_summary(decision: &Decision<'_>) -> String {
+    let name = printable(decision.node.as_bytes());
+    let name = if name == "this node" { "This node" } else { &name };
+
+    let verdict = match decision.verdict {
+        Verdict::NoObstacleFound => format!("{name}: found no obstacle to its start, connection or state transfer"),
+        Verdict::GetsNoState => format!("{name} will start and connect, but will not get state"),
+        Verdict::Plain(outcome) => format!("{name} {}", describe_outcome(outcome)),
+    };
+    match decision.reason {
+        Some((finding, check)) => format!("{verdict}: {}", finding.render_text(&check.title)),
+        None => verdict,
+    }
+}
+
+/// Returns the predicate of a sentence whose subject is the node.
+fn describe_outcome(outcome: StartupOutcome) -> &'static str {
+    match outcome {
+        StartupOutcome::Joins => "will start and can join the cluster",
+        StartupOutcome::MayNotJoin => "will start, but may not join the cluster",
+        StartupOutcome::MayNotStart => "may not start",
+        StartupOutcome::NotGalera => "will not join a cluster: this is not a Galera configuration",
+        StartupOutcome::DoesNotJoin => "will start, but will not join the cluster",
+        StartupOutcome::Standalone => "will start standalone and will not join the cluster",
+        StartupOutcome::DoesNotStart => "will not start",
+    }
+}
+
+/// Writes what was checked and what was not.
+fn write_scope(decision: &Decision<'_>) -> String {
+    let checked = join_series(decision.tables.iter().map(OptionTable::series), "and");
+    let versions = match decision.series {
+        Some(actual) if actual.to_string() != checked => format!("MariaDB {checked} (the closest match for {actual})"),
+        _ => format!("MariaDB {checked}"),
+    };
+
+    let unchecked = match &decision.unchecked {
+        Unchecked::Facts(facts) => format!("Not checked: {}.", printable(facts.join(", ").as_bytes())),
+        Unchecked::Host => "The data directory and the network were not checked.".to_owned(),
+        Unchecked::HostAndIncludedFiles => {
+            "Some included files, the data directory and the network were not checked.".to_owned()
+        }
+    };
+    format!("Checked against the options of {versions}. {unchecked}")
 }

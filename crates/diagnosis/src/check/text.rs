@@ -28,31 +28,38 @@ pub(crate) fn to_finding(values: CheckFinding, source: Source) -> Option<Finding
         evidence: lines.take(MAX_EVIDENCE_LINES).map(|line| to_evidence(&values, line)).collect(),
         ..ObservedFault::default()
     };
+
     let is_out_of_service = check.is_symptom && check.severity >= Severity::Error;
-    let nodes_out = if is_out_of_service { observed.observed_by.clone() } else { Vec::new() };
+    let scope = Scope {
+        nodes_out: if is_out_of_service { observed.observed_by.clone() } else { Vec::new() },
+        effect: values.endangers_data.then_some(Effect::DataAtRisk),
+        obstacle: values.obstacle.clone(),
+        explains: &check.explains,
+        is_state: check.is_symptom,
+        tags: check.known_tags(),
+        prevents_start: values.prevents_start,
+        ..Scope::default()
+    };
+
+    Some(Finding {
+        source,
+        rule: &check.id,
+        role: is_cause(check, &values).then_some(Role::Cause),
+        severity: check.severity,
+        precedence: check.confidence,
+        observed,
+        scope,
+        text: Box::new(CheckText { check, values }),
+    })
+}
+
+/// Returns whether the result of a check has the role of a cause.
+fn is_cause(check: &ConfigCheck, values: &CheckFinding) -> bool {
     // Members that would refuse each other threaten the service, which is more than advice on the configuration.
     let refuses_peers = check.severity >= Severity::Error
         && values.obstacle.as_ref().is_some_and(|obstacle| obstacle.fails.condition().handshake.is_some());
     let is_inconsistency = check.known_tags().contains(&Tag::Inconsistency);
-    Some(Finding {
-        source,
-        rule: &check.id,
-        role: (values.prevents_start || refuses_peers || is_inconsistency).then_some(Role::Cause),
-        severity: check.severity,
-        precedence: check.confidence,
-        observed,
-        scope: Scope {
-            nodes_out,
-            effect: values.endangers_data.then_some(Effect::DataAtRisk),
-            obstacle: values.obstacle.clone(),
-            explains: &check.explains,
-            is_state: check.is_symptom,
-            tags: check.known_tags(),
-            prevents_start: values.prevents_start,
-            ..Scope::default()
-        },
-        text: Box::new(CheckText { check, values }),
-    })
+    values.prevents_start || refuses_peers || is_inconsistency
 }
 
 /// A check and the values for its text.
@@ -69,6 +76,7 @@ impl FindingText for CheckText {
         let template =
             DiagnosisTemplate { id, title, category, tags, cause, why, impact, alternatives, verify, remedy, sources };
         let mut diagnosis = build_diagnosis(&template, observed, &self.values);
+
         if let Some(fix) = diagnosis.remedy.first_mut() {
             fix.paste = fix_text(self.check, &self.values);
             fix.example.extend(self.values.example.map(str::to_owned));
@@ -76,6 +84,7 @@ impl FindingText for CheckText {
                 fix.set_repair(obstacle.repair.clone());
             }
         }
+
         for (index, repair) in self.values.preparations.iter().enumerate() {
             let Some(mut step) = diagnosis.remedy.last().cloned() else { break };
             step.set_repair(repair.clone());

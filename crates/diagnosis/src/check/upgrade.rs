@@ -110,19 +110,34 @@ fn was_an_option(name: &str) -> bool {
     option_tables().iter().any(|table| table.options().any(|spec| spec.name == name))
 }
 
-impl UpgradeCandidate<'_> {
-    fn findings(&self, name: &str, from: Series, to: Series) -> Vec<CheckFinding> {
-        let configuration = self.config.map(|node| node.configuration.clone()).unwrap_or_default();
-        let [old, new] =
-            [from, to].map(|series| NodeConfig::new(Some(name), configuration.clone(), Some(&series.to_string())));
-        let finding = |check_id| CheckFinding::new(check_id, name).with_text("to", to);
+/// The upgrade of one node.
+struct Upgrade<'a> {
+    node: &'a str,
+    from: Series,
+    to: Series,
+    /// The option files as the series `from` reads them.
+    old: NodeConfig,
+    /// The same files as the series `to` reads them.
+    new: NodeConfig,
+}
+
+impl Upgrade<'_> {
+    fn finding(&self, check_id: &'static str) -> CheckFinding {
+        CheckFinding::new(check_id, self.node).with_text("to", self.to)
+    }
+
+    /// Returns the findings about the options that the new series ignores or refuses.
+    fn option_findings(&self) -> Vec<CheckFinding> {
+        let old_problems = options::findings(&self.old);
         let mut findings = Vec::new();
-        let (refused_before, refused_after) = (options::findings(&old), options::findings(&new));
-        for problem in &refused_after {
-            let Some(setting) = new.server.iter().find(|setting| problem.is_about(&setting.position)) else { continue };
+        for problem in options::findings(&self.new) {
+            let Some(setting) = self.new.server.iter().find(|setting| problem.is_about(&setting.position)) else {
+                continue;
+            };
             let about_setting =
-                |check_id| finding(check_id).with_settings([setting]).with_text("variable", &setting.name);
-            let is_old_problem = refused_before.iter().any(|old| old.is_error() && old.is_about(&setting.position));
+                |check_id| self.finding(check_id).with_settings([setting]).with_text("variable", &setting.name);
+            let is_old_problem = old_problems.iter().any(|old| old.is_error() && old.is_about(&setting.position));
+
             if problem.check_id == "server-variable-ignored" {
                 findings.push(about_setting("upgrade-option-ignored"));
             } else if problem.is_about_unknown_name() && was_an_option(&setting.name) {
@@ -130,33 +145,61 @@ impl UpgradeCandidate<'_> {
                 let refused = about_setting("upgrade-option-refused");
                 findings.push(refused.with_text("value", &setting.value).with_text("instead", instead));
             } else if problem.is_error() && !is_old_problem {
-                findings.push(problem.clone());
+                findings.push(problem);
             }
         }
+        findings
+    }
+
+    /// Returns the changes between the two series, whether or not they affect the settings of this node.
+    fn changes(&self) -> Vec<&'static UpgradeObstacle> {
+        let (from, to) = (self.from, self.to);
         let is_passed = |series: Series| from < series && series <= to && is_mariadb(series) == is_mariadb(to);
+        let is_same_product = is_mariadb(from) == is_mariadb(to);
+
+        let mut changes = Vec::new();
         for release in releases().into_iter().filter(|release| is_passed(release.series)) {
-            let relevant_changes = release.changes.iter().filter(|obstacle| {
-                let is_from_affected =
-                    obstacle.from_before.map_or(is_mariadb(from) == is_mariadb(to), |limit| from < limit);
-                is_from_affected && obstacle.to.is_none_or(|min_target| min_target <= to)
-            });
-            for obstacle in relevant_changes.filter(|obstacle| self.is_affected_by(obstacle, &old, &new)) {
-                findings.push(
-                    finding(&obstacle.check)
-                        .with_settings(obstacle.before.keys().filter_map(|name| old.server.get(name))),
-                );
+            for obstacle in &release.changes {
+                let is_from_affected = obstacle.from_before.map_or(is_same_product, |limit| from < limit);
+                if is_from_affected && obstacle.to.is_none_or(|min_target| min_target <= to) {
+                    changes.push(obstacle);
+                }
             }
         }
-        let is_removed = |name: &str| {
-            is_mariadb(to)
-                && !tables_for(Some(to)).iter().any(|table| table.options().any(|spec| spec.name == name))
-                && was_an_option(name)
-        };
-        let lost =
-            old.server.iter().filter(|setting| new.server.get(&setting.name).is_none() && !is_removed(&setting.name));
-        findings.extend(
-            Some(finding("upgrade-group-not-read").with_settings(lost)).filter(|unread| !unread.evidence.is_empty()),
-        );
+        changes
+    }
+
+    /// Reports the settings that are lost because the new series does not read their option group.
+    fn unread_groups(&self) -> Option<CheckFinding> {
+        let lost = self.old.server.iter().filter(|setting| self.new.server.get(&setting.name).is_none());
+        let unread = lost.filter(|setting| !self.removes_option(&setting.name));
+        let finding = self.finding("upgrade-group-not-read").with_settings(unread);
+        (!finding.evidence.is_empty()).then_some(finding)
+    }
+
+    /// Returns whether the new series lacks an option that another series has.
+    fn removes_option(&self, name: &str) -> bool {
+        is_mariadb(self.to)
+            && !tables_for(Some(self.to)).iter().any(|table| table.options().any(|spec| spec.name == name))
+            && was_an_option(name)
+    }
+}
+
+impl UpgradeCandidate<'_> {
+    fn findings(&self, name: &str, from: Series, to: Series) -> Vec<CheckFinding> {
+        let configuration = self.config.map(|node| node.configuration.clone()).unwrap_or_default();
+        let [old, new] =
+            [from, to].map(|series| NodeConfig::new(Some(name), configuration.clone(), Some(&series.to_string())));
+        let upgrade = Upgrade { node: name, from, to, old, new };
+
+        let mut findings = upgrade.option_findings();
+        for obstacle in upgrade.changes() {
+            if self.is_affected_by(obstacle, &upgrade.old, &upgrade.new) {
+                let settings = obstacle.before.keys().filter_map(|name| upgrade.old.server.get(name));
+                findings.push(upgrade.finding(&obstacle.check).with_settings(settings));
+            }
+        }
+        findings.extend(upgrade.unread_groups());
         findings
     }
 

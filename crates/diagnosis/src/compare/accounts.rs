@@ -20,11 +20,13 @@ pub(super) fn compare(reading: &mut Reading<'_>) {
     if !has_one_key {
         reading.gaps.push(Gap::new("passwords", "they can be compared only between catalogs saved by the same run"));
     }
+
     let kinds = ["account", "grant", "password"];
     for ((user, host), facts) in objects(&nodes, if has_one_key { &kinds } else { &kinds[..2] }) {
         let versions: Vec<Definition<'_>> = facts.iter().map(definition).collect();
         let exists = |version: &Definition<'_>| version.keys().any(|(kind, _)| *kind == "account");
         let Some((blame, source)) = reading.vote(&nodes, &versions, exists) else { continue };
+
         let command = recreate_account(user, host, exists(&versions[source]));
         let object = if host.is_empty() { user.to_owned() } else { format!("{user}@{host}") };
         let mut finding = describe_difference(reading, &nodes, &facts, &versions, object);
@@ -95,19 +97,16 @@ pub(super) fn find_refused_logins(reading: &mut Reading<'_>, catalogs: &[Catalog
     let mut refusals = Vec::new();
     for catalog in catalogs {
         let Some(error) = &catalog.failure else { continue };
-        let source = reading.nodes.iter().find(|node| would_accept(node.catalog, error));
+        let Some(source) = reading.nodes.iter().find(|node| would_accept(node.catalog, error)) else { continue };
         let node = catalog.node_name().to_owned();
         let refusal = Citation { node, input: catalog.input.clone(), line: 1, text: error.clone() };
         let detail = error.split('(').next().unwrap_or_default().trim();
-        refusals.extend(source.map(|source| (source, refusal, detail)));
+        refusals.push((source, refusal, detail));
     }
 
     // In a collection, each host has its own credentials. Only the login of root through the socket is the same on all.
-    let accepts_root = |node: &&Node<'_>| {
-        node.catalog.value("login") == "root@localhost" && node.catalog.value("login_method") == "socket"
-    };
     let is_explained = reading.findings.iter().any(|finding| finding.rule == EMPTIED_RULE);
-    if let Some(source) = reading.nodes.iter().find(accepts_root).filter(|_| !is_explained) {
+    if !is_explained && let Some(source) = reading.nodes.iter().find(|node| accepts_root_by_socket(node.catalog)) {
         let collected = reading.options.collection.refusals.iter();
         refusals.extend(collected.map(|refusal| (source, refusal.clone(), "root, through the socket")));
     }
@@ -123,6 +122,11 @@ pub(super) fn find_refused_logins(reading: &mut Reading<'_>, catalogs: &[Catalog
         ..Finding::default()
     };
     reading.findings.push(finding);
+}
+
+/// Returns whether the catalog was read as root through the local socket.
+fn accepts_root_by_socket(catalog: &Catalog) -> bool {
+    catalog.value("login") == "root@localhost" && catalog.value("login_method") == "socket"
 }
 
 /// Returns whether the server of `catalog` would not have refused a login with `error`.

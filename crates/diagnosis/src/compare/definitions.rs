@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use galera_rca_log::parse::sensitive::NameKind;
-use galera_rca_node::catalog::Catalog;
+use galera_rca_node::catalog::{Catalog, Fact};
 
 use super::Disclosure;
 use super::collection::Changes;
@@ -23,6 +23,12 @@ const TABLE_SECTIONS: [&str; 8] =
 
 /// The kinds of facts whose values are digests, which mean nothing to a reader.
 const DIGEST_KINDS: [&str; 7] = ["view", "partition", "procedure", "trigger", "event", "password", "account"];
+
+/// The kinds of facts whose parts contain names that must be redacted.
+const NAMED_KINDS: [&str; 8] = ["column", "srid", "index", "foreign key", "check", "partition", "trigger", "grant"];
+
+/// The engines other than InnoDB that store their rows on the node.
+const LOCAL_ENGINES: [&str; 6] = ["MyISAM", "Aria", "MEMORY", "ARCHIVE", "CSV", "ROCKSDB"];
 
 /// A `sed` script for the columns of `SHOW CREATE PROCEDURE` and `SHOW CREATE FUNCTION`: the name, the SQL mode, the
 /// statement, the client's character set, and the collations of the connection and the database.
@@ -70,36 +76,41 @@ pub(super) fn describe_difference(
         varies_with: Some(Changes::Ddl),
         ..Finding::default()
     };
+
     if versions.iter().any(Definition::is_empty) {
-        let labels = label_versions(&Vec::from_iter(versions.iter().map(|parts| (!parts.is_empty()).then_some(()))));
+        let presence = Vec::from_iter(versions.iter().map(|parts| (!parts.is_empty()).then_some(())));
+        let labels = label_versions(&presence);
         finding.detail = format!("{object} is {}", describe_values(nodes, &labels));
         for ((node, facts), label) in nodes.iter().zip(facts).zip(&labels) {
             finding.evidence.push(node.cite(facts.first().copied(), format!("{object}: {label}")));
         }
         return Finding { object, ..finding };
     }
+
     let parts: BTreeSet<(&str, &str)> = versions.iter().flat_map(|version| version.keys().copied()).collect();
     for (kind, part) in parts {
         let values: Vec<Option<&String>> = versions.iter().map(|version| version.get(&(kind, part))).collect();
-        if values.iter().all(|value| *value == values[0]) || (kind == "~" && !finding.detail.is_empty()) {
+        let is_equal = values.iter().all(|value| *value == values[0]);
+        let is_implied_order = kind == "~" && !finding.detail.is_empty();
+        if is_equal || is_implied_order {
             continue;
         }
-        let label = format!("{kind} {part}").trim_matches(['~', ' ']).to_owned();
+
+        let part_name = format!("{kind} {part}");
+        let subject = format!("{} of {object}", part_name.trim_matches(['~', ' ']));
         let labels = label_versions(&values);
         if finding.detail.is_empty() {
-            finding.detail = format!("{label} of {object}: {}", describe_values(nodes, &labels));
+            finding.detail = format!("{subject}: {}", describe_values(nodes, &labels));
         }
-        match kind {
-            "column" | "srid" | "index" | "foreign key" | "check" | "partition" | "trigger" | "grant" => {
-                finding.names.extend(part.split(['.', ' ']).map(|name| (NameKind::ColumnOrKey, name.to_owned())));
-            }
-            _ => {}
+        if NAMED_KINDS.contains(&kind) {
+            finding.names.extend(part.split(['.', ' ']).map(|name| (NameKind::ColumnOrKey, name.to_owned())));
         }
+
         for (index, node) in nodes.iter().enumerate() {
             let value = values[index].filter(|value| !value.is_empty() && !DIGEST_KINDS.contains(&kind));
             let shown = value.map_or(&*labels[index], |value| reading.disclose(value, &labels[index]));
             let fact = facts[index].iter().find(|fact| fact.kind == kind && fact.part == part);
-            finding.evidence.push(node.cite(fact.copied(), format!("{label} of {object}: {shown}")));
+            finding.evidence.push(node.cite(fact.copied(), format!("{subject}: {shown}")));
         }
     }
     Finding { object, varies_with_release: true, ..finding }
@@ -109,38 +120,61 @@ pub(super) fn describe_difference(
 pub(super) fn compare_tables(reading: &mut Reading<'_>) {
     let nodes = reading.nodes_for("table definitions", &TABLE_SECTIONS, &["SELECT", "SHOW VIEW"]);
     for ((schema, name), mut facts) in objects(&nodes, &TABLE_KINDS) {
-        // The columns of a view follow from its query and its tables, which are compared themselves.
-        for view in facts.iter_mut().filter(|facts| facts.iter().any(|fact| fact.kind == "view")) {
-            view.retain(|fact| fact.kind != "column" && fact.kind != "srid");
-        }
-        // Each sequence is read by a query of its own. `find_unsafe_sequences` reports one that has failed.
-        if facts.iter().any(|facts| !facts.is_empty() && facts.iter().all(|fact| fact.kind != "options")) {
-            facts.iter_mut().for_each(|facts| facts.retain(|fact| fact.kind != "options"));
-        }
+        remove_incomparable_facts(&mut facts);
         let versions: Vec<Definition<'_>> = facts.iter().map(definition).collect();
-        let columns = |version: &Definition<'_>| version.keys().filter(|(kind, _)| *kind == "column").count();
-        let most_columns = versions.iter().map(columns).max();
-        // An object that most nodes lack is more likely the leftover of a failed DROP than the only good copy.
-        let is_leftover = 2 * versions.iter().filter(|version| version.is_empty()).count() > versions.len();
-        let is_complete = |version: &Definition<'_>| {
-            if is_leftover { version.is_empty() } else { !version.is_empty() && Some(columns(version)) == most_columns }
-        };
-        let Some((mut blame, source)) = reading.vote(&nodes, &versions, is_complete) else { continue };
+        let Some((mut blame, source)) = vote_on_table(reading, &nodes, &versions) else { continue };
         blame.run_on.clone_from(&blame.others);
+
         let mut outdated = (0..nodes.len()).filter(|index| versions[*index] != versions[source]);
         let first = outdated.next().unwrap_or(source);
         let has_one_command = outdated.all(|index| versions[index] == versions[first]);
-        let comments = nodes.iter().flat_map(|node| node.catalog.of_kind("comment"));
-        let commented: Vec<&str> =
-            comments.filter(|fact| fact.schema == schema && fact.name == name).map(|fact| fact.part.as_str()).collect();
-        let command = alter_table(schema, name, &facts[source], &versions[first], &commented).filter(|_| {
-            has_one_command && !versions[source].is_empty() && reading.options.disclosure != Disclosure::Names
-        });
+        let may_show_definitions = reading.options.disclosure != Disclosure::Names;
+        let command = if has_one_command && !versions[source].is_empty() && may_show_definitions {
+            alter_table(schema, name, &facts[source], &versions[first], &commented_columns(&nodes, schema, name))
+        } else {
+            None
+        };
+
         let object = if name.is_empty() { schema.to_owned() } else { format!("{schema}.{name}") };
         let mut finding = describe_difference(reading, &nodes, &facts, &versions, object);
         finding.names.extend(object_names(schema, name));
         reading.findings.push(Finding { rule: "compare-definitions-differ", blame, command, ..finding });
     }
+}
+
+/// Removes the facts of an object that must not count as a difference. `facts_by_node` has one entry for each node.
+fn remove_incomparable_facts(facts_by_node: &mut [ObjectFacts<'_>]) {
+    // The columns of a view follow from its query and its tables, which are compared themselves.
+    for view in facts_by_node.iter_mut().filter(|facts| facts.iter().any(|fact| fact.kind == "view")) {
+        view.retain(|fact| fact.kind != "column" && fact.kind != "srid");
+    }
+
+    // Each sequence is read by a query of its own. `find_unsafe_sequences` reports one that has failed.
+    let lacks_options = |facts: &ObjectFacts<'_>| !facts.is_empty() && facts.iter().all(|fact| fact.kind != "options");
+    if facts_by_node.iter().any(lacks_options) {
+        for facts in facts_by_node {
+            facts.retain(|fact| fact.kind != "options");
+        }
+    }
+}
+
+/// Votes among the `versions` of a table, preferring those with the most columns unless most nodes lack the table.
+fn vote_on_table(reading: &Reading<'_>, nodes: &[Node<'_>], versions: &[Definition<'_>]) -> Option<(Blame, usize)> {
+    // An object that most nodes lack is more likely the leftover of a failed DROP than the only good copy.
+    let is_leftover = 2 * versions.iter().filter(|version| version.is_empty()).count() > versions.len();
+    if is_leftover {
+        return reading.vote(nodes, versions, |version| version.is_empty());
+    }
+
+    let column_count = |version: &Definition<'_>| version.keys().filter(|(kind, _)| *kind == "column").count();
+    let most_columns = versions.iter().map(column_count).max();
+    reading.vote(nodes, versions, |version| !version.is_empty() && Some(column_count(version)) == most_columns)
+}
+
+/// Returns the columns of a table that have a comment on any node.
+fn commented_columns<'a>(nodes: &[Node<'a>], schema: &str, name: &str) -> Vec<&'a str> {
+    let comments = nodes.iter().flat_map(|node| node.catalog.of_kind("comment"));
+    comments.filter(|fact| fact.schema == schema && fact.name == name).map(|fact| fact.part.as_str()).collect()
 }
 
 /// Returns the command that changes a table from the definition `current` to `wanted` on one node. `commented` lists
@@ -155,49 +189,16 @@ fn alter_table(
     commented: &[&str],
 ) -> Option<String> {
     let target = definition(wanted);
-    let mut clauses = Vec::new();
-    for (kind, part) in current.keys().filter(|key| target.get(*key) != current.get(*key)) {
-        match *kind {
-            // If an index is dropped and added with the same columns, the server does not change whether it is ignored.
-            "index" if current.get(&(*kind, *part)).is_some_and(|value| value.ends_with(" IGNORED")) => return None,
-            "index" if *part != "PRIMARY" => clauses.push(format!("DROP KEY {}", identifier(part)?)),
-            "column" if target.contains_key(&(*kind, *part)) => {}
-            "~" => {}
-            _ => return None,
-        }
-    }
+    let mut clauses = drop_clauses(current, &target)?;
+
     let mut position = "FIRST".to_owned();
     for fact in wanted {
-        let (key, value) = ((&*fact.kind, &*fact.part), &fact.value);
+        let key = (&*fact.kind, &*fact.part);
         if target.get(&key) != current.get(&key) {
-            let part = identifier(&fact.part)?;
             clauses.push(match &*fact.kind {
-                _ if !is_plain(value) || value.contains(';') => return None,
-                // `information_schema` shows a character that needs four bytes as a question mark.
-                "column" if is_generated(value) || value.contains('?') => return None,
-                "column" => {
-                    // The column EXTRA separates its attributes with commas.
-                    let value = match value.strip_suffix(", INVISIBLE") {
-                        Some(start) => format!("{start} INVISIBLE"),
-                        None => value.clone(),
-                    };
-                    if !current.contains_key(&key) {
-                        format!("ADD COLUMN {part} {value} {position}")
-                    } else if ["check", "srid"].iter().any(|kind| current.contains_key(&(*kind, &*fact.part)))
-                        || commented.contains(&&*fact.part)
-                    {
-                        // MODIFY would drop the column's CHECK constraint, SRID or comment.
-                        return None;
-                    } else {
-                        format!("MODIFY {part} {value}")
-                    }
-                }
-                "index" if value.ends_with(" IGNORED") => return None,
-                // The server reports a prefix length for a spatial index, but does not accept one.
-                "index" if value.starts_with("SPATIAL ") => {
-                    format!("ADD SPATIAL KEY {part} {}`)", value.strip_prefix("SPATIAL KEY ")?.rsplit_once('`')?.0)
-                }
-                "index" if fact.part != "PRIMARY" => format!("ADD {}", value.replacen(" (", &format!(" {part} ("), 1)),
+                _ if !is_plain(&fact.value) || fact.value.contains(';') => return None,
+                "column" => column_clause(fact, &position, current, commented)?,
+                "index" => index_clause(fact)?,
                 _ => return None,
             });
         }
@@ -205,8 +206,73 @@ fn alter_table(
             position = format!("AFTER {}", identifier(&fact.part)?);
         }
     }
+
     let statement = format!("ALTER TABLE {} {}", qualified(schema, name)?, clauses.join(", "));
     (!clauses.is_empty()).then(|| client_command(&format!("SET SESSION wsrep_OSU_method=RSU; {statement}")))
+}
+
+/// Returns the clauses that drop the secondary indexes which `target` lacks or defines differently, or `None` if any
+/// other part of `current` would have to be dropped.
+fn drop_clauses(current: &Definition<'_>, target: &Definition<'_>) -> Option<Vec<String>> {
+    let mut clauses = Vec::new();
+    for (&(kind, part), value) in current {
+        let wanted = target.get(&(kind, part));
+        if wanted == Some(value) {
+            continue;
+        }
+        match kind {
+            // If an index is dropped and added with the same columns, the server does not change whether it is ignored.
+            "index" if value.ends_with(" IGNORED") => return None,
+            "index" if part != "PRIMARY" => clauses.push(format!("DROP KEY {}", identifier(part)?)),
+            "column" if wanted.is_some() => {}
+            "~" => {}
+            _ => return None,
+        }
+    }
+    Some(clauses)
+}
+
+/// Returns the clause that adds `column` at `position` or modifies it, or `None` if that cannot be done safely.
+fn column_clause(column: &Fact, position: &str, current: &Definition<'_>, commented: &[&str]) -> Option<String> {
+    // `information_schema` shows a character that needs four bytes as a question mark.
+    if is_generated(&column.value) || column.value.contains('?') {
+        return None;
+    }
+
+    let name = identifier(&column.part)?;
+    // The column EXTRA separates its attributes with commas.
+    let value = match column.value.strip_suffix(", INVISIBLE") {
+        Some(start) => format!("{start} INVISIBLE"),
+        None => column.value.clone(),
+    };
+
+    let part = column.part.as_str();
+    if !current.contains_key(&("column", part)) {
+        return Some(format!("ADD COLUMN {name} {value} {position}"));
+    }
+
+    // MODIFY would drop the column's CHECK constraint, SRID or comment.
+    let has_constraint = current.contains_key(&("check", part)) || current.contains_key(&("srid", part));
+    if has_constraint || commented.contains(&part) {
+        return None;
+    }
+    Some(format!("MODIFY {name} {value}"))
+}
+
+/// Returns the clause that adds `index`, or `None` if it is ignored or is the primary key.
+fn index_clause(index: &Fact) -> Option<String> {
+    let name = identifier(&index.part)?;
+    let value = &index.value;
+    if value.ends_with(" IGNORED") {
+        return None;
+    }
+
+    // The server reports a prefix length for a spatial index, but does not accept one.
+    if value.starts_with("SPATIAL ") {
+        let (columns, _) = value.strip_prefix("SPATIAL KEY ")?.rsplit_once('`')?;
+        return Some(format!("ADD SPATIAL KEY {name} {columns}`)"));
+    }
+    (index.part != "PRIMARY").then(|| format!("ADD {}", value.replacen(" (", &format!(" {name} ("), 1)))
 }
 
 /// Compares stored routines, triggers and the definitions of events.
@@ -238,6 +304,7 @@ fn recreate_program(kind: &str, schema: &str, name: &str, facts: &[ObjectFacts<'
         let statement = format!("DROP {keyword} IF EXISTS {}", qualified(schema, name)?);
         return is_keyword.then(|| client_command(&statement));
     }
+
     let database = argument(schema)?;
     // A dump would replace all routines or events of the schema, which revokes their grants and disables the events
     // that run on other nodes. The script converts the row of SHOW CREATE to a statement that replaces only one.
@@ -250,6 +317,7 @@ fn recreate_program(kind: &str, schema: &str, name: &str, facts: &[ObjectFacts<'
         (_, keyword @ ("PROCEDURE" | "FUNCTION")) => (keyword, REPLACE_ROUTINE),
         _ => return None,
     };
+
     let client = "sudo mariadb --default-character-set=utf8mb4";
     let show = single_quote(&format!("SHOW CREATE {keyword} {}", qualified(schema, name)?));
     Some(format!("{client} -NBr -e {show} | sed -Ezn '{script}' | {client} --comments {database}"))
@@ -259,54 +327,70 @@ fn recreate_program(kind: &str, schema: &str, name: &str, facts: &[ObjectFacts<'
 pub(super) fn find_local_rows(reading: &mut Reading<'_>) {
     let nodes = reading.nodes_for("non-InnoDB tables", &["sizes"], &["SELECT"]);
     for ((schema, name), facts) in objects(&nodes, &["size"]) {
-        // Only these engines store their rows on the node. The part is the engine, and the value is the row count.
-        let is_local = |engine: &str| ["MyISAM", "Aria", "MEMORY", "ARCHIVE", "CSV", "ROCKSDB"].contains(&engine);
-        let sizes: Option<Vec<_>> =
-            facts.iter().map(|facts| facts.first().filter(|fact| is_local(&fact.part))).collect();
-        let Some(sizes) = sizes else { continue };
-        let (engine, counts) = (&sizes[0].part, Vec::from_iter(sizes.iter().map(|fact| fact.value.as_str())));
-        let holders: Vec<&Node<'_>> =
-            nodes.iter().zip(&counts).filter(|(_, count)| **count != "0").map(|(node, _)| node).collect();
-        let mode = format!("REPLICATE_{}", engine.to_uppercase());
-        let is_replicated = |node: &Node<'_>| {
-            node.catalog.value("wsrep_mode").contains(&mode)
-                || (engine == "MyISAM" && node.catalog.is_on("wsrep_replicate_myisam"))
-        };
-        let (is_replicated, are_equal) =
-            (nodes.iter().all(is_replicated), counts.iter().all(|count| *count == counts[0]));
-        if holders.is_empty() || (is_replicated && are_equal) {
-            continue;
-        }
-        let object = format!("{schema}.{name}");
-        let may_have_triggers = |node: &Node<'_>| {
-            super::finding::check_access(node.catalog, &["triggers"], &["TRIGGER"]).is_err()
-                || node.catalog.of_kind("trigger").any(|fact| fact.schema == schema && fact.part == name)
-        };
-        let can_swap = holders.len() == 1 && !nodes.iter().any(may_have_triggers);
-        let command = if can_swap { convert_to_innodb(holders[0].catalog, schema, name) } else { None };
-        // The command lists the columns.
-        let mut names = object_names(schema, name);
-        let columns = holders[0].catalog.of_kind("column").filter(|fact| fact.schema == schema && fact.name == name);
-        names.extend(columns.map(|fact| (NameKind::ColumnOrKey, fact.part.clone())));
-        let cite = |(node, fact): (&Node<'_>, _)| node.cite(Some(fact), format!("{object}: {engine}"));
-        let mut evidence: Vec<_> = nodes.iter().zip(sizes.iter().map(|fact| **fact)).map(cite).collect();
-        evidence.iter_mut().zip(&counts).for_each(|(line, count)| line.text += &format!(", {count} rows"));
-        reading.findings.push(Finding {
-            key: None,
-            rule: if are_equal { "compare-local-rows" } else { "compare-local-rows-differ" },
-            // Writes change the counts of a replicated table on all nodes, so those must be stable to be a difference.
-            state: if is_replicated { counts.join(" ") } else { String::new() },
-            varies_with: (!are_equal).then_some(if is_replicated { Changes::Writes } else { Changes::Ddl }),
-            varies_with_release: false,
-            is_difference: !are_equal,
-            detail: format!("{engine}, rows: {}", describe_values(&nodes, &counts)),
-            blame: Blame::each(holders),
-            command,
-            names,
-            evidence,
-            object,
-        });
+        reading.findings.extend(describe_local_rows(&nodes, schema, name, &facts));
     }
+}
+
+/// Describes a table from its `size` facts, unless it is empty, has no local engine, or is replicated and equal.
+fn describe_local_rows(nodes: &[Node<'_>], schema: &str, name: &str, facts: &[ObjectFacts<'_>]) -> Option<Finding> {
+    // The part is the engine, and the value is the row count.
+    let sizes: Vec<&Fact> = facts.iter().map(|facts| facts.first().copied()).collect::<Option<_>>()?;
+    if !sizes.iter().all(|size| LOCAL_ENGINES.contains(&size.part.as_str())) {
+        return None;
+    }
+    let engine = &sizes.first()?.part;
+    let counts = Vec::from_iter(sizes.iter().map(|size| size.value.as_str()));
+
+    let holders: Vec<&Node<'_>> =
+        nodes.iter().zip(&counts).filter(|(_, count)| **count != "0").map(|(node, _)| node).collect();
+    let first_holder = holders.first()?.catalog;
+    let is_replicated = nodes.iter().all(|node| replicates_engine(node.catalog, engine));
+    let are_equal = counts.iter().all(|count| *count == counts[0]);
+    if is_replicated && are_equal {
+        return None;
+    }
+
+    let can_swap = holders.len() == 1 && !nodes.iter().any(|node| may_have_triggers(node.catalog, schema, name));
+    let command = if can_swap { convert_to_innodb(first_holder, schema, name) } else { None };
+
+    // The command lists the columns.
+    let mut names = object_names(schema, name);
+    let columns = first_holder.of_kind("column").filter(|fact| fact.schema == schema && fact.name == name);
+    names.extend(columns.map(|fact| (NameKind::ColumnOrKey, fact.part.clone())));
+
+    let object = format!("{schema}.{name}");
+    let mut evidence = Vec::new();
+    for (node, size) in nodes.iter().zip(&sizes) {
+        evidence.push(node.cite(Some(*size), format!("{object}: {engine}, {} rows", size.value)));
+    }
+
+    Some(Finding {
+        key: None,
+        rule: if are_equal { "compare-local-rows" } else { "compare-local-rows-differ" },
+        // Writes change the counts of a replicated table on all nodes, so those must be stable to be a difference.
+        state: if is_replicated { counts.join(" ") } else { String::new() },
+        varies_with: (!are_equal).then_some(if is_replicated { Changes::Writes } else { Changes::Ddl }),
+        varies_with_release: false,
+        is_difference: !are_equal,
+        detail: format!("{engine}, rows: {}", describe_values(nodes, &counts)),
+        blame: Blame::each(holders),
+        command,
+        names,
+        evidence,
+        object,
+    })
+}
+
+/// Returns whether a server replicates the writes to tables of `engine`.
+fn replicates_engine(catalog: &Catalog, engine: &str) -> bool {
+    let mode = format!("REPLICATE_{}", engine.to_uppercase());
+    catalog.value("wsrep_mode").contains(&mode) || (engine == "MyISAM" && catalog.is_on("wsrep_replicate_myisam"))
+}
+
+/// Returns whether a table has a trigger, or the triggers could not be read.
+fn may_have_triggers(catalog: &Catalog, schema: &str, name: &str) -> bool {
+    super::finding::check_access(catalog, &["triggers"], &["TRIGGER"]).is_err()
+        || catalog.of_kind("trigger").any(|fact| fact.schema == schema && fact.part == name)
 }
 
 /// Returns the command that replaces a table with an InnoDB copy, whose rows are replicated as they are inserted.
@@ -318,6 +402,7 @@ fn convert_to_innodb(catalog: &Catalog, schema: &str, name: &str) -> Option<Stri
     if !definition.value.starts_with("BASE TABLE") {
         return None;
     }
+
     // `SELECT *` would omit invisible columns, and generated columns cannot be inserted.
     let mut columns = Vec::new();
     for fact in catalog.of_kind("column").filter(|fact| fact.schema == schema && fact.name == name) {
@@ -326,6 +411,7 @@ fn convert_to_innodb(catalog: &Catalog, schema: &str, name: &str) -> Option<Stri
         }
     }
     let columns = columns.join(", ");
+
     let (table, new, old) = (qualified(schema, name)?, qualified(schema, "_copy")?, qualified(schema, "_original")?);
     Some(client_command(&format!(
         "SET sql_mode=CONCAT(@@sql_mode, ',NO_AUTO_VALUE_ON_ZERO'); \
@@ -354,18 +440,17 @@ pub(super) fn find_unsafe_sequences(reading: &mut Reading<'_>) {
                 None => is_unread |= facts.iter().any(|fact| fact.value.starts_with("SEQUENCE")),
             }
         }
+
         let names = object_names(schema, name);
         if let Some(detail) = evidence.first().map(|line| line.text.clone()) {
             let statement = qualified(schema, name).map(|name| format!("ALTER SEQUENCE {name} INCREMENT BY 0"));
-            let blame = Blame { run_on: vec![nodes[0].name.clone()], ..Blame::each(&nodes) };
-            let (rule, command) = ("compare-sequence-unsafe", statement.as_deref().map(client_command));
             reading.findings.push(Finding {
-                rule,
+                rule: "compare-sequence-unsafe",
                 object,
                 detail,
-                blame,
+                blame: Blame { run_on: vec![nodes[0].name.clone()], ..Blame::each(&nodes) },
                 evidence,
-                command,
+                command: statement.as_deref().map(client_command),
                 names,
                 ..Finding::default()
             });

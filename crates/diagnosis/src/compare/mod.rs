@@ -126,11 +126,13 @@ impl Comparison {
                 None => {}
             }
         }
+
         for gap in gaps {
             if self.gaps.iter().all(|known| known.what != gap.what) {
                 self.gaps.push(gap);
             }
         }
+
         self.topics.retain(|topic| topics.contains(topic));
         self.catalogs = catalogs;
         self.reading_count += 1;
@@ -227,6 +229,21 @@ fn check_answer(catalog: &Catalog) -> Result<(), &str> {
 
 fn compare_catalogs<'a>(catalogs: &'a [Catalog], options: &'a CompareOptions) -> Reading<'a> {
     let mut reading = Reading::new(distinct_nodes(catalogs), options);
+    find_missing_nodes(&mut reading, catalogs);
+    replication::find_unreplicated_nodes(&mut reading);
+    replication::find_members_without_history(&mut reading);
+
+    if reading.nodes.len() > 1 {
+        compare_nodes(&mut reading);
+    }
+
+    accounts::find_refused_logins(&mut reading, catalogs);
+    collection::set_aside_unconfirmed(&mut reading);
+    reading
+}
+
+/// Records a gap for each server that did not answer, and one for the nodes that were not asked.
+fn find_missing_nodes(reading: &mut Reading<'_>, catalogs: &[Catalog]) {
     let mut silent_count = 0;
     for catalog in catalogs {
         if let Err(reason) = check_answer(catalog) {
@@ -234,35 +251,38 @@ fn compare_catalogs<'a>(catalogs: &'a [Catalog], options: &'a CompareOptions) ->
             silent_count += 1;
         }
     }
-    // An arbitrator has an empty entry in this list.
-    let member_count = |node: &Node<'_>| {
-        node.catalog.value("wsrep_incoming_addresses").split(',').filter(|address| !address.is_empty()).count()
-    };
-    let expected = reading.nodes.iter().map(member_count).max().unwrap_or_default().max(options.known_nodes).max(2);
+
+    let listed = reading.nodes.iter().map(|node| data_node_count(node.catalog)).max().unwrap_or_default();
+    let expected = listed.max(reading.options.known_nodes).max(2);
     let covered = reading.nodes.len() + silent_count;
     if covered < expected {
         let reason = format!("the comparison covers {covered} of at least {expected} nodes; list every node");
         reading.gaps.push(Gap::new("the other nodes", reason));
     }
-    replication::find_unreplicated_nodes(&mut reading);
-    replication::find_members_without_history(&mut reading);
-    if reading.nodes.len() > 1 {
-        let is_whole_cluster = reading.gaps.is_empty();
-        definitions::compare_tables(&mut reading);
-        definitions::find_local_rows(&mut reading);
-        definitions::find_unsafe_sequences(&mut reading);
-        // Routines and events are stored next to the accounts, and are lost with them.
-        let has_emptied_node = accounts::find_emptied_accounts(&mut reading);
-        if !has_emptied_node {
-            accounts::compare(&mut reading);
-            definitions::compare_programs(&mut reading);
-            replication::check_events(&mut reading, is_whole_cluster);
-        }
-        replication::check_channels(&mut reading);
-        replication::compare_gtid_positions(&mut reading);
-        replication::compare_settings(&mut reading);
+}
+
+/// Returns the number of data nodes in the view of a server.
+fn data_node_count(catalog: &Catalog) -> usize {
+    // An arbitrator has an empty entry in this list.
+    catalog.value("wsrep_incoming_addresses").split(',').filter(|address| !address.is_empty()).count()
+}
+
+/// Runs the comparisons that need at least two nodes.
+fn compare_nodes(reading: &mut Reading<'_>) {
+    let is_whole_cluster = reading.gaps.is_empty();
+    definitions::compare_tables(reading);
+    definitions::find_local_rows(reading);
+    definitions::find_unsafe_sequences(reading);
+
+    // Routines and events are stored next to the accounts, and are lost with them.
+    let has_emptied_node = accounts::find_emptied_accounts(reading);
+    if !has_emptied_node {
+        accounts::compare(reading);
+        definitions::compare_programs(reading);
+        replication::check_events(reading, is_whole_cluster);
     }
-    accounts::find_refused_logins(&mut reading, catalogs);
-    collection::set_aside_unconfirmed(&mut reading);
-    reading
+
+    replication::check_channels(reading);
+    replication::compare_gtid_positions(reading);
+    replication::compare_settings(reading);
 }

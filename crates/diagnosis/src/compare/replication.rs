@@ -58,6 +58,7 @@ pub(super) fn compare_settings(reading: &mut Reading<'_>) {
         files: option_files.get(&node.catalog.input).filter(|files| files.is_galera_enabled()),
         running: Some(node.catalog),
     });
+
     for difference in settings::compare(&Vec::from_iter(node_settings)) {
         let rule = match difference.spec {
             None => "compare-other-settings-differ",
@@ -68,6 +69,7 @@ pub(super) fn compare_settings(reading: &mut Reading<'_>) {
         let consequence = difference.spec.map(|spec| format!(". {}", spec.consequence.trim_end_matches('.')));
         let detail =
             format!("{} is {}{}", difference.name, difference.describe_values(), consequence.unwrap_or_default());
+
         let wrong = difference.wrong_nodes();
         let (mut evidence, mut names) = (Vec::new(), Vec::new());
         for value in &difference.values {
@@ -75,6 +77,7 @@ pub(super) fn compare_settings(reading: &mut Reading<'_>) {
             evidence.push(Citation { node: value.node.clone(), input, line, text });
             names.extend(value.text.split(',').filter(|_| is_filter).map(|name| (NameKind::Schema, name.to_owned())));
         }
+
         let blame = Blame::each(nodes.iter().filter(|node| wrong.contains(&node.name.as_str())));
         let (object, state) = (difference.name.clone(), detail.clone());
         reading.findings.push(Finding { rule, object, state, detail, blame, evidence, names, ..Finding::default() });
@@ -85,46 +88,93 @@ pub(super) fn compare_settings(reading: &mut Reading<'_>) {
 pub(super) fn check_events(reading: &mut Reading<'_>, is_whole_cluster: bool) {
     let nodes: Vec<Node<'_>> =
         reading.nodes.iter().filter(|node| check_access(node.catalog, &["events"], &[]).is_ok()).cloned().collect();
-    let is_whole_cluster = is_whole_cluster && nodes.len() == reading.nodes.len();
-    let scheduler = nodes.iter().find(|node| node.catalog.is_on("event_scheduler"));
-    let is_replica = nodes.iter().any(|node| node.catalog.of_kind("channel").next().is_some());
+    let check = EventCheck {
+        nodes: &nodes,
+        scheduler: nodes.iter().find(|node| node.catalog.is_on("event_scheduler")),
+        is_replica: nodes.iter().any(|node| node.catalog.of_kind("channel").next().is_some()),
+        is_whole_cluster: is_whole_cluster && nodes.len() == reading.nodes.len(),
+    };
+
     for ((schema, name), facts) in objects(&nodes, &["event status"]) {
-        // The part is the definer, and the value is the status and the server_id of the creator.
         let facts: Option<Vec<&Fact>> = facts.iter().map(|facts| facts.first().copied()).collect();
         let Some(facts) = facts else { continue };
+        reading.findings.extend(check.finding(schema, name, &facts));
+    }
+}
+
+/// What the checks of all events share.
+struct EventCheck<'a> {
+    /// The nodes whose events could be read.
+    nodes: &'a [Node<'a>],
+    /// The first node whose event scheduler is on.
+    scheduler: Option<&'a Node<'a>>,
+    /// Whether a node replicates from an asynchronous source.
+    is_replica: bool,
+    /// Whether `nodes` are all nodes of the cluster.
+    is_whole_cluster: bool,
+}
+
+impl EventCheck<'_> {
+    /// Reports an event that runs on several nodes or on none. `facts` has its status on each node.
+    fn finding(&self, schema: &str, name: &str, facts: &[&Fact]) -> Option<Finding> {
+        // The part is the definer, and the value is the status and the server_id of the creator.
+        let (user, host) = facts.first()?.part.rsplit_once('@').unwrap_or_default();
         let (statuses, creators): (Vec<&str>, Vec<&str>) =
             facts.iter().map(|fact| fact.value.split_once(' ').unwrap_or_default()).unzip();
-        let enabled: Vec<&Node<'_>> =
-            nodes.iter().zip(&statuses).filter(|(_, status)| **status == "ENABLED").map(|(node, _)| node).collect();
-        // The events of an asynchronous source run there, and are disabled on its replicas.
-        let is_from_source = is_replica && nodes.iter().all(|node| node.catalog.value("server_id") != creators[0]);
-        let can_run = |node: &&Node<'_>| scheduler.is_none() || node.catalog.is_on("event_scheduler");
-        let (rule, blamed) = match enabled.len() {
-            2.. => ("compare-event-runs-twice", Blame::each(enabled.iter().copied())),
-            _ if enabled.iter().any(can_run) || statuses.contains(&"DISABLED") || is_from_source => continue,
-            _ if is_whole_cluster => ("compare-event-runs-nowhere", Blame::each(&nodes)),
-            _ => continue,
-        };
-        let runner = enabled.iter().copied().find(can_run).or(scheduler).unwrap_or(&nodes[0]);
-        let (user, host) = facts[0].part.rsplit_once('@').unwrap_or_default();
-        // Without the clause, ALTER EVENT makes the current user the definer.
-        let statement = || {
-            let definer = format!("{}@{}", identifier(user)?, identifier(host)?);
-            Some(client_command(&format!("ALTER DEFINER={definer} EVENT {} ENABLE", qualified(schema, name)?)))
-        };
-        let (object, detail) = (format!("{schema}.{name}"), describe_values(&nodes, &statuses));
+        let (rule, blame) = self.find_fault(&statuses, creators.first()?)?;
+
+        let object = format!("{schema}.{name}");
         let mut evidence = Vec::new();
-        for ((node, fact), status) in nodes.iter().zip(&facts).zip(&statuses) {
+        for ((node, fact), status) in self.nodes.iter().zip(facts).zip(&statuses) {
             let scheduler = node.catalog.value("event_scheduler");
-            evidence.push(node.cite(Some(fact), format!("{object}: {status}, event_scheduler = {scheduler}")));
+            evidence.push(node.cite(Some(*fact), format!("{object}: {status}, event_scheduler = {scheduler}")));
         }
+
         let mut names = object_names(schema, name);
         names.extend([(NameKind::User, user.to_owned()), (NameKind::Host, host.to_owned())]);
-        let blame = Blame { run_on: vec![runner.name.clone()], ..blamed };
-        let (state, command) = (detail.clone(), statement());
-        let finding = Finding { rule, object, state, detail, blame, evidence, command, names, ..Finding::default() };
-        reading.findings.push(Finding { varies_with: Some(Changes::Ddl), ..finding });
+
+        let detail = describe_values(self.nodes, &statuses);
+        Some(Finding {
+            rule,
+            object,
+            state: detail.clone(),
+            varies_with: Some(Changes::Ddl),
+            detail,
+            blame,
+            evidence,
+            command: enable_event(schema, name, user, host),
+            names,
+            ..Finding::default()
+        })
     }
+
+    /// Returns the rule that the `statuses` of an event violate, and the blame. `creator` is a `server_id`.
+    fn find_fault(&self, statuses: &[&str], creator: &str) -> Option<(&'static str, Blame)> {
+        let nodes = self.nodes;
+        let enabled: Vec<&Node<'_>> =
+            nodes.iter().zip(statuses).filter(|(_, status)| **status == "ENABLED").map(|(node, _)| node).collect();
+        let can_run = |node: &&Node<'_>| self.scheduler.is_none() || node.catalog.is_on("event_scheduler");
+        let running = enabled.iter().copied().find(can_run);
+        // The events of an asynchronous source run there, and are disabled on its replicas.
+        let is_from_source = self.is_replica && nodes.iter().all(|node| node.catalog.value("server_id") != creator);
+
+        let (rule, blame) = match enabled.len() {
+            2.. => ("compare-event-runs-twice", Blame::each(enabled.iter().copied())),
+            _ if running.is_some() || statuses.contains(&"DISABLED") || is_from_source => return None,
+            _ if self.is_whole_cluster => ("compare-event-runs-nowhere", Blame::each(nodes)),
+            _ => return None,
+        };
+
+        let runner = running.or(self.scheduler).or(nodes.first())?;
+        Some((rule, Blame { run_on: vec![runner.name.clone()], ..blame }))
+    }
+}
+
+/// Returns the command that enables an event whose definer is `user@host`.
+fn enable_event(schema: &str, name: &str, user: &str, host: &str) -> Option<String> {
+    // Without the clause, ALTER EVENT makes the current user the definer.
+    let definer = format!("{}@{}", identifier(user)?, identifier(host)?);
+    Some(client_command(&format!("ALTER DEFINER={definer} EVENT {} ENABLE", qualified(schema, name)?)))
 }
 
 /// Checks the connections through which nodes replicate from other servers.
@@ -137,20 +187,14 @@ pub(super) fn check_channels(reading: &mut Reading<'_>) {
             sources.entry(&fact.part).or_default().push((node, fact));
         }
     }
+
     let is_running = |fact: &Fact| fact.value.contains("Slave_IO_Running=Yes, Slave_SQL_Running=Yes");
     for (source, channels) in sources {
         let running: Vec<&Node<'_>> =
             channels.iter().filter(|(_, fact)| is_running(fact)).map(|(node, _)| *node).collect();
         for (node, fact) in channels.iter().filter(|(_, fact)| running.is_empty() || is_running(fact)) {
-            let uses_gtid = !fact.value.contains("Using_Gtid=No");
-            let has_position = !uses_gtid || !node.catalog.value("gtid_slave_pos").is_empty();
-            let rule = match running.len() {
-                0 if has_position => "compare-replica-stopped",
-                0 => "compare-replica-without-position",
-                1 if uses_gtid && !node.catalog.is_on("wsrep_gtid_mode") => "compare-replica-position-at-risk",
-                1 => continue,
-                _ => "compare-replica-duplicated",
-            };
+            let Some(rule) = channel_rule(node, fact, running.len()) else { continue };
+
             // Starting every stopped copy of a channel would apply its changes several times.
             let can_start = rule == "compare-replica-stopped" && channels.len() == 1;
             let is_word = fact.name.chars().all(|character| character.is_alphanumeric() || "_-.".contains(character));
@@ -168,6 +212,19 @@ pub(super) fn check_channels(reading: &mut Reading<'_>) {
     }
 }
 
+/// Returns the rule that a `channel` of `node` violates, given the number of running channels with the same source.
+fn channel_rule(node: &Node<'_>, channel: &Fact, running_count: usize) -> Option<&'static str> {
+    let uses_gtid = !channel.value.contains("Using_Gtid=No");
+    let has_position = !uses_gtid || !node.catalog.value("gtid_slave_pos").is_empty();
+    match running_count {
+        0 if has_position => Some("compare-replica-stopped"),
+        0 => Some("compare-replica-without-position"),
+        1 if uses_gtid && !node.catalog.is_on("wsrep_gtid_mode") => Some("compare-replica-position-at-risk"),
+        1 => None,
+        _ => Some("compare-replica-duplicated"),
+    }
+}
+
 /// Compares `gtid_binlog_pos` between the members that have a binary log. The positions are comparable only if all were
 /// read at one seqno.
 pub(super) fn compare_gtid_positions(reading: &mut Reading<'_>) {
@@ -176,24 +233,20 @@ pub(super) fn compare_gtid_positions(reading: &mut Reading<'_>) {
     if nodes.len() < 2 {
         return;
     }
+
     let seqno = nodes[0].catalog.gtid_seqno();
     if seqno.is_none() || nodes.iter().any(|node| node.catalog.gtid_seqno() != seqno) {
         let gap = Gap::new("GTID positions", "the nodes were never at the same seqno, because the cluster is busy");
         return reading.gaps.push(Gap { is_essential: false, ..gap });
     }
     reading.topics.push("GTID positions");
-    let mut positions = Vec::new();
-    for node in &nodes {
-        // In GTID mode, each node may have a domain of its own for local writes.
-        let cluster_domain = format!("{}-", node.catalog.value("wsrep_gtid_domain_id"));
-        let is_shared = |gtid: &&str| !node.catalog.is_on("wsrep_gtid_mode") || gtid.starts_with(&cluster_domain);
-        let gtids: Vec<&str> = node.catalog.value("gtid_binlog_pos").split(',').filter(is_shared).collect();
-        positions.push(gtids.join(","));
-    }
+
+    let positions = Vec::from_iter(nodes.iter().map(shared_gtid_position));
     // A node that has logged nothing since its SST has no position yet.
     let (nodes, positions): (Vec<Node<'_>>, Vec<String>) =
         nodes.into_iter().zip(positions).filter(|(_, position)| !position.is_empty()).unzip();
     let Some((blame, _)) = reading.vote(&nodes, &positions, |_| true) else { return };
+
     let cite = |node: &Node<'_>| {
         let text = format!("gtid_binlog_pos = {}", node.catalog.value("gtid_binlog_pos"));
         node.cite(node.catalog.variable("gtid_binlog_pos"), text)
@@ -205,4 +258,13 @@ pub(super) fn compare_gtid_positions(reading: &mut Reading<'_>) {
         blame,
         ..Finding::default()
     });
+}
+
+/// Returns the part of `gtid_binlog_pos` that must be equal on all members.
+fn shared_gtid_position(node: &Node<'_>) -> String {
+    // In GTID mode, each node may have a domain of its own for local writes.
+    let cluster_domain = format!("{}-", node.catalog.value("wsrep_gtid_domain_id"));
+    let is_shared = |gtid: &&str| !node.catalog.is_on("wsrep_gtid_mode") || gtid.starts_with(&cluster_domain);
+    let gtids: Vec<&str> = node.catalog.value("gtid_binlog_pos").split(',').filter(is_shared).collect();
+    gtids.join(",")
 }

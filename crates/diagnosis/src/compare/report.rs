@@ -8,7 +8,7 @@ use galera_rca_document::node_names::NodeNames;
 use galera_rca_document::node_status::{Liveness, NodeStatus};
 use galera_rca_document::recovery::InconsistencyOrigin;
 use galera_rca_document::{
-    Diagnosis, Document, Effect, Evidence, EvidenceRole, InputSummary, MissingEvidence, Source, ToolInfo,
+    Diagnosis, Document, Effect, Evidence, EvidenceRole, InputSummary, MissingEvidence, RemedyStep, Source, ToolInfo,
 };
 use galera_rca_model::ids::LogId;
 use galera_rca_model::state::OperationalState;
@@ -23,7 +23,7 @@ use galera_rca_rules::tables::{CompareRule, compare_rules};
 use galera_rca_rules::tag::Tag;
 
 use super::accounts::EMPTIED_RULE;
-use super::finding::{Blame, Finding, Node};
+use super::finding::{Blame, Citation, Finding, Node};
 use super::sql::in_container;
 use super::{CompareOptions, Comparison, Disclosure, distinct_nodes};
 use crate::diagnose::commands::checks::{CommandTarget, Placeholders};
@@ -44,11 +44,11 @@ impl Comparison {
     /// `platforms` has the platform of each node that runs in a container or pod.
     pub(crate) fn describe(&self, platforms: &BTreeMap<String, Platform>) -> (Document, ClusterState) {
         let nodes = distinct_nodes(&self.catalogs);
-        let names: Vec<String> = nodes.iter().map(|node| sanitize(&node.name)).collect();
         let mut document = Document::empty(ToolInfo::with_rules(compare_rules().len()));
         for node in &nodes {
             add_node(&mut document, node);
         }
+
         // The plan must know the nodes that are at fault because they refused the login.
         for name in self.findings.iter().flat_map(|finding| &finding.blame.nodes).map(|name| sanitize(name)) {
             if document.now.iter().all(|status| status.node != name) {
@@ -57,23 +57,31 @@ impl Comparison {
             }
         }
         document.now.sort_by(|left, right| left.node.cmp(&right.node));
+
         for gap in &self.gaps {
             let what = sanitize(&format!("what is needed to compare {}", gap.what));
             document.missing_evidence.push(MissingEvidence { what, why: sanitize(&gap.why) });
         }
+
         document.cluster.name = nodes.first().map(|node| sanitize(node.catalog.value("wsrep_cluster_name")));
         document.coverage.has_server_data = !nodes.is_empty();
         document.coverage.is_inconclusive = self.gaps.iter().any(|gap| gap.is_essential);
-        document.comparison = Some(ComparisonScope {
-            nodes: names,
+        document.comparison = Some(self.scope(&nodes));
+
+        let state = self.cluster_state(&nodes, &document.now, platforms.clone());
+        (document, state)
+    }
+
+    /// Returns what was compared on `nodes`, what was not, and what differs.
+    fn scope(&self, nodes: &[Node<'_>]) -> ComparisonScope {
+        ComparisonScope {
+            nodes: nodes.iter().map(|node| sanitize(&node.name)).collect(),
             compared: self.topics.iter().map(|topic| (*topic).to_owned()).collect(),
             tables: self.table_count,
             rows: self.row_count,
             not_compared: self.gaps.iter().map(|gap| sanitize(&gap.what)).collect(),
             differences: list_differences(&self.findings),
-        });
-        let state = self.cluster_state(&nodes, &document.now, platforms.clone());
-        (document, state)
+        }
     }
 
     /// Returns one finding of the pipeline for each rule and each assignment of roles to the nodes. `platforms` has the
@@ -155,6 +163,19 @@ fn add_node(document: &mut Document, node: &Node<'_>) {
     });
 }
 
+fn to_evidence(citation: &Citation) -> Evidence {
+    Evidence {
+        input: sanitize(&citation.input),
+        line: citation.line,
+        node: sanitize(&citation.node),
+        time: None,
+        text: sanitize(&citation.text),
+        role: EvidenceRole::Decisive,
+        note: String::new(),
+        deciding: String::new(),
+    }
+}
+
 /// The findings of one rule in which the nodes have the same roles. They become one diagnosis.
 struct FindingGroup<'a> {
     rule: &'a CompareRule,
@@ -168,30 +189,15 @@ struct FindingGroup<'a> {
 impl<'a> FindingGroup<'a> {
     /// Returns the finding for the pipeline. `nodes` are the names of all compared nodes.
     fn into_finding(self, confidence: f64, nodes: &[String]) -> finding::Finding<'a> {
-        let mut evidence = Vec::new();
-        for finding in &self.findings {
-            let mut lines: Vec<_> = finding.evidence.iter().collect();
-            lines.sort_by_key(|line| !self.blame.nodes.contains(&line.node));
-            evidence.extend(lines.into_iter().map(|line| Evidence {
-                input: sanitize(&line.input),
-                line: line.line,
-                node: sanitize(&line.node),
-                time: None,
-                text: sanitize(&line.text),
-                role: EvidenceRole::Decisive,
-                note: String::new(),
-                deciding: String::new(),
-            }));
-        }
-        evidence.truncate(MAX_EVIDENCE_LINES);
         let observed = ObservedFault {
             confidence,
             node: (!self.blame.nodes.is_empty()).then(|| NodeNames::from_iter(self.blame.nodes.clone()).escaped()),
             observed_by: nodes.to_vec(),
             count: self.findings.len() as u64,
-            evidence,
+            evidence: self.evidence(),
             ..ObservedFault::default()
         };
+
         let severity = self.rule.severity;
         let scope = Scope {
             effect: (severity >= Severity::Error).then_some(Effect::DataAtRisk),
@@ -201,6 +207,7 @@ impl<'a> FindingGroup<'a> {
             difference: self.known_difference(),
             ..Scope::default()
         };
+
         finding::Finding {
             source: Source::Compare,
             rule: &self.rule.id,
@@ -211,6 +218,39 @@ impl<'a> FindingGroup<'a> {
             scope,
             text: Box::new(self),
         }
+    }
+
+    /// Returns the first lines of evidence. Within each finding, those of the blamed nodes come first.
+    fn evidence(&self) -> Vec<Evidence> {
+        let mut evidence = Vec::new();
+        for finding in &self.findings {
+            let mut lines: Vec<_> = finding.evidence.iter().collect();
+            lines.sort_by_key(|line| !self.blame.nodes.contains(&line.node));
+            evidence.extend(lines.into_iter().map(to_evidence));
+        }
+        evidence.truncate(MAX_EVIDENCE_LINES);
+        evidence
+    }
+
+    /// Returns the distinct commands of the findings, wrapped for each container or pod in which `fix` is applied.
+    fn commands(&self, fix: &RemedyStep) -> Vec<String> {
+        let mut commands: Vec<String> = Vec::new();
+        for command in self.findings.iter().filter_map(|finding| finding.command.clone()) {
+            if commands.len() < MAX_COMMANDS && !commands.contains(&command) {
+                commands.push(command);
+            }
+        }
+
+        let mut nodes = fix.nodes.clone();
+        if fix.targets.contains(&StepTarget::Node) {
+            nodes.extend(self.command_target(RunOn::This).nodes);
+        }
+
+        let mut in_containers = Vec::new();
+        for platform in nodes.iter().filter_map(|node| self.platforms.get(node)) {
+            in_containers.extend(commands.iter().map(|command| in_container(command, platform)));
+        }
+        if in_containers.is_empty() { commands } else { in_containers }
     }
 
     /// Returns which node has the complete data, if the kind of the difference shows that.
@@ -253,21 +293,7 @@ impl FindingText for FindingGroup<'_> {
             self.data_statement().map(|data| Box::new(InconsistencyOrigin { data: Some(data), events: Vec::new() }));
 
         if let Some(fix) = diagnosis.remedy.iter_mut().find(|step| step.kind == RemedyKind::Fix) {
-            let mut commands: Vec<String> = Vec::new();
-            for command in self.findings.iter().filter_map(|finding| finding.command.clone()) {
-                if commands.len() < MAX_COMMANDS && !commands.contains(&command) {
-                    commands.push(command);
-                }
-            }
-            let mut nodes = fix.nodes.clone();
-            if fix.targets.contains(&StepTarget::Node) {
-                nodes.extend(self.command_target(RunOn::This).nodes);
-            }
-            let mut in_containers = Vec::new();
-            for platform in nodes.iter().filter_map(|node| self.platforms.get(node)) {
-                in_containers.extend(commands.iter().map(|command| in_container(command, platform)));
-            }
-            let commands = if in_containers.is_empty() { commands } else { in_containers };
+            let commands = self.commands(fix);
             // The names in the commands have been checked for invisible characters.
             fix.paste = commands.join("\n");
         }

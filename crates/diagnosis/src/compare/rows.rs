@@ -15,7 +15,7 @@ use galera_rca_node::table_rows::{Column, Key, KeyRange, RowDigest, RowError, Ro
 
 use super::Disclosure;
 use super::finding::{
-    Finding, Gap, Node, Reading, check_access, describe_values, label_versions, object_names, objects,
+    Finding, Gap, Node, ObjectFacts, Reading, check_access, describe_values, label_versions, object_names, objects,
 };
 use super::table::{TableSelector, describe_key, describe_table};
 
@@ -67,88 +67,143 @@ pub(super) struct Totals {
 pub(super) fn compare(reading: &mut Reading<'_>, selectors: &[TableSelector], source: &mut dyn RowSource) -> Totals {
     let nodes = readable_nodes(reading);
     let mut totals = Totals::default();
+    let tables = select_tables(reading, &nodes, selectors, &mut totals);
+
+    let servers: Vec<usize> = nodes.iter().map(|node| node.index).collect();
+    for table in without_equal_small_tables(&tables, &servers, source, &mut totals) {
+        compare_table(reading, &nodes, &servers, table, source, &mut totals);
+    }
+    totals
+}
+
+/// Returns the selected tables that can be compared, each with its estimated number of rows. Records a gap for the
+/// others, and for each selector that matches nothing.
+fn select_tables(
+    reading: &mut Reading<'_>,
+    nodes: &[Node<'_>],
+    selectors: &[TableSelector],
+    totals: &mut Totals,
+) -> Vec<(Table, u64)> {
     let mut tables = Vec::new();
     let mut matched = BTreeSet::new();
-    for ((schema, name), facts) in objects(&nodes, &["schema", "table", "column", "index", "size"]) {
+    for ((schema, name), facts) in objects(nodes, &["schema", "table", "column", "index", "size"]) {
         let selecting = selectors.iter().filter(|selector| selector.matches(schema, name)).map(TableSelector::as_str);
         let selecting: Vec<&str> = selecting.collect();
-        // Views have no rows of their own, and the state of a sequence legitimately differs.
-        let is_table = facts
-            .iter()
-            .flatten()
-            .any(|fact| fact.kind == "table" && !fact.value.starts_with("VIEW") && !fact.value.starts_with("SEQUENCE"));
+        let is_table = is_base_table(&facts);
         matched.extend(selecting.iter().copied().filter(|selector| is_table || *selector == schema));
-        // These engines report exact row counts, so an empty table needs no reading.
-        let is_empty = facts.iter().all(|facts| {
-            let size = facts.iter().find(|fact| fact.kind == "size");
-            size.is_some_and(|size| size.value == "0" && ["MyISAM", "Aria", "MEMORY"].contains(&size.part.as_str()))
-        });
-        totals.unselected_tables += u64::from(selecting.is_empty() && is_table && !is_empty);
-        if selecting.is_empty() || !is_table || is_empty {
+
+        if !is_table || facts.iter().all(is_known_to_be_empty) {
             continue;
         }
-        let mut gap = |what: String, why: &str, columns: &[String]| {
-            let mut names = object_names(schema, name);
-            names.extend(columns.iter().map(|column| (NameKind::ColumnOrKey, column.clone())));
-            reading.gaps.push(Gap { names, ..Gap::new(format!("{what} of {schema}.{name}"), why) });
-        };
-        match describe_table(schema, name, &facts) {
-            Ok((table, skipped)) => {
-                if !skipped.is_empty() {
-                    gap(format!("column {}", skipped.join(", ")), "its definition differs between the nodes", &skipped);
-                }
-                let size = facts[0].iter().find(|fact| fact.kind == "size").and_then(|fact| fact.value.parse().ok());
-                totals.estimated_rows = totals.estimated_rows.saturating_add(size.unwrap_or(0));
-                tables.push((table, size.unwrap_or(0)));
-            }
-            Err(reason) => gap("rows".to_owned(), reason, &[]),
+        if selecting.is_empty() {
+            totals.unselected_tables += 1;
+        } else if let Some(table) = comparable_table(reading, schema, name, &facts) {
+            let rows = estimated_rows(&facts).unwrap_or(0);
+            totals.estimated_rows = totals.estimated_rows.saturating_add(rows);
+            tables.push((table, rows));
         }
     }
+
     for selector in selectors.iter().map(TableSelector::as_str).filter(|selector| !matched.contains(selector)) {
         let why = if nodes.is_empty() { "fewer than two nodes can be read" } else { "no such user database or table" };
         let names = selector.split('.').map(|name| (NameKind::Table, name.to_owned())).collect();
         reading.gaps.push(Gap { names, ..Gap::new(format!("rows of {selector}"), why) });
     }
-    let servers: Vec<usize> = nodes.iter().map(|node| node.index).collect();
-    for table in without_equal_small_tables(&tables, &servers, source, &mut totals) {
-        let mut scan = TableScan {
-            source: &mut *source,
-            servers: &servers,
-            table,
-            totals: &mut totals,
-            suspects: Vec::new(),
-            different: Vec::new(),
-            unstable: Vec::new(),
-        };
-        let result = scan.compare_range(KeyRange::default(), servers[0], FIRST_CHUNK_ROWS, MAX_CHUNK_ROWS);
-        let result = result.and(scan.confirm_suspects());
-        let TableScan { different, unstable, .. } = scan;
-        let object = format!("{}.{}", table.schema, table.name);
-        let mut names = object_names(&table.schema, &table.name);
-        names.extend(table.key.iter().map(|column| (NameKind::ColumnOrKey, column.name.clone())));
-        totals.tables += u64::from(result.is_ok() && unstable.is_empty());
-        if let Some(key) = unstable.first() {
-            let first = format!(", starting at {}", describe_key(table, key));
-            let what = format!("rows of {object} ({}{})", unstable.len(), reading.disclose(&first, ""));
-            reading.gaps.push(Gap { names: names.clone(), ..Gap::new(what, "they kept changing") });
+    tables
+}
+
+/// Returns whether an object is a table on any node. Views have no rows of their own, and the state of a sequence
+/// legitimately differs.
+fn is_base_table(facts: &[ObjectFacts<'_>]) -> bool {
+    let mut definitions = facts.iter().flatten().filter(|fact| fact.kind == "table");
+    definitions.any(|fact| !fact.value.starts_with("VIEW") && !fact.value.starts_with("SEQUENCE"))
+}
+
+/// Returns whether the facts of a table on one node prove that it has no rows.
+fn is_known_to_be_empty(facts: &ObjectFacts<'_>) -> bool {
+    let Some(size) = facts.iter().find(|fact| fact.kind == "size") else { return false };
+    // These engines report exact row counts, so an empty table needs no reading.
+    size.value == "0" && ["MyISAM", "Aria", "MEMORY"].contains(&size.part.as_str())
+}
+
+/// Returns the number of rows that the first node reports for a table.
+fn estimated_rows(facts: &[ObjectFacts<'_>]) -> Option<u64> {
+    facts.first()?.iter().find(|fact| fact.kind == "size")?.value.parse().ok()
+}
+
+/// Describes a table, and records a gap if its rows or some of its columns cannot be compared.
+fn comparable_table(reading: &mut Reading<'_>, schema: &str, name: &str, facts: &[ObjectFacts<'_>]) -> Option<Table> {
+    let mut names = object_names(schema, name);
+    let (table, skipped) = match describe_table(schema, name, facts) {
+        Ok(description) => description,
+        Err(reason) => {
+            reading.gaps.push(Gap { names, ..Gap::new(format!("rows of {schema}.{name}"), reason) });
+            return None;
         }
-        if let Err(error) = result {
-            let why = match error {
-                RowError::Timeout(_) => "even a small query timed out; increase --timeout".to_owned(),
-                RowError::Failed(reason) => reason,
-                RowError::Interrupted => INTERRUPTED.to_owned(),
-            };
-            reading.gaps.push(Gap { names, ..Gap::new(format!("the remaining rows of {object}"), why) });
-        }
-        for (number, row) in different.iter().enumerate() {
-            let shows_values = reading.options.disclosure == Disclosure::Values && number < MAX_SHOWN_ROWS;
-            let columns = row.differing_columns(table);
-            let values = shows_values.then(|| source.values(&servers, table, &row.key, &columns).ok()).flatten();
-            let finding = describe_row(reading, &nodes, table, row, values);
-            reading.findings.extend(finding);
-        }
+    };
+
+    if !skipped.is_empty() {
+        let what = format!("column {} of {schema}.{name}", skipped.join(", "));
+        names.extend(skipped.into_iter().map(|column| (NameKind::ColumnOrKey, column)));
+        reading.gaps.push(Gap { names, ..Gap::new(what, "its definition differs between the nodes") });
     }
-    totals
+    Some(table)
+}
+
+/// Compares the rows of one table, and adds the findings and gaps to `reading`. `servers` are the indexes of `nodes`.
+fn compare_table(
+    reading: &mut Reading<'_>,
+    nodes: &[Node<'_>],
+    servers: &[usize],
+    table: &Table,
+    source: &mut dyn RowSource,
+    totals: &mut Totals,
+) {
+    let mut scan = TableScan {
+        source: &mut *source,
+        servers,
+        table,
+        totals: &mut *totals,
+        suspects: Vec::new(),
+        different: Vec::new(),
+        unstable: Vec::new(),
+    };
+    let result = scan.compare_range(KeyRange::default(), servers[0], FIRST_CHUNK_ROWS, MAX_CHUNK_ROWS);
+    let result = result.and(scan.confirm_suspects());
+    let TableScan { different, unstable, .. } = scan;
+
+    totals.tables += u64::from(result.is_ok() && unstable.is_empty());
+    record_uncompared_rows(reading, table, &unstable, result.err());
+
+    for (number, row) in different.iter().enumerate() {
+        let shows_values = reading.options.disclosure == Disclosure::Values && number < MAX_SHOWN_ROWS;
+        let columns = row.differing_columns(table);
+        let values = if shows_values { source.values(servers, table, &row.key, &columns).ok() } else { None };
+        let finding = describe_row(reading, nodes, table, row, values);
+        reading.findings.extend(finding);
+    }
+}
+
+/// Records a gap for the `unstable` rows of a table, and one for the rows that were left after an `error`.
+fn record_uncompared_rows(reading: &mut Reading<'_>, table: &Table, unstable: &[Key], error: Option<RowError>) {
+    let object = format!("{}.{}", table.schema, table.name);
+    let mut names = object_names(&table.schema, &table.name);
+    names.extend(table.key.iter().map(|column| (NameKind::ColumnOrKey, column.name.clone())));
+
+    if let Some(key) = unstable.first() {
+        let first = format!(", starting at {}", describe_key(table, key));
+        let what = format!("rows of {object} ({}{})", unstable.len(), reading.disclose(&first, ""));
+        reading.gaps.push(Gap { names: names.clone(), ..Gap::new(what, "they kept changing") });
+    }
+
+    if let Some(error) = error {
+        let why = match error {
+            RowError::Timeout(_) => "even a small query timed out; increase --timeout".to_owned(),
+            RowError::Failed(reason) => reason,
+            RowError::Interrupted => INTERRUPTED.to_owned(),
+        };
+        reading.gaps.push(Gap { names, ..Gap::new(format!("the remaining rows of {object}"), why) });
+    }
 }
 
 /// Compares the small tables in batches, and returns all tables that were not found to be equal. Each of `tables` comes
@@ -275,6 +330,7 @@ impl TableScan<'_> {
                     "the comparison stops after {MAX_DIFFERENT_ROWS} differing rows"
                 )));
             }
+
             let boundary = match self.source.boundary(reference, self.table, &remaining, chunk_rows) {
                 Err(RowError::Timeout(_)) if chunk_rows > LEAF_ROWS / 8 => {
                     chunk_rows /= 8;
@@ -285,15 +341,17 @@ impl TableScan<'_> {
             if boundary.is_some() && boundary == remaining.after {
                 return Err(RowError::Failed("the primary key cannot be split into ranges".to_owned()));
             }
+
             let chunk =
                 KeyRange { after: remaining.after.clone(), up_to: boundary.clone().or(remaining.up_to.clone()) };
             let elapsed = self.compare_chunk(&chunk, reference, chunk_rows)?;
             if chunk.up_to == remaining.up_to {
                 return Ok(());
             }
+
             remaining.after = boundary;
-            chunk_rows =
-                ((chunk_rows as f64 * resize_factor(elapsed)) as u64).clamp(max_rows.min(LEAF_ROWS / 8), max_rows);
+            let resized = (chunk_rows as f64 * resize_factor(elapsed)) as u64;
+            chunk_rows = resized.clamp(max_rows.min(LEAF_ROWS / 8), max_rows);
         }
     }
 
@@ -308,6 +366,7 @@ impl TableScan<'_> {
             }
             result => result?,
         };
+
         let sizes = checksums.iter().map(|checksum| checksum.rows).zip(self.servers.iter().copied());
         let (rows, largest) = sizes.max().unwrap_or((0, reference));
         if checksums.iter().any(|checksum| *checksum != checksums[0]) {
@@ -318,6 +377,7 @@ impl TableScan<'_> {
             }
             self.find_suspects(chunk)?;
         }
+
         self.totals.rows += rows;
         self.source.report_progress(self.totals.rows, self.totals.estimated_rows.max(self.totals.rows));
         Ok(elapsed)
@@ -385,9 +445,12 @@ fn describe_row(
     values: Option<Vec<Vec<String>>>,
 ) -> Option<Finding> {
     let (blame, _) = reading.vote(nodes, &row.versions, |_| true)?;
-    let (object, labels) = (format!("{}.{}", table.schema, table.name), label_versions(&row.versions));
-    let (key, columns) = (describe_key(table, &row.key), row.differing_columns(table));
+    let object = format!("{}.{}", table.schema, table.name);
+    let labels = label_versions(&row.versions);
+    let key = describe_key(table, &row.key);
+    let columns = row.differing_columns(table);
     let is_missing = row.versions.contains(&None);
+
     let mut subject = reading.disclose(&format!("row {key}"), "a row").to_owned();
     let mut names = object_names(&table.schema, &table.name);
     if !is_missing {
@@ -395,6 +458,7 @@ fn describe_row(
         names.extend(column_names.iter().map(|name| (NameKind::ColumnOrKey, (*name).to_owned())));
         subject = format!("{subject}, column {}", column_names.join(", "));
     }
+
     let mut evidence = Vec::new();
     for (index, node) in nodes.iter().enumerate() {
         let cells = values.iter().filter_map(|values| values.get(index)).flatten().zip(&columns);
@@ -402,6 +466,7 @@ fn describe_row(
         let version = if shown.is_empty() { labels[index].clone() } else { shown.join(", ") };
         evidence.push(node.cite(None, format!("{object}, {subject}: {version}")));
     }
+
     let is_computed = !is_missing && columns.iter().all(|column| column.has_volatile_default);
     let rule = if is_computed { "compare-computed-values-differ" } else { "compare-rows-differ" };
     let detail = format!("{subject}: {}", describe_values(nodes, &labels));

@@ -40,51 +40,80 @@ pub(super) fn describe_table(
     name: &str,
     facts: &[ObjectFacts<'_>],
 ) -> Result<(Table, Vec<String>), &'static str> {
-    let value = |facts: &ObjectFacts<'_>, kind: &str, part: &str| {
-        facts.iter().find(|fact| fact.kind == kind && fact.part == part).map(|fact| fact.value.clone())
-    };
     for facts in facts {
-        let table = value(facts, "table", "").ok_or("the table does not exist on every node")?;
+        let table = value_of(facts, "table", "").ok_or("the table does not exist on every node")?;
         if !table.contains(" ENGINE=InnoDB") {
             return Err("it is not an InnoDB table, so reading it would lock it");
         }
     }
-    let first = facts.first().ok_or("no node answered")?;
-    let (mut columns, mut skipped) = (Vec::new(), Vec::new());
+
+    let (columns, skipped) = comparable_columns(facts);
+    let (index, key) = choose_key(facts, &columns)?;
+    Ok((Table { schema: schema.to_owned(), name: name.to_owned(), columns, index, key }, skipped))
+}
+
+/// Returns the value of one part of a table on one node.
+fn value_of<'a>(facts: &ObjectFacts<'a>, kind: &str, part: &str) -> Option<&'a str> {
+    let fact = facts.iter().copied().find(|fact| fact.kind == kind && fact.part == part)?;
+    Some(&fact.value)
+}
+
+/// Returns the stored columns that have the same class on all nodes, and the names of those that do not.
+fn comparable_columns(facts: &[ObjectFacts<'_>]) -> (Vec<Column>, Vec<String>) {
+    let mut columns: Vec<Column> = Vec::new();
+    let mut skipped = Vec::new();
     for fact in facts.iter().flatten().filter(|fact| fact.kind == "column") {
         // ADD SYSTEM VERSIONING gives the existing rows a different start time on each node.
         let is_row_start = fact.value.starts_with("STORED ") && fact.value.ends_with(" ROW START");
-        if fact.value.starts_with("VIRTUAL ") || is_row_start || skipped.contains(&fact.part) {
+        let is_seen = skipped.contains(&fact.part) || columns.iter().any(|column| column.name == fact.part);
+        if fact.value.starts_with("VIRTUAL ") || is_row_start || is_seen {
             continue;
         }
+
         let column = classify_column(&fact.part, &fact.value);
-        if columns.iter().any(|known: &Column| known.name == column.name) {
-            continue;
-        }
-        let class_on = |facts| Some(classify_column(&fact.part, &value(facts, "column", &fact.part)?).class);
-        if facts.iter().all(|facts| class_on(facts).as_ref() == Some(&column.class)) {
+        if facts.iter().all(|facts| has_column_like(facts, &column)) {
             columns.push(column);
         } else {
             skipped.push(fact.part.clone());
         }
     }
+    (columns, skipped)
+}
+
+/// Returns whether a table has a column with the name and the class of `column` on one node.
+fn has_column_like(facts: &ObjectFacts<'_>, column: &Column) -> bool {
+    let definition = value_of(facts, "column", &column.name);
+    definition.is_some_and(|definition| classify_column(&column.name, definition).class == column.class)
+}
+
+/// Returns the name and the columns of an index that identifies the rows on all nodes, preferably the primary key.
+///
+/// # Errors
+/// Returns the reason why there is no such index.
+fn choose_key(facts: &[ObjectFacts<'_>], columns: &[Column]) -> Result<(String, Vec<Column>), &'static str> {
+    let first = facts.first().ok_or("no node answered")?;
     let mut candidates: Vec<_> = first.iter().filter(|fact| identifies_rows(fact, first)).collect();
-    candidates.sort_by_key(|fact| fact.part != "PRIMARY");
-    let mut reason = "the table has neither a primary key nor a unique key of NOT NULL columns";
-    for index in candidates {
-        // A different collation gives the same range of keys different rows.
-        let is_same =
-            |kind: &str, part: &str| facts.iter().all(|facts| value(facts, kind, part) == value(first, kind, part));
-        let key_column =
-            |part: &String| columns.iter().find(|column| column.name == *part && is_same("column", part)).cloned();
-        let key: Option<Vec<Column>> = quoted_names(&index.value).iter().map(key_column).collect();
-        if let Some(key) = key.filter(|key| !key.is_empty() && is_same("index", &index.part)) {
-            let (schema, name, index) = (schema.to_owned(), name.to_owned(), index.part.clone());
-            return Ok((Table { schema, name, columns, index, key }, skipped));
-        }
-        reason = "the key that identifies the rows differs between the nodes";
+    if candidates.is_empty() {
+        return Err("the table has neither a primary key nor a unique key of NOT NULL columns");
     }
-    Err(reason)
+    candidates.sort_by_key(|fact| fact.part != "PRIMARY");
+
+    // A different collation gives the same range of keys different rows.
+    let is_same =
+        |kind: &str, part: &str| facts.iter().all(|facts| value_of(facts, kind, part) == value_of(first, kind, part));
+    let key_column =
+        |part: &String| columns.iter().find(|column| column.name == *part && is_same("column", part)).cloned();
+
+    for index in candidates {
+        let key: Option<Vec<Column>> = quoted_names(&index.value).iter().map(key_column).collect();
+        if let Some(key) = key
+            && !key.is_empty()
+            && is_same("index", &index.part)
+        {
+            return Ok((index.part.clone(), key));
+        }
+    }
+    Err("the key that identifies the rows differs between the nodes")
 }
 
 /// Formats a key for a reader, as in `id=7` or `code='a', day='2026-01-02'`.

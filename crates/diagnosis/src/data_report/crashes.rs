@@ -26,37 +26,10 @@ const CHECK_RECORDS: &str = "Check the last commits against the application's re
 impl ReportWriter<'_> {
     /// Returns the statement about a crash that has lost commits or may have, and otherwise `None`.
     pub(super) fn loss_in_crash(&self, crash: &TotalCrash) -> Option<DataStatement> {
-        let settings = durability::describe(crash.members.iter().map(|(name, own)| (name.as_str(), *own)));
-        let who = match &crash.members[..] {
-            [(name, _)] if crash.view_size <= 1 => format!("the last member, {name},"),
-            members if crash.has_other_members => {
-                format_name_list(&Vec::from_iter(members.iter().map(|(name, _)| name.as_str())))
-            }
-            _ => "all members".to_owned(),
-        };
-        let text = match crash.lost {
-            Some(lost) if crash.answer() == DataAnswer::Unknown => format!(
-                "{} when {who} crashed, and are not in the data. Without innodb_flush_log_at_trx_commit=1, they were \
-                 probably acknowledged.",
-                describe_lost(lost)
-            ),
-            Some(lost) => {
-                let it = if lost.count == 1 { "It" } else { "They" };
-                let (cause, certainty) = match crash.durability() {
-                    Durability::Durable => (" with durable settings".to_owned(), "may never have been"),
-                    Durability::Unknown | Durability::KeptByHost => (String::new(), "may have been"),
-                    _ => (format!(" with {settings}"), "may have been"),
-                };
-                format!("{} when {who} crashed{cause}. {it} {certainty} acknowledged.", describe_lost(lost))
-            }
-            None if crash.durability().is_relaxed() => {
-                format!("{who} crashed with {settings}, so commits of about the last second may be missing.")
-            }
-            None => return None,
-        };
+        let text = format!("{} {CHECK_RECORDS}", describe_crash_loss(crash)?);
         let restart = crash.restart.as_ref().map(|point| point.line);
         let line = crash.lost.map(|lost| lost.line).or(restart).unwrap_or(crash.view);
-        let text = format!("{text} {CHECK_RECORDS}");
+
         let statement =
             self.statement(crash.answer(), &[], &text, std::iter::once(line), self.is_recent(crash.noticed));
         let scope = if statement.answer == DataAnswer::Unknown { DataScope::CachedWriteSets } else { statement.scope };
@@ -70,6 +43,7 @@ impl ReportWriter<'_> {
         let mut divergences = history.nodes.iter().filter_map(|node| node.divergence()).chain(overwritten);
         let is_proven = history.doubts.is_empty()
             && !divergences.any(|divergence| divergence.point.is_some() && divergence.point == crash.restart);
+
         let most_advanced = history.nodes.iter().rev().max_by_key(|node| node.exact_seqno());
         let known = match (&crash.restart, most_advanced) {
             (Some(point), _) if is_proven => {
@@ -81,12 +55,48 @@ impl ReportWriter<'_> {
             }
             _ => "no member survived the crash.".to_owned(),
         };
+
         let line = crash.restart.iter().map(|point| point.line);
         DataStatement {
             scope: DataScope::LastCommits,
             ..self.statement(DataAnswer::Unknown, &[], &(known + LAST_SECOND), line, self.is_recent(crash.noticed))
         }
     }
+}
+
+/// Says which commits a crash has lost or may have lost, and under which settings. Returns `None` if nothing suggests a
+/// loss.
+fn describe_crash_loss(crash: &TotalCrash) -> Option<String> {
+    let settings = durability::describe(crash.members.iter().map(|(name, setting)| (name.as_str(), *setting)));
+    let who = match &crash.members[..] {
+        [(name, _)] if crash.view_size <= 1 => format!("the last member, {name},"),
+        members if crash.has_other_members => {
+            format_name_list(&Vec::from_iter(members.iter().map(|(name, _)| name.as_str())))
+        }
+        _ => "all members".to_owned(),
+    };
+
+    let text = match crash.lost {
+        Some(lost) if crash.answer() == DataAnswer::Unknown => format!(
+            "{} when {who} crashed, and are not in the data. Without innodb_flush_log_at_trx_commit=1, they were \
+             probably acknowledged.",
+            describe_lost(lost)
+        ),
+        Some(lost) => {
+            let it = if lost.count == 1 { "It" } else { "They" };
+            let (cause, certainty) = match crash.durability() {
+                Durability::Durable => (" with durable settings".to_owned(), "may never have been"),
+                Durability::Unknown | Durability::KeptByHost => (String::new(), "may have been"),
+                _ => (format!(" with {settings}"), "may have been"),
+            };
+            format!("{} when {who} crashed{cause}. {it} {certainty} acknowledged.", describe_lost(lost))
+        }
+        None if crash.durability().is_relaxed() => {
+            format!("{who} crashed with {settings}, so commits of about the last second may be missing.")
+        }
+        None => return None,
+    };
+    Some(text)
 }
 
 /// Describes lost write-sets as a clause, such as `transaction 357 was rolled back`.

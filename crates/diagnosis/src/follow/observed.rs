@@ -123,6 +123,7 @@ pub fn observe(
         is_open && document.incident_of(found).is_none() && !observer.is_about_planned_outage(found)
     }));
     let mut live_failures = Vec::from_iter(live.extract_if(.., |found| found.effect.is_some()));
+
     let mut observed = Vec::new();
     for incident in document.incidents.iter().rev() {
         let mut own = Vec::from_iter(incident.diagnoses.iter().filter_map(|rank| document.diagnosis_with_rank(*rank)));
@@ -133,6 +134,7 @@ pub fn observe(
         observed.push(observer.describe(Some(incident), own));
     }
     observed.reverse();
+
     if !live_failures.is_empty() {
         observed.push(observer.describe(None, live_failures));
     }
@@ -150,69 +152,74 @@ struct Observer<'a> {
 impl<'a> Observer<'a> {
     /// Describes an incident with its `diagnoses`. Without an incident, they come from the status of running servers.
     fn describe(&self, incident: Option<&Incident>, mut diagnoses: Vec<&'a Diagnosis>) -> ObservedIncident {
-        diagnoses.sort_by_key(|found| found.rank);
-        let open = Vec::from_iter(diagnoses.iter().copied().filter(|found| !found.is_resolved()));
-        let lead = open.iter().copied().min_by_key(|found| std::cmp::Reverse(self.level_of(found)));
-        let root = open.iter().copied().find(|found| self.is_headline_of_failure(found));
-        let root = root.or_else(|| self.document.root_cause_of(incident?));
-        let root = root.or(lead).or(diagnoses.first().copied());
+        diagnoses.sort_by_key(|diagnosis| diagnosis.rank);
+        let open = Vec::from_iter(diagnoses.iter().copied().filter(|diagnosis| !diagnosis.is_resolved()));
+        let lead = open.iter().copied().min_by_key(|diagnosis| std::cmp::Reverse(self.level_of(diagnosis)));
+        let headline = open.iter().copied().find(|diagnosis| self.is_headline_of_failure(diagnosis));
+        let root = headline.or_else(|| self.document.root_cause_of(incident?)).or(lead).or(diagnoses.first().copied());
+
         let out = incident.map(|incident| self.nodes_out(incident)).unwrap_or_default();
         let impact = self.impact(incident, &open, &out);
-        let level = match lead.map(|lead| self.level_of(lead)) {
-            _ if impact == Impact::SplitBrain => Level::Failure,
-            Some(level) => level,
-            None if incident.is_some_and(|incident| incident.is_open) => Level::Planned,
-            None => Level::Over,
-        };
-        let state_of = |node: &&NodeHistory<'_>| node.present_state().unwrap_or(OperationalState::Unknown);
-        let has_left = |node: &&NodeHistory<'_>| state_of(node) != OperationalState::Joining;
-        let has_failed =
-            |node: &&NodeHistory<'_>| has_left(node) || node.open_outage().is_some_and(|outage| outage.has_failure);
-        let is_paused = |found: &&Diagnosis| self.resolved_by(found) == Some(ResolvedBy::Resume);
-        let wait = match lead {
-            _ if impact >= Impact::SplitBrain || (level == Level::Failure && out.iter().any(has_failed)) => None,
-            // Such an error often precedes the exit of its server by a second.
-            Some(lead) if impact == Impact::ClientsFailing => Some(self.wait_for(lead).max(NEXT_STEP_DELAY)),
-            lead => lead.map(|lead| self.wait_for(lead)),
-        };
+        let level = self.present_level(incident, lead, impact);
+
         let names = Vec::from_iter(out.iter().map(|node| sanitize(node.name)));
         let status = self.status(incident, root, &open, impact, names);
         let details = self.details(incident, root, lead, &status, level);
         let outages = incident.map(|incident| incident.outages.clone()).unwrap_or_default();
-        let is_planned = |node: &&NodeHistory<'_>| node.open_outage().is_some_and(|outage| outage.is_planned);
+
         let is_shared = details.down_seconds.is_some() || details.split_brain;
-        let operation = match lead {
-            Some(lead) => lead.title.clone(),
-            None if impact == Impact::NodeOut && out.iter().all(is_planned) => {
-                format!("Planned shutdown of {}", name_list(&status.nodes_out))
-            }
-            None if impact == Impact::ClusterDown => format!("{} All nodes were shut down.", details.impact),
-            None => String::new(),
-        };
+        let is_paused = open.iter().any(|diagnosis| self.resolved_by(diagnosis) == Some(ResolvedBy::Resume));
         ObservedIncident {
             level,
             worst_level: level.max(self.past_level(incident, &diagnoses)),
             identity: identity(incident, &diagnoses, &outages),
             events: incident.map(|incident| incident.events.clone()).unwrap_or_default(),
             causes: self.causes(&status, root, &open),
-            operation,
+            operation: describe_operation(lead, &out, &status, &details),
             serving: self.serving(incident).map(|node| sanitize(node.name)).collect(),
             has_observer: self.serving(incident).any(|node| node.log.is_some()),
             to: incident.and_then(|incident| instant(incident.to)),
             last_fault: self.last_fault(incident, &diagnoses),
             restored_at: incident.and_then(|incident| instant(self.cluster_outages(incident).last()?.to)),
-            wait: wait.unwrap_or_default(),
+            wait: self.wait_before_report(lead, level, impact, &out),
             expiry: self.expiry(level, &open),
             confirmation_wait: out.iter().filter_map(|node| self.wait_for_own_log(node)).max(),
-            is_recovering: !out.iter().all(has_left),
-            awaits_return: out
-                .iter()
-                .any(|node| is_shared || node.open_outage().is_some_and(|outage| outage.has_failure)),
-            awaits_operator: open.iter().any(is_paused) || out.iter().any(|node| node.log.is_some() && has_left(node)),
+            is_recovering: out.iter().any(|node| is_joining(node)),
+            awaits_return: out.iter().any(|node| is_shared || has_failure_in_outage(node)),
+            awaits_operator: is_paused || out.iter().any(|node| node.log.is_some() && !is_joining(node)),
             is_committing: impact == Impact::CommitsBlocked && open.iter().all(|found| self.is_committing(found)),
             outages,
             status,
             details,
+        }
+    }
+
+    /// Returns the level that an incident has now. `lead` is its open diagnosis with the highest level.
+    fn present_level(&self, incident: Option<&Incident>, lead: Option<&Diagnosis>, impact: Impact) -> Level {
+        match lead {
+            _ if impact == Impact::SplitBrain => Level::Failure,
+            Some(lead) => self.level_of(lead),
+            None if incident.is_some_and(|incident| incident.is_open) => Level::Planned,
+            None => Level::Over,
+        }
+    }
+
+    /// Returns how long an incident must last to be reported. `out` are the nodes that are out of service.
+    fn wait_before_report(
+        &self,
+        lead: Option<&Diagnosis>,
+        level: Level,
+        impact: Impact,
+        out: &[&NodeHistory<'_>],
+    ) -> TimeDelta {
+        let has_failed_node =
+            level == Level::Failure && out.iter().any(|node| !is_joining(node) || has_failure_in_outage(node));
+        match lead {
+            _ if impact >= Impact::SplitBrain || has_failed_node => TimeDelta::zero(),
+            // Such an error often precedes the exit of its server by a second.
+            Some(lead) if impact == Impact::ClientsFailing => self.wait_for(lead).max(NEXT_STEP_DELAY),
+            Some(lead) => self.wait_for(lead),
+            None => TimeDelta::zero(),
         }
     }
 
@@ -310,6 +317,7 @@ impl<'a> Observer<'a> {
         use OperationalState::{Blocking, Stalled, Waiting};
         let failures = open.iter().filter(|found| self.level_of(found) == Level::Failure);
         let effect = failures.filter_map(|found| found.effect).max();
+
         let is_down =
             incident.is_some_and(|incident| self.cluster_outages(incident).iter().any(|outage| outage.to.is_none()));
         let is_split = incident.is_some_and(|incident| {
@@ -322,6 +330,7 @@ impl<'a> Observer<'a> {
             incident.iter().flat_map(|incident| &incident.blocked_commits).any(|period| period.to.is_none())
                 || (open.iter().any(|found| found.stall.is_some())
                     && self.document.now.iter().any(|node| matches!(node.state, Blocking | Stalled | Waiting)));
+
         match effect {
             _ if is_down => Impact::ClusterDown,
             _ if is_split => Impact::SplitBrain,
@@ -402,6 +411,7 @@ impl<'a> Observer<'a> {
             is_warning: found.severity < Severity::Error,
             doubtful_until: found.latest.map(|(first, _)| first + self.absence_wait(found)),
         };
+
         let mut causes = Vec::new();
         match root {
             Some(root) if root.title == status.title => causes.push(cause_of(root, true)),
@@ -412,6 +422,7 @@ impl<'a> Observer<'a> {
             }
             _ => {}
         }
+
         for found in open.iter().filter(|found| root.is_none_or(|root| root.rank != found.rank)) {
             if found.effect.is_some() && !found.is_symptom() && found.source != Source::Model {
                 causes.push(cause_of(found, false));
@@ -428,32 +439,22 @@ impl<'a> Observer<'a> {
         effect: Impact,
         nodes_out: Vec<String>,
     ) -> IncidentStatus {
-        let failures = open.iter().filter(|found| self.level_of(found) == Level::Failure);
-        let worst =
-            failures.map(|found| found.severity).max().or(root.map(|root| root.severity).filter(|_| open.is_empty()));
-        let cluster = cluster_key(self.document.cluster.label.as_deref(), self.document.cluster.name.as_deref());
-        let listed = |found: &&Diagnosis| OpenDiagnosis {
-            rule: found.rule.clone(),
-            node: found.node.clone(),
-            severity: found.severity,
-        };
-        let text = |field: fn(&Diagnosis) -> &String| root.map(field).cloned().unwrap_or_default();
         // During a failure, the title and the cause are those of the first screen.
         let headline = root.filter(|root| self.is_headline_of_failure(root));
         let summarized = incident.filter(|_| headline.is_none());
         let on_screen =
             headline.and_then(|root| self.document.causes.iter().find(|cause| cause.diagnosis == Some(root.rank)));
         let cause = on_screen.map(|cause| cause.statement.clone()).or_else(|| summarized?.cause.clone());
+
+        let cluster = cluster_key(self.document.cluster.label.as_deref(), self.document.cluster.name.as_deref());
+        let text = |field: fn(&Diagnosis) -> &String| root.map(field).cloned().unwrap_or_default();
         let incident_nodes = || incident.iter().flat_map(|incident| incident.nodes.clone()).collect();
+
         IncidentStatus {
             number: 0,
             id: String::new(),
             pages: false,
-            severity: if effect >= Impact::SplitBrain {
-                Severity::Critical
-            } else {
-                worst.unwrap_or(Severity::Warning)
-            },
+            severity: self.severity(root, open, effect),
             effect,
             nodes_out,
             cluster: root.and_then(|root| root.cluster.clone()).or(Some(cluster)).filter(|name| !name.is_empty()),
@@ -469,8 +470,20 @@ impl<'a> Observer<'a> {
             from: incident.and_then(|incident| incident.from).or(root.and_then(|root| root.first_seen)),
             last_seen: root.and_then(|root| root.last_seen),
             count: root.map_or(0, |root| root.count),
-            diagnoses: open.iter().map(listed).collect(),
+            diagnoses: open.iter().copied().map(to_open_diagnosis).collect(),
         }
+    }
+
+    /// Returns the severity of an incident: that of its worst open failure, or of its root cause once nothing is open.
+    fn severity(&self, root: Option<&Diagnosis>, open: &[&Diagnosis], effect: Impact) -> Severity {
+        if effect >= Impact::SplitBrain {
+            return Severity::Critical;
+        }
+        if open.is_empty() {
+            return root.map_or(Severity::Warning, |root| root.severity);
+        }
+        let failures = open.iter().filter(|diagnosis| self.level_of(diagnosis) == Level::Failure);
+        failures.map(|diagnosis| diagnosis.severity).max().unwrap_or(Severity::Warning)
     }
 
     fn details(
@@ -488,6 +501,7 @@ impl<'a> Observer<'a> {
             Some(lead) if level == Level::Failure || status.effect != Impact::ClusterDown => lead.fix.as_ref(),
             _ => self.next_step.filter(|_| status.effect >= Impact::NodeOut),
         };
+
         let outages = incident.map_or(&[][..], |incident| &incident.cluster_outages);
         IncidentDetails {
             impact: self.describe_impact(incident, status),
@@ -539,6 +553,38 @@ impl<'a> Observer<'a> {
             Impact::None => Vec::new(),
         };
         sentences.join(" ").trim_end().to_owned()
+    }
+}
+
+/// Returns whether a node is joining the cluster at present.
+fn is_joining(node: &NodeHistory<'_>) -> bool {
+    node.present_state() == Some(OperationalState::Joining)
+}
+
+/// Returns whether a node is in an outage that includes a failure.
+fn has_failure_in_outage(node: &NodeHistory<'_>) -> bool {
+    node.open_outage().is_some_and(|outage| outage.has_failure)
+}
+
+fn to_open_diagnosis(diagnosis: &Diagnosis) -> OpenDiagnosis {
+    OpenDiagnosis { rule: diagnosis.rule.clone(), node: diagnosis.node.clone(), severity: diagnosis.severity }
+}
+
+/// Returns the sentence that announces an incident as a planned operation, or an empty string if there is none.
+fn describe_operation(
+    lead: Option<&Diagnosis>,
+    out: &[&NodeHistory<'_>],
+    status: &IncidentStatus,
+    details: &IncidentDetails,
+) -> String {
+    let is_planned = |node: &&NodeHistory<'_>| node.open_outage().is_some_and(|outage| outage.is_planned);
+    match lead {
+        Some(lead) => lead.title.clone(),
+        None if status.effect == Impact::NodeOut && out.iter().all(is_planned) => {
+            format!("Planned shutdown of {}", name_list(&status.nodes_out))
+        }
+        None if status.effect == Impact::ClusterDown => format!("{} All nodes were shut down.", details.impact),
+        None => String::new(),
     }
 }
 

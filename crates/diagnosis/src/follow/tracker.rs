@@ -145,40 +145,23 @@ impl IncidentTracker {
         };
         let known_until = self.known_until.or(input.log_end).unwrap_or_default();
         let last_end = self.last_end;
+
         let mut events = Vec::new();
-        let mut earlier = std::mem::take(&mut self.tracked);
-        // If two incidents turn out to be one, the one that has paged goes on.
-        earlier.sort_by_key(|tracked| {
-            tracked.open.as_ref().map_or((true, u64::MAX), |open| (!open.status.pages, open.status.number))
-        });
-        let mut matched: Vec<Option<Tracked>> = vec![None; input.incidents.len()];
-        for mut tracked in earlier {
-            match tracked.find_in(input.incidents).map(|index| &mut matched[index]) {
-                Some(Some(first)) => events.extend(tracked.open.zip(first.open.as_ref()).map(|(open, first)| {
-                    let news = format!("It is a part of #{}.", first.status.number);
-                    open.resolve(None, Resolution::Withdrawn, news, input.now)
-                })),
-                Some(free) => *free = Some(tracked),
-                None => {
-                    events.extend(tracked.resolve_if_gone(input));
-                    self.tracked.extend(tracked.open.is_some().then_some(tracked));
-                }
-            }
-        }
+        let matched = self.match_tracked(input, &mut events);
         let mut ids = Vec::from_iter(matched.iter().flatten().chain(&self.tracked).filter_map(Tracked::id));
+
         for (observed, tracked) in input.incidents.iter().zip(matched) {
             let mut tracked = tracked.unwrap_or_else(|| Tracked::new(observed, input, period, (known_until, last_end)));
             if tracked.observe(observed, input) {
                 if let Some(level) = tracked.level_to_open(observed, input, period, &mut events) {
-                    self.last_number += 1;
-                    let open =
-                        OpenIncident::new(observed, level, self.last_number, new_id(observed, self.last_number, &ids));
-                    ids.push(open.status.id.clone());
+                    let open = self.open_incident(observed, level, &mut ids);
                     events.push(open.opening(observed, input.now));
-                    (tracked.open, tracked.closed_at) = (Some(open), None);
+                    tracked.open = Some(open);
+                    tracked.closed_at = None;
                 }
                 tracked.report_changes(observed, input, &mut events);
             }
+
             if observed.level == Level::Over {
                 self.last_end = self.last_end.max(observed.to);
             }
@@ -186,9 +169,46 @@ impl IncidentTracker {
                 self.tracked.push(tracked);
             }
         }
+
         self.known_until = Some(known_until).max(self.last_end).max(input.log_end.map(|end| end - INCIDENT_GAP));
         self.is_running = true;
         events
+    }
+
+    /// Takes out the tracked incident that each incident of `input` continues. Of the others, only those that stay open
+    /// remain in the tracker. The resolutions are added to `events`.
+    fn match_tracked(&mut self, input: &TrackerInput<'_>, events: &mut Vec<FollowEvent>) -> Vec<Option<Tracked>> {
+        let mut earlier = std::mem::take(&mut self.tracked);
+        // If two incidents turn out to be one, the one that has paged goes on.
+        earlier.sort_by_key(|tracked| {
+            tracked.open.as_ref().map_or((true, u64::MAX), |open| (!open.status.pages, open.status.number))
+        });
+
+        let mut matched: Vec<Option<Tracked>> = vec![None; input.incidents.len()];
+        for mut tracked in earlier {
+            match tracked.find_in(input.incidents).map(|index| &mut matched[index]) {
+                Some(Some(first)) => events.extend(tracked.resolve_as_part_of(first, input.now)),
+                Some(free) => *free = Some(tracked),
+                None => {
+                    events.extend(tracked.resolve_if_gone(input));
+                    self.tracked.extend(tracked.open.is_some().then_some(tracked));
+                }
+            }
+        }
+        matched
+    }
+
+    /// Opens an incident with the next number, and with an id that it adds to `taken_ids`.
+    fn open_incident(
+        &mut self,
+        observed: &ObservedIncident,
+        level: Level,
+        taken_ids: &mut Vec<String>,
+    ) -> OpenIncident {
+        self.last_number += 1;
+        let id = new_id(observed, self.last_number, taken_ids);
+        taken_ids.push(id.clone());
+        OpenIncident::new(observed, level, self.last_number, id)
     }
 }
 
@@ -251,6 +271,7 @@ impl Tracked {
             })
         };
         let mut candidates = Vec::from_iter(outages.iter().filter_map(with_outage));
+
         if candidates.is_empty() {
             let has_diagnosis = |incident: &ObservedIncident| {
                 let is_current = incident.level != Level::Over || incident.to >= *from;
@@ -264,6 +285,7 @@ impl Tracked {
             candidates.extend(same_start().or_else(|| incidents.iter().position(has_diagnosis)));
             candidates.extend(incidents.iter().position(is_near).filter(|_| candidates.is_empty()));
         }
+
         candidates.into_iter().max_by_key(|index| (incidents[*index].level, *index))
     }
 
@@ -281,12 +303,14 @@ impl Tracked {
         }
         // The cluster's clock may have been set back.
         (self.since, self.last_fault.1) = (self.since.min(input.now), self.last_fault.1.min(input.now));
+
         // After a rotation, the logs may show the recovery without the failure.
         if observed.worst_level == Level::Failure || !self.has_unread_evidence(input) {
             (self.identity, self.is_seen) = (observed.identity.clone(), true);
         }
         self.expiry_seconds = observed.expiry.filter(|_| !is_down).map(|expiry| expiry.num_seconds());
         self.doubted_since = observed.confirmation_wait.map(|_| self.doubted_since.unwrap_or(input.now).min(input.now));
+
         let began = observed.last_fault.map_or(self.since, |last| last.min(self.since));
         let is_reported = self.open.as_ref().is_some_and(|open| open.status.pages || level < Level::Failure);
         self.doubted_since.zip(observed.confirmation_wait).is_none_or(|(since, wait)| input.has_lasted(since, wait))
@@ -306,6 +330,7 @@ impl Tracked {
         if self.open.is_some() || (!is_news && self.closed_at >= Some(self.level)) {
             return None;
         }
+
         let at = event_time(input.now);
         match self.level {
             Level::Failure => return Some(Level::Failure),
@@ -339,7 +364,7 @@ impl Tracked {
     fn report_changes(&mut self, observed: &ObservedIncident, input: &TrackerInput<'_>, events: &mut Vec<FollowEvent>) {
         let has_overrun = self.has_overrun(input);
         let Some(open) = &mut self.open else { return };
-        let nodes_out = &observed.status.nodes_out;
+
         let is_refuted = open.status.pages && self.is_seen && observed.worst_level <= Level::Planned;
         let is_active = match self.level {
             Level::Failure => true,
@@ -352,22 +377,41 @@ impl Tracked {
         };
         open.update(observed, self.level, is_active, input, events);
         self.inactive_since = (!is_active).then(|| self.inactive_since.unwrap_or(input.now).min(input.now));
-        let end = if let Some(since) = self.inactive_since {
-            let ended = observed.to.filter(|_| nodes_out.is_empty()).map_or(since, |to| to.min(since));
-            let end = match self.expired(input) {
-                Some(expired) => expired,
-                None if is_refuted => (Resolution::Withdrawn, REFUTED.to_owned()),
-                None => (Resolution::Over, describe_nodes_out(nodes_out)),
-            };
-            input.has_lasted(ended, input.stable_period).then_some(end)
-        } else if observed.is_committing && input.now - self.last_fault.1 >= MAX_STATUS_AGE {
-            Some((Resolution::Over, "The server commits again.".to_owned()))
-        } else {
-            self.expired(input)
-        };
-        let Some((resolution, news)) = end else { return };
+
+        let Some((resolution, news)) = self.resolution(observed, input, is_refuted) else { return };
         events.extend(self.open.take().map(|open| open.resolve(Some(observed), resolution, news, input.now)));
-        (self.closed_at, self.is_announced) = (Some(self.level), true);
+        self.closed_at = Some(self.level);
+        self.is_announced = true;
+    }
+
+    /// Returns how an open incident has ended and the news about that, or `None` if it cannot be resolved yet.
+    fn resolution(
+        &self,
+        observed: &ObservedIncident,
+        input: &TrackerInput<'_>,
+        is_refuted: bool,
+    ) -> Option<(Resolution, String)> {
+        let Some(inactive_since) = self.inactive_since else {
+            if observed.is_committing && input.now - self.last_fault.1 >= MAX_STATUS_AGE {
+                return Some((Resolution::Over, "The server commits again.".to_owned()));
+            }
+            return self.expired(input);
+        };
+
+        let nodes_out = &observed.status.nodes_out;
+        let ended = match observed.to {
+            Some(to) if nodes_out.is_empty() => to.min(inactive_since),
+            _ => inactive_since,
+        };
+        if !input.has_lasted(ended, input.stable_period) {
+            return None;
+        }
+
+        Some(match self.expired(input) {
+            Some(expired) => expired,
+            None if is_refuted => (Resolution::Withdrawn, REFUTED.to_owned()),
+            None => (Resolution::Over, describe_nodes_out(nodes_out)),
+        })
     }
 
     /// Returns the resolution of an incident whose end no line would show, once its faults have stopped recurring.
@@ -376,6 +420,12 @@ impl Tracked {
             self.expiry_seconds.filter(|seconds| (input.now - self.last_fault.1).num_seconds() >= *seconds)?;
         let news = format!("The end cannot be seen in the logs; nothing was logged for {}.", format_seconds(seconds));
         Some((Resolution::Unobserved, news))
+    }
+
+    /// Withdraws this incident because it is a part of `whole`. Returns `None` unless both are open.
+    fn resolve_as_part_of(self, whole: &Self, now: NaiveDateTime) -> Option<FollowEvent> {
+        let news = format!("It is a part of #{}.", whole.open.as_ref()?.status.number);
+        Some(self.open?.resolve(None, Resolution::Withdrawn, news, now))
     }
 
     /// Resolves an open incident that the analysis no longer shows.

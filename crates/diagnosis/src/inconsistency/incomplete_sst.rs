@@ -18,6 +18,7 @@ use galera_rca_model::cluster::{ClusterModel, Moment};
 use galera_rca_model::event_log::MAX_SKIPPED_OBJECTS;
 use galera_rca_model::facts::LogFact;
 use galera_rca_model::ids::ClusterId;
+use galera_rca_node::catalog::Catalog;
 use galera_rca_node::configuration::load::FileLine;
 use galera_rca_node::host_facts::{FactList, FileEntry, linked_table_name};
 use galera_rca_plan::fault::DataDifference;
@@ -98,7 +99,8 @@ fn causes_of<'a>(received: &ReceivedSst<'a>, sources: &Sources<'a>) -> Vec<Cause
 
 /// Returns the filter that has left tables out of an SST, unless the catalogs show that the joiner has all of them now.
 fn applied_filter<'a>(received: &ReceivedSst<'a>, sources: &Sources<'a>) -> Option<Cause<'a>> {
-    let (model, Sst { donor, joiner, line }) = (sources.model, received.sst);
+    let model = sources.model;
+    let Sst { donor, joiner, line } = received.sst;
     let settings_of = |name: &str| sources.nodes.iter().find(|node| node.name == name);
     let donor_files = settings_of(donor).and_then(|donor| donor.files);
     let filter = donor_files.and_then(|files| backup_filter::filters(files).pop());
@@ -119,16 +121,24 @@ fn applied_filter<'a>(received: &ReceivedSst<'a>, sources: &Sources<'a>) -> Opti
         return (!received.skipped.is_empty() || !is_logged).then_some(Cause::Filter(filter));
     };
 
+    (!is_restored(received, expected, actual, model)).then_some(Cause::Filter(filter))
+}
+
+/// Returns whether the catalogs of the `donor` and the `joiner` show that the joiner has the skipped tables now.
+fn is_restored(received: &ReceivedSst<'_>, donor: &Catalog, joiner: &Catalog, model: &ClusterModel<'_>) -> bool {
+    let differences = differences_between(donor, joiner);
+    let is_equal = differences.objects.is_empty() && (differences.is_complete || received.skipped.is_empty());
+
     // A rebuilt donor may lack the tables too. Otherwise equal catalogs show that they were loaded or dropped since.
-    let is_donor_rebuilt = model.completed_ssts().iter().any(|sst| sst.joiner == donor && sst.line.at > line.at);
-    let has_object = |object: &&str| {
-        let mut tables = actual.of_kind("table");
-        tables.any(|table| table.schema == *object || format!("{}.{}", table.schema, table.name) == *object)
-    };
-    let found = differences_between(expected, actual);
-    let is_equal = found.objects.is_empty() && (found.is_complete || received.skipped.is_empty());
-    let is_restored = is_equal && (!is_donor_rebuilt || received.skipped.keys().all(has_object));
-    (!is_restored).then_some(Cause::Filter(filter))
+    let sst = received.sst;
+    let is_donor_rebuilt =
+        model.completed_ssts().iter().any(|later| later.joiner == sst.donor && later.line.at > sst.line.at);
+    is_equal && (!is_donor_rebuilt || received.skipped.keys().all(|object| has_tables_of(joiner, object)))
+}
+
+/// Returns whether a catalog has the table `object`, or any table in the schema of that name.
+fn has_tables_of(catalog: &Catalog, object: &str) -> bool {
+    catalog.of_kind("table").any(|table| table.schema == object || format!("{}.{}", table.schema, table.name) == object)
 }
 
 /// Returns the tables with a `DATA DIRECTORY` that already existed at `line`. Creating one changes the directory of its
@@ -221,16 +231,18 @@ impl<'a> Fault<'_, 'a> {
         finding.scope.effect = (!is_contained).then_some(Effect::DataAtRisk);
         finding.scope.resolved_by = Some(ResolvedBy::Sst);
         finding.scope.difference = Some(self.difference());
-        (finding.role, finding.severity) = (Some(Role::Cause), Severity::Critical);
+        finding.role = Some(Role::Cause);
+        finding.severity = Severity::Critical;
 
         let has_complete_member = self.complete.iter().any(is_serving);
+        let is_cluster_incomplete = !serving.is_empty() && !has_complete_member;
         let text = OmissionText {
             base: finding.text,
             passed_on: self.describe_copies(),
             protection: (has_complete_member && !serving.is_empty()).then(|| keep_clients_away(&serving)),
             fixes: self.fixes(sources),
             existing_file: self.latest().origin.existing_file.map(str::to_owned),
-            data: self.data_statement(!serving.is_empty() && !has_complete_member),
+            data: self.data_statement(is_cluster_incomplete),
         };
         Some(Finding { text: Box::new(text), ..finding })
     }
@@ -250,21 +262,15 @@ impl<'a> Fault<'_, 'a> {
 
         match (cause, origin.existing_file) {
             (Cause::FailedMove(_), Some(file)) => {
-                check.with_text("reason", format!("{file} already exists")).with_text(
-                    "correction",
-                    format!(
-                        "Move {file} and any other old table files outside the data directory away, and keep them."
-                    ),
-                )
+                let correction = format!(
+                    "Move {file} and any other old table files outside the data directory away, and keep them."
+                );
+                check.with_text("reason", format!("{file} already exists")).with_text("correction", correction)
             }
             (Cause::FailedMove(error), None) => {
-                check.with_text("reason", format!("of the error '{}'", error.text)).with_text(
-                    "correction",
-                    format!(
-                        "Remove the cause of the error '{}', so that the user of the server can write there.",
-                        error.text
-                    ),
-                )
+                let reason = format!("of the error '{}'", error.text);
+                let correction = format!("Remove the cause {reason}, so that the user of the server can write there.");
+                check.with_text("reason", reason).with_text("correction", correction)
             }
             (Cause::Filter(Some(filter)), _) => check.with_text("option", filter.option()).with_line(filter.position),
             (Cause::Filter(None), _) => check,
@@ -350,7 +356,9 @@ impl<'a> Fault<'_, 'a> {
 
     /// Says what is at risk. `is_cluster_incomplete` means that only nodes without the tables are in service.
     fn data_statement(&self, is_cluster_incomplete: bool) -> DataStatement {
-        let (tables, lacking) = (self.describe_tables(), format_name_list(&self.lacking));
+        let tables = self.describe_tables();
+        let lacking = format_name_list(&self.lacking);
+
         let (answer, nodes, text) = match (self.complete, self.rows_to_compare()) {
             ([], _) => (
                 DataAnswer::MayBeLost,
@@ -380,6 +388,7 @@ impl<'a> Fault<'_, 'a> {
                 format!("Data may differ: {lacking} did not receive {tables}, which Synced does not show."),
             ),
         };
+
         let (nodes, text) = (escape(nodes), sanitize(&text));
         DataStatement { answer, scope: Default::default(), nodes, text, evidence: Vec::new(), is_current: true }
     }

@@ -83,6 +83,14 @@ enum Proof {
     Differs,
 }
 
+/// How a setting that differs relates to the inconsistency.
+enum Link {
+    Cause,
+    /// It tells the sides apart, but nothing connects it with the error.
+    Candidate,
+    Unrelated,
+}
+
 /// Replaces the open findings about an inconsistency with one that has its origin. The settings that it names as the
 /// cause are removed from `differences`.
 pub(crate) fn trace<'a>(findings: &mut Vec<Finding<'a>>, differences: &mut Vec<Difference>, sources: &Sources<'_>) {
@@ -92,48 +100,64 @@ pub(crate) fn trace<'a>(findings: &mut Vec<Finding<'a>>, differences: &mut Vec<D
     if !has_open_fault && differences.is_empty() && sources.nodes.is_empty() {
         return;
     }
+
     let rules = config_check(SETTING_CHECK).map_or(&[][..], |check| &check.explains);
     let is_inconsistency = |finding: &Finding<'_>| finding.is_open() && rules.iter().any(|rule| rule == finding.rule);
     // With several clusters in the input, the nodes of the others keep their own findings.
-    let is_in_main_cluster = |finding: &Finding<'_>| {
-        sources.model.nodes_of(ClusterId::MAIN).any(|node| finding.involves(&sanitize(node.name)))
-    };
-    let is_open = |finding: &Finding<'_>| is_inconsistency(finding) && is_in_main_cluster(finding);
+    let is_open = |finding: &Finding<'_>| is_inconsistency(finding) && is_in_main_cluster(finding, sources.model);
     let open = Vec::from_iter(findings.iter().filter(|finding| is_open(finding)));
+
     let Some(mut trace) = Trace::find(&open, differences, sources) else { return };
     trace.link_settings(differences, sources);
     if open.is_empty() && !trace.is_failure() {
         return;
     }
-    if trace.proof == Proof::Equal && trace.vote.is_none() {
-        let failures = findings.iter_mut().filter(|finding| is_open(finding) && !trace.has_skipped_rows);
-        failures.for_each(|finding| finding.severity = finding.severity.min(Severity::Warning));
-    }
 
-    let worst = findings.iter().enumerate().filter(|(_, finding)| is_open(finding) && trace.involves(finding));
-    let worst = worst.max_by_key(|(_, finding)| {
-        (
-            !finding.scope.nodes_out.is_empty(),
-            finding.role == Some(Role::Cause),
-            finding.severity,
-            finding.observed.latest,
-        )
-    });
-    let mut root = worst.map(|(index, _)| index).map(|index| findings.remove(index));
-    if let Some(root) = root.as_mut().filter(|_| trace.change.is_some() || !trace.causes.is_empty()) {
-        for symptom in findings.extract_if(.., |finding| is_open(finding) && trace.involves(finding)) {
-            absorb(root, symptom);
+    let is_harmless_now = trace.proof == Proof::Equal && trace.vote.is_none() && !trace.has_skipped_rows;
+    if is_harmless_now {
+        for finding in findings.iter_mut().filter(|finding| is_open(finding)) {
+            finding.severity = finding.severity.min(Severity::Warning);
         }
     }
+
+    let root = take_root(findings, &trace, |finding| is_open(finding) && trace.involves(finding));
     let Some(mut finding) = text::explain(&trace, root, sources) else { return };
     if trace.is_failure() && trace.vote.is_none() {
         finding.severity = finding.severity.max(Severity::Error);
         finding.scope.effect = Some(Effect::DataAtRisk);
     }
+
     differences.retain(|difference| trace.blamed().iter().all(|blamed| blamed.name != difference.name));
     // The findings of the logs precede those of all other sources.
     let place = findings.partition_point(|other| other.source == Source::Log);
     findings.insert(place, finding);
+}
+
+/// Returns whether a finding is about a node of the main cluster.
+fn is_in_main_cluster(finding: &Finding<'_>, model: &ClusterModel<'_>) -> bool {
+    model.nodes_of(ClusterId::MAIN).any(|node| finding.involves(&sanitize(node.name)))
+}
+
+/// Removes and returns the worst finding that `is_related` accepts. If `trace` has found an origin, the other related
+/// findings are folded under it.
+fn take_root<'a>(
+    findings: &mut Vec<Finding<'a>>,
+    trace: &Trace<'_>,
+    is_related: impl Fn(&Finding<'_>) -> bool,
+) -> Option<Finding<'a>> {
+    let related = findings.iter().enumerate().filter(|(_, finding)| is_related(finding));
+    let (index, _) = related.max_by_key(|(_, finding)| {
+        let has_nodes_out = !finding.scope.nodes_out.is_empty();
+        (has_nodes_out, finding.role == Some(Role::Cause), finding.severity, finding.observed.latest)
+    })?;
+    let mut root = findings.remove(index);
+
+    if trace.change.is_some() || !trace.causes.is_empty() {
+        for symptom in findings.extract_if(.., |finding| is_related(finding)) {
+            absorb(&mut root, symptom);
+        }
+    }
+    Some(root)
 }
 
 /// Folds `symptom` under `root`.
@@ -156,16 +180,8 @@ impl<'a> Trace<'a> {
     fn find(open: &[&Finding<'_>], differences: &[Difference], sources: &Sources<'a>) -> Option<Self> {
         let model = sources.model;
         let mut votes = if open.is_empty() { Vec::new() } else { model.votes() };
-        let is_open = |vote: &Ballot<'_>| {
-            let mut periods = open
-                .iter()
-                .filter(|finding| !finding.scope.nodes_out.is_empty())
-                .filter_map(|finding| finding.observed.latest);
-            vote.at.is_some_and(|at| {
-                periods.any(|(from, to)| from - SAME_EVENT_WINDOW <= at && at <= to + SAME_EVENT_WINDOW)
-            })
-        };
-        let vote = votes.iter().rposition(is_open).map(|index| votes.remove(index));
+        let vote = votes.iter().rposition(|vote| is_during_outage(vote, open)).map(|index| votes.remove(index));
+
         let mut trace = Self {
             earlier_rebuild: vote.as_ref().and_then(|vote| find_earlier_rebuild(model, vote, &votes)),
             vote,
@@ -181,9 +197,11 @@ impl<'a> Trace<'a> {
             candidates: Vec::new(),
             are_settings_known: false,
         };
+
         trace.choose_change(sources);
         if let Some(change) = &trace.change {
-            (trace.failing, trace.succeeding) = (to_strings(&change.logged_by), to_strings(&change.unaffected));
+            trace.failing = to_strings(&change.logged_by);
+            trace.succeeding = to_strings(&change.unaffected);
             if let LocalChangeKind::Skipped { error, code, .. } = change.kind {
                 trace.errors.push((code, error.to_owned()));
             }
@@ -203,9 +221,11 @@ impl<'a> Trace<'a> {
         } else if self.has_skipped_rows {
             return;
         }
+
         let mut comparisons = BTreeMap::new();
         let mut judged =
             Vec::from_iter(changes.into_iter().map(|change| (prove(&change, sources, &mut comparisons), change)));
+
         let table = self.vote.as_ref().and_then(Ballot::affected_table);
         let concerns_vote = |change: &LocalChange<'_>| match (&change.kind, table) {
             (LocalChangeKind::Skipped { statement, .. }, Some(table)) => statement.concerns(table),
@@ -218,6 +238,7 @@ impl<'a> Trace<'a> {
         let relevant = judged.iter().enumerate().filter(|(_, (_, change))| concerns_vote(change));
         let best = relevant.max_by_key(|(index, (proof, change))| (!is_follow_up(change), *proof, Reverse(*index)));
         let Some((index, _)) = best else { return };
+
         let (proof, change) = judged.remove(index);
         judged.retain(|(proof, other)| *proof != Proof::Equal && other.affected_now == change.affected_now);
         self.further_changes = judged.into_iter().map(|(_, other)| other).collect();
@@ -231,6 +252,7 @@ impl<'a> Trace<'a> {
         names.extend(sources.nodes.iter().map(|node| node.name));
         names.sort_unstable();
         names.dedup();
+
         let has_logged_error =
             |name: &str| open.iter().any(|finding| finding.observed.observed_by.contains(&sanitize(name)));
         let voters = self.vote.as_ref().map(|vote| display_names(model, vote.voters(false))).unwrap_or_default();
@@ -238,6 +260,7 @@ impl<'a> Trace<'a> {
             let has_failed = if voters.is_empty() { has_logged_error(name) } else { voters.contains(&name) };
             if has_failed { &mut self.failing } else { &mut self.succeeding }.push(name.to_owned());
         }
+
         let lines = open.iter().flat_map(|finding| &finding.observed.evidence).map(|line| line.text.as_str());
         for line in self.vote.as_ref().and_then(|vote| vote.error).into_iter().chain(lines) {
             let code = line.split_once("Error_code: ").and_then(|(_, rest)| rest.get(..4)?.parse().ok());
@@ -274,62 +297,84 @@ impl<'a> Trace<'a> {
         if matches!(self.change, Some(LocalChange { kind: LocalChangeKind::Imported { .. }, .. })) {
             return;
         }
-        let table = self.vote.as_ref().and_then(Ballot::affected_table);
+
         for difference in differences {
-            let separates = difference.separates(&self.failing, &self.succeeding);
-            let is_named = self.errors.iter().any(|(_, message)| difference.is_named_in(message));
-            let is_listed = difference
-                .spec
-                .is_some_and(|spec| self.errors.iter().any(|(code, message)| spec.explains(*code, message)));
-            let (is_cause, is_candidate) = match difference.effect() {
-                // A filter makes the nodes differ even if all of them have it.
-                Some(effect) if effect.keeps_rows_local() => {
-                    (is_listed && self.change.is_none() && table.is_none_or(|table| difference.filters(table)), false)
-                }
-                Some(SettingEffect::SkipsRows) => (
-                    self.has_skipped_rows
-                        && difference.wrong_nodes().iter().any(|node| self.failing.iter().any(|own| own == node)),
-                    false,
-                ),
-                Some(SettingEffect::Rejected) => (false, false),
-                _ => (separates && (is_named || is_listed), separates),
-            };
-            if is_cause {
-                self.causes.push(difference.clone());
-            } else if is_candidate {
-                self.candidates.push(difference.clone());
+            match self.link_of(difference) {
+                Link::Cause => self.causes.push(difference.clone()),
+                Link::Candidate => self.candidates.push(difference.clone()),
+                Link::Unrelated => {}
             }
         }
+
+        self.narrow_causes();
+        if self.silent_differences.is_some() {
+            self.keep_candidates_for_definitions();
+        }
+        self.rank_candidates();
+    }
+
+    /// Decides whether a setting that differs is a cause, a candidate or neither.
+    fn link_of(&self, difference: &Difference) -> Link {
+        let is_listed =
+            difference.spec.is_some_and(|spec| self.errors.iter().any(|(code, message)| spec.explains(*code, message)));
+
+        match difference.effect() {
+            // A filter makes the nodes differ even if all of them have it.
+            Some(effect) if effect.keeps_rows_local() => {
+                let table = self.vote.as_ref().and_then(Ballot::affected_table);
+                let covers_table = table.is_none_or(|table| difference.filters(table));
+                if is_listed && self.change.is_none() && covers_table { Link::Cause } else { Link::Unrelated }
+            }
+            Some(SettingEffect::SkipsRows) => {
+                let is_on_failing_node =
+                    difference.wrong_nodes().iter().any(|node| self.failing.iter().any(|failing| failing == node));
+                if self.has_skipped_rows && is_on_failing_node { Link::Cause } else { Link::Unrelated }
+            }
+            Some(SettingEffect::Rejected) => Link::Unrelated,
+            _ if !difference.separates(&self.failing, &self.succeeding) => Link::Unrelated,
+            _ if is_listed || is_named_in_errors(difference, &self.errors) => Link::Cause,
+            _ => Link::Candidate,
+        }
+    }
+
+    /// Keeps the causes that an error names, if there are any, and drops those that only follow another variable.
+    fn narrow_causes(&mut self) {
         // The error of one setting can also be listed for another.
-        let is_named = |difference: &Difference| self.errors.iter().any(|(_, message)| difference.is_named_in(message));
-        if self.causes.iter().any(is_named) && !self.has_skipped_rows {
-            let others = Vec::from_iter(self.causes.extract_if(.., |cause| !is_named(cause)));
+        let errors = &self.errors;
+        if self.causes.iter().any(|cause| is_named_in_errors(cause, errors)) && !self.has_skipped_rows {
+            let others = Vec::from_iter(self.causes.extract_if(.., |cause| !is_named_in_errors(cause, errors)));
             self.candidates.splice(0..0, others);
         }
-        // Some variables follow another one, as alter_algorithm follows old_alter_table. Only the one in the file can be removed.
+
+        // Some variables follow another one, as alter_algorithm follows old_alter_table. Only the one in the file can be
+        // removed.
         let entry = |difference: &Difference| difference.spec.map(|spec| &spec.names);
         let in_files = Vec::from_iter(self.causes.iter().filter(|cause| cause.is_in_option_file()).map(entry));
         self.causes
             .retain(|cause| cause.is_in_option_file() || cause.spec.is_none() || !in_files.contains(&entry(cause)));
-        if self.silent_differences.is_some() {
-            self.candidates.retain(may_change_definitions);
-            // A setting that is known to change definitions is more likely than one about which nothing is known.
-            let is_known = |candidate: &Difference| candidate.effect() == Some(SettingEffect::Definitions);
-            if self.candidates.iter().any(is_known) {
-                self.candidates.retain(is_known);
-            }
+    }
+
+    /// Keeps the candidates that can make definitions differ although no statement fails.
+    fn keep_candidates_for_definitions(&mut self) {
+        self.candidates.retain(may_change_definitions);
+        // A setting that is known to change definitions is more likely than one about which nothing is known.
+        let is_known = |candidate: &Difference| candidate.effect() == Some(SettingEffect::Definitions);
+        if self.candidates.iter().any(is_known) {
+            self.candidates.retain(is_known);
         }
+    }
+
+    /// Keeps the candidates whose names share the most words with the errors, the statement and the differing
+    /// definitions.
+    fn rank_candidates(&mut self) {
         let mut texts = Vec::from_iter(self.errors.iter().map(|(_, message)| message.to_lowercase()));
         texts.extend(self.statement().map(|statement| statement.to_string().to_lowercase()));
-        texts.extend(
-            self.silent_differences.iter().flat_map(|found| &found.details).map(|detail| detail.to_lowercase()),
-        );
-        let shared_words = |name: &str| {
-            name.split('_')
-                .filter(|word| word.len() > 3 && texts.iter().any(|text| text.contains(word.trim_end_matches('s'))))
-                .count()
-        };
-        self.candidates.sort_by_key(|candidate| (Reverse(shared_words(&candidate.name)), candidate.spec.is_none()));
+        if let Some(differences) = &self.silent_differences {
+            texts.extend(differences.details.iter().map(|detail| detail.to_lowercase()));
+        }
+
+        self.candidates
+            .sort_by_key(|candidate| (Reverse(count_shared_words(&candidate.name, &texts)), candidate.spec.is_none()));
         self.candidates.truncate(MAX_CANDIDATES);
     }
 
@@ -366,6 +411,17 @@ impl<'a> Trace<'a> {
     }
 }
 
+/// Returns whether the message of one of the `errors` names the setting.
+fn is_named_in_errors(difference: &Difference, errors: &[(Option<u32>, String)]) -> bool {
+    errors.iter().any(|(_, message)| difference.is_named_in(message))
+}
+
+/// Counts the words of more than three letters in the name of a setting that occur in one of the `texts`.
+fn count_shared_words(name: &str, texts: &[String]) -> usize {
+    let words = name.split('_').filter(|word| word.len() > 3);
+    words.filter(|word| texts.iter().any(|text| text.contains(word.trim_end_matches('s')))).count()
+}
+
 fn to_strings(names: &[&str]) -> Vec<String> {
     names.iter().map(|name| (*name).to_owned()).collect()
 }
@@ -376,6 +432,14 @@ fn display_names<'a>(model: &ClusterModel<'a>, names: Vec<&'a str>) -> Vec<&'a s
 
 fn is_follow_up(change: &LocalChange<'_>) -> bool {
     matches!(change.kind, LocalChangeKind::Skipped { code: Some(code), .. } if FOLLOW_UP_ERRORS.contains(&code))
+}
+
+/// Returns whether a vote took place around the time of an `open` finding that has taken a node out of service.
+fn is_during_outage(vote: &Ballot<'_>, open: &[&Finding<'_>]) -> bool {
+    let Some(at) = vote.at else { return false };
+    let outages = open.iter().filter(|finding| !finding.scope.nodes_out.is_empty());
+    let mut periods = outages.filter_map(|finding| finding.observed.latest);
+    periods.any(|(from, to)| from - SAME_EVENT_WINDOW <= at && at <= to + SAME_EVENT_WINDOW)
 }
 
 /// Returns whether a change precedes a vote, and divides the voters as the vote did.

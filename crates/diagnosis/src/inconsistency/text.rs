@@ -18,6 +18,7 @@ use galera_rca_text::prose::format_name_list;
 
 use super::{Proof, SETTING_CHECK, Sources, Trace, is_follow_up};
 use crate::check::{self, CheckFinding};
+use crate::compare::CatalogDifferences;
 use crate::diagnose::commands::checks::build_checks;
 use crate::diagnose::matching::finding::{Finding, FindingText, ObservedFault};
 use crate::diagnose::text::diagnosis::MAX_EVIDENCE_LINES;
@@ -59,6 +60,7 @@ pub(super) fn explain<'a>(trace: &Trace<'_>, root: Option<Finding<'a>>, sources:
         (Some(check), Some(root)) => replace_text(trace, root, check),
         (check, root) => check.or(root)?,
     };
+
     let events = events(trace, sources.model);
     let mut sentences = describe_origin(trace, &events, replaces_text, sources.model);
     let (mut checks, mut remedies) = (Vec::new(), Vec::new());
@@ -74,9 +76,11 @@ pub(super) fn explain<'a>(trace: &Trace<'_>, root: Option<Finding<'a>>, sources:
         let step = format!("Keep the saved data of {}: no other node has the {rows}.", format_name_list(&nodes));
         remedy(RemedyKind::Prevention, step)
     }));
+
     let has_origin = trace.change.is_some() || !blamed.is_empty();
     let origin = has_origin.then(|| InconsistencyOrigin { events, data: data_statement(trace) });
     finding.scope.difference = has_origin.then(|| difference(trace));
+
     let sentences = sentences.iter().map(|sentence| sanitize(sentence)).collect();
     let text =
         TracedText { base: finding.text, sentences, checks, remedies, is_setting_blamed: !blamed.is_empty(), origin };
@@ -121,38 +125,9 @@ fn replace_text<'a>(trace: &Trace<'_>, mut root: Finding<'a>, check: Finding<'a>
 
 /// Returns the events from the setting to the last SST that has passed the difference on.
 fn events(trace: &Trace<'_>, model: &ClusterModel<'_>) -> Vec<KeyEvent> {
-    let new_event = |kind, nodes: &[&str], description: String, input, line| KeyEvent {
-        kind,
-        at: None,
-        until: None,
-        nodes: nodes.iter().copied().map(sanitize).collect(),
-        seqno: None,
-        lost_seqnos: None,
-        count: 1,
-        description: sanitize(&description),
-        caused_by: None,
-        diagnosis: None,
-        reason: None,
-        endangers_data: false,
-        is_noticed_death: false,
-        is_host_failure: false,
-        input,
-        line,
-        quote: None,
-    };
-    let logged = |kind, nodes: &[&str], description, moment: Moment| {
-        let place = log_position(&model.logs()[moment.log], moment.position);
-        KeyEvent { at: moment.at.map(Into::into), ..new_event(kind, nodes, description, place.input, place.line) }
-    };
-    let mut events = Vec::new();
-    if let Some(cause) = trace.causes.first()
-        && let Some(line) = cause.evidence().into_iter().next()
-    {
-        let event =
-            new_event(EventKind::Setting, &cause.wrong_nodes(), cause.describe(), sanitize(&line.input), line.line);
-        events.push(KeyEvent { quote: Some(sanitize(&line.text)), ..event });
-    }
+    let mut events = Vec::from_iter(trace.causes.first().and_then(setting_event));
     let Some(change) = &trace.change else { return events };
+
     let names = format_name_list(&change.logged_by);
     let (description, result) = match (&change.kind, trace.further_changes.len()) {
         (LocalChangeKind::Imported { table }, _) => {
@@ -163,12 +138,56 @@ fn events(trace: &Trace<'_>, model: &ClusterModel<'_>) -> Vec<KeyEvent> {
             (format!("{names} skipped {statement} and {more} more"), "that gap")
         }
     };
-    events.push(logged(EventKind::LocalChange, &change.logged_by, description, change.line));
+    events.push(logged_event(EventKind::LocalChange, &change.logged_by, &description, change.line, model));
+
     for sst in &change.copies {
         let description = format!("An SST from {} passed {result} on to {}", sst.donor, sst.joiner);
-        events.push(logged(EventKind::Copy, &[sst.joiner], description, sst.line));
+        events.push(logged_event(EventKind::Copy, &[sst.joiner], &description, sst.line, model));
     }
     events
+}
+
+/// Returns the event for the setting that is the cause, or `None` if no line shows its value.
+fn setting_event(cause: &Difference) -> Option<KeyEvent> {
+    let line = cause.evidence().into_iter().next()?;
+    let event =
+        new_event(EventKind::Setting, &cause.wrong_nodes(), &cause.describe(), sanitize(&line.input), line.line);
+    Some(KeyEvent { quote: Some(sanitize(&line.text)), ..event })
+}
+
+/// Creates an event with the time and the position of a log line.
+fn logged_event(
+    kind: EventKind,
+    nodes: &[&str],
+    description: &str,
+    line: Moment,
+    model: &ClusterModel<'_>,
+) -> KeyEvent {
+    let place = log_position(&model.logs()[line.log], line.position);
+    KeyEvent { at: line.at.map(Into::into), ..new_event(kind, nodes, description, place.input, place.line) }
+}
+
+/// Creates an event without a time. `input` must already be escaped.
+fn new_event(kind: EventKind, nodes: &[&str], description: &str, input: String, line: u64) -> KeyEvent {
+    KeyEvent {
+        kind,
+        at: None,
+        until: None,
+        nodes: nodes.iter().copied().map(sanitize).collect(),
+        seqno: None,
+        lost_seqnos: None,
+        count: 1,
+        description: sanitize(description),
+        caused_by: None,
+        diagnosis: None,
+        reason: None,
+        endangers_data: false,
+        is_noticed_death: false,
+        is_host_failure: false,
+        input,
+        line,
+        quote: None,
+    }
 }
 
 /// Returns the sentences that lead from the setting to the present state.
@@ -185,22 +204,20 @@ fn describe_origin(
         event.at.is_some() && (replaces_text || trace.vote.is_some() || event.kind == EventKind::Copy)
     };
     sentences.extend(events.iter().filter(is_new).map(|event| event.sentence(end)));
-    let table = trace.vote.as_ref().and_then(Ballot::affected_table);
-    sentences.extend(trace.silent_differences.as_ref().map(|found| match &found.objects[..] {
-        [] => "The collected accounts differ.".to_owned(),
-        [only] => format!("The definition of {only} differs."),
-        [first, others @ ..] => format!("The definitions of {first} and {} more differ.", others.len()),
-    }));
-    match table {
-        Some(table) if replaces_text => sentences.push(format!("A write to {table} then caused a vote.")),
-        _ if trace.has_skipped_rows && replaces_text => {
-            sentences.push("An applier has skipped such a change.".to_owned())
+    sentences.extend(trace.silent_differences.as_ref().map(describe_silent_differences));
+
+    if replaces_text {
+        if let Some(table) = trace.vote.as_ref().and_then(Ballot::affected_table) {
+            sentences.push(format!("A write to {table} then caused a vote."));
+        } else if trace.has_skipped_rows {
+            sentences.push("An applier has skipped such a change.".to_owned());
         }
-        _ => {}
     }
+
     if trace.proof == Proof::Equal && trace.vote.is_none() {
         sentences.push("The collected definitions and accounts are equal now.".to_owned());
     }
+
     if let [_, others @ ..] = trace.blamed()
         && trace.causes.is_empty()
         && !others.is_empty()
@@ -211,6 +228,15 @@ fn describe_origin(
         sentences.push(format!("{} was rebuilt after a similar vote, and the fault has returned.", sst.joiner));
     }
     sentences
+}
+
+/// Returns the sentence about catalogs that differ although no statement failed.
+fn describe_silent_differences(differences: &CatalogDifferences) -> String {
+    match &differences.objects[..] {
+        [] => "The collected accounts differ.".to_owned(),
+        [only] => format!("The definition of {only} differs."),
+        [first, others @ ..] => format!("The definitions of {first} and {} more differ.", others.len()),
+    }
 }
 
 fn list_names(differences: &[Difference]) -> String {

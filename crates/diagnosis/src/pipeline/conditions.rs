@@ -16,7 +16,7 @@ use galera_rca_text::printable::sanitize;
 
 use super::effect::ClusterEffects;
 use super::fold::Fault;
-use crate::diagnose::matching::finding::Finding;
+use crate::diagnose::matching::finding::{Finding, RuleConditions};
 use crate::verify::{describe_remote, members, target_nodes};
 
 /// Minimum confidence of a fault that a check has confirmed.
@@ -58,12 +58,7 @@ pub(super) fn decide(
 ) {
     let collected = effects.configurations.iter().filter_map(|node| ExaminedNode::of_collected(node, effects.model));
     let collected = Vec::from_iter(collected);
-    let mut nodes = Vec::from_iter(verification.iter().flat_map(|verification| &verification.nodes));
-    for node in &collected {
-        if nodes.iter().all(|examined| examined.name() != node.name()) {
-            nodes.push(node);
-        }
-    }
+    let nodes = merge_examined_nodes(verification, &collected);
     if nodes.is_empty() && verification.is_none() {
         return;
     }
@@ -73,6 +68,7 @@ pub(super) fn decide(
     for fault in faults {
         let commands = verification.and_then(|verification| verification.commands.get(&fault.id));
         fault.answers.checks = commands.cloned().unwrap_or_default();
+
         // The report of a collection already has the observation of an obstacle as its cause. A report that ends at an
         // earlier time cannot use facts that were collected later.
         let is_undecided = fault.root.is_open() && fault.confirmations.is_empty() && !fault.is_corrected;
@@ -82,12 +78,26 @@ pub(super) fn decide(
     }
 }
 
+/// Returns the nodes that `verify` has examined, followed by the `collected` ones that it has not.
+fn merge_examined_nodes<'a>(
+    verification: Option<&'a Verification>,
+    collected: &'a [ExaminedNode],
+) -> Vec<&'a ExaminedNode> {
+    let mut nodes = Vec::from_iter(verification.into_iter().flat_map(|verification| &verification.nodes));
+    for node in collected {
+        if nodes.iter().all(|examined| examined.name() != node.name()) {
+            nodes.push(node);
+        }
+    }
+    nodes
+}
+
 impl Facts<'_> {
+    /// Answers the checks and the alternatives of a fault, and lets an alternative replace a cause that is not proven.
     fn decide_fault(&self, fault: &mut Fault<'_>) {
-        let conditions = if fault.is_overruled { Default::default() } else { fault.root.text.conditions() };
-        let answer = |spec: &CheckSpec| Some((spec.clone(), self.answer(spec, &fault.root)?));
-        let checks = Vec::from_iter(conditions.checks.iter().filter_map(answer));
-        let alternatives = Vec::from_iter(conditions.alternatives.iter().filter_map(answer));
+        let conditions = if fault.is_overruled { RuleConditions::default() } else { fault.root.text.conditions() };
+        let checks = self.answer_all(&conditions.checks, &fault.root);
+        let alternatives = self.answer_all(&conditions.alternatives, &fault.root);
         let are_all_answered = checks.len() == conditions.checks.len();
         fault.answers.checks.extend(checks);
 
@@ -97,38 +107,60 @@ impl Facts<'_> {
             None => combine(&fault.answers.checks),
         };
 
-        let result = outcome.as_ref().map(|own| own.result);
+        let result = outcome.as_ref().map(|outcome| outcome.result);
         let is_refuted = are_all_answered && result == Some(CheckResult::Refuted);
         // A cause that the facts confirm also outranks one that they leave open. The state of a server does not count,
         // because a stopped peer makes the conditions about its ports unmet too.
         let is_unproven = result != Some(CheckResult::Confirmed)
             && !conditions.checks.is_empty()
-            && conditions.checks.iter().flat_map(|spec| &spec.condition).all(|own| !own.is_about_state());
+            && conditions.checks.iter().flat_map(|spec| &spec.condition).all(|condition| !condition.is_about_state());
         let is_open_to_others = is_refuted || is_unproven || (conditions.has_no_usual_cause && obstacle.is_none());
-        let present = alternatives.iter().find(|(spec, answer)| shows_cause(spec, answer));
-        if let Some((spec, answer)) = present.filter(|_| is_open_to_others && fault.root.is_open()) {
-            fault.root.observed.node = Some(self.nodes_at_fault(spec, &fault.root));
-            (fault.root.role, fault.is_corrected) = (Some(Role::Cause), false);
-            (fault.answers.chosen, outcome) = (Some(spec.clone()), Some(answer.clone()));
-        }
-        // The checks of a message without a usual cause test only some of its causes.
-        if let Some(outcome) =
-            outcome.as_mut().filter(|own| conditions.has_no_usual_cause && own.result == CheckResult::Refuted)
+
+        if is_open_to_others
+            && fault.root.is_open()
+            && let Some((spec, answer)) = alternatives.iter().find(|(spec, answer)| shows_cause(spec, answer))
         {
-            outcome.result = CheckResult::Unclear;
+            self.choose_alternative(fault, spec);
+            outcome = Some(answer.clone());
         }
         fault.answers.alternatives = alternatives;
 
+        // The checks of a message without a usual cause test only some of its causes.
+        if conditions.has_no_usual_cause
+            && let Some(outcome) = &mut outcome
+            && outcome.result == CheckResult::Refuted
+        {
+            outcome.result = CheckResult::Unclear;
+        }
+        self.record_outcome(fault, outcome);
+    }
+
+    /// Makes the alternative `spec` the cause of a fault, on the nodes on which its condition is unmet.
+    fn choose_alternative(&self, fault: &mut Fault<'_>, spec: &CheckSpec) {
+        fault.root.observed.node = Some(self.nodes_at_fault(spec, &fault.root));
+        fault.root.role = Some(Role::Cause);
+        fault.is_corrected = false;
+        fault.answers.chosen = Some(spec.clone());
+    }
+
+    /// Stores the combined `outcome` of the checks of a fault, and adjusts its confidence and its resolution.
+    fn record_outcome(&self, fault: &mut Fault<'_>, outcome: Option<CheckOutcome>) {
         let is_confirmed = outcome.as_ref().is_some_and(|outcome| outcome.result == CheckResult::Confirmed);
         let observed = &mut fault.root.observed;
         if is_confirmed {
             observed.confidence = observed.confidence.max(CONFIRMED_CONFIDENCE);
         }
+
         // An unmet condition shows that the fault still exists, even if the logs suggest a recovery.
         if fault.answers.checks.iter().any(|(spec, answer)| shows_cause(spec, answer)) {
             observed.resolved = None;
         }
         fault.verified = outcome.filter(|_| self.is_requested || is_confirmed);
+    }
+
+    /// Returns those of `specs` whose results are worth reporting, each with its result.
+    fn answer_all(&self, specs: &[CheckSpec], finding: &Finding<'_>) -> Vec<(CheckSpec, CheckOutcome)> {
+        specs.iter().filter_map(|spec| Some((spec.clone(), self.answer(spec, finding)?))).collect()
     }
 
     /// Returns the result of a check that names a condition, or `None` if it is not worth reporting.

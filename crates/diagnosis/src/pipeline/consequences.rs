@@ -34,6 +34,7 @@ pub(super) fn fold_consequences(faults: &mut Vec<Fault<'_>>) {
             index += 1;
             continue;
         };
+
         if effect.root.scope.difference.is_some() || effect.root.has_tag(Tag::Inconsistency) {
             faults[cause].root.scope.difference = effect.root.scope.difference.clone();
             faults[index].is_consequence = true;
@@ -66,6 +67,7 @@ fn unexplained_operation(fault: &Fault<'_>) -> Option<Operation> {
     let is_wait = root.has_tag(Tag::WaitsForSavedView) || root.has_tag(Tag::WaitsForPrimary);
     let is_crash_loop = root.has_tag(Tag::Crash) && root.observed.count > 1;
     let has_no_reason = root.role == Some(Role::Symptom) || root.observed.follows_error || root.has_tag(Tag::Timeout);
+
     if fault.obstacle().is_some() || root.has_tag(Tag::RestartLoop) {
         None
     } else if is_lost_contact || is_wait || is_crash_loop {
@@ -79,46 +81,74 @@ fn unexplained_operation(fault: &Fault<'_>) -> Option<Operation> {
 
 /// Returns whether `cause` makes the operation fail of which `effect` reports only the failure.
 fn fails_operation_of(cause: &Fault<'_>, effect: &Fault<'_>) -> bool {
-    let (first, later) = (&cause.root, &effect.root);
-    let is_kept_out = |node: &str| first.scope.nodes_out.iter().any(|out| out == node);
-    let takes_part = |node: &str| later.involves(node) || later.observed.peers.iter().any(|peer| peer == node);
-    let is_proven = first.role == Some(Role::Cause) && !first.observed.follows_error;
     match unexplained_operation(effect) {
         None => false,
-        Some(Operation::Start) if first.has_tag(Tag::SupervisorReaction) => {
-            // After each failed promotion of a peer, the agents wait for all positions again.
-            later.scope.prevents_bootstrap && first.observed.follows_error && has_lasted_until(first, later)
-        }
-        Some(Operation::Start) => {
-            // A supervisor starts a server again after its death or its loss of contact.
-            let is_passing = first.has_tag(Tag::ServerDeath) || first.scope.resolved_by == Some(ResolvedBy::Reconnect);
-            first.scope.prevents_start || (is_proven && !is_passing)
-        }
-        Some(Operation::Connection) => {
-            let is_refused = failed_condition(first).is_some_and(|failed| failed.is_mutual && !failed.is_for_transfer);
-            let is_blocked = is_refused || (first.has_tag(Tag::UnansweredStart) && !later.has_tag(Tag::Crash));
-            let is_blamed = |node: &str| first.observed.node.as_ref().is_some_and(|nodes| nodes.contains(node));
-            let is_on_both_sides = if later.has_tag(Tag::QuorumArithmetic) {
-                // Two members that refuse each other can cost all others their quorum.
-                first.nodes().all(takes_part) || (is_refused && first.observed.began <= later.observed.began)
-            } else if later.has_tag(Tag::Departure) {
-                first.nodes().all(takes_part)
-            } else {
-                later.nodes().any(is_blamed) && later.nodes().all(|node| is_blamed(node) || is_kept_out(node))
-            };
-            is_blocked && first.observed.node.is_some() && is_on_both_sides
-        }
-        Some(Operation::Transfer) => {
-            let is_about_transfer =
-                first.scope.is_transfer || failed_condition(first).is_some_and(|failed| failed.is_for_transfer);
-            let has_same_joiner = later.scope.nodes_out.iter().all(|node| is_kept_out(node));
-            is_proven
-                && unexplained_operation(cause).is_none()
-                && is_about_transfer
-                && has_same_joiner
-                && first.nodes().any(takes_part)
-        }
+        Some(Operation::Start) => fails_start(&cause.root, &effect.root),
+        Some(Operation::Connection) => fails_connection(&cause.root, &effect.root),
+        Some(Operation::Transfer) => fails_transfer(cause, &effect.root),
     }
+}
+
+/// Returns whether `cause` explains the failed starts that a supervisor reports in `effect`.
+fn fails_start(cause: &Finding<'_>, effect: &Finding<'_>) -> bool {
+    if cause.has_tag(Tag::SupervisorReaction) {
+        // After each failed promotion of a peer, the agents wait for all positions again.
+        return effect.scope.prevents_bootstrap && cause.observed.follows_error && has_lasted_until(cause, effect);
+    }
+
+    // A supervisor starts a server again after its death or its loss of contact.
+    let is_passing = cause.has_tag(Tag::ServerDeath) || cause.scope.resolved_by == Some(ResolvedBy::Reconnect);
+    cause.scope.prevents_start || (is_proven_cause(cause) && !is_passing)
+}
+
+/// Returns whether `cause` blocks the connection whose failure `effect` reports.
+fn fails_connection(cause: &Finding<'_>, effect: &Finding<'_>) -> bool {
+    let is_refused = failed_condition(cause).is_some_and(|failed| failed.is_mutual && !failed.is_for_transfer);
+    let is_blocked = is_refused || (cause.has_tag(Tag::UnansweredStart) && !effect.has_tag(Tag::Crash));
+    if !is_blocked {
+        return false;
+    }
+    let Some(blamed) = &cause.observed.node else { return false };
+
+    let do_all_take_part = cause.nodes().all(|node| takes_part(effect, node));
+    if effect.has_tag(Tag::QuorumArithmetic) {
+        // Two members that refuse each other can cost all others their quorum.
+        do_all_take_part || (is_refused && cause.observed.began <= effect.observed.began)
+    } else if effect.has_tag(Tag::Departure) {
+        do_all_take_part
+    } else {
+        effect.nodes().any(|node| blamed.contains(node))
+            && effect.nodes().all(|node| blamed.contains(node) || keeps_out(cause, node))
+    }
+}
+
+/// Returns whether `fault` is a proven cause of the failed state transfer that `effect` reports.
+fn fails_transfer(fault: &Fault<'_>, effect: &Finding<'_>) -> bool {
+    let cause = &fault.root;
+    let is_about_transfer =
+        cause.scope.is_transfer || failed_condition(cause).is_some_and(|failed| failed.is_for_transfer);
+    let has_same_joiner = effect.scope.nodes_out.iter().all(|node| keeps_out(cause, node));
+
+    is_proven_cause(cause)
+        && unexplained_operation(fault).is_none()
+        && is_about_transfer
+        && has_same_joiner
+        && cause.nodes().any(|node| takes_part(effect, node))
+}
+
+/// Returns whether a finding names a cause, and does not only follow an earlier error.
+fn is_proven_cause(finding: &Finding<'_>) -> bool {
+    finding.role == Some(Role::Cause) && !finding.observed.follows_error
+}
+
+/// Returns whether a finding belongs to the open outage of `node`.
+fn keeps_out(finding: &Finding<'_>, node: &str) -> bool {
+    finding.scope.nodes_out.iter().any(|out| out == node)
+}
+
+/// Returns whether `node` is at fault in a finding, has observed it, or is mentioned in its lines.
+fn takes_part(finding: &Finding<'_>, node: &str) -> bool {
+    finding.involves(node) || finding.observed.peers.iter().any(|peer| peer == node)
 }
 
 /// Returns whether `cause` is the lack of a resource that the failed operation or call of `effect` needs.
@@ -127,10 +157,12 @@ fn lacks_resource_for(cause: &Fault<'_>, effect: &Fault<'_>) -> bool {
     if !shortage.has_tag(Tag::Shortage) || error.has_tag(Tag::Shortage) || effect.obstacle().is_some() {
         return false;
     }
+
     let last_line = error.observed.latest.map(|(_, last)| last + SAME_EVENT_WINDOW);
     if shortage.observed.began.zip(last_line).is_some_and(|(began, last_line)| last_line < began) {
         return false;
     }
+
     let lacks_resource = |node: &str| shortage.nodes().any(|own| own == node);
     let is_transfer_of_node = unexplained_operation(effect) == Some(Operation::Transfer)
         && error.nodes().chain(error.observed.peers.iter().map(String::as_str)).any(lacks_resource);
@@ -144,11 +176,13 @@ fn lacks_resource_for(cause: &Fault<'_>, effect: &Fault<'_>) -> bool {
 fn is_other_end(decided: &Fault<'_>, complaint: &Fault<'_>) -> bool {
     let (Some(failed), Some(known)) = (&complaint.root.scope.fails, &decided.root.scope.fails) else { return false };
     let (None, Some(at_fault)) = (&complaint.root.observed.node, &decided.root.observed.node) else { return false };
+
     let is_blamed_by_several = decided.root.observed.observed_by.len() > 1;
     // A node dials its own address once per start, but a peer again and again.
     let is_about_itself = complaint.root.observed.count * MIN_ATTEMPTS_PER_START <= decided.root.observed.count;
     let is_decided =
         decided.is_corrected || !decided.confirmations.is_empty() || is_blamed_by_several || is_about_itself;
+
     let is_same = failed.condition().is_mutual && failed.overlaps(known) && complaint.confirmations.is_empty();
     is_decided && is_same && complaint.root.nodes().all(|node| at_fault.contains(node))
 }

@@ -55,17 +55,18 @@ impl<'a> ClusterEffects<'a> {
         let nodes: BTreeMap<String, &NodeHistory<'_>> = model.nodes().map(|node| (sanitize(node.name), node)).collect();
         let removed = nodes.iter().filter(|(_, node)| model.was_removed(node)).map(|(name, _)| name);
         let without = Vec::from_iter(without.iter().chain(removed).cloned());
+
         let mut failing = nodes.clone();
         failing.retain(|name, node| {
-            let since = node.current().and_then(|current| current.start.position.time);
-            let is_after_range = since.zip(read.until).is_some_and(|(since, until)| since.time > until);
-            model.is_failing(node) && !is_after_range && !without.contains(name)
+            model.is_failing(node) && !has_changed_after_range(node, read) && !without.contains(name)
         });
+
         let has_peers = model.nodes_of(ClusterId::MAIN).nth(1).is_some();
         // In logs alone, a cluster whose last member was shut down cleanly is stopped, whatever has failed before.
-        let is_failing = |last: &&NodeHistory<'_>| failing.contains_key(&sanitize(last.name));
-        let last_of_down_cluster =
-            model.last_node_of_down_cluster(ClusterId::MAIN).filter(is_failing).filter(|_| has_peers);
+        let last_of_down_cluster = model
+            .last_node_of_down_cluster(ClusterId::MAIN)
+            .filter(|last| has_peers && failing.contains_key(&sanitize(last.name)));
+
         Self {
             model,
             incidents,
@@ -114,33 +115,44 @@ impl<'a> ClusterEffects<'a> {
                 explained.extend(fault.root.scope.nodes_out.iter().cloned());
             }
         }
+
         let is_outage = |fault: &&Fault<'_>| fault.effect > Some(Effect::ClientsFailing);
         let last_onset = faults.iter().filter(is_outage).filter_map(|fault| Some(fault.root.observed.latest?.0)).max();
         for fault in faults.iter_mut().filter(|fault| self.has_survived(fault, last_onset)) {
             (fault.effect, fault.root.severity) = (None, Severity::Warning);
         }
-        // The only report of a member's loss, or of a joiner's endless wait, may be a warning.
-        let needs_cause = |node: &str| self.failing.contains_key(node) && !explained.contains(node);
+
         for fault in faults.iter_mut().filter(|fault| fault.root.is_open() && fault.root.severity == Severity::Warning)
         {
             // The missing files of a member in service must not hide what has happened to the cluster.
-            fault.root.scope.is_standing |=
-                fault.root.scope.tags.contains(&Tag::NotCollected) && self.are_in_service(&fault.root);
-            let Finding { scope, observed, .. } = &fault.root;
-            let is_about_membership = matches!(scope.resolved_by, Some(ResolvedBy::Rejoin | ResolvedBy::Reconnect));
-            let is_at_fault = |node: &str| observed.node.as_ref().is_some_and(|nodes| nodes.contains(node));
-            // A wrong setting that only a state transfer needs is in the way of a node that another fault keeps out.
-            let hinders_return = fault.root.source == Source::Log
-                && scope.fails.is_some()
-                && scope.resolved_by == Some(ResolvedBy::Setting)
-                && explained.iter().any(|node| is_at_fault(node));
-            let is_only_report =
-                is_about_membership && scope.nodes_out.iter().any(|node| is_at_fault(node) && needs_cause(node));
-            if hinders_return || (is_only_report && !self.blames_synced_donors(&fault.root)) {
+            fault.root.scope.is_standing |= fault.root.has_tag(Tag::NotCollected) && self.are_in_service(&fault.root);
+
+            if self.is_warning_a_failure(&fault.root, &explained) {
                 fault.effect = Some(self.outage_effect(&fault.root));
                 fault.root.severity = Severity::Error;
             }
         }
+    }
+
+    /// Returns whether an open warning keeps a node out of service. `explained` has the nodes whose absence already has
+    /// an error as its cause.
+    fn is_warning_a_failure(&self, warning: &Finding<'_>, explained: &BTreeSet<String>) -> bool {
+        let Finding { source, scope, observed, .. } = warning;
+        let is_at_fault = |node: &str| observed.node.as_ref().is_some_and(|nodes| nodes.contains(node));
+
+        // A wrong setting that only a state transfer needs is in the way of a node that another fault keeps out.
+        let hinders_return = *source == Source::Log
+            && scope.fails.is_some()
+            && scope.resolved_by == Some(ResolvedBy::Setting)
+            && explained.iter().any(|node| is_at_fault(node));
+
+        // The only report of a member's loss, or of a joiner's endless wait, may be a warning.
+        let needs_cause = |node: &str| self.failing.contains_key(node) && !explained.contains(node);
+        let is_about_membership = matches!(scope.resolved_by, Some(ResolvedBy::Rejoin | ResolvedBy::Reconnect));
+        let is_only_report =
+            is_about_membership && scope.nodes_out.iter().any(|node| is_at_fault(node) && needs_cause(node));
+
+        hinders_return || (is_only_report && !self.blames_synced_donors(warning))
     }
 
     /// Returns whether a finding says that the candidates for a donor are busy, although their status shows them Synced.
@@ -157,42 +169,51 @@ impl<'a> ClusterEffects<'a> {
         })
     }
 
+    /// Sets the effect of an open error. One without an effect becomes a warning, and one that is only about removed
+    /// members becomes a note, unless it puts data at risk.
     fn assess_error(&self, fault: &mut Fault<'_>) {
         let is_confirmed = fault.has_check_result(CheckResult::Confirmed)
             || fault.confirmations.iter().any(|check| check.severity >= Severity::Error);
         let root = &mut fault.root;
+
         // The catalogs are those of members, and do not explain why one is out of service.
         if !matches!(root.source, Source::Log | Source::Compare) {
-            // A transfer in progress is no failure, unless it is known that it cannot complete.
-            let stops_transfer = root
-                .scope
-                .obstacle
-                .as_ref()
-                .is_some_and(|obstacle| obstacle.is_certain && obstacle.blocks == Stage::Transfer);
-            let is_joining = |name: &str| {
-                self.nodes.get(name).is_some_and(|node| node.present_state() == Some(OperationalState::Joining))
-            };
-            let is_out = |name: &&str| self.failing.contains_key(*name) || (stops_transfer && is_joining(name));
-            let failing = Vec::from_iter(root.nodes().filter(is_out).map(String::from));
-            root.scope.nodes_out.extend(failing);
-            let kept_out = root.scope.obstacle.iter().flat_map(|obstacle| &obstacle.keeps_out);
-            root.scope.nodes_out.extend(kept_out.filter(|node| self.failing.contains_key(*node)).cloned());
+            let kept_out = self.nodes_kept_out_by(root);
+            root.scope.nodes_out.extend(kept_out);
         }
+
         let nodes_out = &mut root.scope.nodes_out;
         let is_only_about_removed = !nodes_out.is_empty() && nodes_out.iter().all(|node| self.without.contains(node));
         nodes_out.retain(|node| !self.without.contains(node));
         nodes_out.sort();
         nodes_out.dedup();
+
         fault.effect = self.effect(root, is_confirmed);
-        root.severity = match fault.effect {
-            Some(Effect::DataAtRisk) => root.severity,
-            _ if is_only_about_removed => {
-                fault.effect = None;
-                Severity::Info
-            }
-            Some(_) => root.severity,
-            None => Severity::Warning,
+        if is_only_about_removed && fault.effect != Some(Effect::DataAtRisk) {
+            fault.effect = None;
+            root.severity = Severity::Info;
+        } else if fault.effect.is_none() {
+            root.severity = Severity::Warning;
+        }
+    }
+
+    /// Returns the nodes that a finding about the present keeps out of service, among its own and those of its
+    /// obstacle.
+    fn nodes_kept_out_by(&self, finding: &Finding<'_>) -> Vec<String> {
+        let obstacle = finding.scope.obstacle.as_ref();
+
+        // A transfer in progress is no failure, unless it is known that it cannot complete.
+        let stops_transfer = obstacle.is_some_and(|obstacle| obstacle.is_certain && obstacle.blocks == Stage::Transfer);
+        let is_joining = |name: &str| {
+            self.nodes.get(name).is_some_and(|node| node.present_state() == Some(OperationalState::Joining))
         };
+        let is_out = |name: &&str| self.failing.contains_key(*name) || (stops_transfer && is_joining(name));
+        let mut nodes = Vec::from_iter(finding.nodes().filter(is_out).map(String::from));
+
+        if let Some(obstacle) = obstacle {
+            nodes.extend(obstacle.keeps_out.iter().filter(|node| self.failing.contains_key(*node)).cloned());
+        }
+        nodes
     }
 
     /// Returns the effect of an open error. `is_confirmed` means that a check has shown its cause to be present.
@@ -202,10 +223,12 @@ impl<'a> ClusterEffects<'a> {
         if scope.is_retried && !keeps_out_failing {
             return None;
         }
+
         // The agent stops each server that it has bootstrapped, even if one is Synced at this moment.
         if self.is_bootstrap_loop(finding) {
             return Some(Effect::ClusterDown);
         }
+
         // Diverged data on a node that has left the cluster can do no further harm.
         let has_diverged = match scope.resolved_by {
             Some(ResolvedBy::SharedHistory | ResolvedBy::Resync | ResolvedBy::History) => true,
@@ -217,10 +240,12 @@ impl<'a> ClusterEffects<'a> {
         if let Some(effect) = observed.max(outage) {
             return Some(effect);
         }
+
         // An arbitrator that keeps the cluster down is not out of service itself.
         if scope.prevents_bootstrap && self.model.last_node_of_down_cluster(ClusterId::MAIN).is_some() {
             return Some(Effect::ClusterDown);
         }
+
         let is_harmless = match finding.source {
             // The other members relay the messages of two that refuse each other.
             Source::Log if self.has_rejoined_despite_refusal(finding) => true,
@@ -244,6 +269,7 @@ impl<'a> ClusterEffects<'a> {
     fn outage_effect(&self, finding: &Finding<'_>) -> Effect {
         let Some(last) = self.last_of_down_cluster else { return Effect::MemberOut };
         let Some(outage) = last.open_outage() else { return Effect::MemberOut };
+
         let nodes_out = &finding.scope.nodes_out;
         let began = finding.observed.latest.map(|(from, _)| from);
         let began_in_time = began.zip(outage.start.at).is_some_and(|(began, down)| began - down <= SAME_EVENT_WINDOW);
@@ -315,4 +341,10 @@ impl<'a> ClusterEffects<'a> {
         let state = |name: &str| self.nodes.get(name)?.present_state();
         finding.nodes().all(|name| state(name).is_some_and(OperationalState::is_available))
     }
+}
+
+/// Returns whether a node has entered its current state only after the end of the requested time range.
+fn has_changed_after_range(node: &NodeHistory<'_>, read: ReadSummary) -> bool {
+    let since = node.current().and_then(|current| current.start.position.time);
+    since.zip(read.until).is_some_and(|(since, until)| since.time > until)
 }

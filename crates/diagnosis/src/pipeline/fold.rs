@@ -141,6 +141,7 @@ impl<'a> Fault<'a> {
         if !symptom.root.scope.is_state {
             self.root.severity = self.root.severity.max(symptom.root.severity);
         }
+
         // Each end of a connection logs its obstacle in another way, and the first of them shows when it began.
         let blocks_connection = self.is_overruled && self.obstacle().is_some_and(|found| found.blocks != Stage::Start);
         let (own, other) = (&mut self.root.observed, &symptom.root.observed);
@@ -153,6 +154,7 @@ impl<'a> Fault<'a> {
                 (own.began, own.first_seen) = (other.began, other.first_seen);
             }
         }
+
         self.root.scope.nodes_out.extend_from_slice(&symptom.root.scope.nodes_out);
         self.root.scope.effect = self.root.scope.effect.max(symptom.root.scope.effect);
         self.symptoms.push(symptom);
@@ -166,80 +168,106 @@ pub(super) fn fold<'a>(
     readiness: &Readiness,
     until: Option<NaiveDateTime>,
 ) -> Vec<Fault<'a>> {
-    let mut faults: Vec<Fault<'_>> = Vec::new();
+    let mut faults: Vec<Fault<'a>> = Vec::new();
     for mut finding in findings {
         if let Some(until) = until
             && finding.observed.resolved.take_if(|resolved| resolved.since.truncated_to_second() > until).is_some()
         {
             finding.scope.effect = Some(Effect::MemberOut);
         }
+
         if finding.scope.obstacle.as_ref().is_some_and(|obstacle| obstacle.fails.condition().handshake.is_some()) {
             add_handshake_obstacle(&mut faults, finding, readiness);
-            continue;
-        }
-        let is_overruled = |other: &mut Fault<'_>| {
-            let Some(obstacle) = &finding.scope.obstacle else { return false };
-            overrules(obstacle, other, readiness)
-                || follows_error_of(other, &finding)
-                || (is_symptom_of_obstacle(other, obstacle, readiness) && !finding.scope.prevents_start)
-        };
-        let mut overruled = Vec::from_iter(faults.extract_if(.., is_overruled));
-        // A warning about the next start would be hidden in a fault that is over.
-        let is_latent = finding.scope.obstacle.is_some() && finding.severity < Severity::Error;
-        let may_be_over = overruled.is_empty() && !is_latent;
-        let is_same_fault = |root: &Finding<'_>| has_same_cause(&finding, root) && (root.is_open() || may_be_over);
-        if !finding.scope.prevents_start
-            && let Some(confirmed) = most_current(&mut faults, is_same_fault)
-        {
-            confirmed.add_confirmation(finding);
-            overruled.into_iter().for_each(|symptom| confirmed.add_symptom(symptom));
-            continue;
-        }
-        overruled.sort_by_key(|Fault { root, .. }| {
-            let is_involved = finding.nodes().any(|node| root.involves(node));
-            let precedence = (root.precedence * 100.0) as i64;
-            (
-                cites_same_error(root, &finding),
-                root.is_open(),
-                root.severity,
-                is_involved,
-                precedence,
-                root.observed.last_seen,
-            )
-        });
-        if let Some(mut fault) = overruled.pop() {
-            fault.root.observed.resolved = None;
-            fault.quote_error_of(&finding);
-            fault.replace_cause(finding);
-            overruled.into_iter().for_each(|symptom| fault.add_symptom(symptom));
-            faults.push(fault);
-            continue;
-        }
-        let mut fault = Fault::new(finding);
-        let is_consequence =
-            |other: &mut Fault<'_>| causes(&fault.root, &other.root) || keeps_out_same_nodes(&fault.root, &other.root);
-        for consequence in Vec::from_iter(faults.extract_if(.., is_consequence)) {
-            fault.add_symptom(consequence);
-        }
-        match most_current(&mut faults, |root| is_symptom_of(&fault.root, root)) {
-            Some(cause) => cause.add_symptom(fault),
-            None => faults.push(fault),
+        } else {
+            add_finding(&mut faults, finding, readiness);
         }
     }
+
     for fault in faults.iter_mut().filter(|fault| fault.root.is_open() && fault.confirmations.is_empty()) {
-        let nodes: NodeNames = fault.root.nodes().collect();
-        if fault.root.source != Source::Log || may_blame_stranger(&fault.root, readiness) {
-            continue;
-        }
-        fault.is_corrected = until.is_none() && is_corrected(&fault.root, readiness);
-        let Some(requirement) = fault.root.scope.fails.as_ref().filter(|_| !fault.is_corrected) else { continue };
-        fault.missing_fact = nodes.iter().find_map(|node| match readiness.status(node, requirement) {
-            Status::Unknown(fact) => Some(fact),
-            Status::Met | Status::Unmet(_) => None,
-        });
+        compare_with_files(fault, readiness, until);
     }
     fold_consequences(&mut faults);
     faults
+}
+
+/// Adds a finding as the confirmation of a fault with the same cause, or else as the cause of the faults that its
+/// obstacle explains, or else as a new fault.
+fn add_finding<'a>(faults: &mut Vec<Fault<'a>>, finding: Finding<'a>, readiness: &Readiness) {
+    let mut overruled = Vec::from_iter(faults.extract_if(.., |fault| is_overruled_by(fault, &finding, readiness)));
+
+    // A warning about the next start would be hidden in a fault that is over.
+    let is_latent = finding.scope.obstacle.is_some() && finding.severity < Severity::Error;
+    let may_be_over = overruled.is_empty() && !is_latent;
+    let is_same_fault = |root: &Finding<'_>| has_same_cause(&finding, root) && (root.is_open() || may_be_over);
+    if !finding.scope.prevents_start
+        && let Some(confirmed) = most_current(faults, is_same_fault)
+    {
+        confirmed.add_confirmation(finding);
+        overruled.into_iter().for_each(|symptom| confirmed.add_symptom(symptom));
+        return;
+    }
+
+    overruled.sort_by_key(|fault| closeness_to_check(&fault.root, &finding));
+    if let Some(mut fault) = overruled.pop() {
+        fault.root.observed.resolved = None;
+        fault.quote_error_of(&finding);
+        fault.replace_cause(finding);
+        overruled.into_iter().for_each(|symptom| fault.add_symptom(symptom));
+        faults.push(fault);
+        return;
+    }
+
+    add_new_fault(faults, Fault::new(finding));
+}
+
+/// Returns whether the obstacle of `check` contradicts or explains a fault.
+fn is_overruled_by(fault: &Fault<'_>, check: &Finding<'_>, readiness: &Readiness) -> bool {
+    let Some(obstacle) = &check.scope.obstacle else { return false };
+    overrules(obstacle, fault, readiness)
+        || follows_error_of(fault, check)
+        || (is_symptom_of_obstacle(fault, obstacle, readiness) && !check.scope.prevents_start)
+}
+
+/// Returns a key that is greater for the finding in the logs that shows the obstacle of `check` more directly.
+fn closeness_to_check(logged: &Finding<'_>, check: &Finding<'_>) -> impl Ord + use<> {
+    let has_same_error = cites_same_error(logged, check);
+    let is_involved = check.nodes().any(|node| logged.involves(node));
+    let precedence = (logged.precedence * 100.0) as i64;
+    (has_same_error, logged.is_open(), logged.severity, is_involved, precedence, logged.observed.last_seen)
+}
+
+/// Folds the consequences of a new fault under it, and adds it to `faults` or to the one of which it is a symptom.
+fn add_new_fault<'a>(faults: &mut Vec<Fault<'a>>, mut fault: Fault<'a>) {
+    let is_consequence =
+        |other: &mut Fault<'_>| causes(&fault.root, &other.root) || keeps_out_same_nodes(&fault.root, &other.root);
+    let consequences = Vec::from_iter(faults.extract_if(.., is_consequence));
+    for consequence in consequences {
+        fault.add_symptom(consequence);
+    }
+
+    match most_current(faults, |root| is_symptom_of(&fault.root, root)) {
+        Some(cause) => cause.add_symptom(fault),
+        None => faults.push(fault),
+    }
+}
+
+/// Records whether the current files show that a fault in the logs is corrected, or else which fact would decide that.
+fn compare_with_files(fault: &mut Fault<'_>, readiness: &Readiness, until: Option<NaiveDateTime>) {
+    if fault.root.source != Source::Log || may_blame_stranger(&fault.root, readiness) {
+        return;
+    }
+
+    fault.is_corrected = until.is_none() && is_corrected(&fault.root, readiness);
+    if fault.is_corrected {
+        return;
+    }
+
+    let Some(requirement) = &fault.root.scope.fails else { return };
+    let nodes: NodeNames = fault.root.nodes().collect();
+    fault.missing_fact = nodes.iter().find_map(|node| match readiness.status(node, requirement) {
+        Status::Unknown(fact) => Some(fact),
+        Status::Met | Status::Unmet(_) => None,
+    });
 }
 
 /// Returns whether the current files prove that a logged fault has been removed. If several joiners have the same symptom,
@@ -273,15 +301,18 @@ fn is_symptom_of_obstacle(fault: &Fault<'_>, obstacle: &Obstacle, readiness: &Re
     let is_involved = |node: &String| logged.involves(node) || logged.observed.peers.contains(node);
     let is_related =
         obstacle.repair.nodes.iter().chain(&obstacle.keeps_out).any(is_involved) || logged.observed.node.is_none();
+
     // Several nodes can log the same symptom for different reasons, and one of those may not be in the files.
     let is_explained = |node: &str| {
         readiness.obstacles.iter().any(|other| other.has_symptom(logged.rule) && other.affects(node))
             || (obstacle.blocks == Stage::Transfer && readiness.has_obstacle_to_transfer(node))
     };
     let blamed = Vec::from_iter(logged.observed.node.iter().flat_map(NodeNames::iter));
+
     // A later start that has failed for another reason does not show that an obstacle is gone.
     let is_hidden = logged.observed.resolved.is_some_and(|resolved| resolved.how == Resolution::LaterStart)
         && logged.nodes().any(|node| obstacle.is_on(node) && logged.scope.nodes_out.iter().any(|out| out == node));
+
     logged.source == Source::Log
         && (logged.is_open() || is_hidden)
         && fault.obstacle().is_none()
@@ -356,6 +387,7 @@ fn has_same_cause(check: &Finding<'_>, logged: &Finding<'_>) -> bool {
     });
     // A member does not log the name of a peer that it refuses.
     let is_unnamed_peer = logged.observed.node.is_none() && is_mismatch_in_force(check);
+
     matches!(check.source, Source::Check | Source::Status)
         && !is_only_observer
         && logged.source == Source::Log
@@ -390,6 +422,7 @@ fn add_handshake_obstacle<'a>(faults: &mut Vec<Fault<'a>>, check: Finding<'a>, r
     for refusal in refusals.iter_mut().filter(|refusal| !refusal.root.is_open()) {
         refusal.root.scope.nodes_out = observers_still_out(&refusal.root, readiness);
     }
+
     let is_split = |other: &mut Fault<'_>| {
         let needs_bootstrap = other.root.scope.prevents_bootstrap && !readiness.trust.has_running_server;
         // A firewall that the files show is a fault of its own.
@@ -398,6 +431,7 @@ fn add_handshake_obstacle<'a>(faults: &mut Vec<Fault<'a>>, check: Finding<'a>, r
             && refusals.iter().any(|refusal| is_split_by(&other.root, &refusal.root))
     };
     let splits = Vec::from_iter(faults.extract_if(.., is_split));
+
     let Some(mut fault) = refusals.pop() else { return faults.push(Fault::new(check)) };
     fault.confirmations.clear();
     fault.replace_cause(check);

@@ -34,43 +34,21 @@ impl<'a> NodeEvidence<'a> {
         let configurations = files.configured_nodes(model.logs());
         let logged_nodes = if files.statuses.is_empty() { Vec::new() } else { summarize_cluster(model).nodes };
         let mut statuses = files.status_by_node(&logged_nodes, &configurations);
+
         let mut samples = NodeSample::take_all(&mut statuses, files.options.interval);
         for sample in &mut samples {
             sample.has_logged_sst = model.logs().iter().any(|log| log.name() == sample.name && log.ends_during_sst());
         }
+
         let mut observations = files.observations.clone();
-        for mut observation in files.gaps.iter().filter_map(CollectionGap::observation) {
-            // The listener was seen, whereas a socket unit only suggests that the server is stopped.
-            let is_listening = |node: &NodeConfig| node.name == observation.node && joining::is_server_listening(node);
-            let is_inferred = observation.citation.as_ref().is_some_and(|line| line.text.contains(SERVER_STOPPED));
-            if is_inferred && configurations.iter().any(is_listening) {
-                observation.fact = LiveFact::Probe(ProcessProbe::WritesLog);
-            }
-            observations.push(observation);
+        observations.extend(files.gaps.iter().filter_map(|gap| observation_of_gap(gap, &configurations)));
+        for node in configurations.iter().filter(|node| refuses_clients(node, &configurations, &samples)) {
+            observations.push(uncited_observation(node, LiveFact::ClientPortClosed));
         }
-        let refuses_clients = |node: &&NodeConfig| {
-            // A server that is still starting when its ports are listed has not answered the status query before that.
-            let has_answered = samples.iter().any(|sample| sample.name == node.name && sample.has_counters());
-            joining::is_client_port_closed(node, &configurations)
-                || (has_answered && joining::lacks_client_listener(node, &configurations))
-        };
-        for node in configurations.iter().filter(refuses_clients) {
-            observations.push(LiveObservation {
-                node: node.name.clone(),
-                fact: LiveFact::ClientPortClosed,
-                citation: None,
-            });
-        }
-        for node in configurations.iter().filter(|node| !node.cluster.members.is_empty()) {
-            let fact =
-                LiveFact::ClusterAddress(node.cluster.members.iter().map(|member| member.host.clone()).collect());
-            let weight = node.provider.get("pc.weight").and_then(|weight| weight.parse().ok());
-            for fact in [fact].into_iter().chain(weight.map(LiveFact::Weight)) {
-                observations.push(LiveObservation { node: node.name.clone(), fact, citation: None });
-            }
-        }
+        observations.extend(configurations.iter().flat_map(membership_observations));
         observations.extend(durability::observations(files, &configurations, &statuses.snapshots));
         observations.extend(status_observations(&statuses.snapshots));
+
         Self { files, host_env, configurations, statuses, samples, observations }
     }
 
@@ -89,4 +67,44 @@ impl<'a> NodeEvidence<'a> {
     pub fn configurations(&self) -> &[NodeConfig] {
         &self.configurations
     }
+}
+
+/// Returns what a gap in a collection shows about the server of its node.
+fn observation_of_gap(gap: &CollectionGap, configurations: &[NodeConfig]) -> Option<LiveObservation> {
+    let mut observation = gap.observation()?;
+
+    // The listener was seen, whereas a socket unit only suggests that the server is stopped.
+    let is_listening = |node: &NodeConfig| node.name == observation.node && joining::is_server_listening(node);
+    let is_inferred = observation.citation.as_ref().is_some_and(|line| line.text.contains(SERVER_STOPPED));
+    if is_inferred && configurations.iter().any(is_listening) {
+        observation.fact = LiveFact::Probe(ProcessProbe::WritesLog);
+    }
+    Some(observation)
+}
+
+/// Returns whether clients cannot reach the port of a node.
+fn refuses_clients(node: &NodeConfig, configurations: &[NodeConfig], samples: &[NodeSample]) -> bool {
+    // A server that is still starting when its ports are listed has not answered the status query before that.
+    let has_answered = samples.iter().any(|sample| sample.name == node.name && sample.has_counters());
+    joining::is_client_port_closed(node, configurations)
+        || (has_answered && joining::lacks_client_listener(node, configurations))
+}
+
+/// Returns the cluster address and the weight that a node is configured with, unless that address lists no member.
+fn membership_observations(node: &NodeConfig) -> Vec<LiveObservation> {
+    if node.cluster.members.is_empty() {
+        return Vec::new();
+    }
+
+    let hosts = node.cluster.members.iter().map(|member| member.host.clone()).collect();
+    let mut observations = vec![uncited_observation(node, LiveFact::ClusterAddress(hosts))];
+    if let Some(weight) = node.provider.get("pc.weight").and_then(|weight| weight.parse().ok()) {
+        observations.push(uncited_observation(node, LiveFact::Weight(weight)));
+    }
+    observations
+}
+
+/// Creates an observation about `node` that cites no line.
+fn uncited_observation(node: &NodeConfig, fact: LiveFact) -> LiveObservation {
+    LiveObservation { node: node.name.clone(), fact, citation: None }
 }

@@ -45,6 +45,7 @@ pub(super) fn choose_parts(ranked: &[Fault<'_>], obstacles: &[Obstacle]) -> Vec<
         let is_unfinished = |(_, first): &(usize, &Fault<'_>)| first.root.scope.tags.contains(&Tag::UnfinishedChange);
         selected.extend(ranked.iter().enumerate().take(1).filter(is_unfinished));
     }
+
     let has_cause = selected.iter().any(|(_, fault)| is_cause(fault));
     let is_kept_out = |node: &str| obstacles.iter().flat_map(|obstacle| &obstacle.keeps_out).any(|name| name == node);
     let mut parts = vec![Part::None; ranked.len()];
@@ -72,10 +73,12 @@ fn is_cause(fault: &Fault<'_>) -> bool {
 fn independent_faults<'f, 'a>(faults: &'f [Fault<'a>], min_severity: Severity) -> Vec<(usize, &'f Fault<'a>)> {
     let mut open = Vec::from_iter(faults.iter().enumerate());
     open.retain(|(_, fault)| fault.root.severity >= min_severity && fault.root.is_open() && !fault.is_refuted());
+
     let causes = Vec::from_iter(open.iter().filter(|(_, fault)| is_cause(fault)).map(|(_, fault)| fault.nodes()));
     let has_cause = |node: &str| causes.iter().any(|nodes| nodes.contains(node));
     let unanswered = open.iter().filter(|(_, fault)| fault.root.scope.tags.contains(&Tag::UnansweredStart));
     let unanswered = Vec::from_iter(unanswered.map(|(_, fault)| fault.nodes()));
+
     open.retain(|(_, fault)| {
         let Finding { role, observed, scope, .. } = &fault.root;
         let is_consequence = *role == Some(Role::Symptom) || observed.follows_error;
@@ -136,18 +139,9 @@ fn recurrence(fault: &Fault<'_>) -> Recurrence {
 ///
 /// Returns whether it is independent of the others: a cause, or a symptom that is all that is known of a fault.
 pub(super) fn add(open: &mut OpenFaults, mut fault: fault::Fault, part: Part, written: &Diagnosis) -> bool {
-    fault.title.clone_from(&written.title);
-    // An outage without a known cause has no remedy besides the steps that the planner derives from the states.
-    if fault.basis != Basis::Effect {
-        fault.remedies.clone_from(&written.remedy);
-    }
-    fault.prevention = prevention(written);
-    fault.is_proven = is_proven(written);
-    fault.is_missing_bootstrap = written.tags.contains(&Tag::MissingBootstrap);
-    fault.is_inconsistency = written.tags.contains(&Tag::Inconsistency);
-    fault.is_shortage = written.tags.contains(&Tag::Shortage);
-    fault.changes_tls_files = changes_tls_files(&fault.remedies, written.tags.contains(&Tag::Tls));
+    complete_from_diagnosis(&mut fault, written);
     open.all.push(fault.clone());
+
     match part {
         Part::None => return false,
         Part::Repaired => {}
@@ -159,10 +153,7 @@ pub(super) fn add(open: &mut OpenFaults, mut fault: fault::Fault, part: Part, wr
         }
         Part::Guess { has_cause, is_explained_by_files } => {
             // A guess would only distract from a known cause. Without one, one guess for each node is enough.
-            let has_guess = open.planned.iter().any(|earlier| {
-                earlier.nodes == fault.nodes && earlier.remedies.iter().any(|remedy| remedy.kind == RemedyKind::Fix)
-            });
-            if has_cause || has_guess {
+            if has_cause || has_fix_for_same_nodes(&open.planned, &fault) {
                 fault.remedies.retain(|remedy| {
                     !matches!(remedy.kind, RemedyKind::Fix | RemedyKind::Alternative)
                         || (remedy.then.is_some() && !is_explained_by_files)
@@ -170,14 +161,42 @@ pub(super) fn add(open: &mut OpenFaults, mut fault: fault::Fault, part: Part, wr
             }
         }
     }
+
     let is_cause = matches!(part, Part::Repaired) && !written.follows_error && !written.is_symptom();
     let is_elsewhere = fault.nodes.iter().any(|node| open.planned.iter().all(|earlier| !earlier.nodes.contains(node)));
-    let has_remedy = |kind| written.remedy.iter().any(|remedy| remedy.kind == kind);
-    let has_fix = written.is_symptom() && has_remedy(RemedyKind::Fix);
-    let has_unloaded_options =
-        written.source == Source::Status && written.category == "config" && has_remedy(RemedyKind::Restart);
     open.planned.push(fault);
-    is_cause || (is_elsewhere && (has_fix || has_unloaded_options))
+    is_cause || (is_elsewhere && is_repairable_without_cause(written))
+}
+
+/// Gives a fault the title, the remedies and the properties of the diagnosis that was `written` for it.
+fn complete_from_diagnosis(fault: &mut fault::Fault, written: &Diagnosis) {
+    fault.title.clone_from(&written.title);
+    // An outage without a known cause has no remedy besides the steps that the planner derives from the states.
+    if fault.basis != Basis::Effect {
+        fault.remedies.clone_from(&written.remedy);
+    }
+    fault.prevention = prevention(written);
+
+    fault.is_proven = is_proven(written);
+    fault.is_missing_bootstrap = written.tags.contains(&Tag::MissingBootstrap);
+    fault.is_inconsistency = written.tags.contains(&Tag::Inconsistency);
+    fault.is_shortage = written.tags.contains(&Tag::Shortage);
+    fault.changes_tls_files = changes_tls_files(&fault.remedies, written.tags.contains(&Tag::Tls));
+}
+
+/// Returns whether one of the `planned` faults has a fix for exactly the nodes of `fault`.
+fn has_fix_for_same_nodes(planned: &[fault::Fault], fault: &fault::Fault) -> bool {
+    let on_same_nodes = planned.iter().filter(|earlier| earlier.nodes == fault.nodes);
+    on_same_nodes.flat_map(|earlier| &earlier.remedies).any(|remedy| remedy.kind == RemedyKind::Fix)
+}
+
+/// Returns whether a diagnosis is a symptom that has a fix, or reports options that only a restart would load.
+fn is_repairable_without_cause(diagnosis: &Diagnosis) -> bool {
+    let has_remedy = |kind| diagnosis.remedy.iter().any(|remedy| remedy.kind == kind);
+    let has_fix = diagnosis.is_symptom() && has_remedy(RemedyKind::Fix);
+    let has_unloaded_options =
+        diagnosis.source == Source::Status && diagnosis.category == "config" && has_remedy(RemedyKind::Restart);
+    has_fix || has_unloaded_options
 }
 
 /// Returns whether a diagnosis names a cause and its node with high confidence. One node sees only its own end of a

@@ -187,6 +187,7 @@ impl RankKey {
         if self.is_refuted == next.is_refuted && self.urgency != next.urgency {
             return format!("{} precedes {}", self.urgency.describe(), next.urgency.describe());
         }
+
         let reasons = [
             (self.is_refuted != next.is_refuted, "a diagnosis that its checks have refuted comes last"),
             (self.effect != next.effect, "the cause of the worse effect comes first"),
@@ -213,6 +214,7 @@ impl RankKey {
             (self.symptoms != next.symptoms, "the diagnosis that explains more symptoms comes first"),
             (self.began != next.began, "the earlier fault comes first"),
         ];
+
         let first_difference = reasons.into_iter().find(|(differs, _)| *differs);
         first_difference.map_or("equal diagnoses are ordered by rule and node", |(_, reason)| reason).to_owned()
     }
@@ -248,19 +250,11 @@ impl<'f, 'a> RankContext<'f, 'a> {
             effects.push(ranked_effect(fault, related.iter().map(|index| &faults[*index])));
         }
 
-        // If each fault has only taken a member out of service, they have the effect of the state together.
         let parts = OutagePart::of_all(faults, cluster);
-        let worst_effect_of = |part| {
-            parts.iter().zip(&effects).filter(|(own, _)| **own == Some(part)).filter_map(|(_, effect)| *effect).max()
-        };
-        let (of_faults, of_states) = (worst_effect_of(OutagePart::Fault), worst_effect_of(OutagePart::State));
-        for (effect, part) in effects.iter_mut().zip(&parts) {
-            if *part == Some(OutagePart::Fault) && of_faults < of_states {
-                *effect = of_states;
-            }
-        }
+        raise_effects_to_state(&mut effects, &parts);
 
-        let (mut incident_starts, mut last_failure) = (BTreeMap::<_, Vec<_>>::new(), None);
+        let mut incident_starts = BTreeMap::<_, Vec<_>>::new();
+        let mut last_failure = None;
         for (fault, &effect) in faults.iter().zip(&effects) {
             let (start, _) = &by_incident[&fault.root.scope.incident];
             incident_starts.entry((Urgency::of(&fault.root), effect)).or_default().extend(*start);
@@ -272,8 +266,75 @@ impl<'f, 'a> RankContext<'f, 'a> {
             starts.sort();
             starts.dedup();
         }
+
         Self { faults, effects, parts, by_incident, incident_starts, last_failure }
     }
+
+    /// Returns the urgency by which a finding ranks.
+    fn ranked_urgency(&self, finding: &Finding<'_>) -> Urgency {
+        let precedes_failure = finding.observed.latest.is_some_and(|(_, end)| self.last_failure > Some(end));
+        let is_event = finding.scope.resolved_by == Some(ResolvedBy::Time);
+        match Urgency::of(finding) {
+            // A warning about a single event stays open for a day, but must not hide an incident that has followed it.
+            Urgency::OpenWarning if is_event && precedes_failure => Urgency::ResolvedWarning,
+            urgency => urgency,
+        }
+    }
+
+    /// Counts the incidents that began after that of `finding`, and have a fault of this urgency and effect.
+    fn count_newer_incidents(&self, finding: &Finding<'_>, urgency: Urgency, effect: Option<Effect>) -> usize {
+        // A finding without an incident applies now, so no incident is newer.
+        let Some((Some(start), _)) = self.by_incident.get(&finding.scope.incident) else { return 0 };
+        let Some(starts) = self.incident_starts.get(&(urgency, effect)) else { return 0 };
+        starts.len() - starts.partition_point(|other| other <= start)
+    }
+
+    /// Returns the faults of this urgency and effect in the incident of `finding`, which may be among them. There are
+    /// none unless that incident has a start.
+    fn competitors(&self, finding: &Finding<'_>, urgency: Urgency, effect: Option<Effect>) -> Vec<Competitor<'f, 'a>> {
+        let Some((Some(_), related)) = self.by_incident.get(&finding.scope.incident) else { return Vec::new() };
+
+        let mut competitors = Vec::new();
+        for &index in related {
+            let root = &self.faults[index].root;
+            if self.effects[index] == effect
+                && Urgency::of(root) == urgency
+                && let Some((began, _)) = root.observed.latest
+            {
+                competitors.push(Competitor { root, began, part: self.parts[index] });
+            }
+        }
+        competitors
+    }
+}
+
+/// A fault that has the same incident, urgency and effect as the one whose key is computed.
+struct Competitor<'f, 'a> {
+    root: &'f Finding<'a>,
+    /// The start of its most recent occurrence.
+    began: NaiveDateTime,
+    part: Option<OutagePart>,
+}
+
+/// Gives the faults behind a resulting state the effect of that state, if it is worse than all of theirs. If each fault
+/// has only taken a member out of service, they have that effect together.
+fn raise_effects_to_state(effects: &mut [Option<Effect>], parts: &[Option<OutagePart>]) {
+    let of_faults = worst_effect_of(OutagePart::Fault, effects, parts);
+    let of_states = worst_effect_of(OutagePart::State, effects, parts);
+    if of_faults >= of_states {
+        return;
+    }
+
+    for (effect, part) in effects.iter_mut().zip(parts) {
+        if *part == Some(OutagePart::Fault) {
+            *effect = of_states;
+        }
+    }
+}
+
+/// Returns the worst effect among the faults that have the `wanted` part.
+fn worst_effect_of(wanted: OutagePart, effects: &[Option<Effect>], parts: &[Option<OutagePart>]) -> Option<Effect> {
+    parts.iter().zip(effects).filter(|(part, _)| **part == Some(wanted)).filter_map(|(_, effect)| *effect).max()
 }
 
 /// Returns the faults in rank order, each with its key.
@@ -329,67 +390,22 @@ pub(super) fn has_ended_observers(death: &Finding<'_>, symptom: &Finding<'_>) ->
 fn rank_key(index: usize, context: &RankContext<'_, '_>) -> RankKey {
     let (fault, effect, part) = (&context.faults[index], context.effects[index], context.parts[index]);
     let root = &fault.root;
-    let precedes_failure = root.observed.latest.is_some_and(|(_, end)| context.last_failure > Some(end));
-    let is_event = root.scope.resolved_by == Some(ResolvedBy::Time);
-    let urgency = match Urgency::of(root) {
-        // A warning about a single event stays open for a day, but must not hide an incident that has followed it.
-        Urgency::OpenWarning if is_event && precedes_failure => Urgency::ResolvedWarning,
-        urgency => urgency,
-    };
-    let (mut newer_incidents, mut is_superseded) = (0, false);
-    let (mut first_sign, mut first_other_cause) = (first_sign_of(root), None::<NaiveDateTime>);
-    // A finding without an incident applies now, so no incident is newer.
-    if let (Some(start), related) = &context.by_incident[&root.scope.incident] {
-        let starts = context.incident_starts.get(&(urgency, effect)).map_or(&[][..], Vec::as_slice);
-        newer_incidents = starts.len() - starts.partition_point(|other| other <= start);
-        for &index in related {
-            let other = &context.faults[index].root;
-            if context.effects[index] != effect || Urgency::of(other) != urgency {
-                continue;
-            }
-            let Some(((_, end), (other_began, _))) = root.observed.latest.zip(other.observed.latest) else { continue };
-            // However long after a fault somebody starts a server, its wait and its symptoms are no new fault.
-            let is_much_later =
-                other_began - end > INCIDENT_GAP && (part != Some(OutagePart::Fault) || context.parts[index] == part);
-            is_superseded |= root.is_open() && (is_much_later || has_ended_observers(other, root));
-            // The loss of contact with a node is often only the first sign of a fault that a later finding names,
-            // and several losses of contact are stages of one network fault.
-            let is_lost_contact = other.scope.resolved_by == Some(ResolvedBy::Reconnect);
-            let is_same_fault = root.scope.resolved_by == Some(ResolvedBy::Reconnect)
-                || other.nodes().any(|node| root.nodes().any(|own| own == node));
-            if is_lost_contact && is_same_fault {
-                first_sign = first_sign.min(Some(other_began));
-            } else if other.role == Some(Role::Cause) && !other.observed.follows_error {
-                first_other_cause = first_other_cause.into_iter().chain(first_sign_of(other)).min();
-            }
-        }
-    }
-    let follows_first_cause =
-        !root.is_open() && first_sign.zip(first_other_cause).is_some_and(|(own, other)| own - other > CLOCK_SKEW);
-    let role = match root.role {
-        _ if root.source == Source::Model => RoleOrder::Effect,
-        Some(_) if root.observed.follows_error || fault.is_consequence => RoleOrder::FollowsError,
-        Some(Role::Cause) => RoleOrder::Cause,
-        Some(_) => RoleOrder::Symptom,
-        None => RoleOrder::Check,
-    };
-    let role = match part {
-        Some(OutagePart::Fault) => role.min(RoleOrder::FaultBehindState),
-        Some(OutagePart::State) => role.max(RoleOrder::ResultingState),
-        None => role,
-    };
+    let urgency = context.ranked_urgency(root);
+    let competitors = context.competitors(root, urgency, effect);
+
     let check = if root.source == Source::Check { config_check(root.rule) } else { None };
     let logged_symptoms = root.observed.explains.iter().filter(|symptom| symptom.count > 0).count();
+
     RankKey {
         is_refuted: fault.is_refuted(),
         urgency,
         effect: Reverse(effect),
-        newer_incidents,
-        is_superseded,
-        role,
+        newer_incidents: context.count_newer_incidents(root, urgency, effect),
+        is_superseded: is_superseded(root, part, &competitors),
+        role: role_order(fault, part),
         is_corrected: fault.is_corrected,
         is_on_stopped_nodes: root.scope.is_on_stopped_nodes && effect == Some(Effect::MemberOut),
-        follows_first_cause,
+        follows_first_cause: follows_first_cause(root, &competitors),
         is_unconfirmed: !fault.has_check_result(CheckResult::Confirmed),
         severity: Reverse(root.severity),
         startup: Reverse(check.and_then(|check| check.startup)),
@@ -397,5 +413,63 @@ fn rank_key(index: usize, context: &RankContext<'_, '_>) -> RankKey {
         symptoms: Reverse(logged_symptoms + fault.symptoms.len()),
         began: root.observed.began,
         name: (root.rule.to_owned(), root.nodes().collect()),
+    }
+}
+
+/// Returns whether a finding is open, and one of its competitors began long after its last line or ended its servers.
+fn is_superseded(finding: &Finding<'_>, part: Option<OutagePart>, competitors: &[Competitor<'_, '_>]) -> bool {
+    if !finding.is_open() {
+        return false;
+    }
+    let Some((_, end)) = finding.observed.latest else { return false };
+
+    competitors.iter().any(|other| {
+        // However long after a fault somebody starts a server, its wait and its symptoms are no new fault.
+        let is_much_later = other.began - end > INCIDENT_GAP && (part != Some(OutagePart::Fault) || other.part == part);
+        is_much_later || has_ended_observers(other.root, finding)
+    })
+}
+
+/// Returns whether a finding is over, and a cause among its competitors showed earlier.
+fn follows_first_cause(finding: &Finding<'_>, competitors: &[Competitor<'_, '_>]) -> bool {
+    if finding.is_open() {
+        return false;
+    }
+    let Some(mut first_sign) = first_sign_of(finding) else { return false };
+
+    let mut first_other_cause: Option<NaiveDateTime> = None;
+    for competitor in competitors {
+        let other = competitor.root;
+        // The loss of contact with a node is often only the first sign of a fault that a later finding names,
+        // and several losses of contact are stages of one network fault.
+        let is_lost_contact = other.scope.resolved_by == Some(ResolvedBy::Reconnect);
+        let is_same_fault = finding.scope.resolved_by == Some(ResolvedBy::Reconnect)
+            || other.nodes().any(|node| finding.nodes().any(|own| own == node));
+
+        if is_lost_contact && is_same_fault {
+            first_sign = first_sign.min(competitor.began);
+        } else if other.role == Some(Role::Cause) && !other.observed.follows_error {
+            first_other_cause = first_other_cause.into_iter().chain(first_sign_of(other)).min();
+        }
+    }
+
+    first_other_cause.is_some_and(|other| first_sign - other > CLOCK_SKEW)
+}
+
+/// Returns how close a fault is to the root cause, given its `part` in the outage.
+fn role_order(fault: &Fault<'_>, part: Option<OutagePart>) -> RoleOrder {
+    let root = &fault.root;
+    let role = match root.role {
+        _ if root.source == Source::Model => RoleOrder::Effect,
+        Some(_) if root.observed.follows_error || fault.is_consequence => RoleOrder::FollowsError,
+        Some(Role::Cause) => RoleOrder::Cause,
+        Some(_) => RoleOrder::Symptom,
+        None => RoleOrder::Check,
+    };
+
+    match part {
+        Some(OutagePart::Fault) => role.min(RoleOrder::FaultBehindState),
+        Some(OutagePart::State) => role.max(RoleOrder::ResultingState),
+        None => role,
     }
 }

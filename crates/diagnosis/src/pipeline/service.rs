@@ -21,26 +21,12 @@ const MAX_MEMBERS_WITHOUT_RESERVE: usize = 2;
 /// Limits the answers for the nodes by the open faults of a document, and sets its `serves` and `service`.
 pub(super) fn add_service(model: &ClusterModel<'_>, document: &mut Document) {
     let limit = limit_from_faults(document);
-    for status in document.now.iter_mut().filter(|status| status.serves > limit) {
-        (status.serves, status.because) = (limit, Sign::OpenFault);
-    }
-    // A running server logs the connection of a starting peer.
-    let refused_start = start_without_peers(document);
-    let is_silent = |status: &&mut NodeStatus| {
-        (status.serves, status.state) == (Answer::Probably, OperationalState::Unknown)
-            && status.as_of.map(ReportTimestamp::instant) < refused_start
-    };
-    for status in document.now.iter_mut().filter(is_silent) {
-        (status.serves, status.because) = (Answer::ProbablyNot, Sign::MissedEvent);
-    }
-    // Logs that share no view are those of different clusters in the model.
-    let is_foreign =
-        |node: &&NodeHistory<'_>| node.is_arbitrator || (node.cluster != ClusterId::MAIN && !has_split(document));
-    let foreign = Vec::from_iter(model.nodes().filter(is_foreign).map(|node| sanitize(node.name)));
-    let nodes =
-        Vec::from_iter(document.now.iter().filter(|status| !foreign.contains(&status.node) && !status.excluded));
+    limit_answers_of_nodes(document, limit);
+
+    let nodes = data_nodes_of_cluster(model, document);
     let unseen = model.service_of_unseen_hosts(ClusterId::MAIN).min(limit);
     let serves = nodes.iter().map(|status| status.serves).fold(unseen, Answer::max);
+
     let is_asked = document.is_open_failure() || raises_doubt_about_service(document, serves);
     let writes = match serves {
         _ if !is_asked || document.is_cluster_down() => None,
@@ -51,11 +37,41 @@ pub(super) fn add_service(model: &ClusterModel<'_>, document: &mut Document) {
         Answer::Unknown if limit == Answer::Unknown => Some("Clients may be blocked or get errors.".to_owned()),
         _ => Some(describe_writes(model, document, &nodes, serves)),
     };
+
     let is_one_cluster_serving = is_asked && serves >= Answer::Probably && !has_split(document);
     document.has_no_reserve =
         is_one_cluster_serving && has_no_reserve(model, document) && !has_one_member_left(model, document);
+
     let sentences = Vec::from_iter(writes.into_iter().chain(describe_unseen_hosts(model)));
-    (document.serves, document.service) = (serves, (!sentences.is_empty()).then(|| sentences.join(" ")));
+    document.serves = serves;
+    document.service = (!sentences.is_empty()).then(|| sentences.join(" "));
+}
+
+/// Lowers the answer for each node to `limit`, and further for a node that has not logged the start of a peer.
+fn limit_answers_of_nodes(document: &mut Document, limit: Answer) {
+    for status in document.now.iter_mut().filter(|status| status.serves > limit) {
+        (status.serves, status.because) = (limit, Sign::OpenFault);
+    }
+
+    // A running server logs the connection of a starting peer.
+    let refused_start = start_without_peers(document);
+    for status in &mut document.now {
+        let is_presumed_serving = status.serves == Answer::Probably && status.state == OperationalState::Unknown;
+        if is_presumed_serving && status.as_of.map(ReportTimestamp::instant) < refused_start {
+            (status.serves, status.because) = (Answer::ProbablyNot, Sign::MissedEvent);
+        }
+    }
+}
+
+/// Returns the states of the nodes that count for the answer: no arbitrators, excluded nodes or nodes of other
+/// clusters.
+fn data_nodes_of_cluster<'d>(model: &ClusterModel<'_>, document: &'d Document) -> Vec<&'d NodeStatus> {
+    // Logs that share no view are those of different clusters in the model.
+    let is_foreign =
+        |node: &&NodeHistory<'_>| node.is_arbitrator || (node.cluster != ClusterId::MAIN && !has_split(document));
+    let foreign = Vec::from_iter(model.nodes().filter(is_foreign).map(|node| sanitize(node.name)));
+
+    document.now.iter().filter(|status| !foreign.contains(&status.node) && !status.excluded).collect()
 }
 
 /// Returns the highest answer that the open faults allow. A node can be Synced while its clients are blocked or get errors,
@@ -71,6 +87,7 @@ fn limit_from_faults(document: &Document) -> Answer {
             && !is_between_nodes
             && !(diagnosis.node_known && diagnosis.nodes().all(is_out))
     };
+
     if document.incidents.iter().flat_map(|incident| &incident.blocked_commits).any(|period| period.to.is_none()) {
         // A server logs nothing when it commits again.
         if document.has_only_logs() { Answer::ProbablyNot } else { Answer::No }
@@ -108,6 +125,7 @@ fn describe_writes(model: &ClusterModel<'_>, document: &Document, nodes: &[&Node
     let standalone = Vec::from_iter(nodes.iter().copied().filter(|node| node.state == OperationalState::Standalone));
     let (mut out, open) = (with_answer(Answer::No), with_answer(Answer::Unknown));
     out.retain(|node| node.state != OperationalState::Standalone);
+
     let answer = match serves {
         Answer::Yes | Answer::Probably => describe_serving_nodes(model, document, nodes),
         Answer::Unknown if out.is_empty() && !standalone.is_empty() => {
@@ -126,6 +144,7 @@ fn describe_writes(model: &ClusterModel<'_>, document: &Document, nodes: &[&Node
         Answer::No if standalone.is_empty() => "Clients cannot write: no node is in service.".to_owned(),
         Answer::No => "Clients cannot write to the cluster.".to_owned(),
     };
+
     match standalone[..] {
         [] => answer,
         _ => format!("{answer} Writes on {} are not replicated.", join_as_prose(&standalone)),
@@ -138,6 +157,7 @@ fn describe_signs(nodes: &[&NodeStatus]) -> String {
     for status in nodes {
         groups.entry((status.because, status.own_log)).or_default().push(status);
     }
+
     let mut clauses = Vec::new();
     for ((sign, has_log), group) in groups {
         let names = format!("{}{}", join_as_prose(&group), if has_log { "" } else { " (no log)" });
@@ -154,31 +174,29 @@ fn describe_signs(nodes: &[&NodeStatus]) -> String {
     if clauses.is_empty() { "no known node is in service".to_owned() } else { clauses.join("; ") }
 }
 
+/// Says on which of `nodes` clients can write, and what may stop those writes.
 fn describe_serving_nodes(model: &ClusterModel<'_>, document: &Document, nodes: &[&NodeStatus]) -> String {
     let select =
         |is_wanted: fn(&NodeStatus) -> bool| Vec::from_iter(nodes.iter().copied().filter(|node| is_wanted(node)));
-    let (certain, probable) =
-        (select(|node| node.serves == Answer::Yes), select(|node| node.serves == Answer::Probably));
+    let certain = select(|node| node.serves == Answer::Yes);
+    let probable = select(|node| node.serves == Answer::Probably);
     let serving = select(|node| node.serves >= Answer::Probably);
-    let mut sides = Vec::new();
-    for side in model.data_histories().iter().flat_map(|(_, history)| &history.sides) {
-        let is_member = |status: &&NodeStatus| side.iter().any(|name| sanitize(name) == status.node);
-        sides.extend(Some(join_as_prose(&Vec::from_iter(serving.iter().copied().filter(is_member)))));
-    }
-    sides.retain(|side| !side.is_empty());
     let can = if probable.is_empty() { "can" } else { "can probably" };
+
+    let sides = describe_sides(model, &serving);
     if sides.len() > 1 {
-        return format!(
-            "Clients {can} write on separate sides ({}), which do not replicate to each other.",
-            sides.join("; ")
-        );
-    } else if has_split(document) && serving.len() > 1 {
+        let sides = sides.join("; ");
+        return format!("Clients {can} write on separate sides ({sides}), which do not replicate to each other.");
+    }
+    if has_split(document) && serving.len() > 1 {
         return format!("Clients {can} write on {}, which are not all in the same cluster.", join_as_prose(&serving));
     }
+
     let answer = match (&certain[..], &probable[..]) {
         ([], _) | (_, []) => format!("Clients {can} write on {}", join_as_prose(&serving)),
         _ => format!("Clients can write on {}, and probably on {}", join_as_prose(&certain), join_as_prose(&probable)),
     };
+
     let donors = select(|node| node.because == Sign::Donor);
     let remark = match model.crash_loop() {
         _ if !donors.is_empty() => format!(". An SST or a backup can block the donor {}", join_as_prose(&donors)),
@@ -189,6 +207,19 @@ fn describe_serving_nodes(model: &ClusterModel<'_>, document: &Document, nodes: 
         None => describe_relay(model, document).unwrap_or_default(),
     };
     format!("{answer}{remark}.")
+}
+
+/// Names the `serving` nodes on each side of a split cluster. A side without any is left out.
+fn describe_sides(model: &ClusterModel<'_>, serving: &[&NodeStatus]) -> Vec<String> {
+    let mut sides = Vec::new();
+    for side in model.data_histories().iter().flat_map(|(_, history)| &history.sides) {
+        let is_member = |status: &&NodeStatus| side.iter().any(|name| sanitize(name) == status.node);
+        let members = Vec::from_iter(serving.iter().copied().filter(is_member));
+        sides.push(join_as_prose(&members));
+    }
+
+    sides.retain(|side| !side.is_empty());
+    sides
 }
 
 /// Returns whether the cluster has several members, and all data nodes but one are known to have left it.

@@ -32,17 +32,7 @@ pub(super) fn hide_faults(
     // A server that is down logs nothing, so a range without lines does not make its failure unknown.
     document.coverage.has_server_data |= has_failure;
 
-    let current = faults.iter().filter(|fault| fault.root.severity >= Severity::Warning && reaches(&fault.root, since));
-    let current = BTreeSet::from_iter(current.filter_map(|fault| fault.root.scope.incident));
-    // The chain of an open incident would take the events of the later ones if those were left out.
-    let mut has_open_incident = false;
-    listed.retain(|incident| {
-        has_open_incident |= incident.is_open;
-        has_open_incident || incident.to.is_none_or(|end| end >= since) || current.contains(&incident.id)
-    });
-    for (incident, number) in listed.iter_mut().zip(1..) {
-        incident.number = number;
-    }
+    hide_incidents(listed, faults, since);
 
     let shown = BTreeSet::from_iter(listed.iter().map(|incident| incident.id));
     faults.retain(|Fault { root, .. }| {
@@ -56,6 +46,23 @@ pub(super) fn hide_faults(
     let open_since = listed.iter().filter(|incident| has_failure && incident.is_open).find_map(|open| open.from);
     let start = open_since.map_or(since, |from| since.min(from - INCIDENT_GAP));
     document.unexplained = collect_unexplained(effects.model.logs(), Some(start));
+}
+
+/// Removes the incidents that were over before `since` and have no fault that reaches it, and numbers the others again.
+fn hide_incidents(listed: &mut Vec<ListedIncident<'_>>, faults: &[Fault<'_>], since: NaiveDateTime) {
+    let current = faults.iter().filter(|fault| fault.root.severity >= Severity::Warning && reaches(&fault.root, since));
+    let current = BTreeSet::from_iter(current.filter_map(|fault| fault.root.scope.incident));
+
+    // The chain of an open incident would take the events of the later ones if those were left out.
+    let mut has_open_incident = false;
+    listed.retain(|incident| {
+        has_open_incident |= incident.is_open;
+        has_open_incident || incident.to.is_none_or(|end| end >= since) || current.contains(&incident.id)
+    });
+
+    for (incident, number) in listed.iter_mut().zip(1..) {
+        incident.number = number;
+    }
 }
 
 /// Returns whether a finding describes the present, or has a line or its resolution at or after `since`.

@@ -45,7 +45,32 @@ pub(super) fn faults<'a>(effects: &ClusterEffects<'a>, faults: &[Fault<'_>], doc
     // The catalogs are those of members, and say nothing about an outage.
     let with_effect = faults.iter().filter(|fault| fault.effect.is_some() && fault.root.source != Source::Compare);
     let (refuted, failures): (Vec<_>, Vec<_>) = with_effect.partition(|fault| fault.is_refuted());
+    let members = failing_members(&refuted, effects, document);
 
+    let is_outage_explained = failures.iter().any(|fault| fault.effect >= Some(Effect::ClusterDown));
+    let is_cluster_reported = effects.last_of_down_cluster.is_some() && !is_outage_explained;
+
+    let mut result = Vec::new();
+    if is_cluster_reported {
+        result.extend(cluster_outage_fault(&members, &failures, effects));
+    }
+    result.extend(replaced_data_faults(&failures, effects, document));
+    result.extend(members.iter().filter_map(|member| masked_unit_fault(*member, effects)));
+    result.extend(retried_transfer_faults(&failures, effects, document));
+    result.extend(differing_data_fault(&failures, effects, document));
+    if !is_cluster_reported {
+        let groups = group_unexplained_members(&members, &failures, effects);
+        result.extend(member_outage_faults(&groups, &refuted, effects, document));
+    }
+    result
+}
+
+/// Returns the members whose absence is a failure, and those that one of the `refuted` faults has kept out.
+fn failing_members<'a>(
+    refuted: &[&Fault<'_>],
+    effects: &'a ClusterEffects<'a>,
+    document: &'a Document,
+) -> Vec<FailingMember<'a>> {
     let mut members = Vec::new();
     for status in &document.now {
         // Only a return to service ends an outage, whatever has become of its cause.
@@ -53,130 +78,203 @@ pub(super) fn faults<'a>(effects: &ClusterEffects<'a>, faults: &[Fault<'_>], doc
         let nodes = if has_refuted_cause { &effects.nodes } else { &effects.failing };
         members.extend(nodes.get(&status.node).map(|node| FailingMember { node, status }));
     }
+    members
+}
 
-    let mut result = Vec::new();
-    let is_outage_explained = failures.iter().any(|fault| fault.effect >= Some(Effect::ClusterDown));
-    let is_cluster_reported = effects.last_of_down_cluster.is_some() && !is_outage_explained;
-    if is_cluster_reported {
-        let is_blamed = |name: &str| failures.iter().any(|fault| fault.root.nodes().any(|node| node == name));
-        let mut dead = members.clone();
-        dead.retain(|member| has_died_unnoticed(member.node) && !is_blamed(&member.status.node));
-        let check = if dead.is_empty() {
-            describe_cluster_outage(&members, effects)
-        } else {
-            describe_deaths(&dead, effects.model)
-        };
-        result.extend(to_fault(check, Effect::ClusterDown, &members, effects));
-    }
-    let mut groups: Vec<Vec<FailingMember<'_>>> = Vec::new();
-    // In logs alone, a server that is stopped or has only begun to wait is not failing, but it must not be bootstrapped.
+/// Returns the state that `document` reports for the node with the unescaped `name`.
+fn status_of<'d>(document: &'d Document, name: &str) -> Option<&'d NodeStatus> {
+    document.now.iter().find(|status| status.node == sanitize(name))
+}
+
+/// Returns the fault for the outage of the whole cluster. It reports the unnoticed deaths for which none of `failures`
+/// blames the node, or else only the outage.
+fn cluster_outage_fault<'a>(
+    members: &[FailingMember<'_>],
+    failures: &[&Fault<'_>],
+    effects: &ClusterEffects<'a>,
+) -> Option<Fault<'a>> {
+    let is_blamed = |name: &str| failures.iter().any(|fault| fault.root.nodes().any(|node| node == name));
+    let mut dead = members.to_vec();
+    dead.retain(|member| has_died_unnoticed(member.node) && !is_blamed(&member.status.node));
+
+    let check =
+        if dead.is_empty() { describe_cluster_outage(members, effects) } else { describe_deaths(&dead, effects.model) };
+    to_fault(check, Effect::ClusterDown, members, effects)
+}
+
+/// Returns a fault for each node that is out of service and whose data has been replaced by older data.
+fn replaced_data_faults<'a>(
+    failures: &[&Fault<'_>],
+    effects: &ClusterEffects<'a>,
+    document: &Document,
+) -> Vec<Fault<'a>> {
+    let mut faults = Vec::new();
     for node in effects.model.nodes() {
-        let Some(status) = document.now.iter().find(|status| status.node == sanitize(node.name)) else { continue };
+        let Some(status) = status_of(document, node.name) else { continue };
+
+        // In logs alone, a server that is stopped or has only begun to wait is not failing, but it must not be
+        // bootstrapped.
         let is_out = status.state == OperationalState::Stopped || (status.awaits_primary() && !failures.is_empty());
         if effects.failing.contains_key(&status.node) || (is_out && !effects.without.contains(&status.node)) {
-            result.extend(replaced_data(FailingMember { node, status }, effects));
+            faults.extend(replaced_data(FailingMember { node, status }, effects));
         }
     }
-    for member in members {
-        if let Some((unit, observation)) = member.node.live.unit.filter(|(unit, _)| unit.is_masked) {
-            let mut check = CheckFinding::new("member-unit-masked", member.node.name).with_text("unit", &unit.name);
-            if let Some(line) = &observation.citation {
-                check = check.with_evidence(&line.input, line.line, &line.text);
-            }
-            result.extend(to_fault(check, Effect::MemberOut, &[member], effects));
-        } else if !is_cluster_reported && !failures.iter().any(|fault| explains(fault, member, effects)) {
-            match groups.iter_mut().find(|group| group[0].node.present_state() == member.node.present_state()) {
-                Some(group) => group.push(member),
-                None => groups.push(vec![member]),
-            }
-        }
+    faults
+}
+
+/// Returns a fault if the systemd unit of a member is masked.
+fn masked_unit_fault<'a>(member: FailingMember<'_>, effects: &ClusterEffects<'a>) -> Option<Fault<'a>> {
+    let (unit, observation) = member.node.live.unit.filter(|(unit, _)| unit.is_masked)?;
+
+    let mut check = CheckFinding::new("member-unit-masked", member.node.name).with_text("unit", &unit.name);
+    if let Some(line) = &observation.citation {
+        check = check.with_evidence(&line.input, line.line, &line.text);
     }
+    to_fault(check, Effect::MemberOut, &[member], effects)
+}
+
+/// Returns a fault for each joiner that repeats its state transfer, unless one of `failures` keeps it out.
+fn retried_transfer_faults<'a>(
+    failures: &[&Fault<'_>],
+    effects: &ClusterEffects<'a>,
+    document: &Document,
+) -> Vec<Fault<'a>> {
+    let mut faults = Vec::new();
     for retry in effects.model.retried_transfers() {
-        let Some(status) = document.now.iter().find(|status| status.node == sanitize(retry.joiner.name)) else {
+        let Some(status) = status_of(document, retry.joiner.name) else { continue };
+        if failures.iter().any(|fault| fault.root.scope.nodes_out.contains(&status.node)) {
             continue;
-        };
-        if failures.iter().all(|fault| !fault.root.scope.nodes_out.contains(&status.node)) {
-            let joiner = [FailingMember { node: retry.joiner, status }];
-            result.extend(to_fault(
-                describe_retry(&retry, &joiner, effects.model),
-                Effect::MemberOut,
-                &joiner,
-                effects,
-            ));
+        }
+
+        let joiner = [FailingMember { node: retry.joiner, status }];
+        let check = describe_retry(&retry, &joiner, effects.model);
+        faults.extend(to_fault(check, Effect::MemberOut, &joiner, effects));
+    }
+    faults
+}
+
+/// Returns a fault for the members whose rows may differ, unless one of `failures` already puts data at risk.
+fn differing_data_fault<'a>(
+    failures: &[&Fault<'_>],
+    effects: &ClusterEffects<'a>,
+    document: &Document,
+) -> Option<Fault<'a>> {
+    if failures.iter().any(|fault| fault.effect == Some(Effect::DataAtRisk)) {
+        return None;
+    }
+
+    let differing = members_that_may_differ(effects.model, document);
+    let check = finding_for("members-may-differ", &differing, effects.model).with_text("node", list_names(&differing));
+    to_fault(check, Effect::DataAtRisk, &differing, effects)
+}
+
+/// Groups the members by their state, without those that a masked unit or one of `failures` explains.
+fn group_unexplained_members<'m>(
+    members: &[FailingMember<'m>],
+    failures: &[&Fault<'_>],
+    effects: &ClusterEffects<'_>,
+) -> Vec<Vec<FailingMember<'m>>> {
+    let mut groups: Vec<Vec<FailingMember<'m>>> = Vec::new();
+    for &member in members {
+        let is_masked = member.node.live.unit.is_some_and(|(unit, _)| unit.is_masked);
+        if is_masked || failures.iter().any(|fault| explains(fault, member, effects)) {
+            continue;
+        }
+
+        match groups.iter_mut().find(|group| group[0].node.present_state() == member.node.present_state()) {
+            Some(group) => group.push(member),
+            None => groups.push(vec![member]),
         }
     }
-    if failures.iter().all(|fault| fault.effect != Some(Effect::DataAtRisk)) {
-        let differing = members_that_may_differ(effects.model, document);
-        let names = format_name_list(&Vec::from_iter(differing.iter().map(|member| member.node.name)));
-        let check = finding_for("members-may-differ", &differing, effects.model).with_text("node", names);
-        result.extend(to_fault(check, Effect::DataAtRisk, &differing, effects));
-    }
+    groups
+}
+
+/// Returns a fault for each group of members that are out of service without a known cause.
+fn member_outage_faults<'a>(
+    groups: &[Vec<FailingMember<'_>>],
+    refuted: &[&Fault<'_>],
+    effects: &ClusterEffects<'a>,
+    document: &Document,
+) -> Vec<Fault<'a>> {
     let is_any_own_log = groups.iter().flatten().any(|member| member.node.log.is_some());
+
+    let mut faults = Vec::new();
     for group in groups {
         let has_refuted_cause =
             group.iter().any(|member| refuted.iter().any(|fault| explains(fault, *member, effects)));
         // To a node that was cut off, its peers are unreachable. That is no second failure.
-        let is_only_unreachable = |member: &FailingMember<'_>| {
-            member.node.log.is_none() && member.node.present_state() == Some(OperationalState::Unreachable)
-        };
-        if has_refuted_cause && is_any_own_log && group.iter().all(is_only_unreachable) {
+        if has_refuted_cause && is_any_own_log && group.iter().all(|member| is_only_unreachable(member.node)) {
             continue;
         }
 
         if !has_refuted_cause && group.iter().all(|member| has_died_unnoticed(member.node)) {
-            if let Some(mut fault) =
-                to_fault(describe_deaths(&group, effects.model), Effect::MemberOut, &group, effects)
-            {
-                // Only the outage of the whole cluster is critical.
-                fault.root.severity = Severity::Error;
-                result.push(fault);
-            }
+            faults.extend(unnoticed_death_fault(group, effects));
             continue;
         }
 
-        let unexplained = if has_refuted_cause { REFUTED_CAUSE } else { describe_missing_cause(&group) };
-        let check = finding_for("member-out-of-service", &group, effects.model)
-            .with_text("node", format_name_list(&Vec::from_iter(group.iter().map(|member| member.node.name))))
-            .with_text("state", describe_state(&group, document.end_time()))
+        let unexplained = if has_refuted_cause { REFUTED_CAUSE } else { describe_missing_cause(group) };
+        let check = finding_for("member-out-of-service", group, effects.model)
+            .with_text("node", list_names(group))
+            .with_text("state", describe_state(group, document.end_time()))
             .with_text("unexplained", unexplained);
-        result.extend(to_fault(check, Effect::MemberOut, &group, effects));
+        faults.extend(to_fault(check, Effect::MemberOut, group, effects));
     }
-    result
+    faults
+}
+
+/// Returns whether a node has no log, and is unreachable according to its peers.
+fn is_only_unreachable(node: &NodeHistory<'_>) -> bool {
+    node.log.is_none() && node.present_state() == Some(OperationalState::Unreachable)
+}
+
+/// Returns the fault for single members whose deaths no log shows.
+fn unnoticed_death_fault<'a>(dead: &[FailingMember<'_>], effects: &ClusterEffects<'a>) -> Option<Fault<'a>> {
+    let mut fault = to_fault(describe_deaths(dead, effects.model), Effect::MemberOut, dead, effects)?;
+    // Only the outage of the whole cluster is critical.
+    fault.root.severity = Severity::Error;
+    Some(fault)
+}
+
+/// Lists the names of `members` in prose.
+fn list_names(members: &[FailingMember<'_>]) -> String {
+    format_name_list(&Vec::from_iter(members.iter().map(|member| member.node.name)))
 }
 
 /// Returns a fault if the data of a member is older than its last shutdown or view. No server logs an error for that.
 fn replaced_data<'a>(member: FailingMember<'_>, effects: &ClusterEffects<'a>) -> Option<Fault<'a>> {
-    let (model, name) = (effects.model, member.node.name);
-    let cite = |check: CheckFinding, line: Moment, text| {
+    let check = describe_replaced_data(member.node, effects.model)?;
+
+    let mut fault = to_fault(check, Effect::MemberOut, &[member], effects)?;
+    fault.root.role = Some(Role::Cause);
+    fault.root.scope.is_on_stopped_nodes = false;
+    Some(fault)
+}
+
+/// Creates the finding about the first sign that the data of a node is older than its log, if there is one.
+fn describe_replaced_data(node: &NodeHistory<'_>, model: &ClusterModel<'_>) -> Option<CheckFinding> {
+    let cite = |check: CheckFinding, line: Moment, text: &str| {
         let place = log_position(&model.logs()[line.log], line.position);
         check.with_evidence(&place.input, place.line, text)
     };
-    let check = match model.older_data(member.node) {
-        Some(OlderData { shutdown, seqno }) => {
-            let mut check =
-                CheckFinding::new("data-older-than-shutdown", name).with_text("shutdown", shutdown.gtid.seqno);
-            if let Some(seqno) = seqno {
-                check = check.with_text("position", format!("at seqno {seqno}"));
-            }
-            cite(check, shutdown.line, "state CLOSED")
+
+    if let Some(OlderData { shutdown, seqno }) = model.older_data(node) {
+        let mut check =
+            CheckFinding::new("data-older-than-shutdown", node.name).with_text("shutdown", shutdown.gtid.seqno);
+        if let Some(seqno) = seqno {
+            check = check.with_text("position", format!("at seqno {seqno}"));
         }
-        None if let Some((highest, last)) = model.decreased_position(member.node) => {
-            let check = CheckFinding::new("recovered-position-decreased", name);
-            cite(
-                check.with_text("highest", highest).with_text("seqno", last.gtid.seqno),
-                last.line,
-                "position at startup",
-            )
-        }
-        None => cite(
-            CheckFinding::new("saved-view-outdated", name),
-            model.view_after_saved_one(member.node)?,
-            "later primary view",
-        ),
-    };
-    let mut fault = to_fault(check, Effect::MemberOut, &[member], effects)?;
-    (fault.root.role, fault.root.scope.is_on_stopped_nodes) = (Some(Role::Cause), false);
-    Some(fault)
+        return Some(cite(check, shutdown.line, "state CLOSED"));
+    }
+
+    if let Some((highest, last)) = model.decreased_position(node) {
+        let check = CheckFinding::new("recovered-position-decreased", node.name)
+            .with_text("highest", highest)
+            .with_text("seqno", last.gtid.seqno);
+        return Some(cite(check, last.line, "position at startup"));
+    }
+
+    let later_view = model.view_after_saved_one(node)?;
+    Some(cite(CheckFinding::new("saved-view-outdated", node.name), later_view, "later primary view"))
 }
 
 /// Returns the nodes that are in service although the history of the data says that their rows may differ.
@@ -188,7 +286,7 @@ fn members_that_may_differ<'a>(model: &'a ClusterModel<'a>, document: &'a Docume
                 && data.divergence().is_some_and(|known| known.reason == Reason::NoPosition)
         };
         for data in history.nodes.iter().filter(is_unverified) {
-            let status = document.now.iter().find(|status| status.node == sanitize(&data.name));
+            let status = status_of(document, &data.name);
             members.extend(
                 model.node(*cluster, &data.name).zip(status).map(|(node, status)| FailingMember { node, status }),
             );
@@ -212,6 +310,7 @@ fn describe_retry(retry: &RetriedTransfer<'_>, joiner: &[FailingMember<'_>], mod
     if let Some(error) = first.and_then(|first| model.first_transfer_error(first, &TransferFacts::new(first))) {
         check = check.with_text("error", String::from_utf8_lossy(message_of(&error.line.text)));
     }
+
     let progress = model.transfer_sizes(retry.joiner).as_ref().and_then(describe_progress);
     let progress = progress.as_deref().unwrap_or("The logs do not show how far that transfer is.");
     if retry.has_outlasted_failures {
@@ -242,6 +341,7 @@ fn describe_cluster_outage(members: &[FailingMember<'_>], effects: &ClusterEffec
     } else if effects.last_of_down_cluster.and_then(NodeHistory::open_outage).is_some_and(|outage| outage.is_planned) {
         check = check.with_text("down", "down after a clean shutdown");
     }
+
     // An outage begins with a start if the log has lost the end of the server before.
     let Some(last) = effects.last_of_down_cluster.filter(|node| node.departure() != Some(OperationalState::Joining))
     else {
@@ -267,7 +367,7 @@ fn describe_deaths(dead: &[FailingMember<'_>], model: &ClusterModel<'_>) -> Chec
     sentences.push(cause.to_owned());
 
     finding_for("member-died-unnoticed", dead, model)
-        .with_text("node", format_name_list(&Vec::from_iter(dead.iter().map(|member| member.node.name))))
+        .with_text("node", list_names(dead))
         .with_text("circumstances", sentences.join(" "))
 }
 
@@ -314,18 +414,22 @@ fn to_fault<'a>(
     check.platform = own_platform.or_else(peer_platform).unwrap_or_default();
     let containers = Vec::from_iter(effects.model.nodes().filter_map(|node| Some((node.name, node.live.container?))));
     check.containers = container_platforms(effects.model.logs(), &containers, false);
+
     let mut finding = crate::check::to_finding(check, Source::Model)?;
-    let starts = members.iter().filter_map(|member| member.node.current()).map(|current| current.start.at);
-    let began = starts.min().flatten();
     finding.role = Some(Role::Symptom);
+
     let is_unproven = effect == Effect::ClusterDown && effects.model.service_of_cluster(ClusterId::MAIN) != Answer::No;
     finding.scope.is_on_stopped_nodes = members.iter().all(|member| member.status.state == OperationalState::Stopped);
     if is_unproven || !finding.scope.is_on_stopped_nodes {
         finding.observed.confidence = finding.observed.confidence.min(UNEXPLAINED_CONFIDENCE);
     }
+
+    let starts = members.iter().filter_map(|member| member.node.current()).map(|current| current.start.at);
+    let began = starts.min().flatten();
     finding.observed.first_seen = members.iter().filter_map(|member| member.status.since).min();
     finding.observed.last_seen = members.iter().filter_map(|member| member.status.since).max();
     (finding.observed.began, finding.observed.latest) = (began, began.zip(began));
+
     finding.scope.incident = members.iter().filter_map(|member| incident_of(*member, effects)).max();
     finding.scope.nodes_out = members.iter().map(|member| member.status.node.clone()).collect();
     let finding = with_loss_of(finding, effects.model, members.first()?.node);

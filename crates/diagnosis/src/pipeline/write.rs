@@ -26,7 +26,7 @@ use super::effect::ClusterEffects;
 use super::fold::Fault;
 use super::incidents::totals::totals;
 use super::incidents::{self, ListedIncident};
-use super::rank::rank;
+use super::rank::{RankKey, rank};
 use super::unexplained::UNEXPLAINED_CONFIDENCE;
 use super::{AnalysisInputs, AnalysisOptions, Detail, open_faults, since};
 use crate::data_report::data_report;
@@ -56,6 +56,7 @@ pub(super) fn write(
     if document.startup.iter().any(|forecast| forecast.rule.as_deref().is_some_and(is_ignored)) {
         document.startup.clear();
     }
+
     let mut listed = incidents::list(effects, &faults);
     since::hide_faults(&mut document, &mut listed, &mut faults, effects);
     if let Some(index) = listed.iter().position(|incident| Some(incident.number) == options.incident) {
@@ -64,74 +65,111 @@ pub(super) fn write(
         restrict_to_incident(&mut document, &selected, effects.model);
         listed = vec![selected];
     }
+
     for status in &mut document.now {
         status.excluded = effects.without.contains(&status.node);
     }
     set_verdict(&mut document, &faults, effects);
+
     let mut hidden = Vec::from_iter(faults.extract_if(.., |fault| Some(fault.root.severity) < options.min_severity));
     document.hidden = hidden.len();
     // A failure keeps its node from starting whether or not the report lists it.
     hidden.retain(|fault| fault.root.is_open_error());
+
     if let Detail::Recent(since) = effects.detail {
-        keep_recent(
-            &mut listed,
-            &mut faults,
-            effects.model.end_time().map_or(since, |end| since.min(end - INCIDENT_GAP)),
-        );
+        let since = effects.model.end_time().map_or(since, |end| since.min(end - INCIDENT_GAP));
+        keep_recent(&mut listed, &mut faults, since);
     }
 
-    let ranked = rank(faults, effects);
-    let mut reasons = Vec::new();
-    for (pair, rank) in ranked.windows(2).zip(1..) {
-        let [(key, fault), (next_key, next)] = pair else { continue };
-        let (rule, next_rule, reason) = (fault.root.rule, next.root.rule, key.reason_before(next_key));
-        tracing::info!("rank {rank} {rule} precedes rank {} {next_rule}: {reason}", rank + 1);
-        if rank == 1 {
-            reasons.push(format!("It ranks above {next_rule} because {reason}."));
-        }
-        reasons.push(format!("It ranks below {rule} because {reason}."));
-    }
-    let mut reasons = reasons.into_iter();
-    let listed_count = ranked.len();
-    let ranked = Vec::from_iter(ranked.into_iter().chain(rank(hidden, effects)).map(|(_, fault)| fault));
     let mut open = OpenFaults {
         obstacles: readiness.obstacles.iter().filter(|obstacle| !is_ignored(obstacle.check_id)).cloned().collect(),
         unsafe_to_restart: document.tls.iter().flat_map(|table| table.unsafe_to_restart.clone()).collect(),
         ..OpenFaults::default()
     };
+    let ranks_by_incident = write_diagnoses(&mut document, &mut open, faults, hidden, &listed, effects);
+    write_incidents(&mut document, &listed, &ranks_by_incident, effects.model);
+    (document, open)
+}
+
+/// Ranks `faults`, and adds them to `document` and to `open`. The `hidden` ones rank last, and are added only to
+/// `open`. Returns the ranks of the diagnoses of each incident.
+fn write_diagnoses<'a>(
+    document: &mut Document,
+    open: &mut OpenFaults,
+    faults: Vec<Fault<'a>>,
+    hidden: Vec<Fault<'a>>,
+    listed: &[ListedIncident<'_>],
+    effects: &ClusterEffects<'_>,
+) -> BTreeMap<IncidentId, Vec<usize>> {
+    let ranked = rank(faults, effects);
+    let mut reasons = explain_ranks(&ranked).into_iter();
+    let listed_count = ranked.len();
+
+    let ranked = Vec::from_iter(ranked.into_iter().chain(rank(hidden, effects)).map(|(_, fault)| fault));
     let parts = open_faults::choose_parts(&ranked, &open.obstacles);
+
     let mut ranks_by_incident: BTreeMap<IncidentId, Vec<usize>> = BTreeMap::new();
     for ((fault, part), rank) in ranked.into_iter().zip(parts).zip(1..) {
-        let incident = incidents::incident_of(&fault, &listed).filter(|_| fault.root.severity >= Severity::Warning);
+        let incident = incidents::incident_of(&fault, listed).filter(|_| fault.root.severity >= Severity::Warning);
         if fault.effect.is_some() && fault.root.source == Source::Log && !fault.is_corrected {
             open.nodes_kept_out.insert(rank, fault.root.scope.nodes_out.clone());
         }
+
         let to_repair = open_faults::describe(&fault, rank);
         let mut diagnosis = write_fault(fault);
         replace_refuted_repairs(&mut diagnosis, effects.configurations);
         if let Some(to_repair) = to_repair {
-            diagnosis.is_independent = open_faults::add(&mut open, to_repair, part, &diagnosis);
+            diagnosis.is_independent = open_faults::add(open, to_repair, part, &diagnosis);
         }
+
         if rank > listed_count {
             open.unlisted.push(diagnosis);
             continue;
         }
+
         if let Some(incident) = incident {
             ranks_by_incident.entry(incident).or_default().push(rank);
         }
         let rank_reason = reasons.next().unwrap_or_else(|| "It is the only diagnosis.".to_owned());
         document.diagnoses.push(Diagnosis { rank, rank_reason, ..diagnosis });
     }
-    let cluster_outages = incidents::cluster_outages(effects.model);
+    ranks_by_incident
+}
+
+/// Returns a sentence for each of the `ranked` faults that says why it has its rank. A single fault gets none.
+fn explain_ranks(ranked: &[(RankKey, Fault<'_>)]) -> Vec<String> {
+    let mut reasons = Vec::new();
+    for (pair, rank) in ranked.windows(2).zip(1..) {
+        let [(key, fault), (next_key, next)] = pair else { continue };
+        let (rule, next_rule) = (fault.root.rule, next.root.rule);
+        let reason = key.reason_before(next_key);
+        tracing::info!("rank {rank} {rule} precedes rank {} {next_rule}: {reason}", rank + 1);
+
+        if rank == 1 {
+            reasons.push(format!("It ranks above {next_rule} because {reason}."));
+        }
+        reasons.push(format!("It ranks below {rule} because {reason}."));
+    }
+    reasons
+}
+
+/// Adds the `listed` incidents to a document that has its diagnoses.
+fn write_incidents(
+    document: &mut Document,
+    listed: &[ListedIncident<'_>],
+    ranks_by_incident: &BTreeMap<IncidentId, Vec<usize>>,
+    model: &ClusterModel<'_>,
+) {
+    let cluster_outages = incidents::cluster_outages(model);
     for incident in listed {
         let ranks = ranks_by_incident.get(&incident.id).map_or(&[][..], Vec::as_slice);
-        let own = Vec::from_iter(ranks.iter().map(|rank| &document.diagnoses[rank - 1]));
-        document.incidents.push(incident.write(effects.model, &own, &cluster_outages));
+        let diagnoses = Vec::from_iter(ranks.iter().map(|rank| &document.diagnoses[rank - 1]));
+        document.incidents.push(incident.write(model, &diagnoses, &cluster_outages));
     }
+
     if let Some(selected) = document.selected_incident() {
         document.cluster_outage = selected.cluster_outages.last().copied();
     }
-    (document, open)
 }
 
 /// Replaces each repair that would set an option to its present value by the fact that refutes it. A restart that the
@@ -145,6 +183,7 @@ fn replace_refuted_repairs(diagnosis: &mut Diagnosis, configurations: &[NodeConf
         if !nodes.iter().all(has_value) {
             continue;
         }
+
         let fact = format!(
             "The option files of {nodes} already have {option}={value}, so the known repair applies only if the running \
              server has another value."
@@ -184,6 +223,7 @@ pub(super) fn write_details(
         Detail::Recent(_) => return write_recent_details(document, table, model),
         Detail::Full => {}
     }
+
     document.history = build_history(model);
     complete_incidents(document, table, model);
     incidents::keep_downtime(model, &mut document.incidents);
@@ -195,6 +235,7 @@ pub(super) fn write_details(
         }
         None => document.totals = totals(table, model, document, inputs.read),
     }
+
     answer_checks(&mut document.diagnoses, model.logs());
     answer_checks(unlisted, model.logs());
     highlight_matches(table, &mut document.diagnoses);
@@ -266,11 +307,13 @@ fn keep_recent(listed: &mut Vec<ListedIncident<'_>>, faults: &mut Vec<Fault<'_>>
     let recurring = BTreeSet::from_iter(
         faults.iter().filter(|fault| is_recent(fault)).filter_map(|fault| fault.root.scope.incident),
     );
+
     // An open incident would take the events of the later ones if those were left out.
     let is_needed = |incident: &ListedIncident<'_>| {
         incident.is_open || incident.to >= Some(since) || recurring.contains(&incident.id)
     };
     listed.drain(..listed.iter().position(is_needed).unwrap_or(listed.len()));
+
     let kept = BTreeSet::from_iter(listed.iter().map(|incident| incident.id));
     faults.retain(|fault| fault.root.scope.incident.is_none_or(|id| kept.contains(&id)) || fault.effect.is_some());
 }
@@ -296,6 +339,7 @@ fn set_verdict(document: &mut Document, faults: &[Fault<'_>], effects: &ClusterE
         *worst = Some(fault.root.severity).max(*worst);
     }
     document.worst_severity = worst_open.max(worst_resolved.min(Some(Severity::Warning)));
+
     let is_in_range = |node: &&NodeStatus| {
         node.since.zip(effects.read.until).is_none_or(|(since, until)| since.truncated_to_second() <= until)
     };
@@ -305,6 +349,7 @@ fn set_verdict(document: &mut Document, faults: &[Fault<'_>], effects: &ClusterE
         && !coverage.has_unused_evidence
         && !coverage.is_inconclusive
         && (effects.is_preflight || document.now.iter().filter(is_in_range).all(NodeStatus::is_healthy));
+
     document.verdict = match document.worst_severity {
         Some(Severity::Error | Severity::Critical) => Verdict::Failure,
         Some(Severity::Warning) => Verdict::Warning,
@@ -325,21 +370,20 @@ fn write_fault(mut fault: Fault<'_>) -> Diagnosis {
     if fault.is_refuted() {
         fault.root.observed.confidence = fault.root.observed.confidence.min(REFUTED_CONFIDENCE);
     }
+
     let adopted_nodes = fault.adopted_cause().map(|_| fault.nodes());
     let fails = fault.obstacle().map(|obstacle| &obstacle.fails).or(fault.root.scope.fails.as_ref()).cloned();
-    let Fault { id, effect, verified, is_corrected, .. } = fault;
-    let rule = fault.root.rule.to_owned();
+    let undecided = undecided_condition(&fault);
+    let intended = fault.root.scope.fails.as_ref().and_then(Requirement::intended_option);
     // An obstacle has no effect only while its nodes are in service.
     let awaits_restart =
-        effect.is_none() && fault.root.scope.obstacle.as_ref().is_some_and(|obstacle| obstacle.is_certain);
-    let command = fault.missing_fact.and_then(MissingFact::command);
-    let undecided = fault.root.scope.fails.as_ref().zip(command).map(|(failed, run)| UndecidedCondition {
-        requirement: failed.condition().requirement.clone(),
-        run: run.to_owned(),
-    });
-    let intended = fault.root.scope.fails.as_ref().and_then(Requirement::intended_option);
+        fault.effect.is_none() && fault.root.scope.obstacle.as_ref().is_some_and(|obstacle| obstacle.is_certain);
+
+    let Fault { id, effect, verified, is_corrected, .. } = fault;
+    let rule = fault.root.rule.to_owned();
     let mut diagnosis =
         Diagnosis { id, rule, fails, effect, verified, is_corrected, undecided, ..write_finding(fault.root) };
+
     if let Some(name) = intended.filter(|_| diagnosis.source == Source::Log) {
         diagnosis.cause += &format!(" It is probably a misspelling of {name}.");
     }
@@ -355,16 +399,47 @@ fn write_fault(mut fault: Fault<'_>) -> Diagnosis {
             format!("The current files of {nodes} no longer have the fault that the log reports: {cause}");
         diagnosis.verify.clear();
     }
-    let is_proof = |check: &Finding<'_>| check.source == Source::Check && effect.is_some();
-    let is_confirmed_on = |node: &str| fault.confirmations.iter().any(|check| check.nodes().any(|own| own == node));
-    let are_all_obstacles = fault.confirmations.iter().all(|check| is_proof(check) && check.scope.obstacle.is_some());
-    let is_only_one = fault.confirmations.len() == 1 && diagnosis.nodes().count() == 1;
+
+    let checks = write_confirmations(&mut diagnosis, fault.confirmations, adopted_nodes);
+    fault.answers.write(&mut diagnosis);
+    for check in checks {
+        add_check(&mut diagnosis, check);
+    }
+
+    for symptom in fault.symptoms {
+        add_symptom(&mut diagnosis, write_fault(symptom));
+    }
+    diagnosis
+}
+
+/// Returns the condition of a fault that the input leaves open, if a command would decide it.
+fn undecided_condition(fault: &Fault<'_>) -> Option<UndecidedCondition> {
+    let command = fault.missing_fact.and_then(MissingFact::command)?;
+    let failed = fault.root.scope.fails.as_ref()?;
+    Some(UndecidedCondition { requirement: failed.condition().requirement.clone(), run: command.to_owned() })
+}
+
+/// Writes and returns the `confirmations` of a diagnosis, and lets them complete or replace its cause. `adopted_nodes`
+/// are the nodes at fault if a confirmation has overruled the log rule.
+fn write_confirmations(
+    diagnosis: &mut Diagnosis,
+    confirmations: Vec<Finding<'_>>,
+    adopted_nodes: Option<NodeNames>,
+) -> Vec<Diagnosis> {
+    let is_failure = diagnosis.effect.is_some();
+    let is_proof = |check: &Finding<'_>| check.source == Source::Check && is_failure;
+
+    let is_confirmed_on = |node: &str| confirmations.iter().any(|check| check.nodes().any(|own| own == node));
+    let are_all_obstacles = confirmations.iter().all(|check| is_proof(check) && check.scope.obstacle.is_some());
+    let is_only_one = confirmations.len() == 1 && diagnosis.nodes().count() == 1;
     let has_obstacle_on_each_node = are_all_obstacles && (is_only_one || diagnosis.nodes().all(is_confirmed_on));
-    let concerns_data = effect == Some(Effect::DataAtRisk) || diagnosis.tags.contains(&Tag::Bootstrap);
-    let setting = fault.confirmations.iter().position(|check| is_proof(check) && concerns_data);
-    let mut checks = Vec::from_iter(fault.confirmations.into_iter().map(write_finding));
+
+    let concerns_data = diagnosis.effect == Some(Effect::DataAtRisk) || diagnosis.tags.contains(&Tag::Bootstrap);
+    let setting = confirmations.iter().position(|check| is_proof(check) && concerns_data);
+
+    let mut checks = Vec::from_iter(confirmations.into_iter().map(write_finding));
     if let Some(nodes) = adopted_nodes {
-        adopt_cause(&mut diagnosis, &mut checks, nodes);
+        adopt_cause(diagnosis, &mut checks, nodes);
     } else if let Some(index) = setting {
         diagnosis.cause_in_files = Some(checks[index].cause.clone());
     } else if has_obstacle_on_each_node && !checks.is_empty() {
@@ -373,19 +448,24 @@ fn write_fault(mut fault: Fault<'_>) -> Diagnosis {
         causes.dedup();
         diagnosis.cause = causes.join(" ");
     }
-    fault.answers.write(&mut diagnosis);
-    for check in checks {
-        diagnosis.tags.extend(check.tags.iter().filter(|tag| **tag == Tag::CopiedIdentity));
-        add_supporting_lines(&mut diagnosis, check.evidence);
-        check.remedy.into_iter().for_each(|fix| prefer_fix(&mut diagnosis.remedy, fix));
+    checks
+}
+
+/// Adds the evidence and the fixes of a confirming check to a diagnosis.
+fn add_check(diagnosis: &mut Diagnosis, check: Diagnosis) {
+    diagnosis.tags.extend(check.tags.iter().filter(|tag| **tag == Tag::CopiedIdentity));
+    add_supporting_lines(diagnosis, check.evidence);
+    for fix in check.remedy {
+        prefer_fix(&mut diagnosis.remedy, fix);
     }
-    for symptom in fault.symptoms.into_iter().map(write_fault) {
-        let Diagnosis { rule, tags, title, node, count, evidence, explains, .. } = symptom;
-        add_supporting_lines(&mut diagnosis, evidence);
-        diagnosis.explains.push(FoldedSymptom { rule, tags, title, node: node.to_string(), count, first: None });
-        diagnosis.explains.extend(explains);
-    }
-    diagnosis
+}
+
+/// Lists a symptom and its own symptoms under a diagnosis, and adds its evidence.
+fn add_symptom(diagnosis: &mut Diagnosis, symptom: Diagnosis) {
+    let Diagnosis { rule, tags, title, node, count, evidence, explains, .. } = symptom;
+    add_supporting_lines(diagnosis, evidence);
+    diagnosis.explains.push(FoldedSymptom { rule, tags, title, node: node.to_string(), count, first: None });
+    diagnosis.explains.extend(explains);
 }
 
 /// Replaces what a log rule has concluded by the first of `checks` that is an error. All `nodes` fail that check.
@@ -416,6 +496,7 @@ fn prefer_fix(remedies: &mut Vec<RemedyStep>, mut fix: RemedyStep) {
     {
         fix.risk = Risk::DataLoss;
     }
+
     let has_repair = remedies.iter().any(|remedy| remedy.repair.is_some());
     match (fix.repair.as_ref().map(|repair| &repair.change), remedies.iter().position(is_guess)) {
         (Some(Change::Manual { .. }), Some(index)) if !has_repair => {
@@ -427,6 +508,7 @@ fn prefer_fix(remedies: &mut Vec<RemedyStep>, mut fix: RemedyStep) {
         (None, Some(_)) if fix.paste.is_empty() => {}
         (None, Some(index)) => remedies[index].kind = RemedyKind::Alternative,
     }
+
     if fix.repair.is_none() || remedies.iter().all(|other| other.repair != fix.repair) {
         remedies.insert(remedies.iter().take_while(|other| other.repair.is_some()).count(), fix);
     }

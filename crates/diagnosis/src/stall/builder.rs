@@ -137,26 +137,40 @@ impl FindingText for StallDiagnosisBuilder<'_> {
         let connection = self.blocking_connection();
         let values = self.placeholder_values(&self.citations(), connection.as_ref());
         let lookup = |name: &str| values.values.get(name).cloned();
-        let adapt = |command: &String| values.platform_of(&self.node.name).adapt(command).run;
-        let adapted = Some(&rule.command).filter(|command| !command.is_empty()).map(adapt);
-        let command = fill::fill_command(&adapted.unwrap_or_default(), &lookup);
+        let adapted = if rule.command.is_empty() {
+            String::new()
+        } else {
+            values.platform_of(&self.node.name).adapt(&rule.command).run
+        };
+        let command = fill::fill_command(&adapted, &lookup);
+
         let mut result = build_diagnosis(&template(rule, &rule.known_tags()), observed, &values);
         let nodes = result.node.iter().filter(|_| result.node_known).collect();
         let observers = result.observed_by.iter().map(String::as_str).collect();
         let subject = DiagnosisNodes { nodes, observers, also_on: Vec::new() };
         let render = |text: &str| values.render_text(text);
-        (result.title, result.cause) = (subject.title(&rule.title, render), subject.cause(&rule.cause, render));
-        if let Some(first) = result.remedy.first_mut().filter(|_| command.missing.is_empty()) {
-            first.paste = escape(&with_sudo(&command.text));
-        }
+        result.title = subject.title(&rule.title, render);
+        result.cause = subject.cause(&rule.cause, render);
+
         let stall = self.stall_details(&fill::fill_text(&rule.avoid, &lookup));
         result.impact = self.impact_text(&stall.victims);
+        result.alternatives.extend(self.other_suspects());
+
         // The checks of a rule with a command only serve to find the connection, so they are dropped once the command
         // is complete.
-        result.verify.retain(|_| rule.command.is_empty() || !command.missing.is_empty());
-        result.alternatives.extend(self.other_suspects());
-        if let Some(first) = result.remedy.first_mut().filter(|_| self.is_aimed_at_suspect()) {
-            first.step = format!("This connection is only a suspect, so check with its owner first. {}", first.step);
+        let is_command_complete = command.missing.is_empty();
+        if !rule.command.is_empty() && is_command_complete {
+            result.verify.clear();
+        }
+
+        if let Some(first) = result.remedy.first_mut() {
+            if is_command_complete {
+                first.paste = escape(&with_sudo(&command.text));
+            }
+            if self.is_aimed_at_suspect() {
+                first.step =
+                    format!("This connection is only a suspect, so check with its owner first. {}", first.step);
+            }
         }
         if !stall.avoid.is_empty() {
             result.remedy.push(RemedyStep::new(RemedyKind::Protect, Risk::None, stall.avoid.clone()));

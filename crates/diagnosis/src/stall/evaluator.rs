@@ -75,6 +75,7 @@ impl<'a> StallEvaluator<'a> {
             let candidates = self.nodes.iter().filter(|node| !is_covered(node));
             let matching: Vec<_> =
                 candidates.filter(|node| self.evaluate_all(&rule.when, node, None).is_some()).collect();
+
             for node in &matching {
                 blamed.extend(
                     (rule.blame == StallBlame::Own && rule.holds_up != StallScope::Clients).then_some(&node.name),
@@ -82,6 +83,7 @@ impl<'a> StallEvaluator<'a> {
                 let cluster = node.peers(self.nodes).chain([*node]).filter(|_| rule.holds_up == StallScope::Cluster);
                 explained.extend(cluster.map(|member| &member.name));
             }
+
             let nodes_per_match =
                 if rule.blame == StallBlame::Own && !rule.connection.is_empty() { 1 } else { usize::MAX };
             matches.extend(matching.chunks(nodes_per_match).map(|nodes| self.build_match(rule, nodes)));
@@ -136,6 +138,7 @@ impl<'a> StallEvaluator<'a> {
         let mut connections: Vec<&SampledConnection> = candidates
             .filter(|connection| self.evaluate_definition(indicator, node, Some(connection)).is_some())
             .collect();
+
         let rank = |connection: &SampledConnection| match indicator.least {
             Some(column) => {
                 metric_values(&Metric::Column(column), node, Some(connection), self.nodes).pop()?.text.parse().ok()
@@ -146,6 +149,7 @@ impl<'a> StallEvaluator<'a> {
         if indicator.of == IndicatorTarget::Crowd {
             connections = largest_identical_group(connections);
         }
+
         let best = connections.first()?;
         let mut lines = self.evaluate_definition(indicator, node, Some(best))?.lines;
         lines.push(StallCitation::for_connection(node, best));
@@ -189,16 +193,8 @@ impl<'a> StallEvaluator<'a> {
                 return Some(IndicatorEvidence { lines: Vec::from_iter(value.citation), connections: Vec::new() });
             }
         };
-        // Inside a connection indicator, a nested connection indicator is tested on the same connection.
-        let on_this_node = || match self
-            .rules
-            .indicators
-            .get(name)
-            .filter(|indicator| indicator.of != IndicatorTarget::Node && connection.is_some())
-        {
-            Some(indicator) => self.evaluate_definition(indicator, node, connection),
-            None => self.evaluate_indicator(name, node),
-        };
+
+        let on_this_node = || self.evaluate_nested(name, node, connection);
         let peers = || node.peers(self.nodes).map(|peer| self.evaluate_indicator(name, peer));
         match scope {
             IndicatorScope::Own => on_this_node(),
@@ -207,6 +203,22 @@ impl<'a> StallEvaluator<'a> {
             IndicatorScope::NoPeer => peers().all(|evidence| evidence.is_none()).then(IndicatorEvidence::default),
             IndicatorScope::EveryPeer => peers().next().and(peers().collect()),
             IndicatorScope::AnyNode => on_this_node().or_else(|| peers().flatten().next()),
+        }
+    }
+
+    /// Evaluates an indicator that a condition refers to. Inside a connection indicator, a nested connection indicator
+    /// is tested on the same connection.
+    fn evaluate_nested(
+        &self,
+        name: &'a str,
+        node: &'a NodeSample,
+        connection: Option<&SampledConnection>,
+    ) -> Option<IndicatorEvidence<'a>> {
+        match self.rules.indicators.get(name) {
+            Some(indicator) if indicator.of != IndicatorTarget::Node && connection.is_some() => {
+                self.evaluate_definition(indicator, node, connection)
+            }
+            _ => self.evaluate_indicator(name, node),
         }
     }
 }

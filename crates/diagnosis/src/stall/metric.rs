@@ -119,14 +119,8 @@ fn connection_metric(
     let (process, transaction) = (&connection.process, connection.transaction.as_ref());
     let text_value = |text: &str| Some(MetricValue::new(text, None));
     let number = |number: f64| MetricValue::new(number, None);
-    let of_transaction = |value: Option<f64>| {
-        let transaction = transaction?;
-        let text = format!(
-            "{} | {} rows locked | {} modified",
-            process.id, transaction.rows_locked, transaction.rows_modified
-        );
-        Some(MetricValue::new(value?, Some(StallCitation::new(node, &transaction.position, text))))
-    };
+    let of_transaction = |value: Option<f64>| transaction_value(node, connection, value?);
+
     Vec::from_iter(match kind {
         ConnectionColumn::Kind if process.is_applier() => text_value("applier"),
         ConnectionColumn::Kind => text_value(if process.is_system() { "system" } else { "client" }),
@@ -153,14 +147,7 @@ fn connection_metric(
         ConnectionColumn::UnstreamedRows => {
             of_transaction(transaction.and_then(|transaction| unstreamed_rows(transaction, node, all_nodes)))
         }
-        ConnectionColumn::Blocks => connection.blocks.first().map(|wait| {
-            let text = format!("transaction {} waits for {} of connection {}", wait.waiting, wait.blocking, process.id);
-            let table = node.activity.row_tables.get(&wait.blocking).cloned().unwrap_or_default();
-            MetricValue::new(
-                connection.blocks.len(),
-                Some(StallCitation { table, ..StallCitation::new(node, &wait.position, text) }),
-            )
-        }),
+        ConnectionColumn::Blocks => blocked_transactions(node, connection),
         ConnectionColumn::Lock | ConnectionColumn::WantedLock => {
             let locks =
                 connection.locks.iter().filter(|lock| kind == ConnectionColumn::Lock || node.is_lock_awaited(lock));
@@ -169,50 +156,36 @@ fn connection_metric(
     })
 }
 
+/// Returns `value` with a citation of the connection's transaction, or `None` if it has no transaction.
+fn transaction_value(node: &NodeSample, connection: &SampledConnection, value: f64) -> Option<MetricValue> {
+    let Transaction { rows_locked, rows_modified, position, .. } = connection.transaction.as_ref()?;
+    let text = format!("{} | {rows_locked} rows locked | {rows_modified} modified", connection.process.id);
+    Some(MetricValue::new(value, Some(StallCitation::new(node, position, text))))
+}
+
+/// Counts the lock waits that a connection causes, and cites the first. Returns `None` if there is none.
+fn blocked_transactions(node: &NodeSample, connection: &SampledConnection) -> Option<MetricValue> {
+    let wait = connection.blocks.first()?;
+    let id = connection.process.id;
+    let text = format!("transaction {} waits for {} of connection {id}", wait.waiting, wait.blocking);
+    let table = node.activity.row_tables.get(&wait.blocking).cloned().unwrap_or_default();
+    let citation = StallCitation { table, ..StallCitation::new(node, &wait.position, text) };
+    Some(MetricValue::new(connection.blocks.len(), Some(citation)))
+}
+
 /// Computes a derived metric of `node`. Returns `None` if its inputs are missing.
 pub(crate) fn node_metric(kind: NodeMeasure, node: &NodeSample, all_nodes: &[NodeSample]) -> Option<MetricValue> {
-    let cite_variable =
-        |value, name, unit| Some(MetricValue::with_note(value, StallCitation::for_variable(node, name), unit));
-    let percent = |part: f64, whole: f64| (whole > 0.0).then(|| (100.0 * part / whole).min(100.0));
-    let share = |part, whole, unit| cite_variable(percent(node.number(part)?, node.number(whole)?)?, part, unit);
-    let sum = |names: &[&str]| names.iter().filter_map(|name| node.counter_increase(name)).sum::<f64>();
     match kind {
         NodeMeasure::Paused => {
-            cite_variable(flow_control_paused_percent(node)?, "wsrep_flow_control_paused_ns", "% of the time")
+            let paused = flow_control_paused_percent(node)?;
+            Some(derived_value(node, paused, "wsrep_flow_control_paused_ns", "% of the time"))
         }
-        NodeMeasure::OwnPauses => {
-            let sent = "wsrep_flow_control_sent";
-            cite_variable(
-                percent(node.counter_increase(sent)?, node.counter_increase("wsrep_flow_control_recv")?)?,
-                sent,
-                "% of the pauses",
-            )
-        }
-        NodeMeasure::Delay => {
-            let (mean, min) = replication_latency_ms(node)?;
-            Some(MetricValue::new(
-                mean - 2.0 * min,
-                cite_variable(mean, "wsrep_evs_repl_latency", "ms per message")?.citation,
-            ))
-        }
-        NodeMeasure::Conflicts => {
-            let lost = sum(&["wsrep_local_cert_failures", "wsrep_local_bf_aborts"]);
-            cite_variable(
-                percent(lost, lost + node.counter_increase("wsrep_replicated")?)?,
-                "wsrep_local_bf_aborts",
-                "% lost",
-            )
-        }
-        NodeMeasure::ScannedPerChange => {
-            let (name, changed) = ("handler_read_rnd_next", sum(&["handler_delete", "handler_update"]));
-            cite_variable(
-                node.counter_increase(name).filter(|_| changed > 0.0)? / changed,
-                name,
-                "rows read per changed row",
-            )
-        }
-        NodeMeasure::Connected => share("threads_connected", "max_connections", "% of max_connections"),
-        NodeMeasure::Running => share("threads_running", "threads_connected", "% of the connections"),
+        NodeMeasure::OwnPauses => own_pauses_percent(node),
+        NodeMeasure::Delay => replication_delay_ms(node),
+        NodeMeasure::Conflicts => conflicts_percent(node),
+        NodeMeasure::ScannedPerChange => rows_scanned_per_change(node),
+        NodeMeasure::Connected => share_of(node, "threads_connected", "max_connections", "% of max_connections"),
+        NodeMeasure::Running => share_of(node, "threads_running", "threads_connected", "% of the connections"),
         NodeMeasure::FcLimit => fc_limit(node),
         NodeMeasure::Unseen => Some(MetricValue::new(unsampled_member_count(node, all_nodes)?, None)),
         NodeMeasure::LoggedSst => Some(MetricValue::new(u8::from(node.has_logged_sst), None)),
@@ -228,9 +201,60 @@ pub(crate) fn node_metric(kind: NodeMeasure, node: &NodeSample, all_nodes: &[Nod
         NodeMeasure::RemoteBlockers => remote_blockers(node),
         NodeMeasure::MostLoss => packet_loss_by_peer(node, all_nodes).pop(),
         NodeMeasure::LeastLoss => {
-            Some(packet_loss_by_peer(node, all_nodes)).filter(|links| links.len() > 1)?.into_iter().next()
+            let links = packet_loss_by_peer(node, all_nodes);
+            if links.len() > 1 { links.into_iter().next() } else { None }
         }
     }
+}
+
+/// Returns a value that was computed from `variable`, and cites that variable with the value as a note.
+fn derived_value(node: &NodeSample, value: f64, variable: &str, unit: &str) -> MetricValue {
+    MetricValue::with_note(value, StallCitation::for_variable(node, variable), unit)
+}
+
+/// Returns `part` as a percentage of `whole`, up to 100, or `None` unless `whole` is positive.
+fn percent_of(part: f64, whole: f64) -> Option<f64> {
+    (whole > 0.0).then(|| (100.0 * part / whole).min(100.0))
+}
+
+/// Returns the variable `part` as a percentage of the variable `whole`.
+fn share_of(node: &NodeSample, part: &str, whole: &str, unit: &str) -> Option<MetricValue> {
+    let percent = percent_of(node.number(part)?, node.number(whole)?)?;
+    Some(derived_value(node, percent, part, unit))
+}
+
+/// Adds up the increases of those `counters` that are known.
+fn total_increase(node: &NodeSample, counters: &[&str]) -> f64 {
+    counters.iter().filter_map(|name| node.counter_increase(name)).sum()
+}
+
+/// Returns the percentage of the flow control pauses that `node` has requested itself.
+fn own_pauses_percent(node: &NodeSample) -> Option<MetricValue> {
+    const SENT: &str = "wsrep_flow_control_sent";
+    let percent = percent_of(node.counter_increase(SENT)?, node.counter_increase("wsrep_flow_control_recv")?)?;
+    Some(derived_value(node, percent, SENT, "% of the pauses"))
+}
+
+/// Returns by how much the mean latency of group messages exceeds twice the minimum. The citation notes the mean.
+fn replication_delay_ms(node: &NodeSample) -> Option<MetricValue> {
+    let (mean, min) = replication_latency_ms(node)?;
+    let citation = derived_value(node, mean, "wsrep_evs_repl_latency", "ms per message").citation;
+    Some(MetricValue::new(mean - 2.0 * min, citation))
+}
+
+/// Returns the percentage of local transactions that failed certification or were aborted by an applier.
+fn conflicts_percent(node: &NodeSample) -> Option<MetricValue> {
+    let lost = total_increase(node, &["wsrep_local_cert_failures", "wsrep_local_bf_aborts"]);
+    let percent = percent_of(lost, lost + node.counter_increase("wsrep_replicated")?)?;
+    Some(derived_value(node, percent, "wsrep_local_bf_aborts", "% lost"))
+}
+
+/// Returns how many rows table scans have read for each row that was updated or deleted.
+fn rows_scanned_per_change(node: &NodeSample) -> Option<MetricValue> {
+    const SCANNED: &str = "handler_read_rnd_next";
+    let scanned = node.counter_increase(SCANNED)?;
+    let changed = total_increase(node, &["handler_delete", "handler_update"]);
+    (changed > 0.0).then(|| derived_value(node, scanned / changed, SCANNED, "rows read per changed row"))
 }
 
 /// Returns the percentage of the time between the two snapshots during which flow control paused replication.

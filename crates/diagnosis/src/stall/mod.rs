@@ -103,47 +103,62 @@ impl<'a> StallAnalysis<'a> {
 /// `is_inconclusive`.
 fn missing_snapshots(nodes: &[NodeSample], matches: &[StallMatch<'_>], is_inconclusive: bool) -> Vec<MissingEvidence> {
     let mut missing = Vec::new();
-    let mut request = |what: &str, node_names: Vec<&str>, why: &str| {
-        let what = escape(&format!("{what} from {}", format_name_list(&node_names)));
-        missing.extend((!node_names.is_empty()).then(|| MissingEvidence { what, why: escape(why) }));
-    };
-    let without = |has: fn(&NodeSample) -> bool| {
-        nodes
-            .iter()
-            .filter(|node| node.activity.connection_failure.is_none() && !has(node))
-            .map(|node| &*node.name)
-            .collect()
-    };
+
     let reporter =
         nodes.iter().find(|node| node.has_counters() && metric::unsampled_member_count(node, nodes) > Some(0.0));
     let unsampled = reporter.map(|node| unsampled_hosts(node, nodes)).unwrap_or_default();
-    request("snapshots", unsampled, "each node shows only its own locks and pauses, so run galera-rca stall there");
+    let why = "each node shows only its own locks and pauses, so run galera-rca stall there";
+    missing.extend(request("snapshots", &unsampled, why));
+
     for node in nodes {
         if let Some(error) = node.activity.statement_errors.first() {
-            request("the tables that could not be read", vec![&node.name], error);
+            missing.extend(request("the tables that could not be read", &[node.name.as_str()], error));
         }
     }
-    let twice = "the counters accumulate from startup, so only samples taken about 10 s apart show the current rates";
-    request("two samples of SHOW GLOBAL STATUS", without(|node| node.interval_secs.is_some()), twice);
+
+    let sampled_once = nodes_without(nodes, |node| node.interval_secs.is_some());
+    let why = "the counters accumulate from startup, so only samples taken about 10 s apart show the current rates";
+    missing.extend(request("two samples of SHOW GLOBAL STATUS", &sampled_once, why));
+
     if is_inconclusive {
-        request(
-            "SHOW FULL PROCESSLIST",
-            without(|node| !node.activity.processes.is_empty()),
-            "it shows which sessions are waiting, and for what",
-        );
+        let without_processes = nodes_without(nodes, |node| !node.activity.processes.is_empty());
+        let why = "it shows which sessions are waiting, and for what";
+        missing.extend(request("SHOW FULL PROCESSLIST", &without_processes, why));
+
+        let without_metrics = nodes_without(nodes, |node| !node.activity.host_metrics.is_empty());
         let why = "status counters cannot distinguish slow storage from CPU starvation or a bad network link; run \
              galera-rca stall on that node";
-        request("the host metrics", without(|node| !node.activity.host_metrics.is_empty()), why);
+        missing.extend(request("the host metrics", &without_metrics, why));
     }
-    let mut unproven_nodes: Vec<&str> = Vec::new();
+
+    let why = "they show which session holds a lock. For next time, add plugin_load_add = metadata_lock_info to the \
+         option file; INSTALL SONAME would hang now";
+    missing.extend(request("METADATA_LOCK_INFO and INNODB_LOCK_WAITS", &nodes_with_unproven_culprit(matches), why));
+    missing
+}
+
+/// Returns a request for `what` from the named nodes, or `None` if there are none.
+fn request(what: &str, node_names: &[&str], why: &str) -> Option<MissingEvidence> {
+    if node_names.is_empty() {
+        return None;
+    }
+    Some(MissingEvidence { what: escape(&format!("{what} from {}", format_name_list(node_names))), why: escape(why) })
+}
+
+/// Returns the names of the nodes that could be queried, but for which `has_data` is false.
+fn nodes_without(nodes: &[NodeSample], has_data: fn(&NodeSample) -> bool) -> Vec<&str> {
+    let reachable = nodes.iter().filter(|node| node.activity.connection_failure.is_none());
+    reachable.filter(|node| !has_data(node)).map(|node| node.name.as_str()).collect()
+}
+
+/// Returns the nodes of the matches whose command needs a connection that is unknown or only suspected.
+fn nodes_with_unproven_culprit<'a>(matches: &[StallMatch<'a>]) -> Vec<&'a str> {
+    let mut names = Vec::new();
     for matched in matches {
         let is_unproven = matched.culprit.as_ref().is_none_or(|(indicator, _)| indicator.is_suspicion);
         if is_unproven && matched.rule.command.contains("{connection}") {
-            unproven_nodes.extend(matched.nodes.iter().map(|node| node.name.as_str()));
+            names.extend(matched.nodes.iter().map(|&node| node.name.as_str()));
         }
     }
-    let why = "they show which session holds a lock. For next time, add plugin_load_add = metadata_lock_info to the \
-         option file; INSTALL SONAME would hang now";
-    request("METADATA_LOCK_INFO and INNODB_LOCK_WAITS", unproven_nodes, why);
-    missing
+    names
 }

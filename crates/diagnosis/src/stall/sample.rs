@@ -91,12 +91,14 @@ impl NodeSample {
         let seconds = first.zip(last).and_then(|(first, last)| seconds_between(first, last).or(interval));
         let settings = all_snapshots.iter().copied().filter(|snapshot| snapshot.has_settings());
         let snapshots = settings.chain(last).cloned().collect();
+
         // Each query for the process list uses a new, higher connection ID, so the highest ID orders the lists
         // regardless of file names.
         if activity.processes.windows(2).all(|pair| input_of(&pair[0]) != input_of(&pair[1])) {
             activity.processes.sort_by_key(|list| list.iter().map(|process| process.id).max());
         }
         activity.monitors.sort_by_key(|monitor| monitor.time);
+
         let earlier =
             activity.processes.iter().nth_back(1).into_iter().flatten().map(SampledConnection::from_process).collect();
         let (sessions, first) = (build_connections(&activity), first.cloned());
@@ -279,10 +281,10 @@ fn build_connections(activity: &Activity) -> Vec<SampledConnection> {
     };
     let mut connections: BTreeMap<u64, SampledConnection> =
         processes.into_iter().map(|process| (process.id, SampledConnection::from_process(process))).collect();
+
+    let listed = activity.transactions.last().into_iter().flatten();
     let mut owners = BTreeMap::new();
-    for transaction in
-        activity.transactions.last().into_iter().flatten().chain(monitored().map(|(transaction, _)| transaction))
-    {
+    for transaction in listed.chain(monitored().map(|(transaction, _)| transaction)) {
         let Some(connection) = connections.get_mut(&transaction.connection) else { continue };
         owners.insert(&transaction.id, transaction.connection);
         // Keep an applier's larger transaction: a large write-set that has just finished is still the reason why others
@@ -293,18 +295,17 @@ fn build_connections(activity: &Activity) -> Vec<SampledConnection> {
             connection.transaction = Some(transaction.clone());
         }
     }
+
     for lock in activity.locks.last().into_iter().flatten() {
-        lock.connection
-            .and_then(|id| connections.get_mut(&id))
-            .into_iter()
-            .for_each(|connection| connection.locks.push(lock.clone()));
+        if let Some(holder) = lock.connection.and_then(|id| connections.get_mut(&id)) {
+            holder.locks.push(lock.clone());
+        }
     }
+
     for wait in activity.waits.last().into_iter().flatten() {
-        owners
-            .get(&wait.blocking)
-            .and_then(|id| connections.get_mut(id))
-            .into_iter()
-            .for_each(|connection| connection.blocks.push(wait.clone()));
+        if let Some(blocker) = owners.get(&wait.blocking).and_then(|id| connections.get_mut(id)) {
+            blocker.blocks.push(wait.clone());
+        }
     }
     connections.into_values().collect()
 }

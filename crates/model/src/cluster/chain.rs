@@ -179,6 +179,23 @@ struct Departure {
     seqno: Option<i64>,
 }
 
+/// One state of a node during an outage, with the states around it.
+#[derive(Clone, Copy)]
+struct OutageStep<'n> {
+    earlier: &'n [StateInterval],
+    interval: &'n StateInterval,
+    later: &'n [StateInterval],
+}
+
+impl OutageStep<'_> {
+    /// Returns whether this exit only confirms the state before it.
+    fn confirms_exit(self) -> bool {
+        // A shutdown may be logged twice, and the host confirms what a peer has noticed.
+        let is_known = |before: &StateInterval| is_exit(before) || has_announced_exit(before, self.interval);
+        self.earlier.last().is_some_and(is_known) && self.interval.basis != Basis::OwnLog
+    }
+}
+
 /// The events of one cluster.
 pub struct ClusterEvents<'a> {
     model: &'a ClusterModel<'a>,
@@ -220,92 +237,133 @@ impl<'a> ClusterEvents<'a> {
 
     /// Returns the events of `node` from the start of one of its outages to its return, in the order of its log.
     pub fn of_outage(&self, node: &'a NodeHistory<'a>, outage: &Outage) -> Vec<ChainEvent<'a>> {
-        let mut events: Vec<ChainEvent<'a>> = Vec::new();
         let intervals = node.intervals_of(outage);
-        // A rotated log has lost the death, but the next server finds its traces, and no peer has seen a shutdown.
-        if let Some(first) = intervals.first().filter(|first| outage.not_before.is_some() && self.is_start(first))
-            && self.model.process_of(first).is_some_and(|process| process.follows_unclean_end)
-        {
-            let death = Change::Killed { is_time_unknown: false, manner: Death::Unspecified };
-            events.push(ChainEvent::new(vec![node.name], death, first.start));
-        }
+        let mut events = Vec::from_iter(self.death_before_first_start(node, outage));
+
         // The index of the start of a server that has not served yet.
         let mut start: Option<usize> = None;
         for (index, interval) in intervals.iter().enumerate() {
+            let step = OutageStep { earlier: &intervals[..index], interval, later: &intervals[index + 1..] };
             let start_event = start.and_then(|start| events.get_mut(start));
             let change = match (interval.state, start_event) {
-                (OperationalState::Joining, _) if self.is_start(interval) => Change::Started,
+                (OperationalState::Joining, _) if self.is_start(interval) => Some(Change::Started),
                 (OperationalState::Aborted | OperationalState::Crashed, Some(started)) => {
-                    (started.change, started.until, start) = (Change::StartFailed, interval.start.at, None);
+                    started.change = Change::StartFailed;
+                    started.until = interval.start.at;
+                    start = None;
                     continue;
                 }
                 (OperationalState::Standalone, Some(started)) => {
-                    (started.change, start) = (Change::Standalone, None);
+                    started.change = Change::Standalone;
+                    start = None;
                     continue;
                 }
-                // A rotated log has lost the start, whose first view is never primary.
-                (OperationalState::NonPrimary, _)
-                    if intervals[..index].last().is_some_and(|before| {
-                        before.state == OperationalState::Disconnected
-                            || (self.model.is_death_seen_by_peer(node, before)
-                                && before.start.at.is_some_and(|at| self.model.lacks_log_at(node, at)))
-                    }) =>
-                {
-                    continue;
-                }
-                // garbd closes its connection after a failed start too.
-                (OperationalState::Disconnected, _)
-                    if node.log.is_some() && has_not_joined_since_exit(node, &intervals[..index]) =>
-                {
-                    continue;
-                }
-                _ if is_step_toward_exit(interval, &intervals[index + 1..]) => continue,
-                _ => match self.change_to(node, outage, interval) {
-                    Some(change) => change,
-                    None => continue,
-                },
+                _ if self.is_part_of_start_or_exit(node, step) => None,
+                _ => self.change_to(node, outage, interval),
             };
-            let mut event = ChainEvent::new(vec![node.name], change, interval.start);
-            match event.change {
-                Change::Started => start = Some(events.len()),
-                Change::Left | Change::Unreachable { .. } if index > 0 && node.log.is_none() => {
-                    event.count = self.attempts_between(node, intervals[index - 1].start, interval.start);
-                }
-                Change::QuorumLost => event.mechanism = self.lost_members(interval.start),
-                // The lines of a later start that failed at once can follow the report of the exit.
-                Change::Killed { manner, .. }
-                    if interval.basis == Basis::Live
-                        && let Some(exit) = self.reported_exit(node) =>
-                {
-                    (event.change, event.line) = (Change::Killed { is_time_unknown: false, manner }, exit);
-                }
-                Change::Killed { is_time_unknown: true, .. } => {
-                    let Some(last_line) = self.last_line_before(node, interval) else { continue };
-                    event.line = last_line;
-                    let latest = if index == 0 { self.model.latest_start(node, outage) } else { None };
-                    let next_start = intervals.get(index + 1).and_then(|next| next.start.at);
-                    event.until = latest.filter(|latest| Some(*latest) > last_line.at).or(next_start);
-                }
-                _ => {}
+            let Some(change) = change else { continue };
+            let Some(mut event) = self.event_of_change(node, outage, step, change) else { continue };
+
+            if matches!(event.change, Change::Started) {
+                start = Some(events.len());
             }
-            if interval.state.has_ended() || interval.state == OperationalState::Stopping {
+            if is_exit(interval) {
                 start = None;
-                // A shutdown may be logged twice, and the host confirms what a peer has noticed.
-                let is_known = |before: &StateInterval| is_exit(before) || has_announced_exit(before, interval);
-                if intervals[..index].last().is_some_and(is_known) && interval.basis != Basis::OwnLog {
+                if step.confirms_exit() {
                     continue;
                 }
             }
-            event.seqno = self.own_seqno(interval);
-            if matches!(event.change, Change::Stopped | Change::Left) {
-                event.last_view = self.last_view_before(interval);
-            }
-            if matches!(event.change, Change::Started | Change::Killed { .. }) {
-                event.count += self.model.process_of(interval).map_or(0, |process| process.omitted_failed_starts);
-            }
+
+            self.add_process_details(&mut event, interval);
             events.push(event);
         }
         events
+    }
+
+    /// Returns the death with which an outage began, if its first known state is the start after that death.
+    fn death_before_first_start(&self, node: &NodeHistory<'a>, outage: &Outage) -> Option<ChainEvent<'a>> {
+        let first = node.intervals_of(outage).first()?;
+        if outage.not_before.is_none() || !self.is_start(first) {
+            return None;
+        }
+
+        // A rotated log has lost the death, but the next server finds its traces, and no peer has seen a shutdown.
+        let process = self.model.process_of(first)?;
+        let death = Change::Killed { is_time_unknown: false, manner: Death::Unspecified };
+        process.follows_unclean_end.then(|| ChainEvent::new(vec![node.name], death, first.start))
+    }
+
+    /// Returns whether a server only passed through a state while it was starting or exiting.
+    fn is_part_of_start_or_exit(&self, node: &NodeHistory<'_>, step: OutageStep<'_>) -> bool {
+        let is_part_of_start = match step.interval.state {
+            // A rotated log has lost the start, whose first view is never primary.
+            OperationalState::NonPrimary => {
+                step.earlier.last().is_some_and(|before| self.precedes_unlogged_start(node, before))
+            }
+            // garbd closes its connection after a failed start too.
+            OperationalState::Disconnected => node.log.is_some() && has_not_joined_since_exit(node, step.earlier),
+            _ => false,
+        };
+        is_part_of_start || is_step_toward_exit(step.interval, step.later)
+    }
+
+    /// Returns whether the node left the group in `interval`, or died then at a time that its log does not cover.
+    fn precedes_unlogged_start(&self, node: &NodeHistory<'_>, interval: &StateInterval) -> bool {
+        if interval.state == OperationalState::Disconnected {
+            return true;
+        }
+        self.model.is_death_seen_by_peer(node, interval)
+            && interval.start.at.is_some_and(|at| self.model.lacks_log_at(node, at))
+    }
+
+    /// Returns the event for a change, or `None` if it is a death for which no line can be cited.
+    fn event_of_change(
+        &self,
+        node: &NodeHistory<'a>,
+        outage: &Outage,
+        step: OutageStep<'_>,
+        change: Change<'a>,
+    ) -> Option<ChainEvent<'a>> {
+        let OutageStep { earlier, interval, later } = step;
+        let mut event = ChainEvent::new(vec![node.name], change, interval.start);
+
+        match event.change {
+            Change::Left | Change::Unreachable { .. }
+                if node.log.is_none()
+                    && let Some(before) = earlier.last() =>
+            {
+                event.count = self.attempts_between(node, before.start, interval.start);
+            }
+            Change::QuorumLost => event.mechanism = self.lost_members(interval.start),
+            // The lines of a later start that failed at once can follow the report of the exit.
+            Change::Killed { manner, .. }
+                if interval.basis == Basis::Live
+                    && let Some(exit) = self.reported_exit(node) =>
+            {
+                event.change = Change::Killed { is_time_unknown: false, manner };
+                event.line = exit;
+            }
+            Change::Killed { is_time_unknown: true, .. } => {
+                let last_line = self.last_line_before(node, interval)?;
+                let latest = if earlier.is_empty() { self.model.latest_start(node, outage) } else { None };
+                let next_start = later.first().and_then(|next| next.start.at);
+                event.line = last_line;
+                event.until = latest.filter(|latest| Some(*latest) > last_line.at).or(next_start);
+            }
+            _ => {}
+        }
+        Some(event)
+    }
+
+    /// Adds the seqno, the last view and the omitted repetitions of the server in `interval` to its event.
+    fn add_process_details(&self, event: &mut ChainEvent<'a>, interval: &StateInterval) {
+        event.seqno = self.own_seqno(interval);
+        if matches!(event.change, Change::Stopped | Change::Left) {
+            event.last_view = self.last_view_before(interval);
+        }
+        if matches!(event.change, Change::Started | Change::Killed { .. }) {
+            event.count += self.model.process_of(interval).map_or(0, |process| process.omitted_failed_starts);
+        }
     }
 
     /// Returns the change with which a node entered a state, or `None` if that is no event.
@@ -339,15 +397,19 @@ impl<'a> ClusterEvents<'a> {
             OperationalState::NonPrimary if node.log.is_some() => Change::QuorumLost,
             OperationalState::Standalone => Change::Standalone,
             state if state.is_available() && !self.has_formed_component(node, outage, interval.start) => {
-                let is_own = |completed: &&CompletedTransfer<'_>| {
-                    completed.joiner == node.name
-                        && outage.start.at <= completed.requested_at
-                        && completed.requested_at <= interval.start.at.map(|at| at + CLOCK_SKEW)
-                };
-                Change::Returned(self.completed_transfers.iter().rfind(is_own).map(|completed| completed.transfer))
+                Change::Returned(self.transfer_before_return(node, outage, interval.start))
             }
             _ => return None,
         })
+    }
+
+    /// Returns the last state transfer that a node completed between the start of an outage and its return at `line`.
+    fn transfer_before_return(&self, node: &NodeHistory<'_>, outage: &Outage, line: Moment) -> Option<Transfer<'a>> {
+        let is_during_outage = |requested_at: Option<NaiveDateTime>| {
+            outage.start.at <= requested_at && requested_at <= line.at.map(|at| at + CLOCK_SKEW)
+        };
+        let mut received = self.completed_transfers.iter().filter(|completed| completed.joiner == node.name);
+        received.rfind(|completed| is_during_outage(completed.requested_at)).map(|completed| completed.transfer)
     }
 
     /// Returns how the server process ended that ran last before the interval `death`.
@@ -390,12 +452,14 @@ impl<'a> ClusterEvents<'a> {
                 ..death.start
             });
         }
+
         let last = node.intervals.iter().rfind(|interval| !interval.start.is_after_log())?.start;
         // The lines after a boot or an exit are those of other programs.
         let log_end = self.model.log_of(node).and_then(|log| {
             let absence = log.last_process().and_then(|last| last.absence.as_ref());
             absence.map_or(log.end_time(), |absence| log.cluster_time(absence.last_alive))
         });
+
         let own_log = self.model.log_of(node).filter(|_| node.log == Some(last.log));
         let position =
             own_log.and_then(|log| log.processes.last()?.last_output()).map_or(last.position, |line| line.position);
@@ -475,39 +539,11 @@ impl<'a> ClusterEvents<'a> {
 
     fn add_formations_and_losses(&mut self, history: &'a DataHistory) {
         for point in &history.formations {
-            let began_here = |divergence: &Divergence| {
-                divergence.point.as_ref() == Some(point)
-                    && divergence.reason == Reason::AheadOfBootstrap
-                    && divergence.writes != Writes::None
-                    && (divergence.is_likely || matches!(divergence.writes, Writes::Proven { .. }))
-            };
-            let ahead = history.nodes.iter().filter(|node| node.divergence().is_some_and(began_here));
-            let overwritten = history.losses.iter().filter(|loss| began_here(&loss.divergence));
-            let mut behind = Vec::from_iter(ahead.map(|node| &*node.name).chain(overwritten.map(|loss| &*loss.node)));
-            let beside = self.model.nodes_serving_beside(history, point);
-            let is_split_proven = beside.iter().filter_map(|name| self.model.node(history.cluster, name)).any(|node| {
-                self.model.service_of(node).serves == Answer::Yes
-                    || self.model.log_of(node).and_then(Log::end_time) >= point.line.at
-                    || node
-                        .current()
-                        .is_some_and(|current| current.basis != Basis::Live && current.start.at > point.line.at)
-                    || point.formation != Formation::Bootstrap
-            });
-            behind.retain(|name| !beside.contains(name));
-            behind.sort_unstable();
-            behind.dedup();
-            let nodes = point.founders.iter().map(String::as_str).collect();
-            let founder = self.model.node_of_log(point.line.log).zip(point.line.at);
-            let process = founder.and_then(|(node, at)| self.model.process_of(node.interval_at(at)?));
-            let has_lost_position =
-                point.seqno <= Some(0) && process.is_some_and(|process| process.follows_unclean_end);
-            let event = ChainEvent::new(
-                nodes,
-                Change::Formed(NewComponent { point, beside, is_split_proven, behind, has_lost_position }),
-                point.line,
-            );
+            let founders = point.founders.iter().map(String::as_str).collect();
+            let event = ChainEvent::new(founders, Change::Formed(self.new_component(history, point)), point.line);
             self.shared.push(ChainEvent { seqno: point.seqno.filter(|seqno| *seqno >= 0), ..event });
         }
+
         for loss in &history.losses {
             let mechanism = loss.divergence.point.as_ref().map(|point| Mechanism::Formation(point.line));
             let event = ChainEvent::new(vec![&loss.node], Change::Discarded(loss), loss.line);
@@ -515,16 +551,43 @@ impl<'a> ClusterEvents<'a> {
         }
     }
 
+    /// Describes the primary component that began at `point`.
+    fn new_component(&self, history: &'a DataHistory, point: &'a BootstrapPoint) -> NewComponent<'a> {
+        let beside = self.model.nodes_serving_beside(history, point);
+        let mut other_side = beside.iter().filter_map(|name| self.model.node(history.cluster, name));
+        let is_split_proven =
+            other_side.any(|node| self.has_sign_of_life_since(node, point) || point.formation != Formation::Bootstrap);
+
+        let mut behind = nodes_ahead_of(history, point);
+        behind.retain(|name| !beside.contains(name));
+
+        let founder = self.model.node_of_log(point.line.log).zip(point.line.at);
+        let process = founder.and_then(|(node, at)| self.model.process_of(node.interval_at(at)?));
+        let has_lost_position = point.seqno <= Some(0) && process.is_some_and(|process| process.follows_unclean_end);
+
+        NewComponent { point, beside, is_split_proven, behind, has_lost_position }
+    }
+
+    /// Returns whether something shows that a node was running after the primary component of `point` began.
+    fn has_sign_of_life_since(&self, node: &NodeHistory<'_>, point: &BootstrapPoint) -> bool {
+        let is_logged_later = |state: &StateInterval| state.basis != Basis::Live && state.start.at > point.line.at;
+        self.model.service_of(node).serves == Answer::Yes
+            || self.model.log_of(node).and_then(Log::end_time) >= point.line.at
+            || node.current().is_some_and(is_logged_later)
+    }
+
     fn add_votes(&mut self, cluster: ClusterId) {
         for ballot in self.model.votes() {
             if self.model.logs[ballot.line.log].cluster != cluster {
                 continue;
             }
+
             let had_applied = ballot.has_success_won == Some(false);
             let mut losers = ballot.expelled.clone();
             if losers.is_empty() && ballot.has_success_won.is_some() {
                 losers = ballot.voters(had_applied).iter().map(|name| self.model.display_name(cluster, name)).collect();
             }
+
             if !losers.is_empty() {
                 let event = ChainEvent::new(losers, Change::Outvoted { had_applied, table: ballot.table }, ballot.line);
                 self.shared.push(ChainEvent { seqno: Some(ballot.gtid.seqno), ..event });
@@ -540,11 +603,13 @@ impl<'a> ClusterEvents<'a> {
             if model.logs[log].cluster != cluster {
                 continue;
             }
+
             let facts = TransferFacts::new(&request);
             let (joiner, requested_at) = (model.display_name(cluster, request.joiner), request.requested_at);
             let donor = request.donor.map(|donor| model.display_name(cluster, donor));
             let transfer = Transfer { kind: facts.kind(), donor };
             let count = counter.add(&request);
+
             match facts.outcome(&request) {
                 TransferOutcome::Complete => {
                     self.completed_transfers.push(CompletedTransfer { joiner, requested_at, transfer });
@@ -567,38 +632,73 @@ impl<'a> ClusterModel<'a> {
     /// Returns the data nodes that went on serving in another primary component when the one of `point` began.
     pub fn nodes_serving_beside(&self, history: &DataHistory, point: &BootstrapPoint) -> Vec<&'a str> {
         let Some(at) = point.line.at.filter(|_| point.formation != Formation::Merge) else { return Vec::new() };
-        let log = &self.logs[point.line.log];
-        let is_first = |position: LinePosition| {
-            log.cluster_time(position.time).is_some_and(|time| (time - at).abs() <= CLOCK_SKEW)
-        };
-        let first_view = log.membership.views().find(|(record, view)| view.is_primary && is_first(record.position));
+
         // The founders lack a member whose log does not cover that time.
-        let members = Vec::from_iter(
-            first_view.into_iter().flat_map(|(_, view)| &view.members).filter_map(|id| self.name_of_id(log, id)),
-        );
-        let is_restored = |name: &str| point.formation == Formation::Recovery && members.contains(&name);
+        let first_members = self.members_of_primary_view_near(&self.logs[point.line.log], at);
+        let is_restored = |name: &str| point.formation == Formation::Recovery && first_members.contains(&name);
+
         let mut names = Vec::new();
         for node in self.data_nodes_of(history.cluster).filter(|node| !is_restored(node.name)) {
-            let is_serving = |time| node.interval_at(time).is_some_and(|interval| interval.state.is_available());
-            // A server that has died unnoticed looks like an idle one, so something must show that it lived on.
-            let has_lived_on = self.log_of(node).is_some_and(|log| log.end_time() >= Some(at))
-                || (node.live.status().is_some() && node.is_serving());
             let is_founder = point.founders.iter().any(|founder| founder == node.name);
-            // A log that begins later may be that of another server process.
-            let first_own = node.intervals.iter().find(|interval| interval.basis == Basis::OwnLog);
-            let begins_later = self.log_of(node).is_none_or(|log| {
-                log.cluster_time(log.files.iter().find_map(|file| file.first_time)).is_none_or(|begins| begins > at)
-            });
-            let is_other_process = history.node(node.name).is_some_and(|data| data.is_member)
-                || !first_own.map_or(node.is_serving(), |first| first.state != OperationalState::Joining);
-            let has_lived_on = history.sides.iter().flatten().any(|name| name == node.name)
-                || (has_lived_on && !(begins_later && is_other_process));
-            if !is_founder && has_lived_on && is_serving(at - CLOCK_SKEW) && is_serving(at + CLOCK_SKEW) {
+            let is_serving = |time| node.interval_at(time).is_some_and(|interval| interval.state.is_available());
+            let has_kept_serving = is_serving(at - CLOCK_SKEW) && is_serving(at + CLOCK_SKEW);
+            if !is_founder && has_kept_serving && self.has_kept_running_after(history, node, at) {
                 names.push(node.name);
             }
         }
         names
     }
+
+    /// Returns the named members of the first primary view that `log` has at about the cluster time `at`.
+    fn members_of_primary_view_near(&self, log: &Log, at: NaiveDateTime) -> Vec<&'a str> {
+        let is_near = |position: LinePosition| {
+            log.cluster_time(position.time).is_some_and(|time| (time - at).abs() <= CLOCK_SKEW)
+        };
+        let first_view = log.membership.views().find(|(record, view)| view.is_primary && is_near(record.position));
+        let Some((_, view)) = first_view else { return Vec::new() };
+        view.members.iter().filter_map(|id| self.name_of_id(log, id)).collect()
+    }
+
+    /// Returns whether something shows that the server that a node had at the cluster time `at` kept running.
+    fn has_kept_running_after(&self, history: &DataHistory, node: &NodeHistory<'_>, at: NaiveDateTime) -> bool {
+        if history.sides.iter().flatten().any(|name| name == node.name) {
+            return true;
+        }
+
+        // A server that has died unnoticed looks like an idle one, so something must show that it lived on.
+        let log = self.log_of(node);
+        let has_lived_on =
+            log.is_some_and(|log| log.end_time() >= Some(at)) || (node.live.status().is_some() && node.is_serving());
+
+        // A log that begins later may be that of another server process.
+        let log_start = log.and_then(|log| log.cluster_time(log.files.iter().find_map(|file| file.first_time)));
+        let begins_later = log_start.is_none_or(|start| start > at);
+        let first_own = node.intervals.iter().find(|interval| interval.basis == Basis::OwnLog);
+        let begins_mid_run = first_own.map_or(node.is_serving(), |first| first.state != OperationalState::Joining);
+        let is_other_process = history.node(node.name).is_some_and(|data| data.is_member) || !begins_mid_run;
+
+        has_lived_on && !(begins_later && is_other_process)
+    }
+}
+
+/// Returns the sorted names of the nodes that had, or probably had, later transactions than the component of `point`.
+fn nodes_ahead_of<'a>(history: &'a DataHistory, point: &BootstrapPoint) -> Vec<&'a str> {
+    let began_here = |divergence: &Divergence| has_writes_after(divergence, point);
+    let ahead = history.nodes.iter().filter(|node| node.divergence().is_some_and(began_here));
+    let overwritten = history.losses.iter().filter(|loss| began_here(&loss.divergence));
+
+    let mut names = Vec::from_iter(ahead.map(|node| &*node.name).chain(overwritten.map(|loss| &*loss.node)));
+    names.sort_unstable();
+    names.dedup();
+    names
+}
+
+/// Returns whether a divergence consists of proven or likely writes that the bootstrap at `point` left out.
+fn has_writes_after(divergence: &Divergence, point: &BootstrapPoint) -> bool {
+    divergence.point.as_ref() == Some(point)
+        && divergence.reason == Reason::AheadOfBootstrap
+        && divergence.writes != Writes::None
+        && (divergence.is_likely || matches!(divergence.writes, Writes::Proven { .. }))
 }
 
 /// Returns for each log the seqnos with which its servers left the primary component.
@@ -650,10 +750,12 @@ fn has_announced_exit(before: &StateInterval, absence: &StateInterval) -> bool {
 fn is_step_toward_exit(interval: &StateInterval, later: &[StateInterval]) -> bool {
     let Some(next) = later.first() else { return false };
     let follows_within = |limit| interval.start.at.zip(next.start.at).is_none_or(|(own, next)| next - own <= limit);
+
     // The peers may notice a partition a moment before the node does.
     if (interval.state, next.state) == (OperationalState::Unreachable, OperationalState::NonPrimary) {
         return follows_within(CLOCK_SKEW) || next.basis == Basis::Live;
     }
+
     if next.process != interval.process {
         return false;
     }

@@ -119,6 +119,7 @@ impl<'a> ClusterModel<'a> {
                 let departed = view.departures.iter().map(|departure| &departure.id).filter(|_| !view.is_primary);
                 let ids = Vec::from_iter(view.members.iter().chain(departed));
                 is_listed |= if view.is_primary { !ids.is_empty() } else { !view.departures.is_empty() };
+
                 // A node has a new UUID after a restart, so one that has joined no primary component may be known already.
                 let may_be_new =
                     |id| !view.is_primary && (view.members.contains(id) || has_met_without_quorum(log, id));
@@ -127,6 +128,7 @@ impl<'a> ClusterModel<'a> {
                         unnamed.insert(first_group(id));
                     }
                 }
+
                 if view.is_primary {
                     break;
                 }
@@ -155,6 +157,7 @@ impl<'a> ClusterModel<'a> {
         for (log_id, log) in logs_with_ids(self.logs) {
             let omitted = log.omissions.periods_without_states().last();
             until = until.max(omitted.map(|period| log.clock.correct(period.end)));
+
             for id in self.match_ids(log_id) {
                 let Some(bursts) = self.bursts(log_id, id).filter(|bursts| bursts.has_dropped) else { continue };
                 let rule = table.rule(id).map(|compiled| &compiled.rule);
@@ -173,37 +176,57 @@ impl<'a> ClusterModel<'a> {
     }
 
     fn coverage_of(&self, id: LogId, is_outdated: bool) -> Coverage {
-        let (log, is_silent) = (&self.logs[id], self.silent_end(id).is_some());
-        let collected_at = self.node_of_log(id).and_then(|node| node.live.collection?.at);
-        // A server that logs no time zone uses that of its host.
-        let collected_at = collected_at.zip(log.last_time).map(|(at, last)| match last.offset {
-            Some(_) => at,
-            None => Timestamp::local(at.time),
-        });
-        let is_first_silent = is_silent && log.processes.len() == 1;
-        let was_running = |process: &ServerProcess| process.synced || process.ending != ProcessEnding::Running;
-        // A position recovery precedes a start, and is no sign of a running server.
-        let first = log.processes.first().filter(|process| !process.is_auxiliary());
-        // The start of garbd begins no new process, and shows only in its first state.
-        let first_state = first.and_then(|process| process.availability.changes.first());
-        let has_arbitrator_start = log.is_arbitrator()
-            && first_state.is_some_and(|first| first.state == OperationalState::Joining && !first.in_primary);
-        let starts_mid_run = (is_first_silent || first.is_some_and(was_running)) && !has_arbitrator_start;
-        let rotations: Vec<u32> = log.files.iter().map(|file| file.rotation).collect();
-        let span = rotations.iter().copied().min().unwrap_or(0)..rotations.iter().copied().max().unwrap_or(0);
+        let log = &self.logs[id];
+        let is_silent = self.silent_end(id).is_some();
+        let first_time = log.cluster_time(log.files.iter().find_map(|file| file.first_time));
         let (suppressed_lines, last_suppression) = log.event_log.suppressed;
+
         Coverage {
             log: id,
-            until: log.last_time.into_iter().chain(collected_at).max_by_key(Timestamp::utc_or_local),
+            until: log.last_time.into_iter().chain(self.collection_time_of_log(id)).max_by_key(Timestamp::utc_or_local),
             is_outdated,
-            late_start: log.cluster_time(log.files.iter().find_map(|file| file.first_time)).filter(|_| starts_mid_run),
+            late_start: first_time.filter(|_| self.log_starts_mid_run(id)),
             early_end: log.end_time().filter(|_| is_silent),
-            missing_rotations: span.filter(|number| !rotations.contains(number)).take(MAX_MISSING_ROTATIONS).collect(),
+            missing_rotations: missing_rotations(log),
             suppressed_lines,
             last_suppression,
             discarded_until: self.discarded_until(id),
         }
     }
+
+    /// Returns the time at which `collect` read a log, in the form of the log's own timestamps.
+    fn collection_time_of_log(&self, id: LogId) -> Option<Timestamp> {
+        let collected_at = self.node_of_log(id)?.live.collection?.at?;
+        // A server that logs no time zone uses that of its host.
+        Some(match self.logs[id].last_time?.offset {
+            Some(_) => collected_at,
+            None => Timestamp::local(collected_at.time),
+        })
+    }
+
+    /// Returns whether the first server in a log may already have been running when the log begins.
+    fn log_starts_mid_run(&self, id: LogId) -> bool {
+        let log = &self.logs[id];
+        let is_first_silent = self.silent_end(id).is_some() && log.processes.len() == 1;
+        let was_running = |process: &ServerProcess| process.synced || process.ending != ProcessEnding::Running;
+        // A position recovery precedes a start, and is no sign of a running server.
+        let first = log.processes.first().filter(|process| !process.is_auxiliary());
+
+        // The start of garbd begins no new process, and shows only in its first state.
+        let first_state = first.and_then(|process| process.availability.changes.first());
+        let has_arbitrator_start = log.is_arbitrator()
+            && first_state.is_some_and(|first| first.state == OperationalState::Joining && !first.in_primary);
+
+        (is_first_silent || first.is_some_and(was_running)) && !has_arbitrator_start
+    }
+}
+
+/// Returns the value of [`Coverage::missing_rotations`].
+fn missing_rotations(log: &Log) -> Vec<u32> {
+    let rotations: Vec<u32> = log.files.iter().map(|file| file.rotation).collect();
+    let lowest = rotations.iter().copied().min().unwrap_or(0);
+    let highest = rotations.iter().copied().max().unwrap_or(0);
+    (lowest..highest).filter(|number| !rotations.contains(number)).take(MAX_MISSING_ROTATIONS).collect()
 }
 
 /// Returns whether a log has a primary view, and a later view without quorum has the member `id`.

@@ -129,25 +129,30 @@ impl ClusterModel<'_> {
         bursts_by_id: &mut HashMap<MatchId, Bursts>,
     ) {
         let DerivedEvent { log, phase, line, event, occurrence } = derived;
-        let (log, position) = (&self.logs[*log], line.position);
+        let log = &self.logs[*log];
+        let position = line.position;
+        let at = log.cluster_time(position.time);
+        let max_gap = if *occurrence == Occurrence::Continuation { i64::MAX } else { MAX_BURST_GAP_SECONDS };
+
         let awaits_primary =
             log.process(phase.process).is_some_and(|process| process.availability.awaits_first_primary);
         let is_end_of_non_member = awaits_primary && matches!(event, Event::ProcessEnded { .. });
-        let at = log.cluster_time(position.time);
+
         for signature in table.event_signatures(event.kind()) {
             let match_id = signature.match_id;
             let is_for_members = table.rule(match_id).is_some_and(|compiled| compiled.rule.members_only);
             if !event_matches(signature, event, None) || (is_for_members && is_end_of_non_member) {
                 continue;
             }
+
             let bursts = bursts_by_id.entry(match_id).or_insert_with(|| match log.bursts.get(&match_id) {
                 Some(logged) => Bursts::clone(logged),
                 None => empty_bursts(table, match_id, log.retention),
             });
             let latest_line = bursts.latest_mut().map(|burst| burst.first.position());
             let hit = BorrowedHit { file: position.file, line: position.line, time: position.time, text: &line.text };
-            let max_gap = if *occurrence == Occurrence::Continuation { i64::MAX } else { MAX_BURST_GAP_SECONDS };
             bursts.add(*phase, None, hit, at, max_gap, || CaptureSource::Ready(event_captures(signature, event)));
+
             if *occurrence == Occurrence::Conclusion
                 && latest_line == Some((position.file, position.line))
                 && let Some(burst) = bursts.latest_mut()

@@ -15,6 +15,7 @@ mod views;
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
+use chrono::NaiveDateTime;
 use crashes::TotalCrash;
 use data::{Data, SeqnoRange, UNBOUNDED};
 use galera_rca_log::parse::event::{GaleraId, Gtid};
@@ -301,6 +302,18 @@ pub enum DataAnswer {
     NoneLost,
 }
 
+/// One side of a split that is still running. The order of the fields makes the main component the least.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct RunningComponent<'a> {
+    /// A component that meets an older one closes its provider, and cannot be the one that continues.
+    has_closed: bool,
+    size: Reverse<usize>,
+    formed_at: NaiveDateTime,
+    /// The first group of each member's UUID.
+    ids: BTreeSet<&'a str>,
+    names: BTreeSet<&'a str>,
+}
+
 impl Divergence {
     fn new(reason: Reason, writes: Writes) -> Self {
         Self { reason, writes, is_likely: false, skips_writes: false, point: None, ranges: Vec::new() }
@@ -443,9 +456,11 @@ impl ClusterModel<'_> {
                 replay.node_named(name);
             }
         }
+
         let main_view = replay.main_view(&sides);
         let with_file = replay.apply_saved_positions(saved, main_view);
         let mut history = replay.finish(main_view, sides, &with_file);
+
         self.add_unlogged_evidence(cluster, saved, &mut history);
         if !is_split_logged && !history.sides.is_empty() {
             self.add_unlogged_split(&mut history);
@@ -470,12 +485,14 @@ impl ClusterModel<'_> {
         if clusters.is_empty() && !saved.is_empty() && self.nodes().any(|node| node.live.is_not_running()) {
             clusters.insert(ClusterId::MAIN);
         }
+
         let mut histories = Vec::new();
         for &cluster in &clusters {
             let belongs = |file: &&SavedPosition| clusters.len() == 1 || self.node(cluster, &file.node).is_some();
             let own: Vec<SavedPosition> = saved.iter().filter(belongs).cloned().collect();
             histories.push((cluster, self.data_history(cluster, &own)));
         }
+
         // Short logs of one cluster may share no event, so that only their state UUID connects them.
         for (cluster, history) in &mut histories {
             let (own, others): (Vec<&Log>, Vec<&Log>) = self.logs.iter().partition(|log| log.cluster == *cluster);
@@ -493,36 +510,49 @@ impl ClusterModel<'_> {
 
     /// Returns the nodes of each primary component if several are running, the main one first.
     fn sides(&self, cluster: ClusterId) -> Vec<Vec<String>> {
-        let may_run = |index: usize| {
-            let log = &self.logs[index];
-            if log.cluster != cluster || self.silent_end(LogId::new(index)).is_some_and(|end| end.is_lost_by_peers) {
-                return false;
-            }
-            let current = self.node(cluster, log.name()).and_then(|node| node.current());
-            // The other side of a split lists a node as lost, which does not show that it has stopped.
-            current.is_none_or(|current| current.basis == Basis::PeerLog || !current.state.has_ended())
-        };
+        let may_run = |index: usize| self.may_side_be_running(cluster, index);
         let splits = self.ongoing_splits.iter().filter(|split| may_run(split.older) && may_run(split.younger));
-        let mut components: Vec<(_, BTreeSet<&str>, BTreeSet<&str>)> = Vec::new();
+
+        let mut components: Vec<RunningComponent<'_>> = Vec::new();
         for index in splits.flat_map(|split| [split.older, split.younger]) {
-            let log = &self.logs[index];
-            let Some(view) = self.lineages[index].settled_span() else { continue };
-            let members = view.members.iter().filter_map(|member| self.name_of_id(log, &member.uuid));
-            let ids = BTreeSet::from_iter(view.members.iter().map(|member| first_group(&member.uuid)));
-            let names: BTreeSet<&str> = members.map(|name| self.display_name(cluster, name)).collect();
-            // A component that meets an older one closes its provider, and cannot be the one that continues.
-            let current = self.node(cluster, log.name()).and_then(|node| node.current());
-            let has_closed =
-                current.is_some_and(|own| own.basis != Basis::PeerLog && own.state == OperationalState::Disconnected);
-            let rank = (has_closed, Reverse(view.members.len()), view.from);
+            let Some(component) = self.running_component_of(cluster, index) else { continue };
             // Logs that were copied at different times can end in different views of one component.
-            match components.iter_mut().find(|(_, known_ids, _)| !known_ids.is_disjoint(&ids)) {
-                Some((_, _, known)) => known.extend([log.name()]),
-                None => components.push((rank, ids, &names | &BTreeSet::from([log.name()]))),
+            match components.iter_mut().find(|other| !other.ids.is_disjoint(&component.ids)) {
+                Some(same) => same.names.extend([self.logs[index].name()]),
+                None => components.push(component),
             }
         }
+
         components.sort();
-        components.into_iter().map(|(_, _, names)| names.into_iter().map(str::to_owned).collect()).collect()
+        components.into_iter().map(|component| component.names.into_iter().map(str::to_owned).collect()).collect()
+    }
+
+    /// Returns whether the log with this index belongs to `cluster`, and its server may still be running.
+    fn may_side_be_running(&self, cluster: ClusterId, index: usize) -> bool {
+        let log = &self.logs[index];
+        if log.cluster != cluster || self.silent_end(LogId::new(index)).is_some_and(|end| end.is_lost_by_peers) {
+            return false;
+        }
+
+        let current = self.node(cluster, log.name()).and_then(|node| node.current());
+        // The other side of a split lists a node as lost, which does not show that it has stopped.
+        current.is_none_or(|current| current.basis == Basis::PeerLog || !current.state.has_ended())
+    }
+
+    /// Returns the last primary component in the log with this index.
+    fn running_component_of(&self, cluster: ClusterId, index: usize) -> Option<RunningComponent<'_>> {
+        let log = &self.logs[index];
+        let view = self.lineages[index].settled_span()?;
+
+        let ids = BTreeSet::from_iter(view.members.iter().map(|member| first_group(&member.uuid)));
+        let members = view.members.iter().filter_map(|member| self.name_of_id(log, &member.uuid));
+        let mut names: BTreeSet<&str> = members.map(|name| self.display_name(cluster, name)).collect();
+        names.insert(log.name());
+
+        let current = self.node(cluster, log.name()).and_then(|node| node.current());
+        let has_closed = current
+            .is_some_and(|current| current.basis != Basis::PeerLog && current.state == OperationalState::Disconnected);
+        Some(RunningComponent { has_closed, size: Reverse(view.members.len()), formed_at: view.from, ids, names })
     }
 }
 
@@ -559,6 +589,22 @@ impl Replay<'_, '_> {
 
     /// Applies the state files, and the clean shutdowns in logs without a view. Returns the nodes that have a file.
     fn apply_saved_positions(&mut self, saved: &[SavedPosition], main_view: Option<usize>) -> BTreeSet<usize> {
+        self.apply_shutdown_positions();
+
+        let mut with_file = BTreeSet::new();
+        for SavedPosition { node, gtid, .. } in saved.iter().filter(|saved| !is_nil_uuid(&saved.gtid.uuid)) {
+            let index = self.node_named(node);
+            with_file.insert(index);
+            let is_member = main_view.is_some_and(|view| self.is_running(view) && self.is_in(index, view));
+            if !is_member {
+                self.apply_state_file(index, gtid);
+            }
+        }
+        with_file
+    }
+
+    /// Gives each node without a position the one that it logged at a clean shutdown.
+    fn apply_shutdown_positions(&mut self) {
         for index in 0..self.nodes.len() {
             if self.nodes[index].data.position().is_none()
                 && !self.nodes[index].is_empty
@@ -568,26 +614,24 @@ impl Replay<'_, '_> {
                 self.set_position(index, &logged.gtid, logged.line);
             }
         }
-        let mut with_file = BTreeSet::new();
-        for SavedPosition { node, gtid, .. } in saved.iter().filter(|saved| !is_nil_uuid(&saved.gtid.uuid)) {
-            let index = self.node_named(node);
-            with_file.insert(index);
-            let is_member = main_view.is_some_and(|view| self.is_running(view) && self.is_in(index, view));
-            let is_news = match self.nodes[index].data.position() {
-                Some(known) => known.uuid != gtid.uuid || (gtid.seqno >= 0 && gtid.seqno >= known.seqno),
-                None => true,
-            };
-            if is_news && !is_member {
-                self.move_to(index, gtid, None);
-            } else if gtid.seqno < 0 && !is_member {
-                // A clean shutdown saves the seqno, so the server has run since without writing to this log.
-                let logged = self.model.final_position(&self.nodes[index].logs);
-                if logged.left_cleanly && !logged.has_failed_start {
-                    self.doubts.insert(Doubt::UnknownPosition(self.nodes[index].name.clone()));
-                }
+    }
+
+    /// Applies the position in the `grastate.dat` of a node that is not a member, unless its log shows a later one.
+    fn apply_state_file(&mut self, index: usize, gtid: &Gtid) {
+        let supersedes_log = match self.nodes[index].data.position() {
+            Some(replayed) => replayed.uuid != gtid.uuid || (gtid.seqno >= 0 && gtid.seqno >= replayed.seqno),
+            None => true,
+        };
+
+        if supersedes_log {
+            self.move_to(index, gtid, None);
+        } else if gtid.seqno < 0 {
+            // A clean shutdown saves the seqno, so the server has run since without writing to this log.
+            let logged = self.model.final_position(&self.nodes[index].logs);
+            if logged.left_cleanly && !logged.has_failed_start {
+                self.doubts.insert(Doubt::UnknownPosition(self.nodes[index].name.clone()));
             }
         }
-        with_file
     }
 
     /// Returns the data with which the nodes are compared: that of a node of the main component, up to any seqno. A
@@ -602,71 +646,83 @@ impl Replay<'_, '_> {
         best.map_or(unforked, |index| self.nodes[index].data.ending_at(UNBOUNDED))
     }
 
+    /// Compares every node with the main component, and returns the result of the replay.
     fn finish(mut self, main_view: Option<usize>, sides: Vec<Vec<String>>, with_file: &BTreeSet<usize>) -> DataHistory {
         let main = main_view.map(|view| self.main_data(view)).unwrap_or_default();
         let is_running = main_view.is_some_and(|view| self.is_running(view)) || !sides.is_empty();
         let mut history = DataHistory { cluster: self.cluster, sides, is_running, ..DataHistory::default() };
-        for (index, node) in self.nodes.iter().enumerate() {
-            let is_in_main = main_view.is_some_and(|view| self.is_in(index, view)) && node.has_state;
-            let is_in_main_side = history.sides.first().is_some_and(|side| side.contains(&node.name));
-            let standing = self.compare(index, &main);
-            let others = if matches!(standing, Standing::Unique(_)) { 0..self.nodes.len() } else { 0..0 };
-            let forks = others.filter_map(|other| self.find_fork(index, other, main_view)).collect();
-            history.nodes.push(NodeData {
-                name: node.name.clone(),
-                position: node.data.position(),
-                is_exact: node.data.is_exact(),
-                is_unexplained: node.is_unexplained,
-                line: node.line,
-                is_member: is_running && (is_in_main || is_in_main_side),
-                standing,
-                components: node.components.clone(),
-                forks,
-                outvoted_at: node.outvoted_at,
-                vote_table: None,
-                is_serving: false,
-            });
+
+        for index in 0..self.nodes.len() {
+            let node = self.node_data(index, main_view, &main, &history);
+            history.nodes.push(node);
         }
         self.adjust_standings(&mut history, &main, with_file);
         self.add_doubts(&history, &main);
+
         history.crashes = self.total_crashes();
         for mut loss in std::mem::take(&mut self.losses) {
             if self.update_loss(&mut loss, &main, &history) {
                 history.losses.push(loss);
             }
         }
+
         history.position =
             main.pieces.last().map(|last| Gtid { uuid: last.uuid, seqno: self.branches[last.branch].until });
         history.bootstraps = main.pieces.iter().filter_map(|piece| self.branches[piece.branch].point.clone()).collect();
         history.formations = self.branches.iter().filter_map(|branch| branch.point.clone()).collect();
         history.doubt_lines = self.doubt_lines;
         history.doubts = self.doubts.into_iter().collect();
+
         history.nodes.sort_by(|left, right| left.name.cmp(&right.name));
         history.losses.sort_by_key(|loss| loss.line.at);
         history
     }
 
+    /// Describes the data of the node with this index in relation to `main`, the data of the main component.
+    fn node_data(&self, index: usize, main_view: Option<usize>, main: &Data, history: &DataHistory) -> NodeData {
+        let node = &self.nodes[index];
+        let is_in_main = main_view.is_some_and(|view| self.is_in(index, view)) && node.has_state;
+        let is_in_main_side = history.sides.first().is_some_and(|side| side.contains(&node.name));
+
+        let standing = self.compare(index, main);
+        let forks = if matches!(standing, Standing::Unique(_)) {
+            (0..self.nodes.len()).filter_map(|other| self.find_fork(index, other, main_view)).collect()
+        } else {
+            Vec::new()
+        };
+
+        NodeData {
+            name: node.name.clone(),
+            position: node.data.position(),
+            is_exact: node.data.is_exact(),
+            is_unexplained: node.is_unexplained,
+            line: node.line,
+            is_member: history.is_running && (is_in_main || is_in_main_side),
+            standing,
+            components: node.components.clone(),
+            forks,
+            outvoted_at: node.outvoted_at,
+            vote_table: None,
+            is_serving: false,
+        }
+    }
+
     /// Applies what follows from the state of the whole cluster. The nodes of `history` are in the order of the replay.
     fn adjust_standings(&self, history: &mut DataHistory, main: &Data, with_file: &BTreeSet<usize>) {
-        let has_unknown_members = self.doubts.contains(&Doubt::UnknownMembers);
-        // Unverified data differs from that of the others as much as theirs differs from it.
-        let has_nil_uuid = main.position().is_some_and(|position| is_nil_uuid(&position.uuid));
-        let is_unverified = (has_nil_uuid && has_unknown_members)
-            || self.nodes.iter().any(|node| node.data.unverified.is_some() && node.data.unverified != main.unverified);
-        // A state file under an unknown name may belong to a node that has left the main component.
-        let are_files_attributed = !has_unknown_members
-            && self.nodes.iter().enumerate().all(|(index, node)| {
-                node.branch != main.branch() || history.nodes[index].is_member || with_file.contains(&index)
-            });
+        let is_unverified = self.has_unverified_difference(main);
+        let are_files_attributed = self.are_files_attributed(history, main, with_file);
+
         for (index, node) in self.nodes.iter().enumerate() {
             let is_separate = history.is_in_other_component(&node.name);
             let standing = &mut history.nodes[index].standing;
-            if let Some(unverified) = node.data.unverified.filter(|_| is_unverified) {
+            if is_unverified && let Some(unverified) = node.data.unverified {
                 *standing = Standing::Unique(self.unverified(unverified.branch));
             }
+
             match standing {
                 Standing::Unique(divergence) if is_separate => {
-                    (divergence.reason, divergence.is_likely) = (Reason::OtherComponent, true);
+                    divergence.reason = Reason::OtherComponent;
+                    divergence.is_likely = true;
                     if divergence.writes == Writes::None {
                         divergence.writes = Writes::Possible;
                     }
@@ -680,18 +736,35 @@ impl Replay<'_, '_> {
                     divergence.is_likely &= history.is_running;
                 }
                 Standing::Unique(divergence) if divergence.reason == Reason::AheadOfBootstrap => {
-                    let is_stopped_ahead = node.data.pieces.is_empty()
-                        && node.data.is_exact()
-                        && !node.is_restored
-                        && with_file.contains(&index);
+                    let has_file = with_file.contains(&index);
+                    let is_stopped_ahead =
+                        node.data.pieces.is_empty() && node.data.is_exact() && !node.is_restored && has_file;
                     divergence.is_likely |= is_stopped_ahead && history.is_running && are_files_attributed;
                     // A node without any file of its own is not reported on a suspicion.
-                    divergence.is_likely &=
-                        divergence.writes != Writes::Possible || !node.logs.is_empty() || with_file.contains(&index);
+                    divergence.is_likely &= divergence.writes != Writes::Possible || !node.logs.is_empty() || has_file;
                 }
                 _ => {}
             }
         }
+    }
+
+    /// Returns whether some nodes may have entered a component under the all-zero UUID with other data than `main`.
+    /// Unverified data differs from that of the others as much as theirs differs from it.
+    fn has_unverified_difference(&self, main: &Data) -> bool {
+        let has_nil_uuid = main.position().is_some_and(|position| is_nil_uuid(&position.uuid));
+        (has_nil_uuid && self.doubts.contains(&Doubt::UnknownMembers))
+            || self.nodes.iter().any(|node| node.data.unverified.is_some() && node.data.unverified != main.unverified)
+    }
+
+    /// Returns whether each node that has left the main component has a state file under its own name. Otherwise a
+    /// state file under an unknown name may belong to such a node.
+    fn are_files_attributed(&self, history: &DataHistory, main: &Data, with_file: &BTreeSet<usize>) -> bool {
+        if self.doubts.contains(&Doubt::UnknownMembers) {
+            return false;
+        }
+        self.nodes.iter().enumerate().all(|(index, node)| {
+            node.branch != main.branch() || history.nodes[index].is_member || with_file.contains(&index)
+        })
     }
 
     /// Records the evidence that is missing at the end. The nodes of `history` are in the order of the replay.
@@ -711,28 +784,32 @@ impl Replay<'_, '_> {
             };
             self.doubts.extend(doubt);
         }
-        let addresses = self
-            .nodes
-            .iter()
-            .flat_map(|node| &node.logs)
-            .filter_map(|&log| self.model.logs[log].configured_member_count());
-        let largest_view = self.views.iter().map(|view| view.size).max().unwrap_or_default();
-        if addresses.max().unwrap_or_default().max(2) > self.nodes.len().max(largest_view) {
+
+        if self.may_have_unseen_members() {
             self.doubts.insert(Doubt::UnknownMembers);
         }
-        // A log that begins with the loss of quorum has no primary view with the members that were lost.
-        let losses = self.model.quorum_losses();
-        if losses
-            .iter()
-            .any(|loss| loss.cluster == self.cluster && loss.members.len() > largest_view.max(self.nodes.len()))
-        {
-            self.doubts.insert(Doubt::UnknownMembers);
-        }
+
         match main.pieces.last() {
             None => self.doubts.extend([Doubt::UnloggedPeriod]),
             Some(last) if !history.is_running => self.check_end_is_held(last.branch),
             Some(_) => {}
         }
+    }
+
+    /// Returns whether the cluster may have more members than the replay has seen. It is assumed to have at least two.
+    fn may_have_unseen_members(&self) -> bool {
+        let largest_view = self.views.iter().map(|view| view.size).max().unwrap_or_default();
+        let seen_count = self.nodes.len().max(largest_view);
+
+        let logs = self.nodes.iter().flat_map(|node| &node.logs);
+        let configured_count = logs.filter_map(|&log| self.model.logs[log].configured_member_count()).max();
+        if configured_count.unwrap_or_default().max(2) > seen_count {
+            return true;
+        }
+
+        // A log that begins with the loss of quorum has no primary view with the members that were lost.
+        let losses = self.model.quorum_losses();
+        losses.iter().any(|loss| loss.cluster == self.cluster && loss.members.len() > seen_count)
     }
 
     /// Records a doubt unless a stopped node is known to have the last write-set of a branch that has ended.
@@ -765,6 +842,7 @@ impl Replay<'_, '_> {
             };
             divergence.ranges = ranges;
         }
+
         for (node, data) in self.nodes.iter().zip(&history.nodes) {
             let has_copy = if has_ranges {
                 node.data.remove_from(divergence.ranges.clone()) != divergence.ranges
@@ -779,6 +857,7 @@ impl Replay<'_, '_> {
                 loss.copies.push(node.name.clone());
             }
         }
+
         loss.copies.sort();
         divergence.writes != Writes::None && (loss.cause != LossCause::Rollback || loss.copies.is_empty())
     }

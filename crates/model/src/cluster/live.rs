@@ -203,12 +203,14 @@ impl StatusReport {
         if self.follows_logs {
             return true;
         }
+
         let seqnos = self.seqno.zip(logged_seqno);
         if !self.state.is_available() {
             // A joiner has the seqno with which it then becomes Synced.
             let margin = i64::from(self.state == OperationalState::Joining);
             return seqnos.is_none_or(|(reported, logged)| reported.saturating_sub(margin) >= logged);
         }
+
         let Some(log) = log else { return false };
         let has_ids = log.identity.own_ids().next().is_some();
         let is_later_process = has_ids && self.member_id.as_ref().is_some_and(|id| !log.identity.is_own_id(id));
@@ -241,6 +243,7 @@ impl<'a> ClusterModel<'a> {
     /// Adds observations of hosts and servers. A node that no log mentions becomes a node of the first cluster.
     pub fn observe(&mut self, observations: &'a [LiveObservation]) {
         self.mark_down(Self::precedes_boot);
+
         // What a failed query means depends on the unit and on the other nodes, so it is applied last.
         let (failed_queries, others): (Vec<_>, Vec<_>) = observations.iter().partition(|observation| {
             matches!(observation.fact, LiveFact::NotListening | LiveFact::NotAnswering | LiveFact::NoReply)
@@ -248,7 +251,8 @@ impl<'a> ClusterModel<'a> {
         for observation in others.into_iter().chain(failed_queries) {
             let name = observation.node.as_str();
             let is_still_member = matches!(observation.fact, LiveFact::NotAnswering) && self.would_peers_notice(name);
-            let key = self.nodes.keys().copied().find(|(_, known)| *known == name);
+
+            let key = self.nodes.keys().copied().find(|(_, node_name)| *node_name == name);
             let key = key.unwrap_or((ClusterId::MAIN, self.display_name(ClusterId::MAIN, name)));
             let mut node = match self.nodes.remove(&key) {
                 Some(node) => node,
@@ -256,44 +260,59 @@ impl<'a> ClusterModel<'a> {
                 // A host without a log, a server or its files may be a proxy or a client.
                 None => continue,
             };
-            match &observation.fact {
-                LiveFact::Status(status) => self.observe_status(&mut node, observation, status),
-                LiveFact::NotRunning => self.observe_absence(&mut node, observation),
-                LiveFact::NotListening => self.observe_closed_socket(&mut node),
-                LiveFact::NotAnswering if !is_still_member && node.is_serving() => {
-                    self.push_live_state(&mut node, OperationalState::Unreachable);
-                }
-                LiveFact::NotAnswering | LiveFact::NoReply => {
-                    let is_synced = node.present_state() == Some(OperationalState::Synced);
-                    node.live.is_not_responding = is_synced && node.live.present.is_none();
-                }
-                LiveFact::ClientPortClosed => node.live.is_client_port_closed = true,
-                LiveFact::Container(container) => {
-                    node.live.container = Some(container);
-                    if container.is_stopped() {
-                        self.observe_absence(&mut node, observation);
-                    } else if container.state == ContainerState::Running {
-                        // A container ends with its server, and its output has every line.
-                        node.live.probe = Some(ProcessProbe::WritesLog);
-                    }
-                }
-                LiveFact::Unit(unit) => node.live.unit = Some((unit, observation)),
-                LiveFact::Supervision(supervision) => node.live.supervision = Some(supervision),
-                LiveFact::Durability(durability) => node.live.durability = *durability,
-                LiveFact::Weight(weight) => node.live.configured_weight = Some(u32::from(*weight)),
-                LiveFact::Probe(probe) => node.live.probe = Some(*probe),
-                LiveFact::Collection(collection) => node.live.collection = Some(collection),
-                LiveFact::ClusterAddress(hosts) => node.live.cluster_address = Some(hosts),
-            }
+
+            self.observe_fact(&mut node, observation, is_still_member);
             self.nodes.insert(key, node);
             self.forget_answers();
         }
-        self.mark_down(|model, node| {
-            let record = model.pacemaker_record(node).filter(|_| node.log.is_none() && node.live.present.is_none());
-            // Beside a running cluster, a node whose departure no log shows may run outside Pacemaker, or have newer data.
-            let has_serving_peer = model.nodes().any(|peer| peer.log.is_some() && peer.is_serving());
-            record.is_some_and(|(_, record)| record.has_no_member()) && !(node.is_serving() && has_serving_peer)
-        });
+
+        self.mark_down(Self::is_down_according_to_pacemaker);
+    }
+
+    /// Applies one observation to its node. `is_still_member` means that the peers have not lost a server that does not
+    /// answer.
+    fn observe_fact(&self, node: &mut NodeHistory<'a>, observation: &'a LiveObservation, is_still_member: bool) {
+        match &observation.fact {
+            LiveFact::Status(status) => self.observe_status(node, observation, status),
+            LiveFact::NotRunning => self.observe_absence(node, observation),
+            LiveFact::NotListening => self.observe_closed_socket(node),
+            LiveFact::NotAnswering if !is_still_member && node.is_serving() => {
+                self.push_live_state(node, OperationalState::Unreachable);
+            }
+            LiveFact::NotAnswering | LiveFact::NoReply => {
+                let is_synced = node.present_state() == Some(OperationalState::Synced);
+                node.live.is_not_responding = is_synced && node.live.present.is_none();
+            }
+            LiveFact::ClientPortClosed => node.live.is_client_port_closed = true,
+            LiveFact::Container(container) => {
+                node.live.container = Some(container);
+                if container.is_stopped() {
+                    self.observe_absence(node, observation);
+                } else if container.state == ContainerState::Running {
+                    // A container ends with its server, and its output has every line.
+                    node.live.probe = Some(ProcessProbe::WritesLog);
+                }
+            }
+            LiveFact::Unit(unit) => node.live.unit = Some((unit, observation)),
+            LiveFact::Supervision(supervision) => node.live.supervision = Some(supervision),
+            LiveFact::Durability(durability) => node.live.durability = *durability,
+            LiveFact::Weight(weight) => node.live.configured_weight = Some(u32::from(*weight)),
+            LiveFact::Probe(probe) => node.live.probe = Some(*probe),
+            LiveFact::Collection(collection) => node.live.collection = Some(collection),
+            LiveFact::ClusterAddress(hosts) => node.live.cluster_address = Some(hosts),
+        }
+    }
+
+    /// Returns whether Pacemaker's record shows that a node without evidence of its own has no running server.
+    fn is_down_according_to_pacemaker(&self, node: &NodeHistory<'_>) -> bool {
+        if node.log.is_some() || node.live.present.is_some() {
+            return false;
+        }
+        let Some((_, record)) = self.pacemaker_record(node) else { return false };
+
+        // Beside a running cluster, a node whose departure no log shows may run outside Pacemaker, or have newer data.
+        let has_serving_peer = self.nodes().any(|peer| peer.log.is_some() && peer.is_serving());
+        record.has_no_member() && !(node.is_serving() && has_serving_peer)
     }
 
     /// Returns what Pacemaker knows about a node according to any collected host, and the file of that host. Returns `None`
@@ -361,6 +380,7 @@ impl<'a> ClusterModel<'a> {
                 return;
             }
         }
+
         node.live.present = Some(snapshot);
         // A snapshot without `wsrep_local_state_comment` shows less than a log that ends in service.
         if reported != OperationalState::Running || !logged.is_available() {

@@ -75,6 +75,38 @@ struct Sighting<'a> {
     event: &'a Event,
 }
 
+impl<'a> LocalChange<'a> {
+    /// Gives the joiner of an SST the donor's data, with or without the change.
+    fn follow_sst(&mut self, sst: Sst<'a>) {
+        let was_affected = self.affected_now.contains(&sst.joiner);
+        self.affected_now.retain(|node| *node != sst.joiner);
+        self.unaffected_now.retain(|node| *node != sst.joiner);
+
+        if self.affected_now.contains(&sst.donor) {
+            self.affected_now.push(sst.joiner);
+            if !was_affected {
+                self.copies.push(sst);
+            }
+        } else if self.unaffected_now.contains(&sst.donor) {
+            self.unaffected_now.push(sst.joiner);
+        }
+    }
+}
+
+impl<'a> LocalChangeKind<'a> {
+    /// Returns the change that an event reports, or `None` if it reports none or its statement is not recognized.
+    fn of_event(event: &'a Event) -> Option<Self> {
+        match event {
+            Event::StatementSkipped { error, database, query, code } => {
+                let statement = Statement::parse(query, database)?.with_table_of_error(error);
+                Some(Self::Skipped { statement, error, code: *code })
+            }
+            Event::TablespaceImported { table } => Some(Self::Imported { table }),
+            _ => None,
+        }
+    }
+}
+
 impl<'a> ClusterModel<'a> {
     /// Returns the changes of the main cluster in which its nodes still differ, oldest first. A statement that failed on
     /// every node is not among them.
@@ -95,6 +127,7 @@ impl<'a> ClusterModel<'a> {
         if by_subject.is_empty() {
             return Vec::new();
         }
+
         let (ssts, mut changes) = (self.completed_ssts(), Vec::new());
         for mut sightings in by_subject.into_values() {
             // A joiner replays in its IST what the others have failed on long before.
@@ -131,14 +164,8 @@ impl<'a> ClusterModel<'a> {
     /// Returns the change that `sightings` show, or `None` if no node differs in it.
     fn local_change(&self, sightings: &[Sighting<'a>], ssts: &[Sst<'a>]) -> Option<LocalChange<'a>> {
         let first = sightings.first()?;
-        let kind = match first.event {
-            Event::StatementSkipped { error, database, query, code } => {
-                let statement = Statement::parse(query, database)?.with_table_of_error(error);
-                LocalChangeKind::Skipped { statement, error, code: *code }
-            }
-            Event::TablespaceImported { table } => LocalChangeKind::Imported { table },
-            _ => return None,
-        };
+        let kind = LocalChangeKind::of_event(first.event)?;
+
         let mut logged_by = Vec::from_iter(sightings.iter().map(|sighting| sighting.node));
         logged_by.sort_unstable();
         logged_by.dedup();
@@ -146,33 +173,27 @@ impl<'a> ClusterModel<'a> {
         let unaffected =
             Vec::from_iter(peers.filter(|node| self.would_have_logged(node, first.at)).map(|node| node.name));
 
-        let (mut affected_now, mut unaffected_now, mut copies) = (logged_by.clone(), unaffected.clone(), Vec::new());
+        let mut change = LocalChange {
+            kind,
+            line: first.line,
+            copies: Vec::new(),
+            affected_now: logged_by.clone(),
+            unaffected_now: unaffected.clone(),
+            logged_by,
+            unaffected,
+        };
+
         // The donor's data is copied after the request, so a request in the same second may have the change. The joiner of
         // that request cannot be among the nodes that were serving afterward.
         let is_later = |sst: &&Sst<'_>| sst.line.at > Some(first.at) || first.line.is_above(sst.line);
         for sst in ssts.iter().filter(is_later) {
-            let was_affected = affected_now.contains(&sst.joiner);
-            affected_now.retain(|node| *node != sst.joiner);
-            unaffected_now.retain(|node| *node != sst.joiner);
-            if affected_now.contains(&sst.donor) {
-                affected_now.push(sst.joiner);
-                copies.extend((!was_affected).then_some(*sst));
-            } else if unaffected_now.contains(&sst.donor) {
-                unaffected_now.push(sst.joiner);
-            }
+            change.follow_sst(*sst);
         }
-        affected_now.sort_unstable();
-        unaffected_now.sort_unstable();
-        let still_differs = !affected_now.is_empty() && !unaffected_now.is_empty();
-        still_differs.then_some(LocalChange {
-            kind,
-            line: first.line,
-            logged_by,
-            unaffected,
-            copies,
-            affected_now,
-            unaffected_now,
-        })
+        change.affected_now.sort_unstable();
+        change.unaffected_now.sort_unstable();
+
+        let still_differs = !change.affected_now.is_empty() && !change.unaffected_now.is_empty();
+        still_differs.then_some(change)
     }
 
     /// Returns whether a node was a member at the cluster time `at`, and its log would show a failed statement then.

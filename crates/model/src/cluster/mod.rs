@@ -204,38 +204,67 @@ impl<'a> ClusterModel<'a> {
             view_index: views::ViewIndex::new(logs),
             peers_in_logs: logs.iter().map(LoggedPeers::of).collect(),
         };
+
+        let own_intervals = model.add_nodes_with_logs();
+        model.deduce_names(&own_intervals);
+        model.merge_peer_observations(own_intervals);
+        model.remove_backup_clients();
+        model.index_recoveries();
+
+        // An empty file says nothing, unless it stands for a node that the other logs show.
+        model.nodes.retain(|_, node| !node.intervals.is_empty() || node.log.is_some_and(|log| has_lines(&logs[log])));
+        model.forget_answers();
+        model
+    }
+
+    /// Adds each node that has a log, still without states, and returns the states that its own logs show.
+    fn add_nodes_with_logs(&mut self) -> BTreeMap<NodeKey<'a>, Vec<StateInterval>> {
+        let logs = self.logs;
         let mut own_intervals = BTreeMap::new();
         for (key @ (cluster, name), own_logs) in logs_by_node(logs) {
             let mut node = NodeHistory::new(cluster, name, own_logs.last().copied());
             node.has_chronological_log = own_logs.iter().all(|log| logs[*log].is_chronological());
             own_intervals.insert(key, own_log::own_intervals(logs, &own_logs, &mut node));
-            model.nodes.insert(key, node);
+            self.nodes.insert(key, node);
         }
-        model.deduce_names(&own_intervals);
-        let mut observations = peers::collect_observations(&model);
+        own_intervals
+    }
+
+    /// Adds the nodes that only their peers mention, and gives every node its states and outages.
+    fn merge_peer_observations(&mut self, mut own_intervals: BTreeMap<NodeKey<'a>, Vec<StateInterval>>) {
+        let logs = self.logs;
+        let mut observations = peers::collect_observations(self);
         for &(cluster, name) in observations.keys() {
-            model.nodes.entry((cluster, name)).or_insert_with(|| NodeHistory::new(cluster, name, None));
+            self.nodes.entry((cluster, name)).or_insert_with(|| NodeHistory::new(cluster, name, None));
         }
-        for (key, node) in &mut model.nodes {
+
+        for (key, node) in &mut self.nodes {
             node.is_arbitrator = arbitrator::is_arbitrator(node.name, node.log.map(|log| &logs[log]));
             let own = own_intervals.remove(key).unwrap_or_default();
             peers::merge(logs, node, own, &observations.remove(key).unwrap_or_default());
             node.update_outages();
         }
-        let backup_clients = model.nodes.iter().filter(|(_, node)| model.is_departed_backup_client(node));
-        for key in Vec::from_iter(backup_clients.map(|(key, _)| *key)) {
-            model.nodes.remove(&key);
-            model.backup_clients.push(key);
+    }
+
+    /// Moves the members that joined only to take a backup from `nodes` to `backup_clients`.
+    fn remove_backup_clients(&mut self) {
+        let clients = self.nodes.iter().filter(|(_, node)| self.is_departed_backup_client(node));
+        let keys = Vec::from_iter(clients.map(|(key, _)| *key));
+        for key in keys {
+            self.nodes.remove(&key);
+            self.backup_clients.push(key);
         }
-        for node in model.nodes.values() {
+    }
+
+    /// Fills `recoveries` from the outages of all nodes.
+    fn index_recoveries(&mut self) {
+        for node in self.nodes.values() {
             let returns = node.outages.iter().filter_map(|outage| outage.end?.at);
-            model.recoveries.entry(node.cluster).or_default().extend(returns);
+            self.recoveries.entry(node.cluster).or_default().extend(returns);
         }
-        model.recoveries.values_mut().for_each(|times| times.sort());
-        // An empty file says nothing, unless it stands for a node that the other logs show.
-        model.nodes.retain(|_, node| !node.intervals.is_empty() || node.log.is_some_and(|log| has_lines(&logs[log])));
-        model.forget_answers();
-        model
+        for times in self.recoveries.values_mut() {
+            times.sort();
+        }
     }
 
     /// Returns the logs from which the model was built.
@@ -376,6 +405,7 @@ impl<'a> ClusterModel<'a> {
     pub fn only_absent_member(&self, line: Moment) -> Option<&'a str> {
         let at = line.at?;
         let lacks_log = |node: &NodeHistory<'_>| self.lacks_log_at(node, at);
+
         let mut candidates = Vec::new();
         for node in self.nodes_of(self.logs[line.log].cluster) {
             // The peers can log the departure of a restarted node just after its first new connection.
@@ -391,6 +421,7 @@ impl<'a> ClusterModel<'a> {
                 candidates.push((node, left));
             }
         }
+
         let [(node, Some(left))] = candidates[..] else { return None };
         (lacks_log(node) && at - left <= thresholds::INCIDENT_GAP).then_some(node.name)
     }
@@ -407,12 +438,14 @@ impl<'a> ClusterModel<'a> {
         if !self.has_recovery_between(earlier_log.cluster, from, to) {
             return false;
         }
+
         let Some(outage) = self.node_of_log(earlier.log).and_then(|node| self.outage_of(node, earlier)) else {
             return true;
         };
         if earlier_log.name() == later_log.name() {
             return outage.end.is_some_and(|end| end.at < later.at);
         }
+
         // A clock that was set back dates a line before the start of the outage in which it was logged.
         let outage_start = outage.start.at.filter(|_| outage.start.is_above(earlier));
         self.has_recovery_between(earlier_log.cluster, outage_start.map_or(from, |start| start.max(from)), to)
@@ -466,43 +499,45 @@ impl<'a> ClusterModel<'a> {
     }
 
     fn find_cluster_outages(&self, cluster: ClusterId) -> Vec<ClusterOutage> {
-        let mut found: Vec<ClusterOutage> = Vec::new();
         let nodes: Vec<_> = self.data_nodes_of(cluster).collect();
-        let mut starts: Vec<&Outage> = nodes.iter().flat_map(|node| &node.outages).collect();
-        starts.retain(|outage| outage.not_before.is_some());
-        starts.sort_by_key(|outage| std::cmp::Reverse(outage.start.at));
-        'candidates: for candidate in starts {
-            let (mut ends, mut outages) = (Vec::new(), Vec::new());
-            for node in &nodes {
-                let index =
-                    node.outages.partition_point(|outage| outage.end.is_some_and(|end| end.at <= candidate.start.at));
-                let outage = node
-                    .outages
-                    .get(index)
-                    .filter(|outage| outage.not_before.is_none() || outage.start.at <= candidate.start.at);
-                // A node without a log that only a minority has lost may well be in the primary component.
-                let is_proven = |outage: &&Outage| node.log.is_some() || outage.is_planned;
-                let Some(outage) = outage.filter(is_proven) else { continue 'candidates };
-                outages.extend(outage.not_before.map(|_| (node, outage)));
-                ends.extend(outage.end.map(|end| (end, outage.end_process.is_some())));
-            }
-            let end = ends.into_iter().min_by_key(|(end, _)| end.at);
-            let may_end_earlier = end.is_some_and(|(_, is_own_line)| !is_own_line);
-            let end = end.map(|(end, _)| end);
-            let earliest_start = outages.iter().filter_map(|(node, outage)| self.earliest_start(node, outage)).max();
-            let latest = outages.iter().filter_map(|(node, outage)| self.latest_start(node, outage)).max();
-            // A server that has found no primary component has seen the outage too.
-            let waits =
-                nodes.iter().filter(|node| self.awaits_primary(node)).filter_map(|node| node.current()?.start.at);
-            let signs = waits.filter(|at| Some(*at) > earliest_start).chain(end.and_then(|end| end.at));
-            let latest = latest.map(|latest| signs.fold(latest, NaiveDateTime::min));
-            let latest_start = latest.filter(|latest| Some(*latest - thresholds::CLOCK_SKEW) > earliest_start);
-            found.push(ClusterOutage { start: candidate.start, earliest_start, latest_start, end, may_end_earlier });
-        }
+        let mut candidates: Vec<&Outage> = nodes.iter().flat_map(|node| &node.outages).collect();
+        candidates.retain(|outage| outage.not_before.is_some());
+        candidates.sort_by_key(|outage| std::cmp::Reverse(outage.start.at));
+
+        let mut outages: Vec<ClusterOutage> =
+            candidates.iter().filter_map(|candidate| self.cluster_outage_from(&nodes, candidate.start)).collect();
         // Several nodes can leave in the same second.
-        found.dedup_by_key(|outage| outage.start.at);
-        found.reverse();
-        found
+        outages.dedup_by_key(|outage| outage.start.at);
+        outages.reverse();
+        outages
+    }
+
+    /// Returns the outage of the cluster that begins at `start`, if all its data `nodes` were then out of service.
+    fn cluster_outage_from(&self, nodes: &[&NodeHistory<'a>], start: Moment) -> Option<ClusterOutage> {
+        let mut ends = Vec::new();
+        let mut departures = Vec::new();
+        for &node in nodes {
+            let outage = proven_outage_at(node, start)?;
+            if outage.not_before.is_some() {
+                departures.push((node, outage));
+            }
+            ends.extend(outage.end.map(|end| (end, outage.end_process.is_some())));
+        }
+
+        let first_return = ends.into_iter().min_by_key(|(end, _)| end.at);
+        let may_end_earlier = first_return.is_some_and(|(_, is_own_line)| !is_own_line);
+        let end = first_return.map(|(end, _)| end);
+
+        let earliest_start = departures.iter().filter_map(|(node, outage)| self.earliest_start(node, outage)).max();
+        let latest = departures.iter().filter_map(|(node, outage)| self.latest_start(node, outage)).max();
+
+        // A server that has found no primary component has seen the outage too.
+        let waits = nodes.iter().filter(|node| self.awaits_primary(node)).filter_map(|node| node.current()?.start.at);
+        let signs = waits.filter(|at| Some(*at) > earliest_start).chain(end.and_then(|end| end.at));
+        let first_sign = latest.map(|latest| signs.fold(latest, NaiveDateTime::min));
+        let latest_start = first_sign.filter(|at| Some(*at - thresholds::CLOCK_SKEW) > earliest_start);
+
+        Some(ClusterOutage { start, earliest_start, latest_start, end, may_end_earlier })
     }
 
     /// Returns the earliest time at which a server can have died, if a peer noticed its death at the start of `outage`.
@@ -517,6 +552,7 @@ impl<'a> ClusterModel<'a> {
     pub fn record_exit(&mut self, node: NodeKey<'a>, state: OperationalState, line: Moment, reason: String) {
         self.forget_answers();
         let Some(node) = self.nodes.get_mut(&node) else { return };
+
         // After a reboot, a supervisor may report the absence of the server much later.
         let process = self.logs[line.log].last_process().filter(|last| last.is_followed_by_boot());
         let boot =
@@ -524,11 +560,13 @@ impl<'a> ClusterModel<'a> {
         let line = boot
             .filter(|boot| state == OperationalState::Killed && boot.at.is_some() && boot.at < line.at)
             .unwrap_or(line);
+
         // The peers only noticed what this line explains.
         let noticed = node.intervals.pop_if(|current| current.basis == Basis::PeerLog && !current.state.is_available());
         let not_before = noticed.as_ref().and_then(|interval| interval.not_before).or(line.at).min(line.at);
         let exit =
             StateInterval { state, start: line, reason: reason.into(), basis: Basis::Host, process: None, not_before };
+
         // A supervisor may report a death long after the peers have lost the server.
         let is_earlier = |noticed: &StateInterval| noticed.start.at.map(|at| at + thresholds::CLOCK_SKEW) < line.at;
         node.intervals.push(match noticed.filter(|noticed| state == OperationalState::Killed && is_earlier(noticed)) {
@@ -584,6 +622,17 @@ fn logs_by_node(logs: &[Log]) -> BTreeMap<NodeKey<'_>, Vec<LogId>> {
         nodes.entry((log.cluster, log.name())).or_default().push(id);
     }
     nodes
+}
+
+/// Returns the outage in which a node is known to have been at `moment`.
+fn proven_outage_at<'n>(node: &'n NodeHistory<'_>, moment: Moment) -> Option<&'n Outage> {
+    let index = node.outages.partition_point(|outage| outage.end.is_some_and(|end| end.at <= moment.at));
+    let outage = node.outages.get(index)?;
+
+    let has_begun = outage.not_before.is_none() || outage.start.at <= moment.at;
+    // A node without a log that only a minority has lost may well be in the primary component.
+    let is_proven = node.log.is_some() || outage.is_planned;
+    (has_begun && is_proven).then_some(outage)
 }
 
 fn has_lines(log: &Log) -> bool {

@@ -164,6 +164,7 @@ impl<'a> NodeHistory<'a> {
         let is_next_closer =
             |next: &&Outage| first.end.is_some_and(|end| end.at < moment.at) && next.start.at <= moment.at;
         let outage = outages.next().filter(is_next_closer).unwrap_or(first);
+
         let Some((not_before, at)) = outage.not_before.zip(moment.at) else { return Some(outage) };
         let belongs =
             if outage.is_planned { outage.start.may_precede(moment) } else { not_before - at <= impact_window };
@@ -204,6 +205,15 @@ impl<'a> NodeHistory<'a> {
                 }),
             }
         }
+
+        self.move_ends_before_next_starts();
+
+        let ends = || self.outages.iter().filter_map(|outage| Some(outage.end?.at));
+        self.has_sorted_outages = ends().all(|end| end.is_some()) && ends().is_sorted();
+    }
+
+    /// Dates back the end of each outage that seems to follow the start of the next one.
+    fn move_ends_before_next_starts(&mut self) {
         // After a clock was set back, the lines of an outage must not appear to precede the end of an earlier one.
         for index in (1..self.outages.len()).rev() {
             let Some(start) = self.outages[index].start.at else { continue };
@@ -212,8 +222,6 @@ impl<'a> NodeHistory<'a> {
                 end.at = Some(start - EvsTimeouts::DEFAULT.inactive);
             }
         }
-        let ends = || self.outages.iter().filter_map(|outage| Some(outage.end?.at));
-        self.has_sorted_outages = ends().all(|end| end.is_some()) && ends().is_sorted();
     }
 
     /// Returns the states during an outage of this node, followed by the one with which it ended.

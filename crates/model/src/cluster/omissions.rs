@@ -9,7 +9,7 @@ use galera_rca_log::parse::event::Event;
 use galera_rca_log::parse::vocabulary::{SstMethod, TransferKind};
 
 use super::local_changes::Sst;
-use super::transfers::TransferFacts;
+use super::transfers::{StateTransfer, TransferFacts};
 use super::{ClusterModel, Moment};
 use crate::ids::ClusterId;
 
@@ -95,29 +95,34 @@ impl<'a> ClusterModel<'a> {
             if self.node(ClusterId::MAIN, joiner).is_none_or(|node| node.is_arbitrator) {
                 continue;
             }
+
             let sst = Sst { donor, joiner, line: Moment::new(self.logs, log, request.position()) };
-            let mut received = ReceivedSst {
-                sst,
-                method: facts.method,
-                skipped: BTreeMap::new(),
-                move_error: None,
-                existing_file: None,
-            };
-            for &(log, timed) in &transfer.events {
-                let line = Moment::new(self.logs, log, timed.position());
-                match &timed.event {
-                    Event::BackupSkipped { object, message } => {
-                        received.skipped.entry(object).or_insert(LoggedMessage { line, text: message });
-                    }
-                    Event::MoveFailed { existing_file, message } if received.move_error.is_none() => {
-                        received.move_error = Some(LoggedMessage { line, text: message });
-                        received.existing_file = existing_file.as_deref();
-                    }
-                    _ => {}
-                }
-            }
-            transfers.push((received, facts.kind()));
+            transfers.push((self.describe_received_sst(sst, facts.method, &transfer), facts.kind()));
         }
         transfers
+    }
+
+    /// Collects what the events of `transfer` say about the completeness of its SST.
+    fn describe_received_sst(
+        &self,
+        sst: Sst<'a>,
+        method: Option<&'a SstMethod>,
+        transfer: &StateTransfer<'a>,
+    ) -> ReceivedSst<'a> {
+        let mut received = ReceivedSst { sst, method, skipped: BTreeMap::new(), move_error: None, existing_file: None };
+        for &(log, timed) in &transfer.events {
+            let line = Moment::new(self.logs, log, timed.position());
+            match &timed.event {
+                Event::BackupSkipped { object, message } => {
+                    received.skipped.entry(object).or_insert(LoggedMessage { line, text: message });
+                }
+                Event::MoveFailed { existing_file, message } if received.move_error.is_none() => {
+                    received.move_error = Some(LoggedMessage { line, text: message });
+                    received.existing_file = existing_file.as_deref();
+                }
+                _ => {}
+            }
+        }
+        received
     }
 }

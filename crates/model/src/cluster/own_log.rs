@@ -13,6 +13,9 @@ use crate::log::Log;
 use crate::process::{LinePosition, ServerProcess};
 use crate::state::OperationalState;
 
+/// A state with its line and a description of that line.
+type LoggedState = (OperationalState, LinePosition, Cow<'static, str>);
+
 /// Returns the intervals that the logs of one node prove, in chronological order, and records the node's entries into
 /// primary components and its SSTs. Logs in newest-first order are ignored.
 pub(super) fn own_intervals(logs: &[Log], own_logs: &[LogId], node: &mut NodeHistory<'_>) -> Vec<StateInterval> {
@@ -23,97 +26,124 @@ pub(super) fn own_intervals(logs: &[Log], own_logs: &[LogId], node: &mut NodeHis
         let mut latest = None;
         for process in log.processes.iter() {
             // A rotation has removed the end of the last server, but a recovery needs a stopped one.
-            if let Some(end) = process.ended.filter(|_| process.ending == ProcessEnding::Recovery)
-                && ordered.is_empty()
-                && process.number + 1 == log.process_count()
-                && own_logs.len() == 1
-            {
-                let (state, start) = (OperationalState::Down, Moment::new(logs, id, end));
-                let (reason, basis, not_before) = ("Recovered position".into(), Basis::OwnLog, start.at);
-                ordered.push((start.at, StateInterval { state, start, reason, basis, process: None, not_before }));
+            let is_only_evidence =
+                ordered.is_empty() && process.number + 1 == log.process_count() && own_logs.len() == 1;
+            if is_only_evidence && let Some(down) = recovery_interval(logs, id, process) {
+                ordered.push((down.start.at, down));
             }
+
             // The start that a package makes is no outage of the node.
             if process.is_auxiliary() || (process.is_unused && process.number + 1 < log.process_count()) {
                 continue;
             }
+
             let moment = |position| Moment::new(logs, id, position);
             let entries = process.availability.changes.iter().filter(|change| change.in_primary);
             node.primary_entries.extend(entries.map(|change| moment(change.position)));
             node.ssts.extend(process.availability.sst_received.map(moment));
+
             for (state, position, reason) in process_states(log, process) {
                 let start = moment(position);
                 // The return to service that followed is not kept.
                 if !state.is_available() && start.at.is_some_and(|at| log.omits_states_at(at)) {
                     continue;
                 }
+                let interval = StateInterval {
+                    state,
+                    start,
+                    reason,
+                    basis: Basis::OwnLog,
+                    process: Some(process.number),
+                    not_before: start.at,
+                };
                 latest = latest.max(start.at);
-                let (basis, process, not_before) = (Basis::OwnLog, Some(process.number), start.at);
-                ordered.push((latest, StateInterval { state, start, reason, basis, process, not_before }));
+                ordered.push((latest, interval));
             }
         }
     }
+
     ordered.sort_by_key(|(time, _)| *time);
     ordered.into_iter().map(|(_, interval)| interval).collect()
 }
 
-/// Returns the states of one process in log order, each with its line and a description of that line.
-fn process_states(log: &Log, process: &ServerProcess) -> Vec<(OperationalState, LinePosition, Cow<'static, str>)> {
-    let mut states: Vec<(OperationalState, LinePosition, Cow<'static, str>)> = Vec::new();
+/// Returns the interval in which the server is down, if `process` is a recovery of its position that has ended.
+fn recovery_interval(logs: &[Log], id: LogId, process: &ServerProcess) -> Option<StateInterval> {
+    let end = process.ended.filter(|_| process.ending == ProcessEnding::Recovery)?;
+    let start = Moment::new(logs, id, end);
+    Some(StateInterval {
+        state: OperationalState::Down,
+        start,
+        reason: "Recovered position".into(),
+        basis: Basis::OwnLog,
+        process: None,
+        not_before: start.at,
+    })
+}
+
+/// Returns the states of one process in log order.
+fn process_states(log: &Log, process: &ServerProcess) -> Vec<LoggedState> {
+    let mut states: Vec<LoggedState> = Vec::new();
     for change in &process.availability.changes {
-        let is_standalone = change.state == OperationalState::Synced && log.is_standalone(process);
-        // A server cannot join before it has loaded its provider. `sort` has then reordered the lines of one second, and
-        // those of an earlier process may have ended up here.
-        let is_misplaced = process.start_seen
-            && process
-                .provider_loaded
-                .is_some_and(|loaded| has_joined_before(process, loaded) && loaded.time == change.position.time);
-        let state = match change.state {
-            _ if is_standalone => OperationalState::Standalone,
-            state if is_misplaced && state.is_available() => OperationalState::Unknown,
-            state => state,
-        };
-        if is_stop_of_arbitrator(log, process, change) {
+        let state = if is_stop_of_arbitrator(log, process, change) {
             // Leaving the group passes through a non-primary view.
             states.pop_if(|(state, position, _)| {
                 *state == OperationalState::NonPrimary && are_within_a_second(*position, change.position)
             });
-            states.push((OperationalState::Stopped, change.position, change.reason.into()));
-            continue;
-        }
+            OperationalState::Stopped
+        } else {
+            state_after_change(log, process, change)
+        };
         states.push((state, change.position, change.reason.into()));
     }
+
     if let Some((notice, lines)) = log.hidden_state(process).filter(|_| !process.has_ended() && !process.stopping) {
         states.push((OperationalState::Unknown, notice, format!("Suppressed {lines} messages").into()));
     }
+
     if let Some(request) = process.shutdown_requested {
-        let state = if process.ending == ProcessEnding::Shutdown {
-            OperationalState::Stopped
-        } else {
-            OperationalState::Stopping
-        };
+        let is_complete = process.ending == ProcessEnding::Shutdown;
+        let state = if is_complete { OperationalState::Stopped } else { OperationalState::Stopping };
         states.push((state, request, "Normal shutdown".into()));
     }
-    if let Some(exit) = process.absence.as_ref().filter(|_| process.is_running() && process.has_reported_exit()) {
-        states.extend(
-            process.synced.then(|| (OperationalState::Killed, exit.line.position, "exit without a shutdown".into())),
-        );
+
+    if let Some(exit) = &process.absence
+        && process.is_running()
+        && process.has_reported_exit()
+        && process.synced
+    {
+        states.push((OperationalState::Killed, exit.line.position, "exit without a shutdown".into()));
     }
-    let Some(end) = process.ended else { return states };
-    match process.ending {
-        ProcessEnding::Shutdown if !process.stopping => {
-            states.push((OperationalState::Stopped, end, "Shutdown complete".into()))
-        }
-        ProcessEnding::Abort => states.push((OperationalState::Aborted, end, "Aborting".into())),
+
+    states.extend(final_state(process));
+    states
+}
+
+/// Returns the state that a change of the provider's state shows.
+fn state_after_change(log: &Log, process: &ServerProcess, change: &StateChange) -> OperationalState {
+    if change.state == OperationalState::Synced && log.is_standalone(process) {
+        return OperationalState::Standalone;
+    }
+
+    // A server cannot join before it has loaded its provider. `sort` has then reordered the lines of one second, and
+    // those of an earlier process may have ended up here.
+    let is_reordered = |loaded: LinePosition| has_joined_before(process, loaded) && loaded.time == change.position.time;
+    let is_misplaced = process.start_seen && process.provider_loaded.is_some_and(is_reordered);
+    if is_misplaced && change.state.is_available() { OperationalState::Unknown } else { change.state }
+}
+
+/// Returns the state in which a process has ended, unless its shutdown request shows that already.
+fn final_state(process: &ServerProcess) -> Option<LoggedState> {
+    let end = process.ended?;
+    Some(match process.ending {
+        ProcessEnding::Shutdown if !process.stopping => (OperationalState::Stopped, end, "Shutdown complete".into()),
+        ProcessEnding::Abort => (OperationalState::Aborted, end, "Aborting".into()),
         ProcessEnding::Crash => {
             let reason = format!("got signal {}", process.signal().unwrap_or_default());
-            states.push((OperationalState::Crashed, end, reason.into()));
+            (OperationalState::Crashed, end, reason.into())
         }
-        ProcessEnding::Killed => {
-            states.push((OperationalState::Killed, end, "started again without a shutdown".into()))
-        }
-        _ => {}
-    }
-    states
+        ProcessEnding::Killed => (OperationalState::Killed, end, "started again without a shutdown".into()),
+        _ => return None,
+    })
 }
 
 /// Returns whether garbd has left the group without an error. It logs no shutdown, and leaves only if it gets a signal.

@@ -52,67 +52,131 @@ pub(super) fn collect_observations<'a>(model: &ClusterModel<'a>) -> BTreeMap<Nod
     let mut observations: BTreeMap<NodeKey<'a>, Vec<Observation<'a>>> = BTreeMap::new();
     let other_names = other_names(model.logs);
     for (id, log) in logs_with_ids(model.logs).filter(|(_, log)| !log.is_reversed()) {
+        let mut reader = ReportReader::new(model, log, &other_names);
         let mut order = NaiveDateTime::MIN;
-        let mut members: &[GaleraId] = &[];
-        let mut process_with_quorum = None;
-        let last_view = log.membership.views().next_back().map(|(record, _)| record.position);
-        // The state changes in a complete log say more than its messages about itself.
-        let has_own_states = !log.event_log.of_kinds(&["shift"]).is_empty();
         for record in log.membership.records.iter() {
             let moment = Moment::new(model.logs, id, record.position);
             let Some(at) = moment.at else { continue };
             order = order.max(at);
-            let mut observe = |name: Option<&'a str>, report| {
-                if let Some(name) = name.filter(|name| !log.belongs_to(name)) {
-                    let key = (log.cluster, model.display_name(log.cluster, name));
-                    observations.entry(key).or_default().push(Observation { report, moment, at, order });
-                }
-            };
-            let is_member = |name: &str| members.iter().any(|member| model.name_of_id(log, member) == Some(name));
-            // A message names a member by its `wsrep_node_name`, which it may have got from another node's option file.
-            let sender = |logged: &'a str| {
-                let other = other_names.iter().find(|(name, node)| *name == logged && is_member(node));
-                other.filter(|_| !is_member(logged)).map_or(logged, |(_, node)| node)
-            };
-            match &record.change {
-                // A shortened log of the joiner itself may have no other line about the end of its transfer.
-                MembershipChange::Synced(name) if log.belongs_to(name) && !has_own_states => {
-                    let own = Observation { report: Report::Synced, moment, at, order };
-                    observations.entry((log.cluster, log.name())).or_default().push(own);
-                }
-                MembershipChange::Synced(name) => {
-                    observe(Some(sender(name)), Report::Synced);
-                    observe(model.lasting_namesake(log, members, name), Report::Synced);
-                }
-                MembershipChange::Joining(name) => observe(Some(sender(name)), Report::Joining),
-                MembershipChange::View(view) => {
-                    members = &view.members;
-                    for departure in &view.departures {
-                        observe(model.name_of_id(log, &departure.id), Report::Departed(departure, view));
-                    }
-                    // After a short partition a member returns without a message, so only the quorum result shows it.
-                    let had_quorum = process_with_quorum == Some(record.process);
-                    process_with_quorum = view.is_primary.then_some(record.process);
-                    if !view.is_primary && Some(record.position) == last_view {
-                        view.members
-                            .iter()
-                            .for_each(|member| observe(model.name_of_id(log, member), Report::WithoutQuorum));
-                    }
-                    let report = match view.joiners {
-                        _ if !view.is_primary && had_quorum => Report::LostQuorum,
-                        _ if !view.is_primary => continue,
-                        Some(0) => Report::Synced,
-                        _ => Report::Member,
-                    };
-                    view.members.iter().for_each(|member| observe(model.name_of_id(log, member), report));
-                }
+
+            reader.read(record);
+            for (name, report) in reader.reports.drain(..) {
+                observations.entry((log.cluster, name)).or_default().push(Observation { report, moment, at, order });
             }
         }
     }
+
     for history in observations.values_mut() {
         history.sort_by_key(|observation| observation.order);
     }
     observations
+}
+
+/// Turns the membership records of one log, which it takes in log order, into reports about nodes.
+struct ReportReader<'m, 'a> {
+    model: &'m ClusterModel<'a>,
+    log: &'a Log,
+    /// The result of [`other_names`].
+    other_names: &'m BTreeSet<(&'a str, &'a str)>,
+    /// The line of the last view in the log.
+    last_view: Option<LinePosition>,
+    /// The log has state changes, which say more than its messages about its own node.
+    has_own_states: bool,
+    /// The members of the latest view so far.
+    members: &'a [GaleraId],
+    /// The process that logged that view, if it is primary.
+    process_with_quorum: Option<usize>,
+    /// The reports that have not been taken yet, each with the display name of its node.
+    reports: Vec<(&'a str, Report<'a>)>,
+}
+
+impl<'m, 'a> ReportReader<'m, 'a> {
+    fn new(model: &'m ClusterModel<'a>, log: &'a Log, other_names: &'m BTreeSet<(&'a str, &'a str)>) -> Self {
+        Self {
+            model,
+            log,
+            other_names,
+            last_view: log.membership.views().next_back().map(|(record, _)| record.position),
+            has_own_states: !log.event_log.of_kinds(&["shift"]).is_empty(),
+            members: &[],
+            process_with_quorum: None,
+            reports: Vec::new(),
+        }
+    }
+
+    /// Adds the reports of the next record.
+    fn read(&mut self, record: &'a MembershipRecord) {
+        let log = self.log;
+        match &record.change {
+            // A shortened log of the joiner itself may have no other line about the end of its transfer.
+            MembershipChange::Synced(name) if log.belongs_to(name) && !self.has_own_states => {
+                self.reports.push((log.name(), Report::Synced));
+            }
+            MembershipChange::Synced(name) => {
+                self.report_name(self.sender(name), Report::Synced);
+                if let Some(namesake) = self.model.lasting_namesake(log, self.members, name) {
+                    self.report_name(namesake, Report::Synced);
+                }
+            }
+            MembershipChange::Joining(name) => self.report_name(self.sender(name), Report::Joining),
+            MembershipChange::View(view) => self.read_view(record, view),
+        }
+    }
+
+    /// Adds the reports about the nodes that have departed from a view, and about its members.
+    fn read_view(&mut self, record: &MembershipRecord, view: &'a View) {
+        let had_quorum = self.process_with_quorum == Some(record.process);
+        self.process_with_quorum = view.is_primary.then_some(record.process);
+        self.members = &view.members;
+
+        for departure in &view.departures {
+            self.report_id(&departure.id, Report::Departed(departure, view));
+        }
+
+        if view.is_primary {
+            // After a short partition a member returns without a message, so only the quorum result shows it.
+            let report = if view.joiners == Some(0) { Report::Synced } else { Report::Member };
+            self.report_members(view, report);
+            return;
+        }
+        if Some(record.position) == self.last_view {
+            self.report_members(view, Report::WithoutQuorum);
+        }
+        if had_quorum {
+            self.report_members(view, Report::LostQuorum);
+        }
+    }
+
+    /// Returns the node that a message calls `logged`.
+    fn sender(&self, logged: &'a str) -> &'a str {
+        let is_member = |name: &str| self.members.iter().any(|id| self.model.name_of_id(self.log, id) == Some(name));
+        // A message names a member by its `wsrep_node_name`, which it may have got from another node's option file.
+        match self.other_names.iter().find(|(name, node)| *name == logged && is_member(node)) {
+            Some(&(_, node)) if !is_member(logged) => node,
+            _ => logged,
+        }
+    }
+
+    /// Adds the same report about each member of a view.
+    fn report_members(&mut self, view: &View, report: Report<'a>) {
+        for member in &view.members {
+            self.report_id(member, report);
+        }
+    }
+
+    /// Adds a report about the member with this ID, if its name is known.
+    fn report_id(&mut self, id: &GaleraId, report: Report<'a>) {
+        if let Some(name) = self.model.name_of_id(self.log, id) {
+            self.report_name(name, report);
+        }
+    }
+
+    /// Adds a report about a node, unless that node wrote the log.
+    fn report_name(&mut self, name: &'a str, report: Report<'a>) {
+        if !self.log.belongs_to(name) {
+            self.reports.push((self.model.display_name(self.log.cluster, name), report));
+        }
+    }
 }
 
 /// Returns the names that servers have logged for themselves although their nodes have another one, each with that node.
@@ -139,28 +203,21 @@ pub(super) fn merge(
     for tail in &node.lost_tails {
         add_death_in_tail(logs, tail, &mut own);
     }
-    if let Some(first) =
-        own.first_mut().filter(|first| matches!(first.state, OperationalState::Aborted | OperationalState::Down))
-    {
-        // The log begins with a failed start or a recovery, so the node has left at some time since its peers last reported it.
-        let last_report = of_members(observations).rfind(|observation| Some(observation.at) < first.start.at);
-        first.not_before = last_report.map(|observation| observation.at).or(first.not_before);
-    }
+    bound_initial_outage(&mut own, observations);
+
     let mut own = own.into_iter().peekable();
     for observation in observations {
         if node.log.is_some_and(|log| logs[log].omits_states_at(observation.at)) {
             continue;
         }
-        let is_in_tail =
-            !matches!(observation.report, Report::Departed(..) | Report::LostQuorum | Report::WithoutQuorum)
-                && node.lost_tails.iter().any(|tail| {
-                    tail.resumed.is_some() && tail.contains(observation.at) && observation.at <= tail.last_seen
-                });
+
+        let is_in_tail = is_sighting_in_lost_tail(node, observation);
         // The death follows the last sighting, although it has the same time.
         let is_due = |at| if is_in_tail { at < Some(observation.at) } else { at <= Some(observation.at) };
         while let Some(interval) = own.next_if(|interval| is_due(interval.start.at)) {
             node.push(interval);
         }
+
         if let Some(log) = node.log.map(|log| &logs[log]).filter(|log| ends_before_departure(log, observation)) {
             // The views show that the rest of the node's log comes first, so its clock must be wrong.
             let latest = Some(observation.at - EvsTimeouts::of(log).inactive);
@@ -169,31 +226,60 @@ pub(super) fn merge(
                 node.push(interval);
             }
         }
+
         let next_own = own.peek().and_then(|interval| interval.start.at);
         match observation.report {
             Report::Departed(departure, view) => {
                 apply_departure(logs, node, observation, departure.kind, view, next_own)
             }
-            Report::LostQuorum | Report::WithoutQuorum => {
-                // A node without any log may have regained its quorum unseen, so only the last view counts for it. One with
-                // a stale log may have been restarted into that view.
-                let is_known = node.log.is_some() == matches!(observation.report, Report::LostQuorum);
-                let was_in_service = node.current().is_some_and(|current| current.state.is_available());
-                let is_back = node.log.is_none() && was_lost_before(node, observation);
-                if is_known && (was_in_service || is_back) && is_outside_own_log(logs, node, observation, next_own) {
-                    let reason = "member of a non-primary view";
-                    node.push(observed_interval(observation, OperationalState::NonPrimary, reason));
-                } else if next_own.is_none() && has_reconnected_unlogged(logs, node, observation) {
-                    node.push(observed_interval(observation, OperationalState::Joining, "back in a non-primary view"));
-                }
-            }
+            Report::LostQuorum | Report::WithoutQuorum => apply_non_primary_view(logs, node, observation, next_own),
             _ if is_in_tail || is_outside_own_log(logs, node, observation, next_own) => {
                 apply_presence(node, observation)
             }
             _ => {}
         }
     }
+
     own.for_each(|interval| node.push(interval));
+}
+
+/// Sets the earliest beginning of the first of the `own` states, if that is a failed start or a recovery.
+fn bound_initial_outage(own: &mut [StateInterval], observations: &[Observation<'_>]) {
+    let Some(first) = own.first_mut() else { return };
+    if matches!(first.state, OperationalState::Aborted | OperationalState::Down) {
+        // The node has left at some time since its peers last reported it.
+        let last_report = of_members(observations).rfind(|observation| Some(observation.at) < first.start.at);
+        first.not_before = last_report.map(|observation| observation.at).or(first.not_before);
+    }
+}
+
+/// Returns whether an observation shows the node as a member during a lost tail, after which its log resumes.
+fn is_sighting_in_lost_tail(node: &NodeHistory<'_>, observation: &Observation<'_>) -> bool {
+    if matches!(observation.report, Report::Departed(..) | Report::LostQuorum | Report::WithoutQuorum) {
+        return false;
+    }
+    let at = observation.at;
+    node.lost_tails.iter().any(|tail| tail.resumed.is_some() && tail.contains(at) && at <= tail.last_seen)
+}
+
+/// Records that a peer saw the node in a non-primary view, unless the node's own log covers that time.
+fn apply_non_primary_view(
+    logs: &[Log],
+    node: &mut NodeHistory<'_>,
+    observation: &Observation<'_>,
+    next_own: Option<NaiveDateTime>,
+) {
+    // A node without any log may have regained its quorum unseen, so only the last view counts for it. One with a stale
+    // log may have been restarted into that view.
+    let is_conclusive = node.log.is_some() == matches!(observation.report, Report::LostQuorum);
+    let was_in_service = node.current().is_some_and(|current| current.state.is_available());
+    let is_back = node.log.is_none() && was_lost_before(node, observation);
+
+    if is_conclusive && (was_in_service || is_back) && is_outside_own_log(logs, node, observation, next_own) {
+        node.push(observed_interval(observation, OperationalState::NonPrimary, "member of a non-primary view"));
+    } else if next_own.is_none() && has_reconnected_unlogged(logs, node, observation) {
+        node.push(observed_interval(observation, OperationalState::Joining, "back in a non-primary view"));
+    }
 }
 
 fn was_lost_before(node: &NodeHistory<'_>, observation: &Observation<'_>) -> bool {
@@ -227,6 +313,7 @@ fn confirm_lost_tail(logs: &[Log], tail: LostTail, observations: &[Observation<'
             witnesses.insert(observation.moment.log, observation.at);
         }
     }
+
     // A peer that is shut down without having lost the node has seen it until then.
     for (id, seen) in witnesses {
         let time_of = |line: Option<LinePosition>| logs[id].cluster_time(line?.time);
@@ -292,6 +379,7 @@ fn apply_presence(node: &mut NodeHistory<'_>, observation: &Observation<'_>) {
         _ if before.is_none() || node.is_arbitrator => (OperationalState::Running, "member of a primary view"),
         _ => (OperationalState::Joining, "member of a primary view with joiners"),
     };
+
     // Within one second, the lines of one peer about a whole join can precede those of another.
     if let [.., joining, synced] = &node.intervals[..]
         && (joining.state, synced.state, synced.basis) == (state, OperationalState::Synced, Basis::PeerLog)
@@ -300,6 +388,7 @@ fn apply_presence(node: &mut NodeHistory<'_>, observation: &Observation<'_>) {
     {
         return;
     }
+
     // The request shows that this member was the joiner of the view before it.
     if before == Some(OperationalState::Running) && state == OperationalState::Joining {
         node.intervals.pop_if(|interval| interval.basis == Basis::PeerLog);
@@ -322,17 +411,15 @@ fn apply_departure(
     let is_graceful = kind == DepartureKind::Graceful;
     let state = if is_graceful { OperationalState::Disconnected } else { OperationalState::Unreachable };
     let mut interval = observed_interval(observation, state, "missing from a peer's view");
+
     let Some(log_id) = node.log else {
-        // The first peer that notices a failure decides, because the others may not have timed out yet.
-        let state = node.current().map(|current| current.state);
-        // A server that gives up its wait for quorum leaves without an announcement.
-        let has_given_up = state == Some(OperationalState::NonPrimary) && !view.is_primary;
-        if state != Some(OperationalState::Unreachable) && !has_given_up {
+        if departure_changes_state(node, view) {
             node.push(interval);
         }
         return;
     };
     let log = &logs[log_id];
+
     match node.intervals.last_mut() {
         // The last line of an idle server may be hours older than its death, so the peer has the better time.
         Some(current) if current.state == OperationalState::Killed && current.basis == Basis::OwnLog => {
@@ -343,13 +430,14 @@ fn apply_departure(
         Some(current) if current.state == OperationalState::Disconnected && current.basis == Basis::OwnLog => return,
         _ => {}
     }
+
     let is_silent = log.end_time().is_none_or(|end| end <= observation.at);
     // After a quick restart, the peers notice the loss of the old process while the new one is already connecting.
     let process = node.current().and_then(|current| log.process(current.process?));
     if !is_silent && process.is_some_and(|process| process.start_seen && process.availability.awaits_first_primary) {
         return;
     }
-    let has_missed_view = ends_before_departure(log, observation);
+
     let applies = if is_graceful {
         // A node logs its own shutdown, so this adds something only if its log does not cover that time.
         let was_in_service = node
@@ -357,11 +445,12 @@ fn apply_departure(
             .is_some_and(|current| current.state.is_available() && current.start.at < Some(observation.at));
         (is_silent && was_in_service) || is_outside_own_log(logs, node, observation, next_own)
     } else {
-        has_missed_view || !has_reacted(node, log, observation, view, is_silent)
+        ends_before_departure(log, observation) || !has_reacted(node, log, observation, view, is_silent)
     };
     if !applies {
         return;
     }
+
     if is_silent && !is_graceful {
         interval.not_before = log.end_time().or(interval.not_before);
         // A frozen process still accepts connections.
@@ -370,6 +459,17 @@ fn apply_departure(
         }
     }
     node.push(interval);
+}
+
+/// Returns whether the departure from a peer's `view` changes the state of a node that has no log.
+fn departure_changes_state(node: &NodeHistory<'_>, view: &View) -> bool {
+    match node.current().map(|current| current.state) {
+        // The first peer that notices a failure decides, because the others may not have timed out yet.
+        Some(OperationalState::Unreachable) => false,
+        // A server that gives up its wait for quorum leaves without an announcement.
+        Some(OperationalState::NonPrimary) => view.is_primary,
+        _ => true,
+    }
 }
 
 /// Returns whether `node`, whose log is `log`, was running when a peer lost it in `peer_view`. Both sides of a partition list
@@ -382,42 +482,68 @@ fn has_reacted(
     is_silent: bool,
 ) -> bool {
     let timeouts = EvsTimeouts::of(log);
+    let (before, after) = views_around(node, log, observation.at);
+    if before.is_some_and(|before| has_parted_from_peer(before.view, peer_view)) {
+        return true;
+    }
+
+    // A log without any view may have been filtered, so then only its silence counts. One that was rotated after the
+    // loss shows nothing about it.
+    let Some(after) = after else {
+        let deadline = Some(observation.at + timeouts.impact_window());
+        let begins = log.cluster_time(log.files.iter().find_map(|file| file.first_time));
+        return before.is_none() && !is_silent && log.end_time() > deadline && begins <= deadline;
+    };
+
+    let start = log.process(after.process).and_then(|process| process.started);
+    let is_recent_start =
+        start.is_some_and(|start| log.cluster_time(start.time) >= Some(observation.at - timeouts.inactive));
+    let has_restarted = is_recent_start && before.is_none_or(|before| before.process != after.process);
+    if has_restarted {
+        return false;
+    }
+
+    // A primary view proves that the node was excluded, even if it noticed that a moment later.
+    after.view.is_primary || (!peer_view.is_primary && after.at - observation.at <= timeouts.inactive)
+}
+
+/// A view with the process that logged it and its cluster time.
+#[derive(Clone, Copy)]
+struct TimedView<'a> {
+    process: usize,
+    view: &'a View,
+    at: NaiveDateTime,
+}
+
+/// Returns the last view in the `log` of `node` up to the cluster time `at`, and the first one after it.
+fn views_around<'a>(
+    node: &NodeHistory<'_>,
+    log: &'a Log,
+    at: NaiveDateTime,
+) -> (Option<TimedView<'a>>, Option<TimedView<'a>>) {
     let records = &log.membership.records;
-    let time_of = |record: &MembershipRecord| log.cluster_time(record.position.time);
-    let is_earlier = |record: &MembershipRecord| time_of(record) <= Some(observation.at);
+    let is_earlier = |record: &MembershipRecord| log.cluster_time(record.position.time) <= Some(at);
     let earlier_count = match node.has_chronological_log {
         true => records.partition_point(is_earlier),
         false => records.iter().take_while(|record| is_earlier(record)).count(),
     };
-    let timed_views = |indexes| {
-        let views = records.range(indexes).filter_map(MembershipRecord::with_view);
-        views.filter_map(|(record, view)| Some((record.process, view, time_of(record)?)))
-    };
-    let before = timed_views(0..earlier_count).next_back().map(|(process, view, _)| (process, view));
-    let after = timed_views(earlier_count..records.len()).next();
-    let includes_peer =
-        |view: &View| view.members.iter().any(|own| peer_view.members.iter().any(|peer| is_same_id(own, peer)));
-    let is_later = |view: &View| view.id.zip(peer_view.id).is_some_and(|((_, own), (_, peer))| own > peer);
-    if before.is_some_and(|(_, view)| !includes_peer(view) || is_later(view)) {
-        return true;
-    }
-    let has_restarted = |process: usize| {
-        let start = log.process(process).and_then(|process| process.started);
-        start.is_some_and(|start| log.cluster_time(start.time) >= Some(observation.at - timeouts.inactive))
-            && before.is_none_or(|(earlier, _)| earlier != process)
-    };
-    match after {
-        Some((process, ..)) if has_restarted(process) => false,
-        // A primary view proves that the node was excluded, even if it noticed that a moment later.
-        Some((_, view, at)) => view.is_primary || (!peer_view.is_primary && at - observation.at <= timeouts.inactive),
-        // A log without any view may have been filtered, so then only its silence counts. One that was rotated after the
-        // loss shows nothing about it.
-        None => {
-            let begins = log.cluster_time(log.files.iter().find_map(|file| file.first_time));
-            let continues = log.end_time() > Some(observation.at + timeouts.impact_window());
-            before.is_none() && !is_silent && continues && begins <= Some(observation.at + timeouts.impact_window())
-        }
-    }
+
+    let before = records.range(0..earlier_count).rev().find_map(|record| timed_view(log, record));
+    let after = records.range(earlier_count..records.len()).find_map(|record| timed_view(log, record));
+    (before, after)
+}
+
+/// Returns the view in a record of `log`, or `None` if the record is no view or has no timestamp.
+fn timed_view<'a>(log: &Log, record: &'a MembershipRecord) -> Option<TimedView<'a>> {
+    let (_, view) = record.with_view()?;
+    Some(TimedView { process: record.process, view, at: log.cluster_time(record.position.time)? })
+}
+
+/// Returns whether a node's `view` has none of the members of `peer_view`, or is later than it.
+fn has_parted_from_peer(view: &View, peer_view: &View) -> bool {
+    let includes_peer = view.members.iter().any(|own| peer_view.members.iter().any(|peer| is_same_id(own, peer)));
+    let is_later = view.id.zip(peer_view.id).is_some_and(|((_, own), (_, peer))| own > peer);
+    !includes_peer || is_later
 }
 
 fn observed_interval(observation: &Observation<'_>, state: OperationalState, reason: &'static str) -> StateInterval {

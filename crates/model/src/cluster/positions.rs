@@ -91,22 +91,22 @@ impl ClusterModel<'_> {
         for &id in own_logs {
             let log = &self.logs[id];
             let tail = self.node_of_log(id).and_then(NodeHistory::final_lost_tail).filter(|tail| tail.log == id);
+
             let mut pending_tail = tail;
             for timed in log.event_log.events.iter() {
                 if pending_tail.take_if(|tail| Some(tail.last_seen) <= timed.at).is_some() {
                     position.enter_primary();
                     last_primary_view = None;
                 }
-                position.observe(
-                    &timed.event,
-                    Moment::new(self.logs, id, timed.position()),
-                    log.process(timed.process),
-                );
+
+                let line = Moment::new(self.logs, id, timed.position());
+                position.observe(&timed.event, line, log.process(timed.process));
                 if let Event::GcommView { status: ViewStatus::Primary, id: view_id, seq, members, .. } = &timed.event {
                     last_primary_view = view_id.zip(*seq).map(|view| (log, view));
                     position.was_only_member = members.len() == 1;
                 }
             }
+
             if pending_tail.is_some() {
                 position.enter_primary();
                 last_primary_view = None;
@@ -115,6 +115,7 @@ impl ClusterModel<'_> {
                 position.left_cleanly = last.ending == ProcessEnding::Shutdown && tail.is_none();
             }
         }
+
         let collected = own_logs.last().and_then(|id| self.collected_position(self.node_of_log(*id)?));
         position.discard_runs_on_other_directory(collected);
         (position, last_primary_view)
@@ -224,41 +225,28 @@ pub(super) fn seqno_before_view(log: &Log, line: LinePosition) -> Option<i64> {
 impl FinalPosition {
     /// Updates the position from an event that `process` logged at `line`.
     fn observe(&mut self, event: &Event, line: Moment, process: Option<&ServerProcess>) {
-        let logged =
-            |uuid: GaleraId, seqno, is_clean| Some(LoggedPosition { gtid: Gtid { uuid, seqno }, is_clean, line });
         match event {
             Event::ServerStart { .. } => self.is_synced = false,
-            // Seqno -1 at startup proves nothing: the server may have crashed before, or been given a start position.
             Event::SavedState { uuid, seqno, safe } => {
-                self.first_saved_state.get_or_insert(Gtid { uuid: *uuid, seqno: *seqno });
                 self.safe_to_bootstrap = safe.map(|safe| safe == 1);
-                (self.at_shutdown, self.has_failed_start) = (None, true);
-                if is_nil_uuid(uuid) {
-                    // The loss of the state file does not undo what a recovery has found in the data.
-                    let recovered = self.stored.take().filter(|stored| Some(stored.gtid.uuid) == self.history);
-                    self.at_least = self.at_least.max(recovered.map(|stored| stored.gtid.seqno));
-                } else if *seqno >= 0 {
-                    self.stored = logged(*uuid, *seqno, true);
-                }
+                self.observe_saved_state(*uuid, *seqno, line);
             }
             Event::RecoveredPosition { uuid, seqno } if *seqno >= 0 || is_nil_uuid(uuid) => {
-                let shutdown = self.last_shutdown.as_ref().filter(|shutdown| shutdown.gtid.uuid == *uuid);
-                let committed = shutdown.map(|shutdown| shutdown.gtid.seqno.saturating_sub(MAX_FINAL_VIEWS));
-                self.has_moved_back |= *seqno >= 0 && Some(*seqno) < self.recovered.max(committed);
-                (self.stored, self.recovered) = (logged(*uuid, *seqno, false), self.recovered.max(Some(*seqno)));
+                self.observe_recovery(*uuid, *seqno, line);
             }
             // The agent reads the seqno that the shutdown has saved, unless the files have been replaced.
             Event::AgentPosition { seqno: seqno @ 1.. } => {
                 if let Some(shutdown) = self.at_shutdown.take_if(|shutdown| *seqno < shutdown.gtid.seqno) {
-                    (self.stored, self.has_moved_back) = (logged(shutdown.gtid.uuid, *seqno, false), true);
+                    self.stored = Some(recovered_position(shutdown.gtid.uuid, *seqno, line));
+                    self.has_moved_back = true;
                 }
             }
             Event::ProviderLoad { position: Some(gtid), .. } if gtid.seqno >= 0 => {
-                self.stored = logged(gtid.uuid, gtid.seqno, false);
+                self.stored = Some(recovered_position(gtid.uuid, gtid.seqno, line));
             }
             Event::Component { primary: true, .. } => self.enter_primary(),
             Event::Quorum { group_uuid, act_id, joined, total, .. } if !is_nil_uuid(group_uuid) => {
-                if self.history.is_some_and(|known| known != *group_uuid) {
+                if self.history.is_some_and(|history| history != *group_uuid) {
                     self.at_least = None;
                 }
                 if self.is_synced || joined == total {
@@ -270,30 +258,60 @@ impl FinalPosition {
             Event::ServerView { gtid, .. } if self.history.is_none() && !is_nil_uuid(&gtid.uuid) => {
                 self.history = Some(gtid.uuid);
                 if self.at_most == Some(gtid.seqno) && process.is_some_and(has_applied_everything) {
-                    self.at_shutdown = logged(gtid.uuid, gtid.seqno, true);
+                    self.at_shutdown = Some(clean_position(gtid.uuid, gtid.seqno, line));
                 }
             }
             Event::SstReceived { position } => self.at_least = Some(position.seqno),
-            Event::Shift { to, seqno, .. } => {
-                use MemberState::{Closed, DonorOrDesynced, Joined, Joiner, Primary, Synced};
-                if matches!(to, Synced | Joined | Joiner | DonorOrDesynced | Primary) {
-                    self.enter_primary();
-                }
-                self.is_synced = matches!(to, Synced | DonorOrDesynced);
-                self.at_least = self.at_least.max(Some(*seqno));
-                if *to != Closed {
-                    return;
-                }
-                // A start that never joins closes too, which says nothing about the writes before a crash.
-                if process.is_none_or(|process| !process.availability.awaits_first_primary) {
-                    self.at_most = self.at_least;
-                }
-                if self.at_least == Some(*seqno) && process.is_some_and(has_applied_everything) {
-                    self.at_shutdown = self.history.and_then(|uuid| logged(uuid, *seqno, true));
-                    self.last_shutdown.clone_from(&self.at_shutdown);
-                }
-            }
+            Event::Shift { to, seqno, .. } => self.observe_shift(to, *seqno, line, process),
             _ => {}
+        }
+    }
+
+    /// Updates the position from what a start has read in `grastate.dat`.
+    fn observe_saved_state(&mut self, uuid: GaleraId, seqno: i64, line: Moment) {
+        self.first_saved_state.get_or_insert(Gtid { uuid, seqno });
+        self.at_shutdown = None;
+        self.has_failed_start = true;
+
+        // Seqno -1 at startup proves nothing: the server may have crashed before, or been given a start position.
+        if is_nil_uuid(&uuid) {
+            // The loss of the state file does not undo what a recovery has found in the data.
+            let recovered = self.stored.take().filter(|stored| Some(stored.gtid.uuid) == self.history);
+            self.at_least = self.at_least.max(recovered.map(|stored| stored.gtid.seqno));
+        } else if seqno >= 0 {
+            self.stored = Some(clean_position(uuid, seqno, line));
+        }
+    }
+
+    /// Updates the position from what a recovery has read in the data.
+    fn observe_recovery(&mut self, uuid: GaleraId, seqno: i64, line: Moment) {
+        let shutdown = self.last_shutdown.as_ref().filter(|shutdown| shutdown.gtid.uuid == uuid);
+        let committed = shutdown.map(|shutdown| shutdown.gtid.seqno.saturating_sub(MAX_FINAL_VIEWS));
+        self.has_moved_back |= seqno >= 0 && Some(seqno) < self.recovered.max(committed);
+
+        self.stored = Some(recovered_position(uuid, seqno, line));
+        self.recovered = self.recovered.max(Some(seqno));
+    }
+
+    /// Updates the position from a change of the provider's state to `to` at `seqno`.
+    fn observe_shift(&mut self, to: &MemberState, seqno: i64, line: Moment, process: Option<&ServerProcess>) {
+        use MemberState::{Closed, DonorOrDesynced, Joined, Joiner, Primary, Synced};
+        if matches!(to, Synced | Joined | Joiner | DonorOrDesynced | Primary) {
+            self.enter_primary();
+        }
+        self.is_synced = matches!(to, Synced | DonorOrDesynced);
+        self.at_least = self.at_least.max(Some(seqno));
+        if *to != Closed {
+            return;
+        }
+
+        // A start that never joins closes too, which says nothing about the writes before a crash.
+        if process.is_none_or(|process| !process.availability.awaits_first_primary) {
+            self.at_most = self.at_least;
+        }
+        if self.at_least == Some(seqno) && process.is_some_and(has_applied_everything) {
+            self.at_shutdown = self.history.map(|uuid| clean_position(uuid, seqno, line));
+            self.last_shutdown.clone_from(&self.at_shutdown);
         }
     }
 
@@ -314,6 +332,16 @@ impl FinalPosition {
         (self.last_shutdown, self.first_saved_state, self.has_failed_start) = (None, None, false);
         (self.recovered, self.has_moved_back) = (None, false);
     }
+}
+
+/// Creates a position that is from a clean shutdown.
+fn clean_position(uuid: GaleraId, seqno: i64, line: Moment) -> LoggedPosition {
+    LoggedPosition { gtid: Gtid { uuid, seqno }, is_clean: true, line }
+}
+
+/// Creates a position that is not known to be from a clean shutdown.
+fn recovered_position(uuid: GaleraId, seqno: i64, line: Moment) -> LoggedPosition {
+    LoggedPosition { gtid: Gtid { uuid, seqno }, is_clean: false, line }
 }
 
 /// Returns whether the process joined the group. A rotated log may contain nothing but the shutdown of a member.

@@ -40,6 +40,16 @@ pub struct PresentState {
     pub needs_check: bool,
 }
 
+/// What the nodes with evidence of their own can show about the others.
+struct Witnesses<'a> {
+    /// Some node is in service, and would have logged a change of another one.
+    is_watching: bool,
+    /// The awaited members whose servers are down. Empty if some node is in service.
+    refusing: Vec<&'a str>,
+    /// The log, if any, of each node that was last seen in service and has missed no loss of a member.
+    logs: Vec<Option<&'a Log>>,
+}
+
 impl PresentState {
     /// Creates a state that the node's own evidence proves.
     pub fn new(state: OperationalState) -> Self {
@@ -79,49 +89,55 @@ impl<'a> ClusterModel<'a> {
         // Members that have died together still confirm each other.
         let awaited = self.awaited_members_that_refuse_connections();
         confirmed.retain(|(_, name)| !awaited.contains(name));
+
         let mut states = Vec::new();
         for node in self.nodes() {
-            states.push(match (self.log_of(node), node.live.status()) {
-                (Some(log), _) => Some(self.state_with_log(node, log, confirmed.contains(&(node.cluster, node.name)))),
-                (None, Some(status)) => {
-                    Some(PresentState { alive: Some(Liveness::Status), ..PresentState::new(status.state) })
-                }
-                (None, None) if node.live.is_not_running() || node.present_state() == Some(OperationalState::Down) => {
-                    Some(PresentState { has_own_evidence: false, ..PresentState::new(OperationalState::Down) })
-                }
-                (None, None) => None,
+            states.push(match self.log_of(node) {
+                Some(log) => Some(self.state_with_log(node, log, confirmed.contains(&(node.cluster, node.name)))),
+                None => observed_state(node),
             });
         }
+
         // The state in which the peers last saw a node holds only if one of them would have logged a change.
-        let is_watched = states.iter().flatten().any(|known| known.state.is_available());
-        let refusing = if is_watched { Vec::new() } else { awaited };
-        let was_serving = |known: PresentState| known.last_state.unwrap_or(known.state).is_available();
-        let serving = self.nodes().zip(&states).filter(|(_, known)| known.is_some_and(was_serving));
-        let mut witnesses = Vec::from_iter(serving.map(|(node, _)| self.log_of(node)));
-        witnesses.retain(|log| log.is_none_or(|log| self.missed_loss(log).is_none()));
+        let is_watching = states.iter().flatten().any(|present| present.state.is_available());
+        let refusing = if is_watching { Vec::new() } else { awaited };
+        let witnesses = Witnesses { is_watching, refusing, logs: self.logs_of_witnesses(&states) };
         for (node, state) in self.nodes().zip(&mut states).filter(|(_, state)| state.is_none()) {
-            let Some(current) = node.current() else { continue };
-            let seen = PresentState { has_own_evidence: false, ..PresentState::new(current.state) };
-            let has_departed = matches!(seen.state, OperationalState::Unreachable | OperationalState::Disconnected);
-            // A component that was bootstrapped without the node has never missed it.
-            let lacks_node =
-                |log: &Log| log.end_time() > current.start.at && self.is_in_last_view(log, node.name) == Some(false);
-            let is_left_behind = !witnesses.is_empty() && witnesses.iter().all(|log| log.is_some_and(lacks_node));
-            if !has_departed && refusing.contains(&node.name) {
-                *state = Some(PresentState { state: OperationalState::Unreachable, ..seen });
-                continue;
-            }
-            *state = Some(if has_departed || (is_watched && !is_left_behind) {
-                seen
-            } else {
-                PresentState {
-                    state: OperationalState::Unknown,
-                    last_state: (!is_left_behind).then_some(seen.state),
-                    ..seen
-                }
-            });
+            *state = self.state_from_witnesses(node, &witnesses);
         }
         states
+    }
+
+    /// Returns the value of [`Witnesses::logs`]. `states` are in the order of the nodes.
+    fn logs_of_witnesses(&self, states: &[Option<PresentState>]) -> Vec<Option<&'a Log>> {
+        let was_serving = |present: PresentState| present.last_state.unwrap_or(present.state).is_available();
+        let serving = self.nodes().zip(states).filter(|(_, present)| present.is_some_and(was_serving));
+        let mut logs = Vec::from_iter(serving.map(|(node, _)| self.log_of(node)));
+        logs.retain(|log| log.is_none_or(|log| self.missed_loss(log).is_none()));
+        logs
+    }
+
+    /// Returns the state of a node that only its peers show, or `None` if they show no state either.
+    fn state_from_witnesses(&self, node: &NodeHistory<'_>, witnesses: &Witnesses<'_>) -> Option<PresentState> {
+        let current = node.current()?;
+        let seen = PresentState { has_own_evidence: false, ..PresentState::new(current.state) };
+        if matches!(seen.state, OperationalState::Unreachable | OperationalState::Disconnected) {
+            return Some(seen);
+        }
+        if witnesses.refusing.contains(&node.name) {
+            return Some(PresentState { state: OperationalState::Unreachable, ..seen });
+        }
+
+        // A component that was bootstrapped without the node has never missed it.
+        let lacks_node =
+            |log: &Log| log.end_time() > current.start.at && self.is_in_last_view(log, node.name) == Some(false);
+        let is_left_behind = !witnesses.logs.is_empty() && witnesses.logs.iter().all(|log| log.is_some_and(lacks_node));
+        if witnesses.is_watching && !is_left_behind {
+            return Some(seen);
+        }
+
+        let last_state = (!is_left_behind).then_some(seen.state);
+        Some(PresentState { state: OperationalState::Unknown, last_state, ..seen })
     }
 
     /// Returns the last state of a node whose server log is `log`, whether or not that state still holds.
@@ -151,10 +167,12 @@ impl<'a> ClusterModel<'a> {
         if logged.alive.is_some() || logged.state.has_ended() {
             return logged;
         }
+
         let has_logged_state = logged.state != OperationalState::Unknown;
         let is_member = logged.state.is_available() || !has_logged_state;
         let is_log_complete = logged.suppressed_lines.is_none();
         let is_from_peer = node.current().is_some_and(|current| current.basis == Basis::PeerLog);
+
         // Each sign of life, and whether it also shows that the last logged state still holds.
         let (alive, is_state_current) = match node.live.probe {
             _ if log.is_growing && is_log_complete => (Some(Liveness::GrowingLog), true),
@@ -169,17 +187,34 @@ impl<'a> ClusterModel<'a> {
             let state = if has_logged_state { logged.state } else { OperationalState::Running };
             return PresentState { state, alive, ..logged };
         }
+
         let unproven = PresentState { alive, needs_check: true, ..logged };
         if !is_member || !is_log_complete {
             return unproven;
         }
+
         // `collect` does not ask an arbitrator for its state, but a running one would have met the waiting nodes.
-        let is_gone = |member: &MissingMember<'_>| member.name == node.name && member.absence != Absence::Unreachable;
-        let is_awaited = |wait: &RecoveryWait<'_>| wait.missing.iter().any(is_gone);
-        if node.is_arbitrator && self.recovery_waits().iter().any(is_awaited) {
+        if node.is_arbitrator && self.is_awaited_without_sign_of_life(node) {
             return PresentState { state: OperationalState::Unreachable, ..unproven };
         }
         let last_state = has_logged_state.then_some(logged.state);
         PresentState { state: OperationalState::Unknown, last_state, ..unproven }
     }
+
+    /// Returns whether the `pc.recovery` of another member waits for a node that is not known to be merely cut off.
+    fn is_awaited_without_sign_of_life(&self, node: &NodeHistory<'_>) -> bool {
+        let is_gone = |member: &MissingMember<'_>| member.name == node.name && member.absence != Absence::Unreachable;
+        let is_awaited = |wait: &RecoveryWait<'_>| wait.missing.iter().any(is_gone);
+        self.recovery_waits().iter().any(is_awaited)
+    }
+}
+
+/// Returns the state of a node without a log, if a status snapshot shows it or its server is known to be down.
+fn observed_state(node: &NodeHistory<'_>) -> Option<PresentState> {
+    if let Some(status) = node.live.status() {
+        return Some(PresentState { alive: Some(Liveness::Status), ..PresentState::new(status.state) });
+    }
+
+    let is_down = node.live.is_not_running() || node.present_state() == Some(OperationalState::Down);
+    is_down.then_some(PresentState { has_own_evidence: false, ..PresentState::new(OperationalState::Down) })
 }

@@ -171,25 +171,27 @@ impl<'a> QuorumLoss<'a> {
             return Vec::new();
         }
         if let LossKind::Disagreement(reason) = &self.kind {
-            return Vec::from_iter(
-                matches!(reason, Disagreement::MixedTimeouts { .. }).then_some(LayoutFlaw::MixedTimeouts),
-            );
+            let has_mixed_timeouts = matches!(reason, Disagreement::MixedTimeouts { .. });
+            return Vec::from_iter(has_mixed_timeouts.then_some(LayoutFlaw::MixedTimeouts));
         }
+
         let counted = self.members.iter().filter(|member| member.fate != Fate::LeftGracefully);
         let layout = Layout { voters: counted.map(|member| member.voter).collect() };
         let is_lost = |voter: &Voter<'a>| self.lost_members().any(|member| member.voter == *voter);
+
         let mut flaws = Vec::new();
         for voter in layout.decisive_members().filter(|voter| is_lost(voter)) {
             if layout.voters.iter().any(|other| other.weight() < voter.weight()) {
                 flaws.push(LayoutFlaw::HeavyMember(*voter));
             }
         }
+
         let decisive = layout.decisive_segments();
         for &segment in decisive.iter().filter(|&&segment| layout.segment(segment).all(is_lost)) {
             let has_data = layout.segment(segment).any(|voter| !voter.is_arbitrator);
             let arbitrator = layout.segment(segment).find(|voter| voter.is_arbitrator && has_data);
             // Members that are only unreachable and have the majority are probably still primary.
-            let is_down = self.lost_members().all(|member| member.fate.is_down());
+            let is_down = self.are_lost_members_down();
             match (arbitrator, &decisive[..]) {
                 (_, &[first, second]) if flaws.is_empty() => flaws.push(LayoutFlaw::EqualSites(first, second)),
                 (Some(voter), [_]) => flaws.push(LayoutFlaw::ArbitratorInSite { arbitrator: voter.name, segment }),
@@ -233,6 +235,7 @@ impl<'a> ClusterModel<'a> {
     fn explain_loss(&self, mut records: Vec<LoggedLoss<'a>>) -> Option<QuorumLoss<'a>> {
         let moment = |(log, record): &LoggedLoss<'a>| Moment::new(self.logs, *log, record.view.line.position);
         records.sort_by_key(|record| (moment(record).at, self.logs[record.0].name()));
+
         let &(log_id, first) = records.iter().min_by_key(|(_, record)| record.primary.position.is_none())?;
         let log = &self.logs[log_id];
         let change = ViewEnd {
@@ -243,34 +246,22 @@ impl<'a> ClusterModel<'a> {
             lost: moment(records.first()?).at,
             noticed: moment(records.last()?).at,
         };
+
         let mut members: Vec<Member<'a>> = first.primary.members.iter().map(|seat| change.member(seat)).collect();
         members.sort_by_key(|member| member.voter.name);
         let (disagreement, majority) = change.find_disagreement(&members).unzip();
         assign_components(&mut members, &records, majority.as_deref());
 
-        let mut observations = Vec::new();
-        for logged @ (_, record) in &records {
-            let in_view = || members.iter().filter(|member| contains_id(&record.component, &member.id));
-            let Some(Fate::NonPrimary(component)) = in_view().map(|member| member.fate).min() else { continue };
-            let newcomers = record.component.len().saturating_sub(in_view().count());
-            observations.push(LossObservation { moment: moment(logged), view: &record.view, component, newcomers });
-        }
-        let (cluster, at) = (log.cluster, change.lost);
-        let mut loss = QuorumLoss { cluster, at, members, total_weight: 0, kind: LossKind::Minority, observations };
-        loss.total_weight = counted_weight(&loss.members);
-        if disagreement.is_none() && is_majority(loss.weight_of(Fate::NonPrimary(0)), loss.total_weight) {
-            // With those members discounted there would have been quorum, so their announcement came too late.
-            for member in loss.members.iter_mut().filter(|member| member.fate == Fate::LeftGracefully) {
-                member.fate = Fate::LeftUncounted;
-            }
-            loss.total_weight = counted_weight(&loss.members);
-        }
-        let is_minority = loss.members_with(Fate::NonPrimary(0)).count() <= loss.lost_members().count();
-        if disagreement.is_none() && is_minority && is_majority(loss.weight_of(Fate::NonPrimary(0)), loss.total_weight)
-        {
-            // These weights would have kept the quorum, so the option files have been changed since.
-            loss.members.iter_mut().for_each(|member| member.voter.known_weight = None);
-            loss.total_weight = counted_weight(&loss.members);
+        let mut loss = QuorumLoss {
+            cluster: log.cluster,
+            at: change.lost,
+            total_weight: counted_weight(&members),
+            kind: LossKind::Minority,
+            observations: change.observations(&members),
+            members,
+        };
+        if disagreement.is_none() {
+            reconcile_weights(&mut loss);
         }
         loss.kind = disagreement.map_or_else(|| change.classify(&loss), LossKind::Disagreement);
         (!loss.observations.is_empty()).then_some(loss)
@@ -304,6 +295,19 @@ impl<'a> ViewEnd<'_, 'a> {
             is_arbitrator: self.model.is_arbitrator(self.log.cluster, name),
         };
         Member { voter, fate: self.fate(name, &seat.id), id: seat.id }
+    }
+
+    /// Returns the loss as each member logged it. The `members` must have been assigned to their components.
+    fn observations(&self, members: &[Member<'a>]) -> Vec<LossObservation<'a>> {
+        let mut observations = Vec::new();
+        for &(log, record) in self.records {
+            let in_view = || members.iter().filter(|member| contains_id(&record.component, &member.id));
+            let Some(Fate::NonPrimary(component)) = in_view().map(|member| member.fate).min() else { continue };
+            let newcomers = record.component.len().saturating_sub(in_view().count());
+            let moment = Moment::new(self.model.logs, log, record.view.line.position);
+            observations.push(LossObservation { moment, view: &record.view, component, newcomers });
+        }
+        observations
     }
 
     fn cluster_logs(&self) -> impl Iterator<Item = &'a Log> {
@@ -414,6 +418,7 @@ impl<'a> ViewEnd<'_, 'a> {
         if members.iter().any(|member| member.fate == Fate::StayedPrimary) {
             return None;
         }
+
         let groups = self.records.iter().map(|(_, record)| (*record, self.connected_members(record, members)));
         let weight = |group: &[&Member<'a>]| -> u32 { group.iter().map(|member| member.voter.weight()).sum() };
         let (record, majority) =
@@ -421,6 +426,7 @@ impl<'a> ViewEnd<'_, 'a> {
         if !is_majority(weight(&majority), counted_weight(members)) {
             return None;
         }
+
         let ids = majority.iter().map(|member| member.id).collect();
         if self.records.iter().any(|(_, record)| record.view_change.has_weight_change) {
             return Some((Disagreement::WeightChange, ids));
@@ -428,6 +434,7 @@ impl<'a> ViewEnd<'_, 'a> {
         if !self.records.iter().any(|(_, record)| record.view_change.has_timed_out) {
             return None;
         }
+
         let names: Vec<&'a str> = majority.iter().map(|member| member.voter.name).collect();
         let suspect = self.mixed_timeout("evs.suspect_timeout", &names, |options| options.suspect_timeout.as_deref());
         let inactive =
@@ -501,6 +508,7 @@ impl<'a> ViewEnd<'_, 'a> {
             let suspicion = record.view_change.suspicions.iter().find(|(id, _)| is_same_id(id, &member.id));
             suspected.push((suspicion?.1?.utc_or_local(), member.voter));
         }
+
         let earliest = suspected.iter().map(|(at, _)| *at).min()?;
         suspected.retain(|(at, _)| *at - earliest < SUCCESSIVE_LOSS_GAP);
         let first_weight: u32 = suspected.iter().map(|(_, voter)| voter.weight()).sum();
@@ -521,6 +529,7 @@ fn assign_components(members: &mut [Member<'_>], records: &[LoggedLoss<'_>], maj
         let weight: u32 = present().map(|member| member.voter.weight()).sum();
         (Reverse(weight), Reverse(present().count()), present().map(|member| member.voter.name.to_owned()).min())
     });
+
     let mut index = 0;
     for component in components {
         let mut is_used = false;
@@ -530,6 +539,26 @@ fn assign_components(members: &mut [Member<'_>], records: &[LoggedLoss<'_>], maj
             }
         }
         index += usize::from(is_used);
+    }
+}
+
+/// Corrects the fates and weights according to which the largest component would have kept its quorum.
+fn reconcile_weights(loss: &mut QuorumLoss<'_>) {
+    if is_majority(loss.weight_of(Fate::NonPrimary(0)), loss.total_weight) {
+        // With those members discounted there would have been quorum, so their announcement came too late.
+        for member in loss.members.iter_mut().filter(|member| member.fate == Fate::LeftGracefully) {
+            member.fate = Fate::LeftUncounted;
+        }
+        loss.total_weight = counted_weight(&loss.members);
+    }
+
+    let is_minority = loss.members_with(Fate::NonPrimary(0)).count() <= loss.lost_members().count();
+    if is_minority && is_majority(loss.weight_of(Fate::NonPrimary(0)), loss.total_weight) {
+        // These weights would have kept the quorum, so the option files have been changed since.
+        for member in &mut loss.members {
+            member.voter.known_weight = None;
+        }
+        loss.total_weight = counted_weight(&loss.members);
     }
 }
 

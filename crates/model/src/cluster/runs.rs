@@ -99,6 +99,7 @@ impl<'a> ClusterModel<'a> {
                 || (interval.state == OperationalState::Joining && !became_ready)
                 || self.is_of_failed_start(interval)
         };
+
         let intervals = node.intervals_of(node.open_outage()?);
         // A rotated log may have lost both the shutdown and the beginning of the failed start.
         if let [left, later @ ..] = intervals
@@ -107,9 +108,11 @@ impl<'a> ClusterModel<'a> {
         {
             return Some(left);
         }
+
         let since_running = intervals.iter().rev().take_while(is_down);
         let mut ends = Vec::from_iter(since_running);
         while ends.pop_if(|first| !first.state.has_ended()).is_some() {}
+
         // A death that nothing has reported is dated by the last line before it, so only the next start bounds it.
         let is_undated = |first: &StateInterval| {
             let process = self.process_of(first);
@@ -159,6 +162,7 @@ impl<'a> ClusterModel<'a> {
         if last.ending != ProcessEnding::Running {
             return LastRun::Died;
         }
+
         match self.silent_end(id) {
             Some(end) if end.is_lost_by_peers => return LastRun::Died,
             // A server that waits for a primary component has nothing to log.
@@ -168,6 +172,7 @@ impl<'a> ClusterModel<'a> {
         if last.synced || !last.start_seen {
             return LastRun::Serving;
         }
+
         // Lines before the first start line, such as those of an entrypoint, do not show that a member ran.
         let has_restored_view =
             log.quorum.recovery.as_ref().is_some_and(|record| record.start.phase.process == last.number);

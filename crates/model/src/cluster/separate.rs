@@ -93,8 +93,10 @@ impl<'a> ClusterModel<'a> {
             sides.push((in_service.filter_map(|interval| interval.start.at).min(), group.id, nodes));
         }
         sides.sort_by_key(|(since, ..)| *since);
+
         let Some(((_, cluster, original), others)) = sides.split_first() else { return Vec::new() };
         let members = Vec::from_iter(original.iter().copied().filter(|node| node.is_serving()));
+
         let seqno_of = |node: &NodeHistory<'_>| {
             let logged = self.final_position(node.log.as_slice()).at_least;
             logged.max(node.live.status().and_then(|status| status.seqno))
@@ -105,6 +107,7 @@ impl<'a> ClusterModel<'a> {
                 && members.iter().any(|member| seqno_of(member) >= seqno_of(node))
         };
         let is_mistake = |nodes: &[&NodeHistory<'_>]| matches!(nodes, [only] if members.len() > usize::from(only.is_serving()) || has_begun_anew(only));
+
         let may_be_right = members.iter().any(|member| member.has_user_databases() != Some(false));
         let is_original = may_be_right && others.iter().all(|(_, id, nodes)| id == cluster && is_mistake(nodes));
         if is_original { members } else { Vec::new() }
@@ -130,38 +133,51 @@ impl<'a> ClusterModel<'a> {
     pub fn related_nodes(&self, is_excluded: impl Fn(&str) -> bool) -> Vec<RelatedNodes<'a>> {
         let logs = self.logs;
         // A name from the option file of another host does not show that the two have met.
-        let mut copied_names = BTreeSet::new();
-        for log in logs.iter().filter(|log| log.is_collected) {
-            let is_of_other_host = |name: &&str| *name != log.name() && logs.iter().any(|other| other.name() == *name);
-            copied_names.extend(log.identity.own_names().map(|name| name.value.as_str()).filter(is_of_other_host));
-        }
-        let mut clusters: Vec<RelatedNodes<'a>> = Vec::new();
+        let copied_names = copied_names(logs);
+
+        let mut groups: Vec<RelatedNodes<'a>> = Vec::new();
         for log in logs.iter().filter(|log| log.is_member() && !is_excluded(log.name())) {
             let is_later = |other: &Log| other.name() == log.name() && other.end_time() > log.end_time();
             if logs.iter().any(|other| other.cluster != log.cluster && is_later(other)) {
                 continue;
             }
+
             let mut members: BTreeSet<&'a str> = log.identity.member_names();
             members.extend(log.identity.own_name());
             members.retain(|name| !copied_names.contains(name));
             members.insert(log.name());
             let state_uuids = log.facts.get(LogFact::StateUuid).into_iter().collect();
-            let mut own = RelatedNodes { id: log.cluster, members, state_uuids };
-            let mut others = Vec::new();
-            for other in clusters {
-                let is_related =
-                    !other.members.is_disjoint(&own.members) || !other.state_uuids.is_disjoint(&own.state_uuids);
-                if other.id == own.id && is_related {
-                    own.members.extend(other.members);
-                    own.state_uuids.extend(other.state_uuids);
-                } else {
-                    others.push(other);
-                }
-            }
-            others.push(own);
-            clusters = others;
+            groups = merge_group(groups, RelatedNodes { id: log.cluster, members, state_uuids });
         }
-        clusters.retain(|cluster| cluster.state_uuids.iter().any(|uuid| *uuid != NIL_STATE_UUID));
-        clusters
+
+        groups.retain(|group| group.state_uuids.iter().any(|uuid| *uuid != NIL_STATE_UUID));
+        groups
     }
+}
+
+/// Returns the names that the servers of collected hosts have logged for themselves, but that belong to other hosts.
+fn copied_names(logs: &[Log]) -> BTreeSet<&str> {
+    let mut names = BTreeSet::new();
+    for log in logs.iter().filter(|log| log.is_collected) {
+        let is_of_other_host = |name: &&str| *name != log.name() && logs.iter().any(|other| other.name() == *name);
+        names.extend(log.identity.own_names().map(|name| name.value.as_str()).filter(is_of_other_host));
+    }
+    names
+}
+
+/// Appends `added` to `groups`, and merges into it each group of its cluster that shares a member or a history.
+fn merge_group<'a>(groups: Vec<RelatedNodes<'a>>, mut added: RelatedNodes<'a>) -> Vec<RelatedNodes<'a>> {
+    let mut merged = Vec::new();
+    for group in groups {
+        let shares_member = !group.members.is_disjoint(&added.members);
+        let shares_history = !group.state_uuids.is_disjoint(&added.state_uuids);
+        if group.id == added.id && (shares_member || shares_history) {
+            added.members.extend(group.members);
+            added.state_uuids.extend(group.state_uuids);
+        } else {
+            merged.push(group);
+        }
+    }
+    merged.push(added);
+    merged
 }

@@ -65,42 +65,50 @@ impl<'a> ClusterModel<'a> {
 
     /// Returns the latest sighting of each node in the logs `observers`, keyed by its display name.
     pub fn last_sightings(&self, observers: &[LogId]) -> BTreeMap<&'a str, PeerSighting> {
-        let logs = self.logs;
-        let mut sightings: BTreeMap<&'a str, PeerSighting> = BTreeMap::new();
+        let mut latest: BTreeMap<&'a str, PeerSighting> = BTreeMap::new();
         for &id in observers {
-            let log = &logs[id];
-            let mut record = |name: &'a str, at, seqno| {
-                if log.belongs_to(name) {
-                    return;
+            for (name, sighting) in self.sightings_in_log(id) {
+                if self.logs[id].belongs_to(name) {
+                    continue;
                 }
-                let known = sightings.entry(name).or_insert(PeerSighting { at, log: id, seqno });
-                if at > known.at {
-                    (known.at, known.log) = (at, id);
+
+                let last = latest.entry(name).or_insert(sighting);
+                if sighting.at > last.at {
+                    (last.at, last.log) = (sighting.at, sighting.log);
                 }
-                known.seqno = known.seqno.max(seqno);
-            };
-            let mut first_synced = BTreeMap::new();
-            for entry in log.membership.records.iter() {
-                if let MembershipChange::Synced(name) = &entry.change
-                    && let Some(at) = log.cluster_time(entry.position.time)
-                {
-                    let name = self.display_name(log.cluster, name);
-                    first_synced.entry((entry.process, name)).or_insert(at);
-                    record(name, at, None);
-                }
+                last.seqno = last.seqno.max(sighting.seqno);
             }
-            let lineage = self.lineage(id);
-            let mut spans = lineage.all_spans().filter(|span| !span.is_dated_late()).peekable();
-            while let Some(span) = spans.next() {
-                for member in span.members {
-                    let Some(name) = self.name_of_id(log, &member.uuid) else { continue };
-                    let name = self.display_name(log.cluster, name);
-                    let is_synced = first_synced.get(&(span.process, name)).is_some_and(|at| *at <= span.to);
-                    // A member that the next view lacks may have missed any of the write-sets of this one.
-                    let is_lost = spans.peek().is_some_and(|next| continues_without(next, &member.uuid));
-                    let seqno = if is_lost { span.first_seqno } else { span.last_seqno };
-                    record(name, span.from, seqno.filter(|_| is_synced));
-                }
+        }
+        latest
+    }
+
+    /// Returns each message that a node has synced and each membership in a primary view, with the node's display name.
+    fn sightings_in_log(&self, id: LogId) -> Vec<(&'a str, PeerSighting)> {
+        let logs = self.logs;
+        let log = &logs[id];
+        let mut sightings = Vec::new();
+
+        let mut first_synced = BTreeMap::new();
+        for record in log.membership.records.iter() {
+            if let MembershipChange::Synced(name) = &record.change
+                && let Some(at) = log.cluster_time(record.position.time)
+            {
+                let name = self.display_name(log.cluster, name);
+                first_synced.entry((record.process, name)).or_insert(at);
+                sightings.push((name, PeerSighting { at, log: id, seqno: None }));
+            }
+        }
+
+        let mut spans = self.lineage(id).all_spans().filter(|span| !span.is_dated_late()).peekable();
+        while let Some(span) = spans.next() {
+            for member in span.members {
+                let Some(name) = self.name_of_id(log, &member.uuid) else { continue };
+                let name = self.display_name(log.cluster, name);
+                let is_synced = first_synced.get(&(span.process, name)).is_some_and(|at| *at <= span.to);
+                // A member that the next view lacks may have missed any of the write-sets of this one.
+                let is_lost = spans.peek().is_some_and(|next| continues_without(next, &member.uuid));
+                let seqno = if is_lost { span.first_seqno } else { span.last_seqno };
+                sightings.push((name, PeerSighting { at: span.from, log: id, seqno: seqno.filter(|_| is_synced) }));
             }
         }
         sightings

@@ -77,33 +77,49 @@ impl ClusterModel<'_> {
             let end = cluster_ends.entry(log.cluster).or_default();
             *end = log.end_time().max(*end);
         }
+
         let mut silent = BTreeMap::new();
         for node in self.nodes() {
-            let Some((id, log)) = node.log.zip(self.log_of(node)) else { continue };
-            let Some((process, log_end)) = log.processes.last().zip(log.end_time()) else { continue };
-            let Some((file, line, text)) = &log.last_line else { continue };
-            let is_running = process.is_running() && process.availability.last().is_some();
-            let last_level = parse_line_prefix(text).and_then(|prefix| prefix.level);
-            if !is_running || log.is_growing || last_level == Some(Level::Error) {
-                continue;
+            let Some(id) = node.log else { continue };
+            let cluster_end = cluster_ends.get(&self.logs[id].cluster).copied().flatten();
+            if let Some(end) = self.find_silent_end(node, id, cluster_end) {
+                silent.insert(id, end);
             }
-            let mut later =
-                node.intervals.iter().rev().take_while(|interval| interval.start.at > Some(log_end + CLOCK_SKEW));
-            let is_lost =
-                later.any(|interval| interval.state.has_ended() || interval.state == OperationalState::Disconnected);
-            let cluster_end = cluster_ends.get(&log.cluster).copied().flatten();
-            let peers_continue = cluster_end >= Some(log_end + EvsTimeouts::of(log).suspect * 2);
-            if !is_lost && !peers_continue {
-                continue;
-            }
-            // A forced bootstrap lists the other component as lost, which does not show that its servers died.
-            let is_older_side = self.ongoing_splits.iter().any(|split| split.older == id.index());
-            // A member that has announced its departure has only lost the end of its log.
-            let has_left = node.departure() == Some(OperationalState::Disconnected);
-            let last_line = LinePosition { file: *file, line: *line, time: log.last_time };
-            silent.insert(id, SilentEnd { last_line, is_lost_by_peers: is_lost && !is_older_side && !has_left });
         }
         silent
+    }
+
+    /// Returns the silent end of the log `id` of `node`. `cluster_end` is the latest time in its cluster's server logs.
+    fn find_silent_end(
+        &self,
+        node: &NodeHistory<'_>,
+        id: LogId,
+        cluster_end: Option<NaiveDateTime>,
+    ) -> Option<SilentEnd> {
+        let log = &self.logs[id];
+        let (process, log_end) = log.processes.last().zip(log.end_time())?;
+        let (file, line, text) = log.last_line.as_ref()?;
+        let is_running = process.is_running() && process.availability.last().is_some();
+        let last_level = parse_line_prefix(text).and_then(|prefix| prefix.level);
+        if !is_running || log.is_growing || last_level == Some(Level::Error) {
+            return None;
+        }
+
+        let mut later =
+            node.intervals.iter().rev().take_while(|interval| interval.start.at > Some(log_end + CLOCK_SKEW));
+        let is_lost =
+            later.any(|interval| interval.state.has_ended() || interval.state == OperationalState::Disconnected);
+        let peers_continue = cluster_end >= Some(log_end + EvsTimeouts::of(log).suspect * 2);
+        if !is_lost && !peers_continue {
+            return None;
+        }
+
+        // A forced bootstrap lists the other component as lost, which does not show that its servers died.
+        let is_older_side = self.ongoing_splits.iter().any(|split| split.older == id.index());
+        // A member that has announced its departure has only lost the end of its log.
+        let has_left = node.departure() == Some(OperationalState::Disconnected);
+        let last_line = LinePosition { file: *file, line: *line, time: log.last_time };
+        Some(SilentEnd { last_line, is_lost_by_peers: is_lost && !is_older_side && !has_left })
     }
 
     /// Finds the servers that had been idle for some time when their peers lost them, or whose logs lost their tail.

@@ -48,35 +48,16 @@ pub struct TransferError<'a> {
 impl<'a> ClusterModel<'a> {
     /// Returns the state transfers in the order of their requests.
     pub fn transfers(&self) -> Vec<StateTransfer<'a>> {
-        let logs = self.logs;
         let events = self.merged_events(|event| {
             is_transfer_event(event) || matches!(event, Event::TransferRequested { .. } | Event::NoDonor { .. })
         });
         let mut transfers = collect_requests(&events);
         set_next_request_times(&mut transfers);
-        let mut by_node: HashMap<&str, Vec<usize>> = HashMap::new();
-        for (index, transfer) in transfers.iter().enumerate() {
-            for node in [Some(transfer.joiner), transfer.donor].into_iter().flatten() {
-                by_node.entry(node).or_default().push(index);
-            }
-        }
-        let all_transfers: Vec<usize> = (0..transfers.len()).collect();
+
+        let index = TransferIndex::new(&transfers);
         for &(log, timed) in events.iter().filter(|(_, timed)| is_transfer_event(&timed.event)) {
-            // All members log the result. Every other event comes from the donor or the joiner.
-            let transfers_of_node =
-                |name: Option<&str>| name.and_then(|name| by_node.get(name)).map_or(&[][..], Vec::as_slice);
-            let (by_logged_name, by_display_name) = match &timed.event {
-                Event::TransferResult { .. } => (all_transfers.as_slice(), &[][..]),
-                _ => (transfers_of_node(logs[log].identity.own_name()), transfers_of_node(Some(logs[log].name()))),
-            };
-            let lists = [by_logged_name, by_display_name];
-            let upcoming = lists.iter().filter_map(|list| find_upcoming(logs, &transfers, list, log, timed)).min();
-            let index = match upcoming {
-                Some(index) => Some(index),
-                None => lists.iter().filter_map(|list| find_ongoing(logs, &transfers, list, log, timed)).max(),
-            };
-            if let Some(index) = index {
-                transfers[index].events.push((log, timed));
+            if let Some(position) = index.transfer_of_event(self.logs, &transfers, log, timed) {
+                transfers[position].events.push((log, timed));
             }
         }
         transfers
@@ -91,6 +72,7 @@ impl<'a> ClusterModel<'a> {
         if !facts.failed {
             return None;
         }
+
         let mut errors = Vec::new();
         for log in self.logs {
             let is_donor = transfer.donor.is_some_and(|donor| log.belongs_to(donor));
@@ -99,6 +81,7 @@ impl<'a> ClusterModel<'a> {
                 (_, true) => TransferRole::Donor,
                 _ => continue,
             };
+
             for line in log.errors.iter() {
                 let Some(at) = log.cluster_time(line.position.time) else { continue };
                 let is_during = transfer.requested_at.is_none_or(|requested_at| at >= requested_at)
@@ -108,20 +91,61 @@ impl<'a> ClusterModel<'a> {
                 }
             }
         }
-        // Servers log whole seconds and scripts log fractions. Within one second, a script's error precedes that of its
-        // server.
-        let earliest = errors.into_iter().min_by_key(|(at, error)| {
-            let producer = parse_line_prefix(&error.line.text).map(|prefix| prefix.producer);
-            let is_from_server = producer != Some(Producer::SstScript);
-            (
-                at.and_utc().timestamp(),
-                is_from_server,
-                *at,
-                error.side.clone(),
-                file_line_number(error.line.position.line),
-            )
-        });
+
+        let earliest = errors.into_iter().min_by_key(|(at, error)| error_order(*at, error));
         earliest.map(|(_, error)| error)
+    }
+}
+
+/// Returns the key by which an error that was logged at the cluster time `at` is ordered among those of its transfer.
+fn error_order(at: NaiveDateTime, error: &TransferError<'_>) -> (i64, bool, NaiveDateTime, TransferRole, u64) {
+    // Servers log whole seconds and scripts log fractions. Within one second, a script's error precedes that of its
+    // server.
+    let second = at.and_utc().timestamp();
+    let producer = parse_line_prefix(&error.line.text).map(|prefix| prefix.producer);
+    let is_from_server = producer != Some(Producer::SstScript);
+    (second, is_from_server, at, error.side.clone(), file_line_number(error.line.position.line))
+}
+
+/// The indexes of the transfers to which an event can belong, in order of request time.
+struct TransferIndex<'a> {
+    all: Vec<usize>,
+    /// The transfers of which each node is the joiner or the donor.
+    by_node: HashMap<&'a str, Vec<usize>>,
+}
+
+impl<'a> TransferIndex<'a> {
+    fn new(transfers: &[StateTransfer<'a>]) -> Self {
+        let mut by_node: HashMap<&'a str, Vec<usize>> = HashMap::new();
+        for (index, transfer) in transfers.iter().enumerate() {
+            for node in [Some(transfer.joiner), transfer.donor].into_iter().flatten() {
+                by_node.entry(node).or_default().push(index);
+            }
+        }
+        Self { all: (0..transfers.len()).collect(), by_node }
+    }
+
+    /// Returns the transfers of the node with this name.
+    fn of_node(&self, name: Option<&str>) -> &[usize] {
+        name.and_then(|name| self.by_node.get(name)).map_or(&[][..], Vec::as_slice)
+    }
+
+    /// Returns the index of the transfer that an event prepares, or else of the one whose progress it reports.
+    fn transfer_of_event(
+        &self,
+        logs: &[Log],
+        transfers: &[StateTransfer<'_>],
+        log: LogId,
+        timed: &TimedEvent,
+    ) -> Option<usize> {
+        // All members log the result. Every other event comes from the donor or the joiner.
+        let lists: [&[usize]; 2] = match &timed.event {
+            Event::TransferResult { .. } => [self.all.as_slice(), &[][..]],
+            _ => [self.of_node(logs[log].identity.own_name()), self.of_node(Some(logs[log].name()))],
+        };
+
+        let upcoming = lists.iter().filter_map(|list| find_upcoming(logs, transfers, list, log, timed)).min();
+        upcoming.or_else(|| lists.iter().filter_map(|list| find_ongoing(logs, transfers, list, log, timed)).max())
     }
 }
 
@@ -163,6 +187,7 @@ fn collect_requests<'a>(events: &[LoggedEvent<'a>]) -> Vec<StateTransfer<'a>> {
             Event::NoDonor { joiner, reason, .. } => (joiner.as_str(), None, Some(reason.as_str())),
             _ => continue,
         };
+
         // The events are sorted, so only the latest requests and those without a time can be the same.
         let untimed_count = transfers.partition_point(|transfer| transfer.requested_at.is_none());
         let (untimed, with_time) = transfers.split_at_mut(untimed_count);
@@ -170,9 +195,10 @@ fn collect_requests<'a>(events: &[LoggedEvent<'a>]) -> Vec<StateTransfer<'a>> {
             with_time.iter_mut().rev().take_while(|transfer| is_same_request_time(transfer.requested_at, timed.at));
         let existing = recent.chain(untimed.iter_mut().rev()).find(|transfer| {
             // A joiner without a donor retries every second. Merge the retries instead of reporting each one.
-            let is_copy = || donor.is_none() || transfer.confirmed_by.iter().all(|(known, _)| *known != log);
+            let is_copy = || donor.is_none() || transfer.confirmed_by.iter().all(|(other, _)| *other != log);
             transfer.joiner == joiner && transfer.donor == donor && is_copy()
         });
+
         match existing {
             Some(transfer) => transfer.confirmed_by.push((log, timed)),
             None => transfers.push(StateTransfer {
@@ -248,30 +274,18 @@ fn is_progress_of(logs: &[Log], transfer: &StateTransfer<'_>, log: LogId, timed:
     if at < requested_at || transfer.next_request_at.is_some_and(|until| at >= until) {
         return false;
     }
-    let event_log = &logs[log];
-    let is_joiner = event_log.belongs_to(transfer.joiner);
-    let is_donor = transfer.donor.is_some_and(|donor| event_log.belongs_to(donor));
-    // The backup program logs the same lines in a later transfer or backup, in which the node has another role.
-    let has_logged_end = || {
-        let mut own = transfer.events.iter().filter(|(known, _)| *known == log);
-        own.any(|(_, earlier)| {
-            matches!(earlier.event, Event::SstReceived { .. } | Event::TransferResult { by: TransferRole::Joiner, .. })
-        })
-    };
 
+    let is_joiner = logs[log].belongs_to(transfer.joiner);
+    let is_donor = transfer.donor.is_some_and(|donor| logs[log].belongs_to(donor));
     match &timed.event {
-        Event::BackupSkipped { .. } => is_donor && !has_logged_end(),
-        Event::MoveFailed { .. } => is_joiner && !has_logged_end(),
+        // The backup program logs the same lines in a later transfer or backup, in which the node has another role.
+        Event::BackupSkipped { .. } => is_donor && !has_logged_end(transfer, log),
+        Event::MoveFailed { .. } => is_joiner && !has_logged_end(transfer, log),
         Event::SstRun { role, .. } => *role == TransferRole::Donor && is_donor,
         Event::SstStage { role: TransferRole::Joiner, step, .. } => is_joiner && *step == ScriptStep::Completed,
         Event::SstStage { .. } | Event::SstSent { .. } | Event::IstSending { .. } => is_donor,
-        Event::SstScriptFailed { role, .. } => {
-            if *role == TransferRole::Donor {
-                is_donor
-            } else {
-                is_joiner
-            }
-        }
+        Event::SstScriptFailed { role: TransferRole::Donor, .. } => is_donor,
+        Event::SstScriptFailed { .. } => is_joiner,
         Event::SstReceived { .. }
         | Event::SstStep { .. }
         | Event::IstReceiving { .. }
@@ -284,6 +298,14 @@ fn is_progress_of(logs: &[Log], transfer: &StateTransfer<'_>, log: LogId, timed:
         }
         _ => false,
     }
+}
+
+/// Returns whether the events of a transfer so far include its end in `log`.
+fn has_logged_end(transfer: &StateTransfer<'_>, log: LogId) -> bool {
+    let mut logged = transfer.events.iter().filter(|(source, _)| *source == log);
+    logged.any(|(_, timed)| {
+        matches!(timed.event, Event::SstReceived { .. } | Event::TransferResult { by: TransferRole::Joiner, .. })
+    })
 }
 
 /// Returns whether a logged member name can refer to `name`. Galera prints `left the group` in place of the name of a

@@ -72,6 +72,7 @@ impl<'a> ClusterModel<'a> {
             if !(is_primary || is_unplanned_non_primary) {
                 continue;
             }
+
             let view = views_by_id.entry(ViewKey { is_primary, id, sequence: *seq }).or_insert_with(|| ClusterView {
                 id,
                 sequence: *seq,
@@ -83,17 +84,18 @@ impl<'a> ClusterModel<'a> {
                 at: timed.at,
                 confirmed_by: Vec::new(),
             });
+
             // Each node lists the changes relative to its own previous view: a joining node, for example, lists all other
             // members as joined. For each of the three lists, prefer the shortest non-empty version of any log.
-            for (stored, logged) in
-                [(&mut view.joined, joined), (&mut view.left, left), (&mut view.partitioned, partitioned)]
-            {
+            let changes = [(&mut view.joined, joined), (&mut view.left, left), (&mut view.partitioned, partitioned)];
+            for (stored, logged) in changes {
                 if stored.is_empty() || (!logged.is_empty() && logged.len() < stored.len()) {
                     *stored = self.member_names(log, logged);
                 }
             }
             view.confirmed_by.push((log, timed));
         }
+
         let mut views: Vec<ClusterView<'a>> = views_by_id.into_values().collect();
         views.sort_by_key(|view| (view.at, view.sequence, !view.is_primary, view.id));
         views

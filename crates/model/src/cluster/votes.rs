@@ -47,6 +47,25 @@ impl<'a> Ballot<'a> {
         Self { gtid, at, line, error, table, votes, has_success_won, expelled }
     }
 
+    /// Records the vote of a node, which `line` reports at the cluster time `at`. Only its first vote counts.
+    fn add_vote(&mut self, node: &'a str, hash: &str, error: Option<&'a str>, line: Moment, at: Option<NaiveDateTime>) {
+        if self.votes.is_empty() {
+            (self.at, self.line) = (at, line);
+        }
+        self.votes.entry(node).or_insert(is_success(hash));
+        if self.error.is_none() {
+            self.error = error.map(str::trim);
+        }
+    }
+
+    /// Records that a node has declared itself inconsistent.
+    fn add_expelled(&mut self, node: &'a str) {
+        if !self.expelled.contains(&node) {
+            self.expelled.push(node);
+            self.expelled.sort_unstable();
+        }
+    }
+
     /// Returns the names of the nodes that applied the write-set, or of those that failed to.
     pub fn voters(&self, has_applied: bool) -> Vec<&'a str> {
         self.votes.iter().filter(|(_, vote)| **vote == has_applied).map(|(name, _)| *name).collect()
@@ -71,6 +90,7 @@ impl<'a> ClusterModel<'a> {
         let mut ballots: BTreeMap<(GaleraId, i64), Ballot<'a>> = BTreeMap::new();
         let mut applier_errors: Vec<ApplierError<'a>> = Vec::new();
         let mut last_vote_by_log: BTreeMap<LogId, (GaleraId, i64)> = BTreeMap::new();
+
         for (log, timed) in self.merged_events(is_about_vote) {
             let line = Moment::new(self.logs, log, timed.position());
             match &timed.event {
@@ -80,15 +100,8 @@ impl<'a> ClusterModel<'a> {
                 Event::Vote { name, gtid, hash, error, .. } => {
                     let key = (gtid.uuid, gtid.seqno);
                     let ballot = ballots.entry(key).or_insert_with(|| Ballot::new(gtid, line));
-                    if ballot.votes.is_empty() {
-                        (ballot.at, ballot.line) = (timed.at, line);
-                    }
-                    ballot.votes.entry(name.as_str()).or_insert(is_success(hash));
-                    if ballot.error.is_none() {
-                        ballot.error = error.as_deref().map(str::trim);
-                    }
-                    let table = table_of_nearby_error(&applier_errors, timed.at);
-                    ballot.table = ballot.table.or(table);
+                    ballot.add_vote(name.as_str(), hash, error.as_deref(), line, timed.at);
+                    ballot.table = ballot.table.or(table_of_nearby_error(&applier_errors, timed.at));
                     last_vote_by_log.insert(log, key);
                 }
                 Event::VoteResult { gtid, winner } => {
@@ -99,15 +112,12 @@ impl<'a> ClusterModel<'a> {
                 Event::Inconsistent { gtid } => {
                     let key = gtid.as_ref().map(|gtid| (gtid.uuid, gtid.seqno)).or(last_vote_by_log.get(&log).cloned());
                     let Some(ballot) = key.and_then(|key| ballots.get_mut(&key)) else { continue };
-                    let node = self.logs[log].name();
-                    if !ballot.expelled.contains(&node) {
-                        ballot.expelled.push(node);
-                        ballot.expelled.sort_unstable();
-                    }
+                    ballot.add_expelled(self.logs[log].name());
                 }
                 _ => {}
             }
         }
+
         // The provider logs the result of the last vote again after each state exchange, so a result alone is not a vote.
         ballots.retain(|_, ballot| !ballot.votes.is_empty() || !ballot.expelled.is_empty());
         let mut votes: Vec<Ballot<'a>> = ballots.into_values().collect();

@@ -118,11 +118,13 @@ impl<'a> ClusterModel<'a> {
         };
         let is_long_ago = |time| log.cluster_time(time).is_some_and(|time| at - time >= MAX_RETRY_TIME);
         let is_recent = |time| log.cluster_time(time).is_some_and(|time| at - time <= SAME_REQUEST_WINDOW);
+
         let waits_for_donor = log.quorum.refusals.iter().any(|record| {
             log.belongs_to(&record.joiner)
                 && is_long_ago(record.first.line.position.time)
                 && is_recent(record.last.position.time)
         });
+
         let connections = log.event_log.of_kinds(&["connecting", "server-start"]);
         let Some((_, last)) = connections.iter().rfind(|(_, timed)| timed.at < line.at) else { return waits_for_donor };
         let is_outside = log.process(last.process).is_some_and(|process| {
@@ -212,49 +214,55 @@ impl<'a> ClusterModel<'a> {
 
     /// Returns the nodes that are waiting for `pc.recovery` when their logs end, if the logs show the saved view.
     pub fn recovery_waits(&self) -> Vec<RecoveryWait<'a>> {
-        let mut waits = Vec::new();
-        for (id, log) in logs_with_ids(self.logs) {
-            let Some(record) = log.quorum.recovery.as_ref().filter(|record| !record.present.is_empty()) else {
-                continue;
-            };
-            let Some((source, saved)) = self.saved_view(log, record) else { continue };
-            let saved_at = saved.position.and_then(|position| source.cluster_time(position.time));
-            // A power loss can take the last views from the log, but not from the file.
-            let file = self.saved_positions.iter().find(|file| file.node == log.name());
-            let ids = match file.and_then(|file| file.view.as_ref()) {
-                Some(ids) => Vec::from_iter(ids),
-                None => Vec::from_iter(saved.members.iter().map(|member| &member.id)),
-            };
-            let (mut missing, mut members, mut unmatched) =
-                (Vec::new(), BTreeSet::new(), Vec::from_iter(&record.present));
-            for member in ids {
-                let name = self.member_name(source, member);
-                // A restored UUID keeps its first group, whereas a member that lost its state file has a new one.
-                let is_member =
-                    |id: &'a GaleraId| first_group(id) == first_group(member) || self.member_name(log, id) == name;
-                let is_present = record.present.iter().any(is_member);
-                unmatched.retain(|id| !is_member(id));
-                members.insert(name);
-                if !is_present && name != log.name() {
-                    let absence = self.absence(log, record, self.nodes.get(&(log.cluster, name)), saved_at);
-                    missing.push(MissingMember { name, is_arbitrator: self.is_arbitrator(log.cluster, name), absence });
-                }
+        logs_with_ids(self.logs).filter_map(|(id, log)| self.recovery_wait_in_log(id, log)).collect()
+    }
+
+    /// Returns the wait for `pc.recovery` with which a log ends, if the logs show the saved view.
+    fn recovery_wait_in_log(&self, id: LogId, log: &'a Log) -> Option<RecoveryWait<'a>> {
+        let record = log.quorum.recovery.as_ref().filter(|record| !record.present.is_empty())?;
+        let (source, saved) = self.saved_view(log, record)?;
+        let saved_at = saved.position.and_then(|position| source.cluster_time(position.time));
+
+        let mut missing = Vec::new();
+        let mut members = BTreeSet::new();
+        let mut unmatched = Vec::from_iter(&record.present);
+        for member in self.saved_member_ids(log, saved) {
+            let name = self.member_name(source, member);
+            members.insert(name);
+
+            // A restored UUID keeps its first group, whereas a member that lost its state file has a new one.
+            let is_member =
+                |id: &'a GaleraId| first_group(id) == first_group(member) || self.member_name(log, id) == name;
+            let is_present = record.present.iter().any(is_member);
+            unmatched.retain(|id| !is_member(id));
+
+            if !is_present && name != log.name() {
+                let absence = self.absence(log, record, self.nodes.get(&(log.cluster, name)), saved_at);
+                missing.push(MissingMember { name, is_arbitrator: self.is_arbitrator(log.cluster, name), absence });
             }
-            missing.sort_by_key(|member| member.name);
-            let outsiders = unmatched.into_iter().map(|id| self.member_name(log, id)).collect();
-            let (start, view, timeout) = (&record.start, record.view.as_ref(), record.timeout.as_ref());
-            waits.push(RecoveryWait {
-                log: id,
-                start,
-                view,
-                timeout,
-                was_refused: record.was_refused,
-                missing,
-                members,
-                outsiders,
-            });
         }
-        waits
+        missing.sort_by_key(|member| member.name);
+
+        Some(RecoveryWait {
+            log: id,
+            start: &record.start,
+            view: record.view.as_ref(),
+            timeout: record.timeout.as_ref(),
+            was_refused: record.was_refused,
+            missing,
+            members,
+            outsiders: unmatched.into_iter().map(|id| self.member_name(log, id)).collect(),
+        })
+    }
+
+    /// Returns the members in the `gvwstate.dat` of the node that wrote `log`, or else those of the `logged` view.
+    fn saved_member_ids(&self, log: &Log, logged: &'a PrimaryView) -> Vec<&'a GaleraId> {
+        // A power loss can take the last views from the log, but not from the file.
+        let file = self.saved_positions.iter().find(|file| file.node == log.name());
+        match file.and_then(|file| file.view.as_ref()) {
+            Some(ids) => Vec::from_iter(ids),
+            None => Vec::from_iter(logged.members.iter().map(|member| &member.id)),
+        }
     }
 
     /// Returns the `pc.recovery` that is blocked at the end of the logs, if all members of a saved view wait for it.
@@ -263,6 +271,7 @@ impl<'a> ClusterModel<'a> {
         waits.retain(|wait| {
             wait.missing.is_empty() && self.logs[wait.log].processes.last().is_some_and(|last| last.is_running())
         });
+
         let RecoveryWait { log, members, outsiders, .. } =
             waits.iter().max_by_key(|wait| wait.outsiders.len())?.clone();
         let cluster = self.logs[log].cluster;
@@ -270,6 +279,7 @@ impl<'a> ClusterModel<'a> {
             self.logs[wait.log].cluster == cluster
                 && (wait.members == members || members.contains(self.logs[wait.log].name()))
         });
+
         let is_waiting = |name: &&str| {
             let has_no_log = self.node(cluster, name).is_none_or(|node| node.log.is_none());
             waits.iter().any(|wait| self.logs[wait.log].name() == *name) || (has_no_log && !outsiders.is_empty())
@@ -277,6 +287,7 @@ impl<'a> ClusterModel<'a> {
         if members.len() + outsiders.len() < 2 || !members.iter().all(is_waiting) {
             return None;
         }
+
         let position = |name: &&str| Some(self.final_position(&[self.node(cluster, name)?.log?]).stored?.gtid);
         let best = members.iter().filter_map(position).max_by_key(|gtid| gtid.seqno);
         let is_behind = |name| {
@@ -312,17 +323,20 @@ impl<'a> ClusterModel<'a> {
         let Some((current, own_log)) = node.and_then(|node| node.current().zip(self.log_of(node))) else {
             return if record.was_refused && !has_timeouts { Absence::Down } else { Absence::Unknown };
         };
+        let wait_start = log.cluster_time(record.start.line.position.time);
+        let after_saved_view = saved_at.map(|at| at + CLOCK_SKEW);
+
         // A member that went on serving was cut off, even if it has ended since.
-        let started = log.cluster_time(record.start.line.position.time).filter(|_| has_timeouts);
-        if let Some((node, from)) = node.zip(started)
-            && [from, from + MAX_RETRY_TIME]
-                .iter()
-                .all(|at| node.interval_at(*at).is_some_and(|own| own.state.is_available()))
-            && own_log.end_time().min(log.end_time()) > Some(from + MAX_RETRY_TIME)
-            && node.primary_entries.iter().any(|entry| entry.at > saved_at.map(|at| at + CLOCK_SKEW))
-        {
-            return Absence::Unreachable;
+        if has_timeouts && let Some((node, from)) = node.zip(wait_start) {
+            let until = from + MAX_RETRY_TIME;
+            let is_serving = |at| node.interval_at(at).is_some_and(|interval| interval.state.is_available());
+            let do_both_logs_continue = own_log.end_time().min(log.end_time()) > Some(until);
+            let has_later_primary = node.primary_entries.iter().any(|entry| entry.at > after_saved_view);
+            if is_serving(from) && is_serving(until) && do_both_logs_continue && has_later_primary {
+                return Absence::Unreachable;
+            }
         }
+
         // `collect` has found a process that does not answer, so the refusals are those of another member.
         let has_process = current.basis == Basis::Live;
         if current.state == OperationalState::Unreachable && (has_process || !record.was_refused) {
@@ -331,10 +345,11 @@ impl<'a> ClusterModel<'a> {
         if current.state.has_ended() || current.state == OperationalState::Stopping {
             return Absence::Down;
         }
+
         // A server that lost power also ends its log in service, so it must have logged something later.
         let last_view = own_log.membership.views().next_back().map(|(record, _)| record.position.time);
-        let has_later_view = own_log.cluster_time(last_view.flatten()) > saved_at.map(|at| at + CLOCK_SKEW);
-        let has_outlived_start = own_log.end_time() > log.cluster_time(record.start.line.position.time);
+        let has_later_view = own_log.cluster_time(last_view.flatten()) > after_saved_view;
+        let has_outlived_start = own_log.end_time() > wait_start;
         if has_outlived_start || (has_later_view && has_timeouts) { Absence::Unreachable } else { Absence::Down }
     }
 
@@ -351,6 +366,7 @@ impl<'a> ClusterModel<'a> {
             records.extend(spans);
         }
         records.sort_by_key(|(span, _)| (span.first.at, self.logs[span.first.log].name()));
+
         // All members log each refusal.
         let mut groups: Vec<Vec<(Span, &'a RefusalRecord)>> = Vec::new();
         for (span, record) in records {
@@ -364,6 +380,7 @@ impl<'a> ClusterModel<'a> {
                 None => groups.push(vec![(span, record)]),
             }
         }
+
         groups.iter().filter_map(|group| self.explain_donor_wait(group)).collect()
     }
 
@@ -373,11 +390,13 @@ impl<'a> ClusterModel<'a> {
         let &(span, record) = group.iter().find(is_own).or(group.first())?;
         let log = &self.logs[span.first.log];
         let joiner = self.display_name(log.cluster, &record.joiner);
+
         // The joiner was not a member when the others became busy.
         let mut activities: BTreeMap<&'a str, MemberActivity> = BTreeMap::new();
         for (name, activity) in group.iter().flat_map(|(_, record)| &record.activities) {
             activities.entry(self.display_name(log.cluster, name)).or_insert(*activity);
         }
+
         let mut segments: BTreeMap<&'a str, u32> =
             record.members.iter().map(|member| (self.member_name(log, &member.id), member.segment)).collect();
         let own_segment = segments.remove(joiner);
@@ -390,6 +409,7 @@ impl<'a> ClusterModel<'a> {
         } else {
             own_segment.filter(|own| segments.values().any(|segment| segment == own)).map(DonorRestriction::Segment)
         };
+
         let (mut candidates, mut passed_over) = (Vec::new(), Vec::new());
         for (name, segment) in segments {
             let is_candidate = match restriction {
@@ -403,8 +423,16 @@ impl<'a> ClusterModel<'a> {
                 Some(_) => {}
             }
         }
-        let restriction = restriction.filter(|_| !passed_over.is_empty());
-        let (cluster, first, last) = (log.cluster, &record.first, &record.last);
-        Some(DonorWait { cluster, joiner, span, first, last, candidates, passed_over, restriction })
+
+        Some(DonorWait {
+            cluster: log.cluster,
+            joiner,
+            span,
+            first: &record.first,
+            last: &record.last,
+            restriction: restriction.filter(|_| !passed_over.is_empty()),
+            candidates,
+            passed_over,
+        })
     }
 }

@@ -24,6 +24,7 @@ pub(crate) fn end_previous_process(log: &mut Log, start: LinePosition, is_in_ord
     let path = |position: LinePosition| log.files.get(position.file).map(|file| &file.path);
     let suppressed = log.processes.last().and_then(|last| last.suppressed);
     let may_lack_shutdown = suppressed.is_some_and(|(notice, _)| path(notice) == path(start));
+
     let ended = log.processes.last_mut().map(|last| {
         last.ending = match last.ending_at_next_start(start.time) {
             ProcessEnding::Killed if !is_in_order || may_lack_shutdown => ProcessEnding::Unknown,
@@ -37,6 +38,7 @@ pub(crate) fn end_previous_process(log: &mut Log, start: LinePosition, is_in_ord
         }
         last.ending
     });
+
     if let Some(file) = log.files.get_mut(start.file) {
         file.out_of_order |= !is_in_order && ended == Some(ProcessEnding::Unknown);
     }
@@ -51,6 +53,7 @@ pub(crate) fn record_absence(log: &mut Log, sign: AbsenceSign, line: EvidenceLin
         absence.has_later_boot |= sign == AbsenceSign::Boot;
         return;
     }
+
     let last_alive = match sign {
         AbsenceSign::Exit => line.position.time,
         AbsenceSign::Boot => {
@@ -155,38 +158,50 @@ pub(crate) fn record_first_output(log: &mut Log, text: &[u8]) {
 pub(crate) fn record_last_output(log: &mut Log, file: usize, text: &[u8], inner: &[LineOrigin], next_line: u64) {
     /// Limits the backward search, which has to skip the script and host lines between two server runs.
     const MAX_LINES_BACK: usize = 200;
+
     let lines = text.strip_suffix(b"\n").unwrap_or(text).rsplit(|byte| *byte == b'\n');
     if lines.clone().next().and_then(parse_line_prefix).is_some_and(|last| last.producer == Producer::Safe) {
         log.facts.set(LogFact::StartScriptLines, "yes");
     }
+
     let Some(process) = log.processes.last_mut().filter(|last| last.is_running() && last.absence.is_none()) else {
         return;
     };
     let mut warning: Option<Box<EvidenceLine>> = None;
     for (lines_back, line) in lines.take(MAX_LINES_BACK).enumerate() {
-        let prefix =
-            parse_line_prefix(line).filter(|prefix| prefix.thread.is_some() && !is_outside_server(prefix.producer));
-        let Some((time, level)) = prefix.and_then(|prefix| prefix.timestamp.zip(prefix.level)) else { continue };
+        let Some((time, level)) = server_time_and_level(line) else { continue };
         let number = inner
             .iter()
             .nth_back(lines_back)
             .map_or(next_line.saturating_sub(lines_back as u64 + 1), |inner_line| inner_line.raw_line);
         let position = LinePosition { file, line: number, time: Some(time) };
         let evidence = || Box::new(EvidenceLine::new(position, line.trim_ascii_end()));
+
         // Only the latest warnings can be those of the next server. Any earlier one is a sign of life.
         let is_earlier = |latest: &EvidenceLine| !is_part_of_start(position, latest.position);
         if level != Level::Warning || warning.as_deref().is_some_and(is_earlier) {
-            (process.last_non_warning, process.last_warning) = (Some(evidence()), None);
+            process.last_non_warning = Some(evidence());
+            process.last_warning = None;
             break;
         }
         warning.get_or_insert_with(evidence);
     }
+
     if let Some(latest) = &warning
         && let Some(earlier) = process.last_warning.take_if(|old| !is_part_of_start(old.position, latest.position))
     {
         process.last_non_warning = Some(earlier);
     }
     process.last_warning = warning.or(process.last_warning.take());
+}
+
+/// Returns the timestamp and the level of a line, if a thread of the server has logged it.
+fn server_time_and_level(line: &[u8]) -> Option<(Timestamp, Level)> {
+    let prefix = parse_line_prefix(line)?;
+    if prefix.thread.is_none() || is_outside_server(prefix.producer) {
+        return None;
+    }
+    prefix.timestamp.zip(prefix.level)
 }
 
 /// Returns whether lines of this producer come from the host or a wrapper script, not from the server.

@@ -70,12 +70,15 @@ impl ReplicaTracker {
                 return Some(Event::ReplicaRewound { position: self.final_position(), source: self.source.clone() });
             }
             "started" => {
-                (self.position, self.is_position_final) = (position.cloned(), false);
-                (self.is_enabled, self.has_received_sst) = (true, false);
+                self.position = position.cloned();
+                self.is_position_final = false;
+                self.is_enabled = true;
+                self.has_received_sst = false;
                 self.resumed = Some(line.position);
             }
             "stopped" if !self.has_received_sst => {
-                (self.position, self.is_position_final) = (position.cloned(), true);
+                self.position = position.cloned();
+                self.is_position_final = true;
                 self.is_enabled &= self.is_shutting_down;
             }
             "connected" => {

@@ -77,6 +77,7 @@ impl TimeTracker {
             }
             _ => printed,
         };
+
         let time = match (printed, last) {
             (Some(printed), Some(last)) if printed.offset.is_none() && last.offset.is_some() && !is_from_server => {
                 Some(last)
@@ -138,15 +139,17 @@ impl TimeTracker {
         if before.offset != now.offset {
             return None;
         }
+
         let seconds = seconds_between(now.utc_or_local(), before.utc_or_local());
         self.seconds_back = seconds;
-        if let Some(file) = log.files.get_mut(file).filter(|_| same_file) {
+        if same_file && let Some(file) = log.files.get_mut(file) {
             file.forward_steps += u64::from(seconds < 0);
             file.backward_steps += u64::from(seconds > 0);
         }
         if !same_file || shares_files || seconds < MIN_CLOCK_STEP_SECONDS {
             return None;
         }
+
         // If time goes back to the start of the file, or the line follows a caption, another excerpt was pasted after
         // the first one. That is not a clock step.
         let file_start = log.files.get(file).and_then(|file| file.first_time);

@@ -35,15 +35,7 @@ impl VoteOutcome {
     pub(crate) fn observe(&mut self, event: &Event, time: Option<Timestamp>, line: &[u8]) -> Option<Event> {
         match event {
             Event::Vote { name, gtid, hash, error, .. } => {
-                if self.write_set.as_ref() != Some(gtid) {
-                    *self = Self { write_set: Some(gtid.clone()), ..Self::default() };
-                }
-                if hash.bytes().all(|digit| digit == b'0') {
-                    self.succeeded.get_or_insert_with(|| name.clone());
-                } else if self.errors.len() < MAX_ERRORS {
-                    let text = error.as_deref().unwrap_or("no error text");
-                    self.errors.push((hash.clone(), text.trim().trim_end_matches(';').into()));
-                }
+                self.add_vote(name, gtid, hash, error.as_deref());
                 None
             }
             // The provider repeats the latest result after each state exchange, so only the first one counts.
@@ -68,6 +60,21 @@ impl VoteOutcome {
                 Some(Event::Outvoted { seqno: gtid.seqno, error: self.winning_error.clone()? })
             }
             _ => None,
+        }
+    }
+
+    /// Records the vote of the member `name`. A vote on another write-set discards the earlier ones.
+    fn add_vote(&mut self, name: &CompactString, gtid: &Gtid, hash: &CompactString, error: Option<&str>) {
+        if self.write_set.as_ref() != Some(gtid) {
+            *self = Self { write_set: Some(gtid.clone()), ..Self::default() };
+        }
+
+        let is_success = hash.bytes().all(|digit| digit == b'0');
+        if is_success {
+            self.succeeded.get_or_insert_with(|| name.clone());
+        } else if self.errors.len() < MAX_ERRORS {
+            let text = error.unwrap_or("no error text");
+            self.errors.push((hash.clone(), text.trim().trim_end_matches(';').into()));
         }
     }
 

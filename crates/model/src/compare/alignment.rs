@@ -71,14 +71,9 @@ struct AnchorOverlap {
 
 impl AnchorOverlap {
     fn new(logs: &[Vec<&ClockAnchor>]) -> Self {
-        let mut index_by_id: HashMap<u64, u32> = map_with_capacity(logs.first().map_or(0, Vec::len));
-        let mut index_of = |anchor: &&ClockAnchor| {
-            let next = index_by_id.len() as u32;
-            *index_by_id.entry(anchor.id).or_insert(next)
-        };
-        let anchor_indexes: Vec<Vec<u32>> =
-            logs.iter().map(|anchors| anchors.iter().map(&mut index_of).collect()).collect();
-        let (distinct_anchors, mut partners) = (index_by_id.len(), vec![Vec::new(); logs.len()]);
+        let (anchor_indexes, distinct_anchors) = index_anchors(logs);
+
+        let mut partners = vec![Vec::new(); logs.len()];
         // For each anchor: the first logs that contain it, and the total number of logs that do.
         let mut holders: Vec<(SmallVec<[u32; 4]>, usize)> = vec![Default::default(); distinct_anchors];
         let mut counts = vec![0; logs.len()];
@@ -97,18 +92,31 @@ impl AnchorOverlap {
                 }
                 *log_count += 1;
             }
+
             for other in new_partners {
                 let count = std::mem::take(&mut counts[other]);
                 partners[log].push((other, count));
                 partners[other].push((log, count));
             }
         }
+
         let totals = anchor_indexes
             .iter()
             .map(|indexes| indexes.iter().map(|number| holders[*number as usize].1 - 1).sum())
             .collect();
         Self { partners, totals, anchor_indexes, distinct_anchors }
     }
+}
+
+/// Returns a dense index for each anchor of each log, and the number of distinct anchors.
+fn index_anchors(logs: &[Vec<&ClockAnchor>]) -> (Vec<Vec<u32>>, usize) {
+    let mut index_by_id: HashMap<u64, u32> = map_with_capacity(logs.first().map_or(0, Vec::len));
+    let mut index_of = |anchor: &&ClockAnchor| {
+        let next = index_by_id.len() as u32;
+        *index_by_id.entry(anchor.id).or_insert(next)
+    };
+    let indexes: Vec<Vec<u32>> = logs.iter().map(|anchors| anchors.iter().map(&mut index_of).collect()).collect();
+    (indexes, index_by_id.len())
 }
 
 /// The anchors of a log and their dense indexes, as parallel slices.
@@ -160,6 +168,7 @@ fn propagate_offsets(
             anchor_count,
         }],
     };
+
     let edges =
         |from: usize| overlap.partners[from].iter().map(move |&(to, count)| (count, Reverse(to), Reverse(from)));
     let mut frontier: BinaryHeap<_> = edges(reference).collect();
@@ -224,6 +233,7 @@ fn rebase_on_majority(group: &[usize], clocks: &mut [ClockCorrection]) {
     let last_offset = |log: usize| clocks[log].segments.last().map(|segment| segment.offset_seconds);
     let mut offsets: Vec<f64> = group.iter().filter_map(|&log| last_offset(log)).collect();
     offsets.sort_by(f64::total_cmp);
+
     let count_agreeing = |offset: f64| {
         offsets.partition_point(|other| other - offset <= STEP_TOLERANCE_SECONDS)
             - offsets.partition_point(|other| other - offset < -STEP_TOLERANCE_SECONDS)
@@ -233,6 +243,7 @@ fn rebase_on_majority(group: &[usize], clocks: &mut [ClockCorrection]) {
             left_count.cmp(right_count).then(right.abs().total_cmp(&left.abs())).then(right.total_cmp(left))
         },
     );
+
     let Some((_, majority_offset)) = best else { return };
     for &log in group {
         for segment in &mut clocks[log].segments {

@@ -44,34 +44,44 @@ pub(crate) fn find_duplicate_bootstraps(logs: &[&Log]) -> Vec<DuplicateBootstrap
     let mut bootstraps: Vec<_> =
         logs.iter().enumerate().filter_map(|(index, log)| last_bootstrap(index, log)).collect();
     bootstraps.sort_by_key(|bootstrap| bootstrap.from);
+
     let mut running: HashMap<&str, LastBootstrap<'_>> = HashMap::new();
     let mut duplicates = Vec::new();
     for bootstrap in bootstraps {
         let first = running.entry(bootstrap.group).or_insert(bootstrap);
         let is_related = !first.has_peers || is_listed_outside(logs, logs[bootstrap.log], logs[first.log].cluster);
-        let (log, peer) = (logs[bootstrap.log], logs[first.log].name());
-        if first.to > bootstrap.from
-            && is_related
-            && !bootstrap.has_peers
-            && first.state_uuid != bootstrap.state_uuid
-            && peer != log.name()
-            && let Some(group_fact) = log.identity.cluster_names().last()
-        {
-            let (peer, group) = (peer.into(), bootstrap.group.into());
-            let event =
-                Event::FoundedTwice { peer, group, history: bootstrap.state_uuid, peer_history: first.state_uuid };
-            duplicates.push(DuplicateBootstrap {
-                log: bootstrap.log,
-                first: first.log,
-                event,
-                proof: group_fact.first_line.clone(),
-            });
+        if is_related {
+            duplicates.extend(describe_duplicate(logs, first, &bootstrap));
         }
+
         if !bootstrap.has_peers && (bootstrap.to > first.to || !is_related) {
             *first = bootstrap;
         }
     }
     duplicates
+}
+
+/// Describes `later` as a duplicate if another node started it with a new history while `first` ran, and stayed alone.
+fn describe_duplicate(
+    logs: &[&Log],
+    first: &LastBootstrap<'_>,
+    later: &LastBootstrap<'_>,
+) -> Option<DuplicateBootstrap> {
+    let log = logs[later.log];
+    let peer = logs[first.log].name();
+    let is_concurrent = first.to > later.from;
+    if !is_concurrent || later.has_peers || first.state_uuid == later.state_uuid || peer == log.name() {
+        return None;
+    }
+
+    let proof = log.identity.cluster_names().last()?.first_line.clone();
+    let event = Event::FoundedTwice {
+        peer: peer.into(),
+        group: later.group.into(),
+        history: later.state_uuid,
+        peer_history: first.state_uuid,
+    };
+    Some(DuplicateBootstrap { log: later.log, first: first.log, event, proof })
 }
 
 /// Returns whether the node of `log` has never been in `cluster`, although a member has it in its cluster address.
@@ -97,6 +107,7 @@ fn last_bootstrap(index: usize, log: &Log) -> Option<LastBootstrap<'_>> {
             _ => {}
         }
     }
+
     let (group, time) = bootstrapped?;
     // A log without a node name may be an older log of the other node, so do not assume that its process still runs.
     let is_still_running = process.is_running() && log.identity.own_name().is_some();

@@ -135,59 +135,100 @@ pub(crate) fn ongoing_splits(logs: &[&Log], lineages: &[DataLineage<'_>]) -> Vec
         let Some(span) = lineage.spans.last() else { continue };
         let may_run = |process: &ServerProcess| !process.has_ended() && !process.stopping;
         if span.is_open && !log.is_reversed() && log.process(span.process).is_some_and(may_run) {
-            final_views.push((index, span));
+            let formed_at = lineage.settled_span().map_or(span.from, |settled| settled.from);
+            final_views.push(FinalView { index, log, lineage, span, formed_at });
         }
     }
-    let formed_at =
-        |index: usize, last: &PrimarySpan<'_>| lineages[index].settled_span().map_or(last.from, |span| span.from);
-    final_views.sort_by_key(|&(index, span)| formation_order(formed_at(index, span), &lineages[index], span));
+    final_views.sort_by_key(|view| formation_order(view.formed_at, view.lineage, view.span));
 
-    // A restart changes the UUID of a node, so all UUIDs in its log count.
-    let includes =
-        |span: &PrimarySpan<'_>, log: &Log| span.members.iter().any(|member| log.identity.is_own_id(&member.uuid));
-    let mut found = Vec::new();
-    for (position, &(younger, new_view)) in final_views.iter().enumerate() {
-        for &(older, old_view) in &final_views[..position] {
-            let (old_log, new_log) = (logs[older], logs[younger]);
-            if old_log.cluster != new_log.cluster || !have_disjoint_members(old_view, new_view) {
-                continue;
-            }
-            if old_log.name() == new_log.name() || includes(old_view, new_log) || includes(new_view, old_log) {
-                continue;
-            }
-            // A log that starts later lacks the UUID that its node may have had in the older view, unless other logs
-            // account for all members of that view.
-            let new_log_start = new_log.files.iter().filter_map(|file| new_log.cluster_time(file.first_time)).min();
-            let covers_old_view = new_log_start.is_some_and(|start| start <= old_view.to)
-                || old_view.members.iter().all(|member| {
-                    logs.iter().any(|log| log.name() != new_log.name() && log.identity.is_own_id(&member.uuid))
-                });
-            // If the nodes have met since, the older log is only an earlier copy.
-            let met_since =
-                lineages[younger].all_spans().any(|span| span.from > old_view.to && includes(span, old_log));
-            // A running server logs a new view when a member restarts, so this one has died with that member.
-            let has_missed_loss = logs.iter().zip(lineages).any(|(log, lineage)| {
-                let started = log.processes.last().and_then(|process| log.cluster_time(process.started?.time));
-                // It also logs the view in which the others continue without it.
-                let lacks_node = |span: &PrimarySpan<'_>| {
-                    span.continues_previous && span.from > old_view.to + CLOCK_SKEW && !includes(span, old_log)
-                };
-                includes(old_view, log)
-                    && (started > Some(old_view.to + CLOCK_SKEW) || lineage.spans.iter().any(lacks_node))
-            });
-            // After a restart, the node has a UUID that no log owns, so only its name shows that it has joined.
-            let has_rejoined = new_view.from > old_view.to
-                && new_view.members.iter().any(|member| {
-                    let mut names = new_log.identity.names_for_id(&member.uuid);
-                    names.any(|(_, name)| old_log.identity.own_name() == Some(name.value.as_str()))
-                        && !logs.iter().any(|log| log.identity.is_own_id(&member.uuid))
-                });
-            if covers_old_view && !met_since && !has_missed_loss && !has_rejoined {
-                found.push(OngoingSplit { older, younger, since: formed_at(younger, new_view) });
+    let mut splits = Vec::new();
+    for (position, younger) in final_views.iter().enumerate() {
+        for older in &final_views[..position] {
+            if are_separate(older, younger)
+                && covers_older_view(logs, older, younger)
+                && !have_met_since(older, younger)
+                && !has_missed_view(logs, lineages, older)
+                && !has_rejoined(logs, older, younger)
+            {
+                splits.push(OngoingSplit { older: older.index, younger: younger.index, since: younger.formed_at });
             }
         }
     }
-    found
+    splits
+}
+
+/// The primary view in which the log of a running server ends.
+struct FinalView<'l> {
+    /// Index of the log.
+    index: usize,
+    log: &'l Log,
+    lineage: &'l DataLineage<'l>,
+    span: &'l PrimarySpan<'l>,
+    /// When the component got its present members.
+    formed_at: NaiveDateTime,
+}
+
+/// Returns whether the node of `log` is a member in `span`. A restart changes the UUID of a node, so all UUIDs in its
+/// log count.
+fn includes(span: &PrimarySpan<'_>, log: &Log) -> bool {
+    span.members.iter().any(|member| log.identity.is_own_id(&member.uuid))
+}
+
+/// Returns whether two views belong to different nodes of one cluster, and have no node in common.
+fn are_separate(older: &FinalView<'_>, younger: &FinalView<'_>) -> bool {
+    older.log.cluster == younger.log.cluster
+        && have_disjoint_members(older.span, younger.span)
+        && older.log.name() != younger.log.name()
+        && !includes(older.span, younger.log)
+        && !includes(younger.span, older.log)
+}
+
+/// Returns whether the logs would show it if the node of `younger` were a member of the older view.
+fn covers_older_view(logs: &[&Log], older: &FinalView<'_>, younger: &FinalView<'_>) -> bool {
+    let start = younger.log.files.iter().filter_map(|file| younger.log.cluster_time(file.first_time)).min();
+    if start.is_some_and(|start| start <= older.span.to) {
+        return true;
+    }
+
+    // A log that starts later lacks the UUID that its node may have had in the older view, unless other logs account
+    // for all members of that view.
+    let is_other_node = |member: &ViewMember| {
+        logs.iter().any(|log| log.name() != younger.log.name() && log.identity.is_own_id(&member.uuid))
+    };
+    older.span.members.iter().all(is_other_node)
+}
+
+/// Returns whether the nodes have met after the older view, so that the older log is only an earlier copy.
+fn have_met_since(older: &FinalView<'_>, younger: &FinalView<'_>) -> bool {
+    younger.lineage.all_spans().any(|span| span.from > older.span.to && includes(span, older.log))
+}
+
+/// Returns whether the log of a member shows a later view change, which the server of `view` would have logged if it
+/// were still running.
+fn has_missed_view(logs: &[&Log], lineages: &[DataLineage<'_>], view: &FinalView<'_>) -> bool {
+    let end = view.span.to + CLOCK_SKEW;
+    let lacks_node = |span: &PrimarySpan<'_>| span.continues_previous && span.from > end && !includes(span, view.log);
+
+    for (log, lineage) in logs.iter().zip(lineages).filter(|(log, _)| includes(view.span, log)) {
+        // A running server logs a new view when a member restarts, so this one has died with that member. It also logs
+        // the view in which the others continue without it.
+        let started = log.processes.last().and_then(|process| log.cluster_time(process.started?.time));
+        if started > Some(end) || lineage.spans.iter().any(lacks_node) {
+            return true;
+        }
+    }
+    false
+}
+
+/// Returns whether the node of `older` has joined the younger component after a restart. It then has a UUID that no log
+/// owns, so only its name shows that.
+fn has_rejoined(logs: &[&Log], older: &FinalView<'_>, younger: &FinalView<'_>) -> bool {
+    let is_restarted_node = |member: &ViewMember| {
+        let mut names = younger.log.identity.names_for_id(&member.uuid);
+        names.any(|(_, name)| older.log.identity.own_name() == Some(name.value.as_str()))
+            && !logs.iter().any(|log| log.identity.is_own_id(&member.uuid))
+    };
+    younger.span.from > older.span.to && younger.span.members.iter().any(is_restarted_node)
 }
 
 /// Groups the spans into primary components, keyed by cluster and sorted by start time.
@@ -299,6 +340,7 @@ impl<'a> DataLineage<'a> {
         if log.is_arbitrator() {
             return lineage;
         }
+
         for timed in log.event_log.events.iter() {
             let at = log.cluster_time(timed.time);
             if log.omissions.before(timed.step).is_some_and(|omission| omission.kind != OmissionKind::Repetitions)
@@ -315,6 +357,7 @@ impl<'a> DataLineage<'a> {
                 lineage.record_sst(at);
             }
         }
+
         // The lines of the host continue after its server has died.
         let running = log.processes.last().filter(|last| !last.is_followed_by_boot()).map(|last| last.number);
         if let Some(span) = lineage.spans.last_mut().filter(|span| span.is_open && Some(span.process) == running) {
@@ -354,16 +397,8 @@ impl<'a> DataLineage<'a> {
 
     /// Extends or closes the open span, and starts a new one at a primary view.
     fn update_times(&mut self, timed: &'a TimedEvent, at: NaiveDateTime) {
-        let mut continues_previous = false;
-        if let Some(span) = self.spans.last_mut().filter(|span| span.is_open) {
-            // These lines precede the next start, and may have been written long after a crash.
-            let is_after_death = matches!(timed.event, Event::RecoveredPosition { .. } | Event::HostBoot);
-            if span.process == timed.process && !is_after_death {
-                (span.to, continues_previous) = (at, true);
-            } else {
-                span.is_open = false;
-            }
-        }
+        let continues_previous = self.extend_open_span(timed, at);
+
         let (is_primary, view, members) = match &timed.event {
             Event::GcommView { status, id, seq, members, .. } => {
                 self.has_gcomm_view = true;
@@ -375,6 +410,7 @@ impl<'a> DataLineage<'a> {
             }
             _ => return,
         };
+
         if let Some(span) = self.spans.last_mut() {
             span.is_open = false;
         }
@@ -394,6 +430,22 @@ impl<'a> DataLineage<'a> {
                 view_takes_seqno: self.views_take_seqno,
             });
         }
+    }
+
+    /// Extends the open span to `at` if the event shows that its server still runs, and otherwise closes it. Returns
+    /// whether a span was extended.
+    fn extend_open_span(&mut self, timed: &TimedEvent, at: NaiveDateTime) -> bool {
+        let Some(span) = self.spans.last_mut().filter(|span| span.is_open) else { return false };
+
+        // These lines precede the next start, and may have been written long after a crash.
+        let is_after_death = matches!(timed.event, Event::RecoveredPosition { .. } | Event::HostBoot);
+        let is_alive = span.process == timed.process && !is_after_death;
+        if is_alive {
+            span.to = at;
+        } else {
+            span.is_open = false;
+        }
+        is_alive
     }
 
     /// Updates the seqno ranges from an event that reports a position.

@@ -106,20 +106,26 @@ impl LogIdentities {
             Event::TransferRequested { joiner, .. } | Event::TransferResult { joiner, error: Some(_), .. }
                 if self.own_name().is_none() =>
             {
-                // If two joiners are announced at the same time, either could be this node, so neither name is used.
-                let is_alone = self.take_joiner(line).is_none_or(|other| other == joiner.as_str());
-                let name = if is_alone { joiner.to_string() } else { String::new() };
-                self.last_joiner = line.time.map(|time| (name, time));
+                self.record_joiner(joiner, line);
             }
             Event::Shift { to: MemberState::Joiner, .. } | Event::NeverReceives => {
                 // All members log the joiner's name, but only the joiner itself reacts immediately.
-                self.joined_as =
-                    self.joined_as.take().or_else(|| self.take_joiner(line).filter(|name| is_known_name(name)));
+                if self.joined_as.is_none() {
+                    self.joined_as = self.take_joiner(line).filter(|name| is_known_name(name));
+                }
             }
             Event::ServerStart { .. } => self.end_uuid_lifetime(line.previous_time),
             Event::ShutdownComplete => self.end_uuid_lifetime(line.time),
             _ => self.observe_connection(event, line),
         }
+    }
+
+    /// Remembers an announced joiner, which may turn out to be this node.
+    fn record_joiner(&mut self, joiner: &str, line: &EventLine<'_>) {
+        // If two joiners are announced at the same time, either could be this node, so neither name is used.
+        let is_alone = self.take_joiner(line).is_none_or(|other| other == joiner);
+        let name = if is_alone { joiner.to_owned() } else { String::new() };
+        self.last_joiner = line.time.map(|time| (name, time));
     }
 
     /// Takes the last announced joiner, and returns its name if the announcement was at most one second before `line`.

@@ -150,9 +150,12 @@ impl StepTracker {
     fn update_state(&mut self, event: &Event, process: &ServerProcess) {
         self.own_state = process.availability.last().filter(|_| process.is_running()).map(|change| change.state);
         self.is_auxiliary = process.is_auxiliary();
+
         match event {
             Event::ServerStart { .. } => {
-                (self.last_start, self.names, self.is_paused) = (self.number, 0, false);
+                self.last_start = self.number;
+                self.names = 0;
+                self.is_paused = false;
                 self.joiners.clear();
                 self.desynced.clear();
             }

@@ -1,8 +1,9 @@
 //! Decides which node may be bootstrapped.
 //!
 //! Takes the evidence about all nodes and returns a [`BootstrapDecision`]: either a node, or
-//! every reason why no node can be recommended.
+//! every reason why no node can be recommended. A decision never has both a node and a refusal.
 
+use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use galera_rca_node::state_file::NIL_STATE_UUID;
@@ -130,29 +131,32 @@ impl BootstrapDecision {
 pub fn decide(evidence: BootstrapEvidence) -> BootstrapDecision {
     let mut refusals: Vec<Refusal> = split_brain_refusal(&evidence).into_iter().collect();
     refusals.extend(evidence.divergence_refusals.iter().cloned());
-    let positions = evidence.nodes.iter().filter_map(|node| node.position.as_ref());
-    let uuids = BTreeSet::from_iter(positions.map(|position| &position.uuid).filter(|uuid| *uuid != NIL_STATE_UUID));
-    let may_have_split = !refusals.is_empty() || uuids.len() > 1;
+    let may_have_split = !refusals.is_empty() || has_several_histories(&evidence);
+
     let missing_nodes = missing_node_refusals(&evidence);
     let may_lack_nodes = !missing_nodes.is_empty();
     refusals.extend(missing_nodes);
+
     let best = most_advanced_node(&evidence, &mut refusals);
     for node in evidence.nodes.iter().filter(|node| !is_provably_not_ahead(node, best)) {
         refusals.extend(node_refusals(node, is_likely_most_advanced(node, &evidence)));
     }
-    refusals.extend(evidence.nodes.iter().filter_map(|node| lost_data_refusal(node, best?)));
-    if let Some(copy) = evidence
-        .duplicates
-        .iter()
-        .find(|copy| refusals.is_empty() && best.is_some_and(|best| best.name == copy.original_node))
-    {
-        refusals.push(copy.refusal.clone());
+
+    let mut bootstrap = None;
+    if let Some(best) = best {
+        refusals.extend(evidence.nodes.iter().filter_map(|node| lost_data_refusal(node, best)));
+        if refusals.is_empty() {
+            match evidence.duplicates.iter().find(|copy| copy.original_node == best.name) {
+                Some(copy) => refusals.push(copy.refusal.clone()),
+                None => bootstrap = Some(best.name.clone()),
+            }
+        }
     }
-    let best = best.filter(|_| refusals.is_empty()).cloned();
+
     let BootstrapEvidence { nodes, sides, .. } = evidence;
     BootstrapDecision {
         schema: SCHEMA,
-        bootstrap: best.map(|node| node.name),
+        bootstrap,
         refusals,
         nodes,
         excluded: Vec::new(),
@@ -160,6 +164,13 @@ pub fn decide(evidence: BootstrapEvidence) -> BootstrapDecision {
         may_lack_nodes,
         may_have_split,
     }
+}
+
+/// Returns whether the positions of the nodes have different state UUIDs, apart from the all-zero one.
+fn has_several_histories(evidence: &BootstrapEvidence) -> bool {
+    let positions = evidence.nodes.iter().filter_map(|node| node.position.as_ref());
+    let uuids = BTreeSet::from_iter(positions.map(|position| &position.uuid).filter(|uuid| *uuid != NIL_STATE_UUID));
+    uuids.len() > 1
 }
 
 /// Returns a refusal if the cluster had a split brain, so that each side has writes that the others lack.
@@ -187,12 +198,14 @@ fn describe_side(side: &SplitSide) -> String {
         (None, Some(until)) => format!("seqno up to {until}"),
         _ => "an unknown range".to_owned(),
     };
+
     let when = match (side.from.map(ReportTimestamp::format_date_time), side.to.map(ReportTimestamp::format_date_time))
     {
         (Some(from), Some(to)) => format!(", {from} to {to}"),
         (None, Some(to)) => format!(", until {to}"),
         _ => String::new(),
     };
+
     let verb = if side.nodes.len() == 1 { "has" } else { "have" };
     format!("{} {verb} {seqnos}{when}", side.nodes.join(", "))
 }
@@ -200,47 +213,47 @@ fn describe_side(side: &SplitSide) -> String {
 /// Returns refusals for cluster members without any input, and for an unknown cluster size. Inputs that were dropped as
 /// duplicates are then reported too, since they may explain the gap.
 fn missing_node_refusals(evidence: &BootstrapEvidence) -> Vec<Refusal> {
-    let is_accounted_for =
-        |name: &String| evidence.exempt_members.contains(name) || evidence.nodes.iter().any(|node| node.name == *name);
-    let mut refusals: Vec<Refusal> = evidence
-        .members
-        .iter()
-        .filter(|name| !is_accounted_for(name))
-        .map(|name| {
-            let argument = node_argument(name);
-            let ask = format!(
-                "its log, or its grastate.dat as --node {argument}=FILE. If the node is permanently gone or is an \
-                 arbitrator, use --without {argument}"
-            );
-            Refusal::new(
-                format!("there are no files for {name}, a former member that may still be running or have newer data"),
-                ask,
-            )
-        })
-        .collect();
-    let node_count = evidence.nodes.len();
-    match evidence.cluster_size {
-        Some(size) if node_count + evidence.exempt_members.len() < size => {
-            refusals.push(Refusal::new(
-                format!(
-                    "the cluster has {size} nodes, but the input covers only {}",
-                    node_count + evidence.exempt_members.len()
-                ),
-                "the state files or logs of the other nodes. For an arbitrator, use --without NAME",
-            ));
+    let mut refusals = Vec::new();
+    for name in &evidence.members {
+        let has_input = evidence.nodes.iter().any(|node| node.name == *name);
+        if !has_input && !evidence.exempt_members.contains(name) {
+            refusals.push(missing_member_refusal(name));
         }
-        None if evidence.members.len() + evidence.exempt_members.len() < 2 => {
-            refusals.push(Refusal::new(
-                "the cluster size is not proven".to_owned(),
-                "--size N with the number of nodes, or error logs that go back to when the cluster was running",
-            ));
-        }
-        _ => {}
     }
+    refusals.extend(cluster_size_refusal(evidence));
+
     if !refusals.is_empty() {
         refusals.extend(evidence.duplicates.iter().map(|copy| copy.refusal.clone()));
     }
     refusals
+}
+
+/// Returns the refusal for the former member `name`, from which there is no input.
+fn missing_member_refusal(name: &str) -> Refusal {
+    let doubt = format!("there are no files for {name}, a former member that may still be running or have newer data");
+    let argument = node_argument(name);
+    let ask = format!(
+        "its log, or its grastate.dat as --node {argument}=FILE. If the node is permanently gone or is an \
+         arbitrator, use --without {argument}"
+    );
+    Refusal::new(doubt, ask)
+}
+
+/// Returns a refusal if the inputs cover fewer nodes than the cluster has, or if nothing shows how many it has.
+fn cluster_size_refusal(evidence: &BootstrapEvidence) -> Option<Refusal> {
+    let covered_count = evidence.nodes.len() + evidence.exempt_members.len();
+    let named_count = evidence.members.len() + evidence.exempt_members.len();
+    match evidence.cluster_size {
+        Some(size) if covered_count < size => Some(Refusal::new(
+            format!("the cluster has {size} nodes, but the input covers only {covered_count}"),
+            "the state files or logs of the other nodes. For an arbitrator, use --without NAME",
+        )),
+        None if named_count < 2 => Some(Refusal::new(
+            "the cluster size is not proven".to_owned(),
+            "--size N with the number of nodes, or error logs that go back to when the cluster was running",
+        )),
+        _ => None,
+    }
 }
 
 /// Returns the refusals that concern one node: contradictory evidence, a server that may still be running, or an
@@ -248,6 +261,7 @@ fn missing_node_refusals(evidence: &BootstrapEvidence) -> Vec<Refusal> {
 fn node_refusals(node: &BootstrapCandidate, is_likely_best: bool) -> Vec<Refusal> {
     let name = &node.name;
     let shell = Shell { name: name.clone(), host: node.host(), ..Shell::default() };
+
     let mut refusals = Vec::new();
     if let Some(contradiction) = &node.contradiction {
         refusals.push(Refusal::new(
@@ -255,21 +269,13 @@ fn node_refusals(node: &BootstrapCandidate, is_likely_best: bool) -> Vec<Refusal
             "fresh copies of the files",
         ));
     }
+
     let has_data = node.position.as_ref().is_none_or(|position| position.uuid != NIL_STATE_UUID);
     let may_be_running = node.stopped.is_none() && has_data;
     if may_be_running {
-        refusals.push(Refusal::with_command(
-            format!("the server on {name} may still be running"),
-            format!(
-                "proof that it has stopped. Run this command on {name}. If the server is down, recover its position \
-                 with the next command, whose output is that proof"
-            ),
-            shell
-                .commands(Operation::IsActive)
-                .pop()
-                .unwrap_or_else(|| shell.commands(Operation::ServiceStatus).concat()),
-        ));
+        refusals.push(running_server_refusal(&shell));
     }
+
     let doubt = match &node.position {
         Some(_) if !may_be_running => return refusals,
         Some(position) => format!("the position of {name} may have changed since it was recorded ({})", position.proof),
@@ -282,19 +288,36 @@ fn node_refusals(node: &BootstrapCandidate, is_likely_best: bool) -> Vec<Refusal
         ),
         None => format!("the position of {name} is unknown"),
     };
+    refusals.push(position_recovery_refusal(&shell, doubt));
+    refusals
+}
+
+/// Returns the refusal that asks for proof that the server of a node has stopped.
+fn running_server_refusal(shell: &Shell) -> Refusal {
+    let name = &shell.name;
+    let ask = format!(
+        "proof that it has stopped. Run this command on {name}. If the server is down, recover its position \
+         with the next command, whose output is that proof"
+    );
+    let run = match shell.commands(Operation::IsActive).pop() {
+        Some(command) => command,
+        None => shell.commands(Operation::ServiceStatus).concat(),
+    };
+    Refusal::with_command(format!("the server on {name} may still be running"), ask, run)
+}
+
+/// Returns the refusal that asks for the recovered position of a node, because of `doubt`.
+fn position_recovery_refusal(shell: &Shell, doubt: String) -> Refusal {
+    let name = &shell.name;
+    let file = shell.file_name(RECOVERY_FILE_SUFFIX);
+    let ask = format!(
+        "the file that this command writes. Run it on {name} with the server stopped, and pass --node {}={file}",
+        node_argument(name)
+    );
+
     let operations = [Operation::OpenVolume, Operation::RecoverPositionToFile, Operation::CloseVolume];
     let run = operations.map(|operation| shell.commands_to_file(operation, RECOVERY_FILE_SUFFIX)).concat().join("; ");
-    let file = shell.file_name(RECOVERY_FILE_SUFFIX);
-    refusals.push(Refusal::with_command(
-        doubt,
-        format!(
-            "the file that this command writes. Run it on {name} with the server stopped, and pass --node \
-             {}={file}",
-            node_argument(name)
-        ),
-        run,
-    ));
-    refusals
+    Refusal::with_command(doubt, ask, run)
 }
 
 /// Returns whether `node` was the last member of its primary component, and no other node is known to have got further.
@@ -340,65 +363,95 @@ fn most_advanced_node<'a>(
     evidence: &'a BootstrapEvidence,
     refusals: &mut Vec<Refusal>,
 ) -> Option<&'a BootstrapCandidate> {
-    let with_data: Vec<(&BootstrapCandidate, &ProvenPosition)> = evidence
+    let with_data: Vec<NodeWithData<'a>> = evidence
         .nodes
         .iter()
         .filter_map(|node| Some((node, node.position.as_ref()?)))
         .filter(|(_, position)| position.uuid != NIL_STATE_UUID)
         .collect();
-    let Some((_, first)) = with_data.first() else {
-        if evidence.nodes.iter().all(|node| node.position.is_some()) {
+    let are_all_positions_known = evidence.nodes.iter().all(|node| node.position.is_some());
+
+    let Some(highest) = with_data.iter().map(|(_, position)| position.seqno).max() else {
+        if are_all_positions_known {
             refusals.push(Refusal::new("no node has any data".to_owned(), "a backup, or the correct data directories"));
         }
         return None;
     };
-    if let Some((other, position)) = with_data.iter().find(|(_, position)| position.uuid != first.uuid) {
-        refusals.push(Refusal::new(
-            format!(
-                "{} has a different history ({}) from {} ({})",
-                other.name, position.uuid, with_data[0].0.name, first.uuid
-            ),
-            format!("a decision on which of the two clusters to keep. {NAME_KEPT_NODE}"),
-        ));
+
+    if let Some(refusal) = different_history_refusal(&with_data) {
+        refusals.push(refusal);
         return None;
     }
-    let highest = with_data.iter().map(|(_, position)| position.seqno).max()?;
-    let marked: Vec<&(&BootstrapCandidate, &ProvenPosition)> =
-        with_data.iter().filter(|(node, _)| node.marked_safe == Some(true)).collect();
+
     // The `safe_to_bootstrap` flag is only a substitute for logs. If every node has a log, the positions decide.
     let all_have_logs = evidence.nodes.iter().all(|node| node.has_log);
-    if !all_have_logs && (marked.len() > 1 || marked.iter().any(|(_, position)| position.seqno < highest)) {
-        let names: Vec<&str> = marked.iter().map(|(node, _)| node.name.as_str()).collect();
-        refusals.push(Refusal::new(
-            format!("safe_to_bootstrap is 1 on {}, which contradicts the positions", names.join(", ")),
-            "fresh copies of the state files of all nodes. Also find out who changed the flag",
-        ));
+    if !all_have_logs && let Some(refusal) = contradicting_flag_refusal(&with_data, highest) {
+        refusals.push(refusal);
         return None;
     }
-    // The last node to shut down cleanly gets `safe_to_bootstrap: 1`, unless the last nodes left simultaneously. If no
-    // node has the flag, a state file may be stale or another node may have been last. Only the logs of all nodes rule
-    // that out.
-    let unmarked = with_data.iter().all(|(node, position)| position.clean && node.marked_safe == Some(false));
-    if unmarked && !all_have_logs {
+    if !all_have_logs && let Some(refusal) = missing_flag_refusal(&with_data) {
         // A node with an unknown position may have been the last to leave. It gets its own refusal.
-        if evidence.nodes.iter().any(|node| node.position.is_none()) {
-            return None;
+        if are_all_positions_known {
+            refusals.push(refusal);
         }
-        refusals.push(Refusal::new(
-            "all nodes shut down cleanly, but none is marked as the last one to leave".to_owned(),
-            "fresh copies of the state files, including those of any other nodes, or the logs of all nodes",
-        ));
         return None;
     }
-    let best = with_data.iter().filter(|(_, position)| position.seqno == highest);
+
+    let at_highest = with_data.iter().filter(|(_, position)| position.seqno == highest);
+    at_highest.map(|(node, _)| *node).max_by_key(|&node| rank_among_equals(node))
+}
+
+/// A node and its position, whose state UUID is not the all-zero one.
+type NodeWithData<'a> = (&'a BootstrapCandidate, &'a ProvenPosition);
+
+/// Returns a refusal if a node has another state UUID than the first one.
+fn different_history_refusal(with_data: &[NodeWithData<'_>]) -> Option<Refusal> {
+    let (first, first_position) = with_data.first()?;
+    let (other, other_position) = with_data.iter().find(|(_, position)| position.uuid != first_position.uuid)?;
+
+    let doubt = format!(
+        "{} has a different history ({}) from {} ({})",
+        other.name, other_position.uuid, first.name, first_position.uuid
+    );
+    Some(Refusal::new(doubt, format!("a decision on which of the two clusters to keep. {NAME_KEPT_NODE}")))
+}
+
+/// Returns a refusal if several nodes have `safe_to_bootstrap: 1`, or if one that is behind the seqno `highest` has.
+fn contradicting_flag_refusal(with_data: &[NodeWithData<'_>], highest: i64) -> Option<Refusal> {
+    let marked = Vec::from_iter(with_data.iter().filter(|(node, _)| node.marked_safe == Some(true)));
+    let is_marked_node_behind = marked.iter().any(|(_, position)| position.seqno < highest);
+    if marked.len() <= 1 && !is_marked_node_behind {
+        return None;
+    }
+
+    let names: Vec<&str> = marked.iter().map(|(node, _)| node.name.as_str()).collect();
+    Some(Refusal::new(
+        format!("safe_to_bootstrap is 1 on {}, which contradicts the positions", names.join(", ")),
+        "fresh copies of the state files of all nodes. Also find out who changed the flag",
+    ))
+}
+
+/// Returns a refusal if all nodes with data have shut down cleanly and have `safe_to_bootstrap: 0`.
+///
+/// The last node to shut down cleanly gets `safe_to_bootstrap: 1`, unless the last nodes left simultaneously. If no
+/// node has the flag, a state file may be stale or another node may have been last. Only the logs of all nodes rule
+/// that out.
+fn missing_flag_refusal(with_data: &[NodeWithData<'_>]) -> Option<Refusal> {
+    let are_all_unmarked = with_data.iter().all(|(node, position)| position.clean && node.marked_safe == Some(false));
+    if !are_all_unmarked {
+        return None;
+    }
+
+    Some(Refusal::new(
+        "all nodes shut down cleanly, but none is marked as the last one to leave".to_owned(),
+        "fresh copies of the state files, including those of any other nodes, or the logs of all nodes",
+    ))
+}
+
+/// Returns the key that orders nodes with the same seqno. The one with the greatest key is bootstrapped.
+fn rank_among_equals(node: &BootstrapCandidate) -> (bool, bool, bool, Reverse<&str>) {
+    let is_marked_safe = node.marked_safe == Some(true);
     // The flag is unknown if there is no state file.
-    let merit = |node: &'a BootstrapCandidate| {
-        (
-            !node.has_nil_state_uuid,
-            node.marked_safe == Some(true),
-            node.marked_safe.is_some(),
-            std::cmp::Reverse(&node.name),
-        )
-    };
-    best.map(|(node, _)| *node).max_by_key(|node| merit(node))
+    let has_state_file = node.marked_safe.is_some();
+    (!node.has_nil_state_uuid, is_marked_safe, has_state_file, Reverse(node.name.as_str()))
 }

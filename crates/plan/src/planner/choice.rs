@@ -17,10 +17,11 @@ impl Planner<'_> {
         let preference = |node: &Node| {
             (!node.needs.lacks_tables, node.condition.is_member(), node.condition.accepts_connections(), node.seqno())
         };
+
         let mut sides: Vec<Node> = Vec::new();
         for node in self.select(is_candidate) {
-            match sides.iter_mut().find(|known| known.side() == node.side()) {
-                Some(known) if preference(&node) > preference(known) => *known = node,
+            match sides.iter_mut().find(|side| side.side() == node.side()) {
+                Some(side) if preference(&node) > preference(side) => *side = node,
                 Some(_) => {}
                 None => sides.push(node),
             }
@@ -30,21 +31,26 @@ impl Planner<'_> {
 
     /// Ends the plan with the choice between the saved sides, or with the request for the positions that it depends on.
     pub(super) fn ask_which_data(&mut self) -> ControlFlow<()> {
-        let (steps, contested) = (self.steps, names(&self.select(Node::is_contested)));
+        let steps = self.steps;
+        let contested = names(&self.select(Node::is_contested));
         if contested.is_empty() {
             return self.ask_for_source("No member has data that is known to be right.");
         }
-        let (sides, compare) = (self.sides(), self.compare_sides());
+
+        let sides = self.sides();
+        let compare = self.compare_sides();
         let mut obstacle = format!("Only you can decide whether to keep the data on {}.", list(&contested));
         if !compare.is_empty() {
             obstacle.push_str(" If you already know, as after a restore, skip the steps that dump and compare data.");
         }
         self.obstacles.push(obstacle);
+
         let mut choice = steps.choose_data(&sides);
         let best = self.best_side(&sides).filter(|(best, _)| !best.needs.lacks_tables);
         // Such a node serves no clients, and would rejoin by itself if the network recovered in the meantime.
         self.stop_diverged_nodes(RunbookStage::Rejoin, |condition| condition == Condition::NonPrimary);
         compare.into_iter().for_each(|step| self.push(step));
+
         if let Some((best, advantage)) = &best {
             // The log of a node shows on which side it is, which is enough unless the seqnos decide.
             let needs_positions = matches!(advantage, Advantage::HasMoreWrites | Advantage::HasNewerData);
@@ -63,37 +69,43 @@ impl Planner<'_> {
     /// Returns the side that people keep unless they know better.
     fn best_side(&self, sides: &[Node]) -> Option<(Node, Advantage)> {
         let differences = self.faults.iter().filter_map(|fault| fault.difference.as_ref());
-        let mut complete = differences.flat_map(|known| &known.complete);
+        let mut complete = differences.flat_map(|difference| &difference.complete);
         if let Some(best) = complete.find_map(|name| sides.iter().find(|side| side.name == *name)) {
             return Some((best.clone(), Advantage::HasSkippedChanges));
         }
-        let has_reason = |reason| sides.iter().any(|side| side.reason() == Some(reason));
-        if has_reason(Reason::NoPosition) {
+
+        if has_reason(sides, Reason::NoPosition) {
             let are_alike = sides.len() > 1 && sides.iter().all(|side| side.reason() == Some(Reason::NoPosition));
-            return sides
-                .iter()
-                .find(|side| are_alike && side.host.is_some())
-                .map(|any| (any.clone(), Advantage::None));
+            let with_log = sides.iter().find(|side| side.host.is_some())?;
+            return are_alike.then(|| (with_log.clone(), Advantage::None));
         }
-        let own = sides.iter().find(|side| side.unique.is_none()).filter(|_| !self.state.is_comparison)?;
-        if sides.iter().all(|side| side.name == own.name || self.is_superseded(side, own)) {
-            let is_fork = has_reason(Reason::AheadOfBootstrap);
-            return Some((own.clone(), if is_fork { Advantage::HasMoreWrites } else { Advantage::StayedPrimary }));
-        }
-        if !own.condition.is_member() {
+        if self.state.is_comparison {
             return None;
         }
+
+        let main = sides.iter().find(|side| side.unique.is_none())?;
+        if sides.iter().all(|side| side.name == main.name || self.is_superseded(side, main)) {
+            let is_fork = has_reason(sides, Reason::AheadOfBootstrap);
+            return Some((main.clone(), if is_fork { Advantage::HasMoreWrites } else { Advantage::StayedPrimary }));
+        }
+        if main.condition.is_member() { self.best_side_beside_member(sides, main) } else { None }
+    }
+
+    /// Returns the side to recommend if `member` serves the cluster's own history, which has not superseded all others.
+    fn best_side_beside_member(&self, sides: &[Node], member: &Node) -> Option<(Node, Advantage)> {
         let is_ahead = |node: &&Node| node.reason() == Some(Reason::AheadOfBootstrap) && !node.condition.is_member();
-        let ahead = self.nodes.iter().filter(is_ahead).max_by_key(|node| node.seqno());
-        if let Some(ahead) = ahead.filter(|_| !has_reason(Reason::OtherComponent)) {
-            let is_only_member = self.nodes.iter().all(|node| node.name == own.name || !node.condition.is_member());
+        if !has_reason(sides, Reason::OtherComponent)
+            && let Some(ahead) = self.nodes.iter().filter(is_ahead).max_by_key(|node| node.seqno())
+        {
+            let is_only_member = self.nodes.iter().all(|node| node.name == member.name || !node.condition.is_member());
             // Once the member has passed that position, its own writes may matter more.
-            let is_newest = own.seqno().is_some() && self.nodes.iter().all(|node| node.seqno() <= ahead.seqno());
+            let is_newest = member.seqno().is_some() && self.nodes.iter().all(|node| node.seqno() <= ahead.seqno());
             return (is_only_member && is_newest).then(|| (ahead.clone(), Advantage::HasNewerData));
         }
+
         // Being in service is no advantage over a side that is in service too, and has committed more.
-        let is_behind = sides.iter().any(|side| side.condition.is_member() && side.seqno() > own.seqno());
-        (!is_behind).then(|| (own.clone(), Advantage::IsInService))
+        let is_behind = sides.iter().any(|side| side.condition.is_member() && side.seqno() > member.seqno());
+        (!is_behind).then(|| (member.clone(), Advantage::IsInService))
     }
 
     /// Returns whether `side` has failed to apply a write-set of the cluster's `own` side, is a second component that has
@@ -110,4 +122,9 @@ impl Planner<'_> {
         let is_alone = self.nodes.iter().all(|node| node.name == side.name || node.side() != side.side());
         has_ended || (is_alone && was_bootstrapped_beside(side, own, self.state))
     }
+}
+
+/// Returns whether the model's history sets one of the sides apart for this reason.
+fn has_reason(sides: &[Node], reason: Reason) -> bool {
+    sides.iter().any(|side| side.reason() == Some(reason))
 }

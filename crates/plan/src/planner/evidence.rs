@@ -51,12 +51,20 @@ pub(super) fn collect_first(plan: &mut Plan, repairs: &Repairs) {
     let Some(first) = faults.first().filter(|first| is_failure_in_only_log(state, first)) else { return };
     let Some(question) = find_open_question(plan, state, first) else {
         // The repair comes first, and a collection that the plan needs later shows its command there.
-        let last = plan.steps.last_mut().filter(|last| last.action == Action::Collect && !last.offers_continuation);
-        last.into_iter().for_each(|last| last.subject = Some(Subject::Evidence));
+        if let Some(last) = plan.steps.last_mut()
+            && last.action == Action::Collect
+            && !last.offers_continuation
+        {
+            last.subject = Some(Subject::Evidence);
+        }
         return;
     };
-    let request = Steps::new(state).request_evidence(question);
 
+    insert_request(plan, Steps::new(state).request_evidence(question));
+}
+
+/// Inserts `request` after the urgent steps, or merges it with the plan's own collection if FIX shows that next.
+fn insert_request(plan: &mut Plan, request: Step) {
     // Whatever can wait for a dump can wait for the collection too.
     let before_dumps = plan.steps.iter().position(|step| step.action == Action::Dump).unwrap_or(plan.steps.len());
     let position = plan.steps[..before_dumps].iter().rposition(is_urgent).map_or(0, |last| last + 1);

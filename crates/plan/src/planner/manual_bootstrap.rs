@@ -22,20 +22,9 @@ impl Planner<'_> {
     /// Returns whether the highest seqno is all that decides: the nodes are known, none is chosen, and nothing suggests
     /// a second history.
     pub(super) fn does_highest_seqno_decide(&self) -> bool {
-        let (state, platform) = (self.state, self.steps.platform());
-        let is_comparable = |node: &Node| {
-            // The cluster has continued without such a node, so it is no candidate, and its data is saved.
-            let is_superseded = !node.is_contested()
-                && match node.reason() {
-                    Some(Reason::LostVote { .. } | Reason::AheadOfBootstrap) => true,
-                    Some(Reason::AheadOfCluster) => node.last_view == LastView::LeftEarlier,
-                    _ => false,
-                };
-            let may_be_only_copy = node.is_damaged() && node.last_service == LastService::LastMember;
-            (node.unique.is_none() || is_superseded)
-                && node.last_service != LastService::Standalone
-                && !may_be_only_copy
-        };
+        let state = self.state;
+        let platform = self.steps.platform();
+
         self.nodes.len() > 1
             && state.choices.keep.is_none()
             && self.nodes.iter().all(is_comparable)
@@ -65,35 +54,56 @@ impl Planner<'_> {
         self.planned.extend([steps.collect(), Steps::introduce_manual_bootstrap(is_fallback)]);
         self.nodes.iter_mut().for_each(|node| node.is_host_unreachable = false);
         self.stop_all_servers();
+
         // The repairs that are already planned are not repeated.
         (self.online_fixes, self.arbitrator_fixes, self.fixes_after_saving, self.offline_fixes) = Default::default();
-        self.fix(&Vec::from_iter(self.faults.iter().filter(|fault| !fault.is_corrected)), |_| true);
+        let open_faults = Vec::from_iter(self.faults.iter().filter(|fault| !fault.is_corrected));
+        self.fix(&open_faults, |_| true);
+
         let candidates = self.select(is_trusted);
-        for node in self.select(|_| true) {
-            self.remove_bootstrap_flag(&node, Rejoin);
-            if self.has_unapplied_changes(&node) {
-                self.planned.extend(steps.apply_changes(&node));
-            }
-        }
-        candidates.iter().for_each(|node| self.examine_if_unexplained(node));
-        for node in &candidates {
-            self.push(steps.show_position(node, self.has_planned(Action::RecoverPosition, node)));
-        }
-        self.clean_up_after_transfers();
-        steps.bootstrap_highest(&candidates).into_iter().for_each(|step| self.record(step));
-        for fix in std::mem::take(&mut self.online_fixes) {
-            self.planned.push(fix.on(NodeRole::MostAdvanced, &[]));
-        }
-        let are_all_candidates = candidates.len() == self.nodes.len();
-        for node in &candidates {
-            let start = self.with_holds_released(steps.start(node, None).joining(2));
-            self.record(Steps::unless_bootstrapped(start, node, are_all_candidates));
-        }
+        self.prepare_all_starts();
+        self.bootstrap_most_advanced(&candidates);
+
         if self.rejoin().is_continue() {
             self.start_arbitrators();
             self.verify();
         }
         self.planned
+    }
+
+    /// Removes the bootstrap settings of every node, and makes its container use a changed definition.
+    fn prepare_all_starts(&mut self) {
+        for node in self.nodes.clone() {
+            self.remove_bootstrap_flag(&node, Rejoin);
+            if self.has_unapplied_changes(&node) {
+                self.planned.extend(self.steps.apply_changes(&node));
+            }
+        }
+    }
+
+    /// Has a person compare the positions of `candidates`, bootstrap the most advanced one, and start the others.
+    fn bootstrap_most_advanced(&mut self, candidates: &[Node]) {
+        let steps = self.steps;
+        for node in candidates {
+            self.examine_if_unexplained(node);
+        }
+        for node in candidates {
+            self.push(steps.show_position(node, self.has_planned(Action::RecoverPosition, node)));
+        }
+        self.clean_up_after_transfers();
+
+        for step in steps.bootstrap_highest(candidates) {
+            self.record(step);
+        }
+        for fix in std::mem::take(&mut self.online_fixes) {
+            self.planned.push(fix.on(NodeRole::MostAdvanced, &[]));
+        }
+
+        let are_all_candidates = candidates.len() == self.nodes.len();
+        for node in candidates {
+            let start = self.with_holds_released(steps.start(node, None).joining(2));
+            self.record(Steps::unless_bootstrapped(start, node, are_all_candidates));
+        }
     }
 
     /// Stops every server that runs, or that a manager may start, after a check that none is Primary.
@@ -105,6 +115,7 @@ impl Planner<'_> {
                 || ((self.is_restarted_by_manager(node) || self.is_restarted_by_unit(node))
                     && !self.has_planned(Action::Stop, node))
         });
+
         may_run.iter().for_each(|node| self.push(steps.check_not_primary(node)));
         self.planned.extend(steps.release_resource(Ban::All));
         for node in &may_run {
@@ -112,10 +123,25 @@ impl Planner<'_> {
             let stop = if node.condition.accepts_connections() { Steps::stop } else { Steps::stop_starting };
             self.push(stop(steps, node, Rejoin, ", so that its position is final"));
         }
+
         for node in self.select(|node| !is_managed && !self.has_planned(Action::Stop, node)) {
             self.push(steps.check_stopped(&node, NodeRole::Joiner));
         }
     }
+}
+
+/// Returns whether nothing about the data of a node speaks against a choice by seqno.
+fn is_comparable(node: &Node) -> bool {
+    // The cluster has continued without such a node, so it is no candidate, and its data is saved.
+    let is_superseded = !node.is_contested()
+        && match node.reason() {
+            Some(Reason::LostVote { .. } | Reason::AheadOfBootstrap) => true,
+            Some(Reason::AheadOfCluster) => node.last_view == LastView::LeftEarlier,
+            _ => false,
+        };
+    let may_be_only_copy = node.is_damaged() && node.last_service == LastService::LastMember;
+
+    (node.unique.is_none() || is_superseded) && node.last_service != LastService::Standalone && !may_be_only_copy
 }
 
 /// Returns the steps of the manual bootstrap among `all`, which is the result of [`Planner::bootstrap_manually`] with the

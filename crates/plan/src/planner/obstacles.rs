@@ -16,8 +16,10 @@ pub(super) fn remove_before_starts(repairs: &Repairs, planned: Vec<Step>) -> Vec
     if repairs.obstacles.is_empty() && !repairs.faults.iter().any(|fault| fault.is_corrected) {
         return planned;
     }
+
     let mut result =
         Vec::from_iter(insert_repairs(repairs, &[], planned).into_iter().map(|step| with_fallback(repairs, step)));
+
     // Clients must not reach a node before it has passed the last check.
     result.retain(|step| !step.change().is_some_and(admits_clients));
     if let Some(last) = result.iter().rposition(|step| step.action == Action::Verify) {
@@ -35,39 +37,19 @@ fn admits_clients(change: &Change) -> bool {
 
 /// Completes `planned`, which follows the steps `earlier`.
 fn insert_repairs(repairs: &Repairs, earlier: &[Step], planned: Vec<Step>) -> Vec<Step> {
-    let (steps, mut result) = (Steps::new(&repairs.state), earlier.to_vec());
+    let mut result = earlier.to_vec();
     for mut step in planned {
         // The repair may have been moved before an earlier start.
-        if step.repair.is_some() && is_done(&step, &result) {
-            continue;
-        }
         if step.repair.is_some() {
-            let is_repaired = |node: &String| {
-                result.iter().any(|earlier| earlier.change() == step.change() && earlier.nodes.contains(node))
-            };
-            let (role, remaining) =
-                (step.role, Vec::from_iter(step.nodes.iter().filter(|node| !is_repaired(node)).cloned()));
-            if remaining.len() < step.nodes.len() {
-                step = step.on(role, &remaining);
+            if is_done(&step, &result) {
+                continue;
             }
+            step = without_repaired_nodes(step, &result);
         }
+
         for obstacle in &repairs.obstacles {
-            let is_serving = |node: &&Node| {
-                obstacle.is_on(&node.name) && !step.nodes.contains(&node.name) && is_member(node, &result)
-            };
-            let members = Vec::from_iter(repairs.state.nodes.iter().filter(is_serving));
-            let is_last_chance = step.action == Action::Verify && repeats_fault(obstacle, repairs, &result);
-            if !is_last_chance && !is_in_the_way(obstacle, &step, !members.is_empty()) {
-                continue;
-            }
-            let repair = steps.repair(&obstacle.repair, step.stage.min(RunbookStage::Rejoin));
-            if is_done(&repair, &result) {
-                continue;
-            }
-            result.push(repair);
-            for member in members.into_iter().filter(|_| obstacle.repair.takes_effect == TakesEffect::AfterTlsReload) {
-                result.push(Step { stage: step.stage, ..steps.reload_tls(member) });
-            }
+            let removal = removal_before(&step, obstacle, repairs, &result);
+            result.extend(removal);
         }
         for branch in &mut step.branches {
             branch.steps = insert_repairs(repairs, &result, std::mem::take(&mut branch.steps));
@@ -77,12 +59,46 @@ fn insert_repairs(repairs: &Repairs, earlier: &[Step], planned: Vec<Step>) -> Ve
     result.split_off(earlier.len())
 }
 
+/// Returns `repair` without the nodes on which the steps `earlier` have made its change.
+fn without_repaired_nodes(repair: Step, earlier: &[Step]) -> Step {
+    let is_repaired =
+        |node: &String| earlier.iter().any(|step| step.change() == repair.change() && step.nodes.contains(node));
+    let remaining = Vec::from_iter(repair.nodes.iter().filter(|node| !is_repaired(node)).cloned());
+
+    let role = repair.role;
+    if remaining.len() < repair.nodes.len() { repair.on(role, &remaining) } else { repair }
+}
+
+/// Returns the steps that remove `obstacle`, if that is due before `step` and the steps `earlier` have not done it.
+fn removal_before(step: &Step, obstacle: &Obstacle, repairs: &Repairs, earlier: &[Step]) -> Vec<Step> {
+    let is_serving =
+        |node: &&Node| obstacle.is_on(&node.name) && !step.nodes.contains(&node.name) && is_member(node, earlier);
+    let members = Vec::from_iter(repairs.state.nodes.iter().filter(is_serving));
+    let is_last_chance = step.action == Action::Verify && repeats_fault(obstacle, repairs, earlier);
+    if !is_last_chance && !is_in_the_way(obstacle, step, !members.is_empty()) {
+        return Vec::new();
+    }
+
+    let steps = Steps::new(&repairs.state);
+    let repair = steps.repair(&obstacle.repair, step.stage.min(RunbookStage::Rejoin));
+    if is_done(&repair, earlier) {
+        return Vec::new();
+    }
+
+    let mut removal = vec![repair];
+    if obstacle.repair.takes_effect == TakesEffect::AfterTlsReload {
+        removal.extend(members.into_iter().map(|member| Step { stage: step.stage, ..steps.reload_tls(member) }));
+    }
+    removal
+}
+
 /// Returns whether `obstacle` would make `step` fail. `is_on_member` says whether another node, which serves, has it.
 fn is_in_the_way(obstacle: &Obstacle, step: &Step, is_on_member: bool) -> bool {
     let is_own = step.nodes.iter().any(|node| obstacle.is_on(node));
     let is_kept_out = step.nodes.iter().any(|node| obstacle.keeps_out.contains(node));
     let is_mutual = obstacle.fails.condition().is_mutual;
     let needs_restart = obstacle.repair.takes_effect == TakesEffect::AtNextStart;
+
     match step.action {
         _ if admits_clients(&obstacle.repair.change) => false,
         // A member does not use an option that was changed after its start, so that does not keep a joiner out.
@@ -157,11 +173,15 @@ pub(super) fn postponed_repairs(repairs: &Repairs, planned: &[Step]) -> Vec<Step
     if planned.iter().any(|step| step.action == Action::Verify) {
         return Vec::new();
     }
-    let (steps, stage, mut postponed) = (Steps::new(&repairs.state), RunbookStage::Fix, Vec::new());
+
+    let steps = Steps::new(&repairs.state);
+    let stage = RunbookStage::Fix;
     let open = repairs.faults.iter().filter(|fault| !fault.is_corrected);
     let is_needed =
         |obstacle: &&Obstacle| repairs.state.nodes.iter().any(|node| obstacle.is_on(&node.name) && must_rejoin(node));
     let removals = repairs.obstacles.iter().filter(is_needed).map(|obstacle| steps.repair(&obstacle.repair, stage));
+
+    let mut postponed = Vec::new();
     for step in open.flat_map(|fault| fixes_of(repairs, fault, stage)).chain(removals) {
         if !is_done(&step, planned) && !is_done(&step, &postponed) {
             let (run, example, check) = Default::default();
@@ -185,6 +205,7 @@ impl Planner<'_> {
         {
             return;
         }
+
         self.planned.retain(|step| (step.action, step.precondition) != (Action::Protect, Precondition::NodeRunning));
         for node in self.select(|node| node.name != member.name && node.condition != Condition::Down) {
             self.push(steps.stop_starting(&node, RunbookStage::Rejoin, ""));

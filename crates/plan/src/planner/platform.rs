@@ -87,26 +87,40 @@ impl Planner<'_> {
     /// Does what must precede any fix: a fix must not touch the volume of another container, and a change to the
     /// template must not restart the pods of a cluster that is about to be bootstrapped.
     pub(super) fn prepare_containers(&mut self) {
-        let steps = self.steps;
-        for node in self.select(must_rejoin) {
-            if self.situation.has_primary_component()
-                && !node.condition.is_member()
-                && let Some(check) = steps.check_own_volume(&node)
-            {
-                // The check has a repair as its branch, during which no other diverged node may rejoin.
-                if self.nodes.iter().any(|other| other.name != node.name && other.unique.is_some()) {
-                    self.stop_diverged_nodes(RunbookStage::Confirm, Condition::may_connect);
-                }
-                self.push(check);
-            }
+        if self.situation.has_primary_component() {
+            self.check_own_volumes();
         }
+
         if self.stops_all_units() {
             self.stop_all_units();
         }
-        let reason = ", because the cluster must be bootstrapped";
         if self.bans_all_nodes() {
-            // Pacemaker may have restored the cluster since the evidence was gathered.
-            for node in self.select(|_| !self.state.is_keep_chosen()) {
+            self.ban_all_nodes();
+        }
+        if self.stops_all_pods() {
+            self.stop_all_pods();
+        }
+    }
+
+    /// Checks that each container that must rejoin has a volume of its own.
+    fn check_own_volumes(&mut self) {
+        for node in self.select(|node| must_rejoin(node) && !node.condition.is_member()) {
+            let Some(check) = self.steps.check_own_volume(&node) else { continue };
+
+            // The check has a repair as its branch, during which no other diverged node may rejoin.
+            if self.nodes.iter().any(|other| other.name != node.name && other.unique.is_some()) {
+                self.stop_diverged_nodes(RunbookStage::Confirm, Condition::may_connect);
+            }
+            self.push(check);
+        }
+    }
+
+    /// Stops the servers under Pacemaker. Unless the operator has chosen the data, checks first that none is Primary.
+    fn ban_all_nodes(&mut self) {
+        let steps = self.steps;
+        // Pacemaker may have restored the cluster since the evidence was gathered.
+        if !self.state.is_keep_chosen() {
+            for node in self.nodes.clone() {
                 let mut check = Step { stage: RunbookStage::Confirm, ..steps.check_not_primary(&node) };
                 if self.state.has_bootstrap_loop() {
                     check.text +=
@@ -115,27 +129,32 @@ impl Planner<'_> {
                 }
                 self.push(check);
             }
-            // A frozen server cannot shut down, so it is stopped after the repair that resumes it.
-            let can_stop = |node: &Node| self.is_restarted_by_manager(node) && !node.may_be_frozen();
-            for node in self.select(|node| can_stop(node) && !self.has_planned(Action::Stop, node)) {
-                let stop = if node.condition.is_member() { Steps::stop } else { Steps::stop_starting };
-                self.push(stop(
-                    steps,
-                    &node,
-                    RunbookStage::Fix,
-                    ", so that Pacemaker does not bootstrap a node by itself",
-                ));
-            }
         }
-        if let Some(stop) = steps.stop_cluster(RunbookStage::Fix, reason).filter(|_| self.stops_all_pods()) {
-            // Somebody may have restored the cluster since the evidence was gathered.
-            for node in self.select(|_| !self.state.is_keep_chosen()) {
+
+        // A frozen server cannot shut down, so it is stopped after the repair that resumes it.
+        let can_stop = |node: &Node| self.is_restarted_by_manager(node) && !node.may_be_frozen();
+        for node in self.select(|node| can_stop(node) && !self.has_planned(Action::Stop, node)) {
+            let stop = if node.condition.is_member() { Steps::stop } else { Steps::stop_starting };
+            let reason = ", so that Pacemaker does not bootstrap a node by itself";
+            self.push(stop(steps, &node, RunbookStage::Fix, reason));
+        }
+    }
+
+    /// Scales the StatefulSet down. Unless the operator has chosen the data, checks first that no pod is in service.
+    fn stop_all_pods(&mut self) {
+        let steps = self.steps;
+        let reason = ", because the cluster must be bootstrapped";
+        let Some(stop) = steps.stop_cluster(RunbookStage::Fix, reason) else { return };
+
+        // Somebody may have restored the cluster since the evidence was gathered.
+        if !self.state.is_keep_chosen() {
+            for node in self.nodes.clone() {
                 let is_down = node.condition == Condition::Down;
                 let check = if is_down { steps.check_not_ready(&node) } else { steps.check_not_primary(&node) };
                 self.push(Step { stage: RunbookStage::Confirm, ..check });
             }
-            self.push(stop);
         }
+        self.push(stop);
     }
 
     /// Removes what would make a start of the selected nodes a bootstrap: a flag of the container, or an option.
@@ -189,10 +208,12 @@ impl Planner<'_> {
         if let Some(step) = steps.look_for_bootstrap_setting(node, stage) {
             self.push_removal(step, node);
         }
+
         let has_flag = steps.shell(&node.name).may_have_bootstrap_flag();
         if !has_flag || !self.push_removal(steps.remove_bootstrap_flag(node, stage), node) {
             return;
         }
+
         // Each pod keeps the flag until it is deleted.
         for pod in self.nodes.iter_mut().filter(|_| steps.has_stateful_set()) {
             pod.needs.has_pending_change |= steps.shell(&pod.name).may_have_bootstrap_flag();
@@ -204,6 +225,7 @@ impl Planner<'_> {
         let steps = self.steps;
         let Some(step) = steps.end_bootstrap(chosen) else { return };
         self.push(step);
+
         let keeps_flag =
             steps.has_stateful_set() || steps.shell(&chosen.name).host.platform.has_bootstrap_flag == Some(true);
         for node in self.nodes.iter_mut().filter(|node| node.name == chosen.name) {
@@ -217,6 +239,7 @@ impl Planner<'_> {
         if self.has_planned(Action::Stop, node) || self.stops_all_pods() {
             return;
         }
+
         // The next step needs access to the host anyway.
         let reached = Node { is_host_unreachable: false, ..node.clone() };
         let is_restarted = self.is_restarted_by_manager(&reached) || self.is_restarted_by_unit(&reached);
@@ -261,6 +284,7 @@ impl Planner<'_> {
         let mut pods = self.select(must_rejoin);
         pods.extend(self.excluded_pods());
         pods.sort_by_key(|pod| steps.shell(&pod.name).host.platform.stateful_set().map(|(_, ordinal)| ordinal));
+
         if !self.stops_all_pods() {
             self.rejoin_in_order(&pods);
         } else if !pods.is_empty() {
@@ -300,52 +324,73 @@ impl Planner<'_> {
     /// Names the manager at the beginning of the plan, and suspends it for as long as the plan starts and stops servers.
     /// `presumed_primary` is the node on which the plan checks that the cluster is running.
     pub(super) fn respect_manager(&mut self, presumed_primary: Option<&String>) {
-        let steps = self.steps;
-        let Some(notice) = steps.manager_notice().filter(|_| self.planned.iter().any(needs_manager_notice)) else {
+        if !self.planned.iter().any(needs_manager_notice) {
             return;
-        };
-        let mut first = vec![notice];
-        let needs_repair =
-            self.faults.iter().flat_map(|fault| &fault.remedies).any(|remedy| remedy.kind == RemedyKind::Fix);
-        first.extend((self.state.may_pacemaker_recover() && !needs_repair).then(Steps::let_pacemaker_recover));
-        if self.planned.iter().any(|step| starts_or_stops(step) || step.stage == RunbookStage::Verify) {
-            let release = steps.release_resource(Ban::OutOfService { except: presumed_primary });
-            // Pacemaker kills a server that does not stop in time, so a frozen one is resumed first.
-            let is_frozen =
-                |name: &String| self.state.nodes.iter().any(|node| node.name == *name && node.may_be_frozen());
-            let can_resume = release.is_some() && self.state.nodes.iter().all(|node| node.unique.is_none());
-            let resumes = self.planned.extract_if(.., |step| {
-                let acts_at_once =
-                    step.repair.as_ref().is_some_and(|repair| repair.takes_effect == TakesEffect::AtOnce);
-                can_resume && acts_at_once && step.stage == RunbookStage::Fix && step.nodes.iter().any(is_frozen)
-            });
-            for resume in resumes {
-                let text = format!("{} Then wait a minute, because the quorum may return.", resume.text);
-                first.push(Step { stage: RunbookStage::Isolate, text, ..resume });
-            }
-            // The release bans the nodes, which would stop one that has become Primary.
-            let checks =
-                self.planned.extract_if(.., |step| release.is_some() && step.question == Some(Question::IsNotPrimary));
-            first.extend(checks.map(|check| Step { stage: RunbookStage::Isolate, ..check }));
-            let has_member = self.state.nodes.iter().any(|node| node.condition == Condition::Member);
-            for node in self.state.nodes.iter().filter(|node| node.condition == Condition::Unreachable) {
-                let check = Step { stage: RunbookStage::Isolate, ..steps.check_not_primary(node) };
-                let is_banned = release.as_ref().is_some_and(|release| release.banned_nodes.contains(&node.name));
-                if is_banned && !has_member && !first.iter().any(|earlier| earlier.covers(&check)) {
-                    first.push(check);
-                }
-            }
-            first.extend(release);
         }
+        let Some(notice) = self.steps.manager_notice() else { return };
+
+        let mut opening = vec![notice];
+        let needs_repair = self.faults.iter().any(|fault| fault.has_remedy(RemedyKind::Fix));
+        if self.state.may_pacemaker_recover() && !needs_repair {
+            opening.push(Steps::let_pacemaker_recover());
+        }
+
+        let needs_release = self.planned.iter().any(|step| starts_or_stops(step) || step.stage == RunbookStage::Verify);
+        if needs_release
+            && let Some(release) = self.steps.release_resource(Ban::OutOfService { except: presumed_primary })
+        {
+            self.resume_frozen_servers_first(&mut opening);
+            self.check_before_bans(&release.banned_nodes, &mut opening);
+            opening.push(release);
+        }
+
         let is_suspended = self.planned.iter().any(starts_or_stops) && !self.is_left_to_manager();
-        if let Some((suspend, resume)) = steps.suspend_and_resume().filter(|_| is_suspended) {
-            first.push(suspend);
+        if is_suspended && let Some((suspend, resume)) = self.steps.suspend_and_resume() {
+            opening.push(suspend);
             // A plan that ends early leaves the manager suspended, and the next one resumes it.
             if let Some(index) = self.planned.iter().position(|step| step.stage == RunbookStage::Verify) {
                 self.planned.insert(index, resume);
             }
         }
-        self.planned.splice(0..0, first);
+
+        self.planned.splice(0..0, opening);
+    }
+
+    /// Moves the repairs that resume frozen servers to `opening`, unless a node may have writes that the cluster lacks.
+    /// Pacemaker kills a server that does not stop in time.
+    fn resume_frozen_servers_first(&mut self, opening: &mut Vec<Step>) {
+        let state = self.state;
+        if state.nodes.iter().any(|node| node.unique.is_some()) {
+            return;
+        }
+
+        let is_frozen = |name: &String| state.nodes.iter().any(|node| node.name == *name && node.may_be_frozen());
+        let resumes = self.planned.extract_if(.., |step| {
+            let acts_at_once = step.repair.as_ref().is_some_and(|repair| repair.takes_effect == TakesEffect::AtOnce);
+            acts_at_once && step.stage == RunbookStage::Fix && step.nodes.iter().any(is_frozen)
+        });
+        for resume in resumes {
+            let text = format!("{} Then wait a minute, because the quorum may return.", resume.text);
+            opening.push(Step { stage: RunbookStage::Isolate, text, ..resume });
+        }
+    }
+
+    /// Puts the checks that nodes are not Primary into `opening`, because a ban would stop one that has become so.
+    fn check_before_bans(&mut self, banned: &[String], opening: &mut Vec<Step>) {
+        let checks = self.planned.extract_if(.., |step| step.question == Some(Question::IsNotPrimary));
+        opening.extend(checks.map(|check| Step { stage: RunbookStage::Isolate, ..check }));
+
+        let nodes = &self.state.nodes;
+        if nodes.iter().any(|node| node.condition == Condition::Member) {
+            return;
+        }
+        for node in nodes.iter().filter(|node| node.condition == Condition::Unreachable && banned.contains(&node.name))
+        {
+            let check = Step { stage: RunbookStage::Isolate, ..self.steps.check_not_primary(node) };
+            if !opening.iter().any(|earlier| earlier.covers(&check)) {
+                opening.push(check);
+            }
+        }
     }
 }
 

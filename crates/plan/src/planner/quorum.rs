@@ -47,10 +47,22 @@ fn is_missing(node: &Node) -> bool {
     is_trusted(node) && !is_survivor(node) && !(node.is_new && node.condition == Condition::Detached)
 }
 
+/// Returns whether a node was in the last primary view, and is now down or unreachable.
+fn is_lost_voter(node: &Node) -> bool {
+    node.last_view == LastView::Member && is_absent(node)
+}
+
+/// Returns whether the server of a node may be running, and no log shows what it has done.
+fn is_unseen(node: &Node) -> bool {
+    let has_empty_log = node.runs.started_at.is_none() && node.seqno().is_none() && !node.is_collected;
+    (node.host.is_none() || has_empty_log) && node.condition != Condition::Down
+}
+
 /// Returns the most advanced running node, if the evidence or a check can show that no other node is Primary or ahead of it.
 fn node_to_force<'n>(state: &ClusterState, nodes: &'n [Node]) -> Option<&'n Node> {
     let survivors = Vec::from_iter(nodes.iter().filter(|node| is_survivor(node)));
     let best = *survivors.iter().rev().max_by_key(|node| node.seqno())?;
+
     let can_check = best.last_view == LastView::Member
         && best.seqno().is_some()
         && state.state_uuid.is_some()
@@ -60,6 +72,7 @@ fn node_to_force<'n>(state: &ClusterState, nodes: &'n [Node]) -> Option<&'n Node
         true => can_check && is_trusted(node) && node.was_dropped() && !node.is_host_unreachable,
         false => !is_missing(node) || node.has_stopped_behind(best) || (can_check && node.seqno() <= best.seqno()),
     };
+
     let are_comparable = survivors.len() == 1 || survivors.iter().all(|node| node.seqno().is_some());
     (are_comparable && !state.has_unseen_members && nodes.iter().all(can_be_ruled_out)).then_some(best)
 }
@@ -79,111 +92,169 @@ impl Planner<'_> {
 
     /// Brings back the members of the last primary view, which loses nothing. Uses `pc.bootstrap` if that cannot succeed.
     pub(super) fn restore_quorum(&mut self) -> ControlFlow<()> {
-        let (state, steps) = (self.state, self.steps);
-        let is_recovering = self.situation == Situation::Recovering;
-        let is_present = |node: &Node| is_survivor(node) || (is_recovering && node.is_waiting());
-        let blockers = state.recovery_blockers.as_deref().filter(|_| is_recovering).unwrap_or_default();
-        // A node that had left earlier keeps pc.recovery from completing, or restores its own, older view.
-        let is_blocker =
-            |node: &Node| blockers.contains(&node.name) || (is_recovering && node.last_view == LastView::LeftEarlier);
-        for node in self.select(|node| is_blocker(node) && node.condition != Condition::Down) {
-            self.push(steps.stop_starting(&node, Rejoin, ", so that the other nodes can recover without it"));
-        }
-        let has_old_options =
-            |node: &Node| !is_recovering && node.condition == Condition::Joining && node.needs.restart;
-        for node in self.select(has_old_options) {
-            self.push(steps.stop_starting(&node, Rejoin, ", because the repair takes effect only at a start"));
-        }
-        let Some(best) = self.select(is_present).into_iter().rev().max_by_key(Node::seqno) else {
+        self.stop_hindering_starts();
+        let present = self.select(|node| self.is_present(node));
+        let Some(best) = present.into_iter().rev().max_by_key(Node::seqno) else {
             return self.ask_for_source("No running node has data that is known to be right.");
         };
         self.stop_diverged_nodes(Rejoin, Condition::may_connect);
-        let has_vote = |node: &Node| is_recovering || node.last_view == LastView::Member;
-        let awaited = self.select(|node| is_missing(node) && !is_present(node) && has_vote(node) && !is_blocker(node));
-        let can_force = !is_recovering && node_to_force(state, &self.nodes).is_some();
-        let lacks_voter = self.nodes.iter().any(|node| !is_trusted(node) && has_vote(node));
-        let cannot_recover =
-            has_lost_uuid(state) || (awaited.is_empty() && (!state.choices.without.is_empty() || lacks_voter));
-        if can_force && cannot_recover {
-            self.stop_missing_nodes();
-            for step in self.force_steps(&best) {
-                let step = if matches!(step.question, Some(Question::IsNotAheadOf(_))) {
-                    self.or_full_stop(step, "If not")
-                } else {
-                    step
-                };
-                self.push(step);
-            }
+
+        let awaited = self.select(|node| self.is_awaited(node));
+        let can_force = !self.is_recovering() && node_to_force(self.state, &self.nodes).is_some();
+        if can_force && self.is_waiting_futile(&awaited) {
+            self.force_quorum(&best);
             return Continue(());
         }
+
         // The steps of a branch have no branches, so a failed comparison would only lead to this plan again.
         let needs_no_comparison = self.force_steps(&best).iter().all(|step| !step.runs_recovery);
-        let force = (can_force && awaited.is_empty() && needs_no_comparison).then(|| {
+        let force = if can_force && awaited.is_empty() && needs_no_comparison {
             self.stop_missing_nodes();
-            self.force_steps(&best)
-        });
+            Some(self.force_steps(&best))
+        } else {
+            None
+        };
         self.await_members(&best, &awaited, force);
         Continue(())
+    }
+
+    /// Returns whether pc.recovery is to restore the primary component.
+    fn is_recovering(&self) -> bool {
+        self.situation == Situation::Recovering
+    }
+
+    /// Returns whether a node is running, and waits for the other members of its last view.
+    fn is_present(&self, node: &Node) -> bool {
+        is_survivor(node) || (self.is_recovering() && node.is_waiting())
+    }
+
+    /// Returns whether a node counts toward the quorum that is to be restored.
+    fn has_vote(&self, node: &Node) -> bool {
+        self.is_recovering() || node.last_view == LastView::Member
+    }
+
+    /// Returns whether a node must stay stopped during pc.recovery.
+    fn blocks_recovery(&self, node: &Node) -> bool {
+        let blockers = self.state.recovery_blockers.as_deref().unwrap_or_default();
+        // A node that had left earlier keeps pc.recovery from completing, or restores its own, older view.
+        self.is_recovering() && (blockers.contains(&node.name) || node.last_view == LastView::LeftEarlier)
+    }
+
+    /// Returns whether the plan brings a node back in order to restore the quorum.
+    fn is_awaited(&self, node: &Node) -> bool {
+        is_missing(node) && !self.is_present(node) && self.has_vote(node) && !self.blocks_recovery(node)
+    }
+
+    /// Returns whether the quorum cannot return by itself, even if the `awaited` members do.
+    fn is_waiting_futile(&self, awaited: &[Node]) -> bool {
+        let has_lost_nodes = !self.state.choices.without.is_empty();
+        let lacks_voter = self.nodes.iter().any(|node| !is_trusted(node) && self.has_vote(node));
+
+        has_lost_uuid(self.state) || (awaited.is_empty() && (has_lost_nodes || lacks_voter))
+    }
+
+    /// Stops the servers that block pc.recovery, or that are starting with options that the plan has repaired.
+    fn stop_hindering_starts(&mut self) {
+        let steps = self.steps;
+        if self.is_recovering() {
+            for node in self.select(|node| self.blocks_recovery(node) && node.condition != Condition::Down) {
+                self.push(steps.stop_starting(&node, Rejoin, ", so that the other nodes can recover without it"));
+            }
+        } else {
+            for node in self.select(|node| node.condition == Condition::Joining && node.needs.restart) {
+                self.push(steps.stop_starting(&node, Rejoin, ", because the repair takes effect only at a start"));
+            }
+        }
+    }
+
+    /// Makes `best` Primary with `pc.bootstrap`. If another node turns out to be ahead, all servers are stopped
+    /// instead.
+    fn force_quorum(&mut self, best: &Node) {
+        self.stop_missing_nodes();
+        for mut step in self.force_steps(best) {
+            if matches!(step.question, Some(Question::IsNotAheadOf(_))) {
+                step = self.or_full_stop(step, "If not");
+            }
+            self.push(step);
+        }
     }
 
     /// Starts the `awaited` members, and waits until `best` is Primary. `force` are the steps in case it does not become so.
     fn await_members(&mut self, best: &Node, awaited: &[Node], force: Option<Vec<Step>>) {
         let steps = self.steps;
+        let can_force = force.is_some();
         let absent = Vec::from_iter(awaited.iter().filter(|node| is_absent(node) || may_be_primary(node)));
-        absent.iter().for_each(|node| self.examine_if_unexplained(node));
-        let must_stop = |node: &Node| !absent.is_empty() && is_outdated_survivor(node) && !is_outdated_survivor(best);
-        for node in self.select(must_stop) {
-            self.push(steps.stop(&node, Rejoin, ", so that it cannot restore its own, older view"));
+        for node in &absent {
+            self.examine_if_unexplained(node);
         }
-        // Several members without logs may have continued together, and would then be ahead of the view that they restore.
-        let is_unseen = |node: &Node| {
-            let has_empty_log = node.runs.started_at.is_none() && node.seqno().is_none() && !node.is_collected;
-            (node.host.is_none() || has_empty_log) && node.condition != Condition::Down
+
+        if !absent.is_empty() && !is_outdated_survivor(best) {
+            for node in self.select(is_outdated_survivor) {
+                self.push(steps.stop(&node, Rejoin, ", so that it cannot restore its own, older view"));
+            }
+        }
+        self.start_absent_members(&absent);
+        self.start_arbitrators_for_quorum(can_force);
+
+        let wait = steps.wait_for_quorum(best, absent.first().copied(), can_force);
+        let wait = match force {
+            Some(force) => wait.or_else("If it is still non-Primary after a minute:", force),
+            None => self.with_fallback_of_wait(wait, &absent),
         };
-        let lost_arbitrators =
-            self.arbitrators.iter().filter(|node| node.last_view == LastView::Member && is_absent(node));
-        let may_be_ahead = absent.iter().copied().chain(lost_arbitrators).filter(|node| is_unseen(node)).count() > 1;
-        for node in absent.iter().filter(|node| !(may_be_ahead && is_unseen(node))) {
-            self.push(steps.start_for_quorum(node));
+        self.push(wait);
+
+        for node in absent {
+            self.push(steps.wait_for_join(node).joining(2).omitted_from_outline());
         }
+    }
+
+    /// Starts the `absent` members, except those that may be ahead of the running nodes.
+    fn start_absent_members(&mut self, absent: &[&Node]) {
+        // Several members without logs may have continued together, and would then be ahead of the view that they restore.
+        let lost_arbitrators = self.arbitrators.iter().filter(|node| is_lost_voter(node));
+        let may_be_ahead = absent.iter().copied().chain(lost_arbitrators).filter(|node| is_unseen(node)).count() > 1;
+
+        for node in absent.iter().filter(|node| !(may_be_ahead && is_unseen(node))) {
+            self.push(self.steps.start_for_quorum(node));
+        }
+    }
+
+    /// Starts the arbitrators of the last primary view. If the plan `can_force` the quorum, also restarts the repaired
+    /// ones.
+    fn start_arbitrators_for_quorum(&mut self, can_force: bool) {
+        let steps = self.steps;
         for arbitrator in self.arbitrators.clone().iter().filter(|node| node.last_view == LastView::Member) {
             // With no primary component left, a log that ends in one is that of a garbd that has died.
             if is_absent(arbitrator) || matches!(arbitrator.condition, Condition::PresumedMember | Condition::Unknown) {
                 let reason = " The primary component recovers when its members reconnect.";
                 self.push(steps.start_arbitrator(arbitrator, reason));
-            } else if arbitrator.needs.restart && force.is_some() {
+            } else if arbitrator.needs.restart && can_force {
                 // Until it has loaded its repaired files, it would split the group again.
                 let text = "Restart garbd, so that its repair takes effect. Do not wait for it to join.".to_owned();
                 self.push(Step { text, ..steps.restart_arbitrator(arbitrator) });
             }
         }
-        let wait = steps.wait_for_quorum(best, absent.first().copied(), force.is_some());
-        let wait = match force {
-            Some(force) => wait.or_else("If it is still non-Primary after a minute:", force),
-            None if self.state.has_unseen_members => {
-                let text = "If it is still non-Primary after a minute, do not force a primary component. The cluster may \
-                            have members that these logs do not show, and they may still be Primary:";
-                wait.or_else(text, vec![steps.collect()])
-            }
-            None => {
-                let condition =
-                    "If no node is Primary after two minutes, and no log shows a crash recovery in progress";
-                let wait = self.or_full_stop(wait, condition);
-                let may_have_lost_uuid = |node: &&Node| node.host.is_none() || node.runs.failed_starts > 0;
-                // garbd keeps its UUID only if it can write to its working directory.
-                let lacks_arbitrator =
-                    self.state.arbitrators.iter().any(|node| node.last_view == LastView::Member && is_absent(node));
-                let may_fail = lacks_arbitrator || has_lost_uuid(self.state) || absent.iter().any(may_have_lost_uuid);
-                if may_fail {
-                    self.offer_manual_bootstrap(Steps::mention_full_stop(wait, self.can_bootstrap_manually()))
-                } else {
-                    wait
-                }
-            }
-        };
-        self.push(wait);
-        for node in absent {
-            self.push(steps.wait_for_join(node).joining(2).omitted_from_outline());
+    }
+
+    /// Adds to `wait` what to do if the quorum does not return with the `absent` members, and cannot be forced.
+    fn with_fallback_of_wait(&mut self, wait: Step, absent: &[&Node]) -> Step {
+        if self.state.has_unseen_members {
+            let text = "If it is still non-Primary after a minute, do not force a primary component. The cluster may \
+                        have members that these logs do not show, and they may still be Primary:";
+            return wait.or_else(text, vec![self.steps.collect()]);
+        }
+
+        let condition = "If no node is Primary after two minutes, and no log shows a crash recovery in progress";
+        let wait = self.or_full_stop(wait, condition);
+
+        let may_have_lost_uuid = |node: &&Node| node.host.is_none() || node.runs.failed_starts > 0;
+        // garbd keeps its UUID only if it can write to its working directory.
+        let lacks_arbitrator = self.state.arbitrators.iter().any(is_lost_voter);
+        let may_fail = lacks_arbitrator || has_lost_uuid(self.state) || absent.iter().any(may_have_lost_uuid);
+        if may_fail {
+            self.offer_manual_bootstrap(Steps::mention_full_stop(wait, self.can_bootstrap_manually()))
+        } else {
+            wait
         }
     }
 
@@ -201,8 +272,10 @@ impl Planner<'_> {
 
     /// Returns the checks that no node is Primary or ahead of `best`, followed by `pc.bootstrap`.
     fn force_steps(&self, best: &Node) -> Vec<Step> {
-        let (steps, mut force) = (self.steps, Vec::new());
+        let steps = self.steps;
+        let mut force = Vec::new();
         self.select(is_survivor).iter().for_each(|node| append(&mut force, steps.check_still_non_primary(node)));
+
         let missing = self.select(is_missing);
         missing.iter().for_each(|node| append(&mut force, steps.check_stopped(node, NodeRole::Joiner)));
         for observed in self.state.nodes.iter().filter(|node| missing.iter().any(|own| own.name == node.name)) {
@@ -210,13 +283,15 @@ impl Planner<'_> {
                 append(&mut force, steps.check_not_ahead(observed, best.seqno().unwrap_or(-1), &best.name));
             }
         }
+
         force.push(steps.force_primary(best));
         force
     }
 
     /// Adds the branch that stops all servers for a bootstrap if `step` fails. `condition` begins its sentence.
     fn or_full_stop(&self, step: Step, condition: &str) -> Step {
-        let (steps, mut fallback) = (self.steps, Vec::new());
+        let steps = self.steps;
+        let mut fallback = Vec::new();
         let reason = ". Without quorum, it serves no clients";
         fallback.extend(steps.stop_cluster(Rejoin, reason));
         for node in if steps.can_stop_cluster() { &[] } else { &self.state.nodes[..] } {
@@ -224,6 +299,7 @@ impl Planner<'_> {
             append(&mut fallback, stop(steps, node, Rejoin, reason));
         }
         fallback.push(steps.collect());
+
         step.or_else(format!("{condition}, the cluster needs a bootstrap:"), fallback)
     }
 }

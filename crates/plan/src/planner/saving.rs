@@ -70,30 +70,44 @@ impl Planner<'_> {
 
     /// Dumps each side of a choice, or else the running nodes whose data the plan replaces.
     pub(super) fn dump_nodes(&mut self) {
-        let steps = self.steps;
-        if self.situation != Situation::Undecided {
-            let running = self.select(|node| {
-                node.unique.is_some() && node.condition.accepts_connections() && !node.differs_by_omission()
-            });
-            for (index, node) in running.iter().enumerate() {
-                if !running[..index].iter().any(|earlier| earlier.runs_with(node)) && !self.is_blocked_by_shortage(node)
-                {
-                    self.push_sequence(steps.dump_before_rebuild(node));
-                }
-            }
-            return;
+        if self.situation == Situation::Undecided {
+            self.dump_sides();
+        } else {
+            self.dump_nodes_to_rebuild();
         }
+    }
+
+    /// Dumps the running nodes whose data the plan replaces. One dump is enough for a primary component.
+    fn dump_nodes_to_rebuild(&mut self) {
+        let running = self.select(|node| {
+            node.unique.is_some() && node.condition.accepts_connections() && !node.differs_by_omission()
+        });
+
+        for (index, node) in running.iter().enumerate() {
+            let has_earlier_peer = running.iter().take(index).any(|earlier| earlier.runs_with(node));
+            if !has_earlier_peer && !self.is_blocked_by_shortage(node) {
+                self.push_sequence(self.steps.dump_before_rebuild(node));
+            }
+        }
+    }
+
+    /// Keeps the data of each side from changing, and dumps it if the sides are compared by their dumps.
+    fn dump_sides(&mut self) {
+        let steps = self.steps;
         let sides = self.sides_to_compare();
         let has_dumps = self.comparison(&sides) == Comparison::Dumps;
+
         for node in sides {
-            if node.condition != Condition::Down && !node.condition.accepts_connections() {
+            let is_down = node.condition == Condition::Down;
+            if !is_down && !node.condition.accepts_connections() {
                 self.push(steps.stop(&node, RunbookStage::Isolate, ", so that nothing changes its data"));
             }
-            if node.condition == Condition::Down && node.unique.is_some() && steps.has_stateful_set() {
+            if is_down && node.unique.is_some() && steps.has_stateful_set() {
                 self.ensure_stopped(&node, RunbookStage::Isolate);
             }
+
             if has_dumps && steps.can_dump(&node) {
-                if node.condition == Condition::Down {
+                if is_down {
                     self.ensure_stopped(&node, RunbookStage::Isolate);
                 }
                 self.push_sequence(steps.dump_for_comparison(&node));
@@ -122,7 +136,8 @@ impl Planner<'_> {
 
     /// Returns the steps that show how the sides differ.
     pub(super) fn compare_sides(&self) -> Vec<Step> {
-        let (steps, mut sides) = (self.steps, self.sides_to_compare());
+        let steps = self.steps;
+        let mut sides = self.sides_to_compare();
         match self.comparison(&sides) {
             // A comparison has already shown the differences.
             _ if self.state.is_comparison => Vec::new(),
@@ -173,28 +188,47 @@ impl Planner<'_> {
             self.push(steps.choose_save_target(node));
             return false;
         }
+
         for node in nodes {
             self.ensure_stopped(node, RunbookStage::Rejoin);
         }
         for node in nodes {
             self.check_layout(node, RunbookStage::Rejoin);
         }
-        let mut sequences: Vec<Vec<Step>> = Vec::new();
-        for node in nodes {
-            let sequence = steps.clear_data(node, true);
-            // The same commands on several hosts are listed once, unless one host may skip some of them.
-            let can_skip = sequence.iter().flat_map(|step| &step.branches).any(|branch| branch.skips > 0);
-            let mut combined = sequences.last().filter(|last| !can_skip && last.len() == sequence.len()).cloned();
-            combined.take_if(|last| !last.iter_mut().zip(&sequence).all(|(step, other)| step.absorb(other)));
-            if combined.is_some() {
-                sequences.pop();
-            }
-            sequences.push(combined.unwrap_or(sequence));
-        }
-        self.push_sequence(sequences.concat());
+
+        self.push_sequence(self.clearing_steps(nodes));
         for fix in std::mem::take(&mut self.fixes_after_saving) {
             self.push(fix);
         }
         true
     }
+
+    /// Returns the steps that save and delete the data of `nodes`. The same commands on several hosts are listed once.
+    fn clearing_steps(&self, nodes: &[Node]) -> Vec<Step> {
+        let mut sequences: Vec<Vec<Step>> = Vec::new();
+        for node in nodes {
+            let sequence = self.steps.clear_data(node, true);
+            if let Some(last) = sequences.last_mut()
+                && let Some(combined) = combine_sequences(last, &sequence)
+            {
+                *last = combined;
+            } else {
+                sequences.push(sequence);
+            }
+        }
+        sequences.concat()
+    }
+}
+
+/// Returns one sequence for the nodes of both, if they have the same steps and the host of `next` may skip none of
+/// them.
+fn combine_sequences(earlier: &[Step], next: &[Step]) -> Option<Vec<Step>> {
+    let can_skip = next.iter().flat_map(|step| &step.branches).any(|branch| branch.skips > 0);
+    if can_skip || earlier.len() != next.len() {
+        return None;
+    }
+
+    let mut combined = earlier.to_vec();
+    let are_all_absorbed = combined.iter_mut().zip(next).all(|(step, other)| step.absorb(other));
+    are_all_absorbed.then_some(combined)
 }

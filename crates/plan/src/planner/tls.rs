@@ -15,8 +15,10 @@ use crate::{Action, Outline, Repairs, Step};
 /// Returns `planned` with all these repairs at the place of the first one, or before the first start.
 pub(super) fn repair_together(repairs: &Repairs, planned: Vec<Step>) -> Vec<Step> {
     let obstacles = selected_obstacles(repairs);
-    let (mut pending, mut result) = (obstacles.clone(), Vec::new());
+    let mut pending = obstacles.clone();
     let mut first_member = planned.iter().find(|step| step.action == Action::Bootstrap).map(|step| step.nodes.clone());
+
+    let mut result = Vec::new();
     for step in planned {
         let is_on_its_nodes = |obstacle: &Obstacle| step.nodes.iter().any(|node| obstacle.is_on(node));
         let is_replaced = obstacles.iter().any(|obstacle| {
@@ -30,11 +32,13 @@ pub(super) fn repair_together(repairs: &Repairs, planned: Vec<Step>) -> Vec<Step
             let due = Vec::from_iter(pending.extract_if(.., |obstacle| spans_nodes || is_urgent(obstacle)));
             add_repairs(repairs, &due, step.stage, &mut result);
         }
+
         first_member.take_if(|_| step.action == Action::Bootstrap);
         if !is_replaced {
             result.push(step);
         }
     }
+
     if pending.len() < obstacles.len() {
         warn_against_restarts(repairs, &mut result);
     }
@@ -71,6 +75,7 @@ fn add_repairs(repairs: &Repairs, due: &[&Obstacle], stage: RunbookStage, planne
             append(planned, steps.repair(&repair, stage));
         }
     }
+
     let servers = state.nodes.iter().map(|node| (node, false));
     for (node, is_arbitrator) in servers.chain(state.arbitrators.iter().map(|node| (node, true))) {
         let has_new_files = due.iter().any(|obstacle| needs_reload(obstacle) && obstacle.is_on(&node.name));

@@ -59,6 +59,24 @@ impl Doubts {
     fn may_be_primary(self) -> bool {
         matches!(self.service, Service::Primary | Service::Unproven | Service::MayHaveRejoined)
     }
+
+    /// Records what a step on the node shows through its `action`, or through the answer yes to its `question`.
+    fn record(&mut self, action: Action, question: Option<&Question>) {
+        match (action, question) {
+            (_, Some(Question::HasNotRunAlone)) => self.may_have_run_alone = false,
+            (_, Some(Question::IsSynced)) => self.service = Service::Primary,
+            // A running server has the seqno -1 in its file.
+            (Action::Stop, _)
+            | (_, Some(Question::IsStopped | Question::IsAtSavedSeqno { may_be_reset: false, .. })) => {
+                self.service = Service::Stopped;
+            }
+            (_, Some(Question::IsNotPrimary | Question::IsNonPrimary { .. })) if self.service != Service::Stopped => {
+                self.service = Service::NotPrimary;
+            }
+            (Action::Start, _) => self.service = Service::MayHaveRejoined,
+            _ => {}
+        }
+    }
 }
 
 /// A member without data, as it is after the steps so far.
@@ -75,6 +93,26 @@ pub(super) struct SimulatedArbitrator<'a> {
 impl<'a> SimulatedArbitrator<'a> {
     pub(super) fn new(node: &'a Node) -> Self {
         Self { node, condition: node.condition, has_checked_files: node.is_collected, has_old_files: false }
+    }
+
+    /// Records the effect of a step on the arbitrator and its TLS files.
+    fn record(&mut self, step: &Step) {
+        let is_target = step.nodes.contains(&self.node.name);
+        match step.action {
+            Action::ReloadTls => self.has_old_files |= !self.node.is_collected,
+            _ if !is_target => {}
+            Action::Fix => self.has_checked_files = true,
+            Action::Stop => {
+                self.condition = Condition::Down;
+                self.has_old_files = false;
+            }
+            Action::Restart => self.has_old_files &= !self.has_checked_files,
+            Action::Start if self.condition == Condition::Down => {
+                self.condition = Condition::Unknown;
+                self.has_old_files = false;
+            }
+            _ => {}
+        }
     }
 }
 
@@ -156,6 +194,7 @@ impl<'a> Simulation<'a> {
                 && let Some(safeguard) = missing.to_step(Steps::new(self.state))
             {
                 self.record(&safeguard);
+
                 // The checks for several stops in a row come before the first one.
                 let is_same_stop = |earlier: &&Step| {
                     earlier.action == Action::Stop && (step.action, step.stage) == (earlier.action, earlier.stage)
@@ -164,11 +203,13 @@ impl<'a> Simulation<'a> {
                 append(&mut result, Step { stage: step.stage, ..safeguard });
                 result.extend(stops);
             }
+
             for index in 0..step.branches.len() {
                 let own_steps = std::mem::take(&mut step.branches[index].steps);
                 let own_steps = self.before_branch(&step).insert_safeguards(own_steps);
                 step.branches[index].steps = own_steps.into_iter().map(Step::without_branches).collect();
             }
+
             self.record(&step);
             result.push(step);
         }
@@ -232,12 +273,14 @@ impl<'a> Simulation<'a> {
         if !self.may_end_service(step, target) {
             return None;
         }
+
         let mut members =
             self.members().filter(|other| !step.nodes.contains(&other.node.name) && !other.has_unique_writes);
         // An operator who keeps the data of a member expects that member to stay in service.
         if target.condition.is_member() {
             return members.next().map(|member| Safeguard::CheckPrimary(member.node));
         }
+
         // The later start needs this check anyway.
         let needs_flag =
             target.doubts.may_have_run_alone && !target.has_unique_writes && self.is_flag_conclusive(target);
@@ -277,6 +320,7 @@ impl<'a> Simulation<'a> {
         if forms_primary_component(step) {
             return node.doubts.may_be_primary();
         }
+
         let is_waiting =
             |other: &SimulatedNode<'_>| matches!(other.condition, Condition::NonPrimary | Condition::Joining);
         let joins = match step.action {
@@ -285,6 +329,7 @@ impl<'a> Simulation<'a> {
             Action::Fix if node.condition == Condition::Unknown => self.members().next().is_some(),
             _ => can_reconnect(step) && self.nodes.iter().any(is_waiting),
         };
+
         // A member of the last view may be the primary component that the others are meant to join.
         let has_left = node.node.departure_seqno.is_some() || node.node.has_left_earlier();
         joins && has_left && node.doubts.service == Service::Unproven && !self.is_known_not_to_be_alone(node)
@@ -327,6 +372,7 @@ impl<'a> Simulation<'a> {
         if !node.doubts.may_have_moved {
             return None;
         }
+
         let is_started = matches!(step.action, Action::Start | Action::Restart) && step.nodes.contains(&node.node.name);
         let joins_now = is_started || forms_primary_component(step);
         let departure = node.node.departure_seqno.filter(|_| self.state.state_uuid.is_some());
@@ -338,6 +384,7 @@ impl<'a> Simulation<'a> {
                 return Some(Safeguard::UnknownData(node.node));
             }
         }
+
         if self.is_flag_conclusive(node) {
             return None;
         }
@@ -388,56 +435,41 @@ impl<'a> Simulation<'a> {
     /// Records what a step has settled, and what it has made uncertain.
     pub(super) fn update_doubts(&mut self, step: &Step) {
         self.allow_for_reconnections(step);
-        let is_manual_bootstrap = forms_primary_component(step) && step.nodes.is_empty();
-        let question = step.question.as_ref().filter(|_| self.optional_steps == 0);
+
+        let question = if self.optional_steps == 0 { step.question.as_ref() } else { None };
         for SimulatedNode { node, doubts, .. } in &mut self.nodes {
-            let is_target = step.nodes.contains(&node.name);
-            let has_known_data = match question.filter(|_| is_target) {
-                Some(Question::IsSynced | Question::IsAtRecoveredPosition(_)) => true,
-                Some(Question::IsAtSavedSeqno { may_be_reset, .. }) => !may_be_reset,
-                // A node that had left earlier can have writes of its own, and still be behind the others.
-                Some(Question::IsNotAheadOf(limit)) => node.departure_seqno.is_none_or(|own| limit.seqno <= own),
-                _ => is_manual_bootstrap || (is_target && step.action == Action::MoveDataAside),
-            };
-            if has_known_data {
+            if settles_data(step, question, node) {
                 // A rotated log can end at the right position, and lack the component in which the node got there.
                 let is_from_own_log =
                     step.action == Action::Inspect && node.host.is_some() && self.state.bootstrap.is_none();
                 doubts.may_have_run_alone &= is_from_own_log && question != Some(&Question::IsSynced);
                 doubts.may_have_moved = false;
             }
-            match (step.action, question) {
-                _ if !is_target => {}
-                (_, Some(Question::HasNotRunAlone)) => doubts.may_have_run_alone = false,
-                (_, Some(Question::IsSynced)) => doubts.service = Service::Primary,
-                // A running server has the seqno -1 in its file.
-                (Action::Stop, _)
-                | (_, Some(Question::IsStopped | Question::IsAtSavedSeqno { may_be_reset: false, .. })) => {
-                    doubts.service = Service::Stopped
-                }
-                (_, Some(Question::IsNotPrimary | Question::IsNonPrimary { .. }))
-                    if doubts.service != Service::Stopped =>
-                {
-                    doubts.service = Service::NotPrimary;
-                }
-                (Action::Start, _) => doubts.service = Service::MayHaveRejoined,
-                _ => {}
+            if step.nodes.contains(&node.name) {
+                doubts.record(step.action, question);
             }
         }
+
         for arbitrator in &mut self.arbitrators {
-            let is_target = step.nodes.contains(&arbitrator.node.name);
-            match step.action {
-                Action::ReloadTls => arbitrator.has_old_files |= !arbitrator.node.is_collected,
-                _ if !is_target => {}
-                Action::Fix => arbitrator.has_checked_files = true,
-                Action::Stop => (arbitrator.condition, arbitrator.has_old_files) = (Condition::Down, false),
-                Action::Restart => arbitrator.has_old_files &= !arbitrator.has_checked_files,
-                Action::Start if arbitrator.condition == Condition::Down => {
-                    (arbitrator.condition, arbitrator.has_old_files) = (Condition::Unknown, false);
-                }
-                _ => {}
-            }
+            arbitrator.record(step);
         }
+    }
+}
+
+/// Returns whether `step` shows where the data of `node` ends, or makes that irrelevant. `question` is that of the
+/// step, unless a branch may skip it.
+fn settles_data(step: &Step, question: Option<&Question>, node: &Node) -> bool {
+    let is_manual_bootstrap = forms_primary_component(step) && step.nodes.is_empty();
+    if !step.nodes.contains(&node.name) {
+        return is_manual_bootstrap;
+    }
+
+    match question {
+        Some(Question::IsSynced | Question::IsAtRecoveredPosition(_)) => true,
+        Some(Question::IsAtSavedSeqno { may_be_reset, .. }) => !may_be_reset,
+        // A node that had left earlier can have writes of its own, and still be behind the others.
+        Some(Question::IsNotAheadOf(limit)) => node.departure_seqno.is_none_or(|departure| limit.seqno <= departure),
+        _ => step.action == Action::MoveDataAside,
     }
 }
 

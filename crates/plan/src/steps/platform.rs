@@ -17,6 +17,14 @@ use galera_rca_text::quote::shell_word;
 /// The end of the name of the file that keeps the log of a container that is recreated.
 const OLD_LOG_SUFFIX: &str = "before.log";
 
+/// The holds that keep Pacemaker from acting on the resource, each with the operation that ends it and its wording.
+const RESOURCE_RELEASES: [(Hold, Operation, &str); 4] = [
+    (Hold::ClusterMaintenance, Operation::EndClusterMaintenance, "end maintenance mode (maintenance-mode=false)"),
+    (Hold::NodeMaintenance, Operation::EndNodeMaintenance, "end maintenance mode (pcs node unmaintenance)"),
+    (Hold::Unmanaged, Operation::ManageResource, "manage the resource (pcs resource manage)"),
+    (Hold::Disabled, Operation::EnableResource, "enable the resource (pcs resource enable)"),
+];
+
 impl Step {
     /// Marks a step whose commands affect `nodes`, but are run once and not for each of them.
     fn once_for(self, nodes: &[Node]) -> Self {
@@ -129,42 +137,64 @@ impl Steps<'_> {
 
     /// Returns the arguments with which `collect` selects the nodes of the plan by their names.
     fn select_known_nodes(self) -> Option<String> {
-        let (nodes, platform) = (&self.state.nodes, self.platform());
+        if self.state.nodes.is_empty() {
+            return None;
+        }
+
+        let platform = self.platform();
         let engine = if platform.is_podman { "=podman" } else { "" };
         match platform.supervisor {
-            _ if nodes.is_empty() => None,
-            Supervisor::Systemd => {
-                let host = |node: &Node| {
-                    let is_host = self.shell(&node.name).is_host() && !node.has_placeholder_name;
-                    shell_word(&node.name, CaptureType::Host).filter(|_| is_host)
-                };
-                // An arbitrator's name is often just garb. It is known to be a host only if its log was collected.
-                let arbitrators = self.state.arbitrators.iter().filter(|node| node.host.is_some()).filter_map(host);
-                let mut hosts = nodes.iter().map(host).collect::<Option<Vec<String>>>()?;
-                hosts.extend(arbitrators);
-                Some(hosts.join(" "))
-            }
+            Supervisor::Systemd => self.known_hosts(),
             Supervisor::Docker if self.state.platforms.is_empty() && !platform.is_kolla() => None,
             Supervisor::Docker if platform.is_remote => {
-                let target = |node: &Node| self.shell(&node.name).host.platform.target;
-                let address = |node: &Node| Some(format!("{}:{}", self.ssh_login(node)?, target(node)?));
-                Some(format!(
-                    "--containers{engine} {}",
-                    nodes.iter().map(address).collect::<Option<Vec<_>>>()?.join(" ")
-                ))
+                Some(format!("--containers{engine} {}", self.remote_containers()?))
             }
             // `--compose` would select the project of the current directory.
-            Supervisor::Docker => {
-                let arbitrators = self.state.arbitrators.iter().filter_map(|node| self.state.platforms.get(&node.name));
-                let others: String = arbitrators.flat_map(|own| &own.target).map(|name| format!(" {name}")).collect();
-                Some(format!("--containers{engine} {}{others}", self.targets()?))
-            }
+            Supervisor::Docker => Some(format!("--containers{engine} {}", self.local_containers()?)),
+            Supervisor::Kubernetes if platform.namespace.is_none() => None,
             Supervisor::Kubernetes => {
-                let options = platform.namespace.is_some().then(|| platform.kubectl_options())?;
-                let arguments = format!("{} {}", options.trim_start(), platform.stateful_set()?.0);
+                let options = platform.kubectl_options();
+                let (stateful_set, _) = platform.stateful_set()?;
+                let arguments = format!("{} {stateful_set}", options.trim_start());
                 Some(fill_with(&arguments, &CommandValues::new()).text)
             }
         }
+    }
+
+    /// Returns the hosts of the nodes and arbitrators as shell words, or `None` if that of a data node is unknown.
+    fn known_hosts(self) -> Option<String> {
+        let host = |node: &Node| {
+            let is_host = self.shell(&node.name).is_host() && !node.has_placeholder_name;
+            shell_word(&node.name, CaptureType::Host).filter(|_| is_host)
+        };
+        let mut hosts = self.state.nodes.iter().map(host).collect::<Option<Vec<String>>>()?;
+
+        // An arbitrator's name is often just garb. It is known to be a host only if its log was collected.
+        hosts.extend(self.state.arbitrators.iter().filter(|node| node.host.is_some()).filter_map(host));
+        Some(hosts.join(" "))
+    }
+
+    /// Returns `HOST:CONTAINER` for each data node, or `None` if one is unknown.
+    fn remote_containers(self) -> Option<String> {
+        let mut addresses = Vec::new();
+        for node in &self.state.nodes {
+            let login = self.ssh_login(node)?;
+            let container = self.shell(&node.name).host.platform.target?;
+            addresses.push(format!("{login}:{container}"));
+        }
+        Some(addresses.join(" "))
+    }
+
+    /// Returns the containers of the nodes and arbitrators as shell words, or `None` if that of a data node is unknown.
+    fn local_containers(self) -> Option<String> {
+        let mut containers = self.targets()?;
+        for arbitrator in &self.state.arbitrators {
+            let platform = self.state.platforms.get(&arbitrator.name);
+            if let Some(name) = platform.and_then(|platform| platform.target.as_ref()) {
+                containers += &format!(" {name}");
+            }
+        }
+        Some(containers)
     }
 
     /// Scales the StatefulSet down. Returns `None` if there is none that a plan may change.
@@ -204,6 +234,7 @@ impl Steps<'_> {
                 values.insert(name.to_owned(), (number.to_string(), CaptureType::Number));
             }
         }
+
         let warning = if needs_sst { " Where a volume was emptied, an SST replaces its data." } else { "" };
         let step = Step::new(
             Rejoin,
@@ -267,6 +298,7 @@ impl Steps<'_> {
             self.state.nodes.iter().any(|observed| observed.name == node.name && is_trusted_member(observed))
                 && node.condition.is_member()
                 && !node.needs.has_pending_change;
+
         let (text, outline) = match shell.host.platform.has_bootstrap_flag {
             Some(_) if keeps_running && stage == Rejoin && !self.has_stateful_set() => (
                 "Remove --wsrep-new-cluster from the container's command, because it makes every start a bootstrap. The \
@@ -282,6 +314,7 @@ impl Steps<'_> {
                 "Make sure that the command of {nodes} has no --wsrep-new-cluster.",
             ),
         };
+
         let step = Step::new(stage, Action::Fix, text)
             .about(Subject::BootstrapFlag)
             .outlined(outline)
@@ -304,11 +337,13 @@ impl Steps<'_> {
         if shell.host.platform.has_own_volume || !shell.supports(Operation::CheckOwnVolume) {
             return None;
         }
+
         let text = "Check that no other container uses the same volume, because these steps would also change that \
                     container's files.";
         let step = Step::new(Confirm, Action::Inspect, text).on_node(role_of(node), node);
         let step = step.outlined("Check that no other container uses the volume of {nodes}; otherwise separate them.");
         let step = step.printing(&shell, Operation::CheckOwnVolume, "", CommandValues::new(), "1");
+
         let own_volume = Step::new(RunbookStage::Fix, Action::Fix, "Give this container a new volume of its own.");
         let own_volume = own_volume.on_node(role_of(node), node);
         let recreate = Step { text: "Apply that change.".to_owned(), ..own_volume.clone() };
@@ -347,10 +382,12 @@ impl Steps<'_> {
         if shell.host.platform.is_outside_compose {
             return step.with_note(&shell, Operation::ApplyChangesByHand);
         }
+
         let platform = &shell.host.platform;
         let is_known = platform.compose_options.is_some() && platform.compose_service.is_some();
         let operation = if is_known { Operation::ApplyChanges } else { Operation::ApplyChangesByLabels };
         let apply = shell.commands_to_file(operation, OLD_LOG_SUFFIX);
+
         let run = match step.action {
             _ if apply.is_empty() => return step,
             Action::Restart => {
@@ -414,47 +451,45 @@ impl Steps<'_> {
     /// Puts the commands that undo the holds of `node` before those that start it. A stop also ends a server that somebody
     /// has started with its unit.
     pub(crate) fn releasing_holds(self, step: Step, node: &Node) -> Step {
-        let (shell, mut run) = (self.shell(&node.name), Vec::new());
-        let has_active_unit = node.unit.as_ref().is_some_and(|unit| unit.is_active);
-        if matches!(step.action, Action::Stop | Action::Restart) && has_active_unit {
-            run.extend(shell.commands(Operation::StopUnit));
+        let shell = self.shell(&node.name);
+        let run = [release_commands(&shell, step.action, node), step.run.clone()].concat();
+        let mut step = Step { run, ..step };
+        if step.action != Action::Start {
+            return step;
         }
-        if matches!(step.action, Action::Start | Action::Bootstrap) {
-            let releases = [(Hold::PacemakerStopped, Operation::StartManager), (Hold::Standby, Operation::EndStandby)];
-            for (_, operation) in releases.into_iter().filter(|(hold, _)| node.holds.contains(hold)) {
-                run.extend(shell.commands(operation));
-            }
-        }
-        let mut step = Step { run: [run, step.run.clone()].concat(), ..step };
+
         let outlines = [
             (Hold::PacemakerStopped, "Start Pacemaker on {nodes} (pcs cluster start), which starts the server."),
             (Hold::Standby, "End the standby (pcs node unstandby) to start {nodes}."),
             (Hold::Banned, "Clear the ban (pcs resource clear) to start {nodes}."),
         ];
-        if let Some((_, outline)) =
-            outlines.iter().find(|(hold, _)| step.action == Action::Start && node.holds.contains(hold))
-        {
+        if let Some((_, outline)) = outlines.into_iter().find(|(hold, _)| node.holds.contains(hold)) {
             step = step.outlined(outline);
         }
-        // The logs do not show these holds.
-        match [Operation::StartManager, Operation::EndStandby, Operation::EndClusterMaintenance]
-            .map(|operation| shell.commands(operation).concat())
-        {
-            [start, end_standby, end_maintenance]
-                if step.action == Action::Start && !node.are_holds_known && !start.is_empty() =>
-            {
-                let text = format!(
-                    "If pcs cannot connect, Pacemaker is stopped there: run `{start}` first. If the node is in standby, \
-                     run `{end_standby}`. If pcs status shows maintenance mode, and nobody is working on the cluster, run \
-                     `{end_maintenance}`."
-                );
-                let outline = "Start {nodes}. End any forgotten ban or maintenance.";
-                let is_state_known = self.state.nodes.iter().any(|other| other.are_holds_known);
-                let step = if node.may_be_frozen() || is_state_known { step } else { step.outlined(outline) };
-                step.unless(text, Vec::new())
-            }
-            _ => step,
+
+        if node.are_holds_known { step } else { self.offer_to_release_unseen_holds(step, &shell, node) }
+    }
+
+    /// Adds to the start of `node` how to undo the holds that the logs do not show, if the platform has such holds.
+    fn offer_to_release_unseen_holds(self, mut step: Step, shell: &Shell, node: &Node) -> Step {
+        let start = shell.commands(Operation::StartManager).concat();
+        if start.is_empty() {
+            return step;
         }
+
+        let is_state_known = self.state.nodes.iter().any(|other| other.are_holds_known);
+        if !node.may_be_frozen() && !is_state_known {
+            step = step.outlined("Start {nodes}. End any forgotten ban or maintenance.");
+        }
+
+        let end_standby = shell.commands(Operation::EndStandby).concat();
+        let end_maintenance = shell.commands(Operation::EndClusterMaintenance).concat();
+        let text = format!(
+            "If pcs cannot connect, Pacemaker is stopped there: run `{start}` first. If the node is in standby, \
+             run `{end_standby}`. If pcs status shows maintenance mode, and nobody is working on the cluster, run \
+             `{end_maintenance}`."
+        );
+        step.unless(text, Vec::new())
     }
 
     /// Returns the step that removes the setting with which a host has bootstrapped a second cluster. Returns `None` if it
@@ -478,55 +513,75 @@ impl Steps<'_> {
     /// Bans some nodes, so that only a later step starts their servers, and then lets Pacemaker act on the resource again.
     /// Returns `None` if nothing keeps it from acting.
     pub(crate) fn release_resource(self, ban: Ban<'_>) -> Option<Step> {
-        const RELEASES: [(Hold, Operation, &str); 4] = [
-            (
-                Hold::ClusterMaintenance,
-                Operation::EndClusterMaintenance,
-                "end maintenance mode (maintenance-mode=false)",
-            ),
-            (Hold::NodeMaintenance, Operation::EndNodeMaintenance, "end maintenance mode (pcs node unmaintenance)"),
-            (Hold::Unmanaged, Operation::ManageResource, "manage the resource (pcs resource manage)"),
-            (Hold::Disabled, Operation::EnableResource, "enable the resource (pcs resource enable)"),
-        ];
-        let nodes = &self.state.nodes;
         // The logs do not show why Pacemaker runs no server, and ending a state that does not exist does no harm.
-        let is_unexplained = self.platform().restarts_servers()
-            && nodes.iter().any(|node| node.condition == Condition::Down)
-            && nodes.iter().all(|node| {
-                let is_out = matches!(node.condition, Condition::Down | Condition::NonPrimary)
-                    || node.was_dropped()
-                    || node.may_be_frozen();
-                (is_out || ban == Ban::All) && !node.are_holds_known && !node.is_in_bootstrap_loop
-            });
-        let (mut releases, mut changes, mut held) = (Vec::new(), Vec::new(), None);
-        for (hold, operation, change) in RELEASES {
+        let is_unexplained = self.is_pacemaker_idle_without_reason(ban);
+
+        let mut releases = Vec::new();
+        let mut changes = Vec::new();
+        let mut first_held = None;
+        for (hold, operation, change) in RESOURCE_RELEASES {
             let is_assumed = is_unexplained && matches!(hold, Hold::Disabled | Hold::ClusterMaintenance);
-            for node in nodes.iter().filter(|node| node.holds.contains(&hold) || (is_assumed && node.host.is_some())) {
-                held.get_or_insert(node);
-                releases.extend(self.shell(&node.name).commands(operation));
-                changes.push(change);
+            for node in &self.state.nodes {
+                if node.holds.contains(&hold) || (is_assumed && node.host.is_some()) {
+                    first_held.get_or_insert(node);
+                    releases.extend(self.shell(&node.name).commands(operation));
+                    changes.push(change);
+                }
             }
         }
+        let first_held = first_held?;
+        releases.dedup();
         changes.dedup();
+
         let changes = if is_unexplained {
             "undo any maintenance mode or pcs resource disable".to_owned()
         } else {
             changes.join(" and ")
         };
-        releases.dedup();
-        let is_outside = |node: &&Node| !node.condition.is_member() && node.condition != Condition::Unknown;
-        let outside = nodes.iter().filter(|node| match ban {
-            Ban::All => true,
-            Ban::OutOfService { except } => is_outside(node) && except != Some(&node.name),
-        });
-        let banned_nodes = outside.clone().map(|node| node.name.clone()).collect();
-        let bans = outside.flat_map(|node| self.shell(&node.name).commands(Operation::Ban));
-        let text = "Let Pacemaker manage the resource again, unless somebody is still working on the cluster. Bans keep the \
-                    servers that are out of service stopped until their own steps.";
+        let text = "Let Pacemaker manage the resource again, unless somebody is still working on the cluster. Bans \
+                    keep the servers that are out of service stopped until their own steps.";
         let step = Step::new(Isolate, Action::Fix, text)
             .summarized(format!("Ban the stopped servers, and then {changes}."))
-            .on_node(NodeRole::Member, held?);
-        Some(Step { banned_nodes, ..step }.running(bans.chain(releases), Risk::Low).chained())
+            .on_node(NodeRole::Member, first_held);
+
+        let banned_nodes = self.nodes_to_ban(ban);
+        let mut commands = Vec::new();
+        for name in &banned_nodes {
+            commands.extend(self.shell(name).commands(Operation::Ban));
+        }
+        commands.extend(releases);
+        Some(Step { banned_nodes, ..step }.running(commands, Risk::Low).chained())
+    }
+
+    /// Returns whether Pacemaker leaves a server down while none is in service, and no input shows its state.
+    fn is_pacemaker_idle_without_reason(self, ban: Ban<'_>) -> bool {
+        let nodes = &self.state.nodes;
+        let is_out = |node: &Node| {
+            matches!(node.condition, Condition::Down | Condition::NonPrimary)
+                || node.was_dropped()
+                || node.may_be_frozen()
+        };
+
+        let is_any_down = nodes.iter().any(|node| node.condition == Condition::Down);
+        let are_all_out = ban == Ban::All || nodes.iter().all(is_out);
+        let is_state_shown = nodes.iter().any(|node| node.are_holds_known || node.is_in_bootstrap_loop);
+        self.platform().restarts_servers() && is_any_down && are_all_out && !is_state_shown
+    }
+
+    /// Returns the names of the data nodes that `ban` selects.
+    fn nodes_to_ban(self, ban: Ban<'_>) -> Vec<String> {
+        let mut names = Vec::new();
+        for node in &self.state.nodes {
+            let is_outside = !node.condition.is_member() && node.condition != Condition::Unknown;
+            let is_banned = match ban {
+                Ban::All => true,
+                Ban::OutOfService { except } => is_outside && except != Some(&node.name),
+            };
+            if is_banned {
+                names.push(node.name.clone());
+            }
+        }
+        names
     }
 
     /// Checks that a manager runs and monitors every server. Returns `None` if the platform cannot show that.
@@ -595,4 +650,23 @@ impl Steps<'_> {
         let step = Step { paste, risk: Risk::DataLoss, ..Step::new(Rejoin, Action::Decide, text) };
         step.unless("When the cluster is running again:", vec![self.collect()])
     }
+}
+
+/// Returns the commands that must precede those of `action` on `node`; see [`Steps::releasing_holds`].
+fn release_commands(shell: &Shell, action: Action, node: &Node) -> Vec<String> {
+    let mut commands = Vec::new();
+    let has_active_unit = node.unit.as_ref().is_some_and(|unit| unit.is_active);
+    if matches!(action, Action::Stop | Action::Restart) && has_active_unit {
+        commands.extend(shell.commands(Operation::StopUnit));
+    }
+
+    if matches!(action, Action::Start | Action::Bootstrap) {
+        let releases = [(Hold::PacemakerStopped, Operation::StartManager), (Hold::Standby, Operation::EndStandby)];
+        for (hold, operation) in releases {
+            if node.holds.contains(&hold) {
+                commands.extend(shell.commands(operation));
+            }
+        }
+    }
+    commands
 }

@@ -70,27 +70,20 @@ impl Steps<'_> {
     pub(crate) fn bootstrap_highest(self, candidates: &[Node]) -> Vec<Step> {
         let shell = Shell::for_any_of(candidates, self.state);
         let on_highest = |action, text: &str| Step::new(Rejoin, action, text).on(NodeRole::MostAdvanced, &[]);
+
         let mark = on_highest(Action::MarkSafe, "Set safe_to_bootstrap: 1 in grastate.dat, on this node only.")
             .performing_while_stopped(&shell, Operation::MarkSafe)
             .unless("If it has no grastate.dat, continue with the next step.", Vec::new());
+
         let likely_node = self.describe_likely_bootstrap_node();
         let summary = format!("If all UUIDs match, bootstrap the highest seqno.{likely_node}");
-        let mut bootstrap = on_highest(Action::Bootstrap, "Start a new primary component.")
+        let bootstrap = on_highest(Action::Bootstrap, "Start a new primary component.")
             .summarized(summary)
             .performing(&shell, Operation::Bootstrap, Risk::Restart)
             .requiring(Precondition::AllStopped)
             .until_synced(&shell);
-        let releases = [
-            (Hold::PacemakerStopped, Operation::StartManager, "Pacemaker is stopped there"),
-            (Hold::Standby, Operation::EndStandby, "the node is in standby"),
-        ];
-        for (hold, operation, condition) in releases.into_iter().filter(|(_, operation, _)| shell.supports(*operation))
-        {
-            if candidates.iter().any(|node| !node.are_holds_known || node.holds.contains(&hold)) {
-                let text = format!("If {condition}, run `{}` first.", shell.commands(operation).concat());
-                bootstrap = bootstrap.unless(text, Vec::new());
-            }
-        }
+        let bootstrap = offer_to_release_holds(bootstrap, &shell, candidates);
+
         let mut steps = vec![self.compare_positions(candidates), mark, bootstrap];
         if shell.supports(Operation::EndBootstrap) {
             let text = "Remove the bootstrap setting, even if the start has failed. A later start would form a second cluster.";
@@ -100,36 +93,39 @@ impl Steps<'_> {
         steps
     }
 
+    /// Asks a person to choose the candidate with the highest seqno, and names the cases in which that is not safe.
     fn compare_positions(self, candidates: &[Node]) -> Step {
-        let mut text = format!(
-            "Choose the node with the highest seqno. Among equals, any will do.{}",
-            self.describe_likely_bootstrap_node()
-        );
+        let likely_node = self.describe_likely_bootstrap_node();
+        let mut text = format!("Choose the node with the highest seqno. Among equals, any will do.{likely_node}");
+
         let damaged =
             self.state.nodes.iter().filter(|node| node.is_damaged() && node.last_view != LastView::LeftEarlier);
-        if let names @ [_, ..] = &Vec::from_iter(damaged.map(|node| &node.name))[..] {
-            text +=
-                &format!(" Any later commits in the damaged files of {} will be only in a saved copy.", list(names));
+        let damaged = Vec::from_iter(damaged.map(|node| &node.name));
+        if !damaged.is_empty() {
+            let names = list(&damaged);
+            text += &format!(" Any later commits in the damaged files of {names} will be only in a saved copy.");
         }
+
+        let (left_earlier, last_members): (Vec<&Node>, Vec<&Node>) =
+            candidates.iter().partition(|node| node.last_view == LastView::LeftEarlier);
+        let are_all_restored =
+            !last_members.is_empty() && last_members.iter().all(|node| node.seqno_before_restore.is_some());
+
+        let mut step = Step::new(Rejoin, Action::Compare, text);
+        if are_all_restored {
+            step.text += " The last member has an older copy now, so this gives up its later transactions. If its \
+                          former files still exist, put them back first.";
+            let decision = "Put back the former files of the last member, or decide to give up its later transactions.";
+            step = Step { risk: Risk::DataLoss, ..step.summarized(decision.to_owned()) };
+        }
+
         let mut doubts = vec![
             "the UUIDs differ, apart from the all-zero one of an empty node".to_owned(),
             "wsrep_cluster_address lists a further data node".to_owned(),
         ];
-        let mut last_members = candidates.iter().filter(|node| node.last_view != LastView::LeftEarlier).peekable();
-        let are_all_restored =
-            last_members.peek().is_some() && last_members.all(|node| node.seqno_before_restore.is_some());
-        if are_all_restored {
-            text += " The last member has an older copy now, so this gives up its later transactions. If its former files \
-                     still exist, put them back first.";
-        }
-        let earlier = candidates.iter().filter(|node| node.last_view == LastView::LeftEarlier && !are_all_restored);
-        if let names @ [_, ..] = &Vec::from_iter(earlier.map(|node| node.name.as_str()))[..] {
+        if !left_earlier.is_empty() && !are_all_restored {
+            let names = Vec::from_iter(left_earlier.iter().map(|node| node.name.as_str()));
             doubts.push(format!("only a node that had left earlier ({}) has the highest seqno", names.join(", ")));
-        }
-        let mut step = Step::new(Rejoin, Action::Compare, text);
-        if are_all_restored {
-            let decision = "Put back the former files of the last member, or decide to give up its later transactions.";
-            step = Step { risk: Risk::DataLoss, ..step.summarized(decision.to_owned()) };
         }
         step.unless(format!("If {}, do not continue:", doubts.join(", or ")), vec![self.collect()])
     }
@@ -169,4 +165,20 @@ impl Steps<'_> {
             "Unless it is that node, start {nodes}."
         })
     }
+}
+
+/// Adds to a manual `bootstrap` how to undo each hold that one of the `candidates` may have.
+fn offer_to_release_holds(mut bootstrap: Step, shell: &Shell, candidates: &[Node]) -> Step {
+    let releases = [
+        (Hold::PacemakerStopped, Operation::StartManager, "Pacemaker is stopped there"),
+        (Hold::Standby, Operation::EndStandby, "the node is in standby"),
+    ];
+    for (hold, operation, condition) in releases {
+        let may_be_held = candidates.iter().any(|node| !node.are_holds_known || node.holds.contains(&hold));
+        if may_be_held && shell.supports(operation) {
+            let text = format!("If {condition}, run `{}` first.", shell.commands(operation).concat());
+            bootstrap = bootstrap.unless(text, Vec::new());
+        }
+    }
+    bootstrap
 }

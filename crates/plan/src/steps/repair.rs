@@ -47,129 +47,143 @@ impl Steps<'_> {
             .about(Subject::Remedy(repair.change.clone()))
             .on(NodeRole::Faulty, &repair.nodes);
         let step = Step { repair: Some(repair.clone()), paste: change.paste().to_owned(), risk: Risk::Low, ..step };
-        let changing = |step: Step, operation, check, values: CommandValues| {
-            step.then(&shell, operation, values.clone()).chained().printing(&shell, check, "", values, "changed")
-        };
-        // Options that were not in effect may name a data directory that was not listed, and an SST would delete its data.
-        let activating = |step: Step, operation, check, values: CommandValues| {
-            if !shell.supports(operation) {
-                return step;
+
+        with_commands(step, &shell, change)
+    }
+}
+
+/// Adds the commands that make `change`, or an example of them, and the postcondition.
+fn with_commands(step: Step, shell: &Shell, change: &Change) -> Step {
+    match change {
+        Change::RenameGroup { file, group } => {
+            let edit = format!(r"s/^\s*\[{group}\]/[galera]/I");
+            let values = paths([("file", file), ("edit", &edit), ("new", "[galera]")]);
+            activating(step, shell, Operation::RenameOptionGroup, Operation::VerifyOptionLine, values)
+        }
+        Change::AddGroupHeader { file } => {
+            let values = paths([("file", file), ("edit", "1i [galera]"), ("new", "[galera]")]);
+            activating(step, shell, Operation::RenameOptionGroup, Operation::VerifyOptionLine, values)
+        }
+        Change::RenameFile { from, to } => {
+            activating(step, shell, Operation::RenameFile, Operation::VerifyFile, paths([("file", from), ("to", to)]))
+        }
+        Change::SetOwner { path, user } => {
+            changing(step, shell, Operation::SetOwner, Operation::VerifyOwner, paths([("path", path), ("user", user)]))
+        }
+        Change::GrantAccess { path, user, access, owner, mode } => {
+            let mut values = paths([("path", path), ("user", user), ("mode", mode), ("test", access.letter())]);
+            let mut step =
+                step.guarded_by(shell, Operation::RequireNoLink, values.clone(), "the path must have no link");
+            if let Some(owner) = owner {
+                values.extend(paths([("owner", owner)]));
+                step = step.then(shell, Operation::SetFileOwner, values.clone());
             }
-            let step = step.guarded_by(
-                &shell,
-                Operation::RequireNoDatadirOption,
-                values.clone(),
-                "the file must not set datadir",
+            changing(step, shell, Operation::SetFileMode, Operation::VerifyFileAccess, values)
+        }
+        Change::AdmitPaths { unit, paths: admitted, is_home, .. } => {
+            let (operation, property) = match is_home {
+                true => (Operation::AdmitHomePaths, "BindPaths"),
+                false => (Operation::AdmitWritablePaths, "ReadWritePaths"),
+            };
+            let directory = format!("/etc/systemd/system/{unit}.d");
+            let first = admitted.first().map_or("", String::as_str);
+            let mut values =
+                paths([("directory", &directory), ("service", unit), ("property", property), ("path", first)]);
+            values.insert("paths".to_owned(), (admitted.join(" "), CaptureType::Text));
+            changing(step, shell, operation, Operation::VerifyUnitProperty, values)
+        }
+        Change::RemoveUnitArgument { file, argument } => {
+            let values = paths([
+                ("file", file),
+                ("edit", &format!("s| *{argument}||g")),
+                ("old", argument.trim_start_matches('-')),
+            ]);
+            changing(step, shell, Operation::RemoveUnitArgument, Operation::VerifyUnitArgument, values)
+        }
+        Change::OpenPorts { ports, peers, direction, filter } => {
+            opening_all(step, shell, filter, *direction, peers, ports)
+        }
+        Change::OpenClientPort { port, sources, filter } => {
+            opening_all(step, shell, filter, Direction::Incoming, sources, &[*port])
+        }
+        Change::Install { program, package } => {
+            let values = paths([("program", program), ("package", package)]);
+            let step = with_example(step, shell, Operation::InstallPackage, values.clone());
+            step.printing(shell, Operation::VerifyProgram, "", values, "installed")
+        }
+        Change::CreateSstAccount { user } => {
+            let create = format!("CREATE USER '{user}'@localhost IDENTIFIED BY '<password>'; {}", sst_grant(user));
+            having_sst_privileges(Step { example: shell.sql(&create), ..step }, shell, user)
+        }
+        Change::GrantSstPrivileges { user } => {
+            having_sst_privileges(Step { run: vec![shell.sql(&sst_grant(user))], ..step }, shell, user)
+        }
+        Change::Manual { .. }
+        | Change::ChooseValue { .. }
+        | Change::ResetOption { .. }
+        | Change::LoadOptions
+        | Change::ReloadTls => step,
+        Change::FreeSpace { path } => {
+            let values = paths([("path", path)]);
+            let step = with_example(step, shell, Operation::ListLargestFiles, values.clone());
+            step.printing(shell, Operation::VerifyFreeSpace, "", values, "free")
+        }
+        Change::SetOption(edit) | Change::MoveFilterToBackupJob { edit } => editing(step, shell, edit),
+        Change::AcceptPlaintext { edit, peers } => {
+            let alternative = format!(
+                "Then finish with `galera-rca runbook enable-tls`. If plaintext is not acceptable, enable TLS on {peers} \
+                 instead. That takes the cluster down, and it must then be bootstrapped."
             );
-            let by_hand = "If the file sets datadir, make the change by hand, and collect again before any start.";
-            changing(step, operation, check, values).unless(by_hand, Vec::new())
-        };
-        match change {
-            Change::RenameGroup { file, group } => {
-                let edit = format!(r"s/^\s*\[{group}\]/[galera]/I");
-                let values = paths([("file", file), ("edit", &edit), ("new", "[galera]")]);
-                activating(step, Operation::RenameOptionGroup, Operation::VerifyOptionLine, values)
-            }
-            Change::AddGroupHeader { file } => {
-                let values = paths([("file", file), ("edit", "1i [galera]"), ("new", "[galera]")]);
-                activating(step, Operation::RenameOptionGroup, Operation::VerifyOptionLine, values)
-            }
-            Change::RenameFile { from, to } => {
-                activating(step, Operation::RenameFile, Operation::VerifyFile, paths([("file", from), ("to", to)]))
-            }
-            Change::SetOwner { path, user } => {
-                changing(step, Operation::SetOwner, Operation::VerifyOwner, paths([("path", path), ("user", user)]))
-            }
-            Change::GrantAccess { path, user, access, owner, mode } => {
-                let mut values = paths([("path", path), ("user", user), ("mode", mode), ("test", access.letter())]);
-                let mut step =
-                    step.guarded_by(&shell, Operation::RequireNoLink, values.clone(), "the path must have no link");
-                if let Some(owner) = owner {
-                    values.extend(paths([("owner", owner)]));
-                    step = step.then(&shell, Operation::SetFileOwner, values.clone());
-                }
-                changing(step, Operation::SetFileMode, Operation::VerifyFileAccess, values)
-            }
-            Change::AdmitPaths { unit, paths: admitted, is_home, .. } => {
-                let (operation, property) = match is_home {
-                    true => (Operation::AdmitHomePaths, "BindPaths"),
-                    false => (Operation::AdmitWritablePaths, "ReadWritePaths"),
-                };
-                let (directory, first) =
-                    (format!("/etc/systemd/system/{unit}.d"), admitted.first().map_or("", String::as_str));
-                let mut values =
-                    paths([("directory", &directory), ("service", unit), ("property", property), ("path", first)]);
-                values.insert("paths".to_owned(), (admitted.join(" "), CaptureType::Text));
-                changing(step, operation, Operation::VerifyUnitProperty, values)
-            }
-            Change::RemoveUnitArgument { file, argument } => {
-                let values = paths([
-                    ("file", file),
-                    ("edit", &format!("s| *{argument}||g")),
-                    ("old", argument.trim_start_matches('-')),
-                ]);
-                changing(step, Operation::RemoveUnitArgument, Operation::VerifyUnitArgument, values)
-            }
-            Change::OpenPorts { ports, peers, direction, filter } => {
-                opening_all(step, &shell, filter, *direction, peers, ports)
-            }
-            Change::OpenClientPort { port, sources, filter } => {
-                opening_all(step, &shell, filter, Direction::Incoming, sources, &[*port])
-            }
-            Change::Install { program, package } => {
-                let values = paths([("program", program), ("package", package)]);
-                let example = shell.commands_with(Operation::InstallPackage, "", values.clone()).join("\n");
-                Step { example, ..step }.printing(&shell, Operation::VerifyProgram, "", values, "installed")
-            }
-            Change::CreateSstAccount { user } => {
-                let create = format!("CREATE USER '{user}'@localhost IDENTIFIED BY '<password>'; {}", sst_grant(user));
-                having_sst_privileges(Step { example: shell.sql(&create), ..step }, &shell, user)
-            }
-            Change::GrantSstPrivileges { user } => {
-                having_sst_privileges(Step { run: vec![shell.sql(&sst_grant(user))], ..step }, &shell, user)
-            }
-            Change::Manual { .. }
-            | Change::ChooseValue { .. }
-            | Change::ResetOption { .. }
-            | Change::LoadOptions
-            | Change::ReloadTls => step,
-            Change::FreeSpace { path } => {
-                let values = paths([("path", path)]);
-                let example = shell.commands_with(Operation::ListLargestFiles, "", values.clone()).join("\n");
-                Step { example, ..step }.printing(&shell, Operation::VerifyFreeSpace, "", values, "free")
-            }
-            Change::SetOption(edit) | Change::MoveFilterToBackupJob { edit } => editing(step, &shell, edit),
-            Change::AcceptPlaintext { edit, peers } => {
-                let alternative = format!(
-                    "Then finish with `galera-rca runbook enable-tls`. If plaintext is not acceptable, enable TLS on {peers} \
-                     instead. That takes the cluster down, and it must then be bootstrapped."
-                );
-                editing(step, &shell, edit).unless(alternative, Vec::new())
-            }
-            Change::ReplaceCertificate { certificate, key, ca_file, untrusted_issuer, .. } => {
-                let values = paths([("certificate", certificate), ("key", key), ("ca_file", ca_file)]);
-                let example = shell.commands_with(Operation::ReplaceCertificate, "", values.clone()).join("\n");
-                let step = Step { example, ..step }.printing(&shell, Operation::VerifyCertificate, "", values, "OK");
-                let Some(issuer) = untrusted_issuer else { return step };
-                let alternative = format!(
-                    "If '{issuer}' is an intermediate of the cluster's CA, append its certificate to the file instead. If \
-                     you intend to trust it as a new CA, add it to all CA files; see `galera-rca runbook rotate-ca`."
-                );
-                step.unless(alternative, Vec::new())
-            }
-            Change::CopyCaFile { ca_file, peer, source, rejected, certificate, .. } => {
-                let mut values = paths([("source", source), ("ca_file", ca_file)]);
-                values.insert("peer".to_owned(), (peer.clone(), CaptureType::Node));
-                let example = shell.commands_with(Operation::CopyCaFile, "", values).join("\n");
-                let alternative =
-                    format!("If that CA is not intended, give {rejected} a certificate from the intended one instead.");
-                let step = Step { example, ..step }.unless(alternative, Vec::new());
-                let Some(certificate) = certificate else { return step };
-                let values = paths([("certificate", certificate), ("ca_file", ca_file)]);
-                step.printing(&shell, Operation::VerifyCertificate, "", values, "OK")
-            }
+            editing(step, shell, edit).unless(alternative, Vec::new())
+        }
+        Change::ReplaceCertificate { certificate, key, ca_file, untrusted_issuer, .. } => {
+            let values = paths([("certificate", certificate), ("key", key), ("ca_file", ca_file)]);
+            let step = with_example(step, shell, Operation::ReplaceCertificate, values.clone());
+            let step = step.printing(shell, Operation::VerifyCertificate, "", values, "OK");
+
+            let Some(issuer) = untrusted_issuer else { return step };
+            let alternative = format!(
+                "If '{issuer}' is an intermediate of the cluster's CA, append its certificate to the file instead. If \
+                 you intend to trust it as a new CA, add it to all CA files; see `galera-rca runbook rotate-ca`."
+            );
+            step.unless(alternative, Vec::new())
+        }
+        Change::CopyCaFile { ca_file, peer, source, rejected, certificate, .. } => {
+            let mut values = paths([("source", source), ("ca_file", ca_file)]);
+            values.insert("peer".to_owned(), (peer.clone(), CaptureType::Node));
+            let step = with_example(step, shell, Operation::CopyCaFile, values);
+            let alternative =
+                format!("If that CA is not intended, give {rejected} a certificate from the intended one instead.");
+            let step = step.unless(alternative, Vec::new());
+
+            let Some(certificate) = certificate else { return step };
+            let values = paths([("certificate", certificate), ("ca_file", ca_file)]);
+            step.printing(shell, Operation::VerifyCertificate, "", values, "OK")
         }
     }
+}
+
+/// Adds the commands of `operation`, and requires that `check` then confirms the change.
+fn changing(step: Step, shell: &Shell, operation: Operation, check: Operation, values: CommandValues) -> Step {
+    step.then(shell, operation, values.clone()).chained().printing(shell, check, "", values, "changed")
+}
+
+/// Does the same as [`changing`] for an operation that makes the options of a file take effect.
+fn activating(step: Step, shell: &Shell, operation: Operation, check: Operation, values: CommandValues) -> Step {
+    if !shell.supports(operation) {
+        return step;
+    }
+
+    // Options that were not in effect may name a data directory that was not listed, and an SST would delete its data.
+    let condition = "the file must not set datadir";
+    let step = step.guarded_by(shell, Operation::RequireNoDatadirOption, values.clone(), condition);
+    let by_hand = "If the file sets datadir, make the change by hand, and collect again before any start.";
+    changing(step, shell, operation, check, values).unless(by_hand, Vec::new())
+}
+
+/// Adds the commands of `operation` as an example, which a person reviews and adapts.
+fn with_example(step: Step, shell: &Shell, operation: Operation, values: CommandValues) -> Step {
+    Step { example: shell.commands_with(operation, "", values).join("\n"), ..step }
 }
 
 /// Adds the command that edits an option file, if the platform has one.
@@ -180,12 +194,14 @@ fn editing(step: Step, shell: &Shell, edit: &OptionEdit) -> Step {
     if !shell.supports(operation) || old.starts_with('-') {
         return step;
     }
+
     let (mut values, line) = (paths([("file", file)]), line.unwrap_or_default());
     for (name, value) in
         [("line", line.to_string()), ("old", old.clone()), ("new", new.clone()), ("edit", format!("{line}c {new}"))]
     {
         values.insert(name.to_owned(), (value, CaptureType::Text));
     }
+
     let step = step.then(shell, operation, values.clone()).chained();
     step.printing(shell, Operation::VerifyOptionLine, "", values, "changed")
 }

@@ -162,6 +162,20 @@ impl Saver<'_> {
         step.printing(&self.shell, operation, &arguments, values, "enough")
     }
 
+    /// Checks that there is room for both the save and the data that replaces it.
+    fn check_space_for_save(&self) -> Step {
+        let mut text = match self.target.can_rename {
+            true => format!("Check that {} will fit next to the old data.", self.replacement.noun()),
+            false => format!("Check that {} has room for a copy of the data.", self.target.place()),
+        };
+        if self.target.is_on_own_volume {
+            text.push_str(
+                " The data directory is a volume of its own, which the SST empties, so the copy cannot stay there.",
+            );
+        }
+        self.check_space(Rejoin, Operation::CheckSpace, &text, 1)
+    }
+
     /// Returns the sentences that say what a save has beyond the databases, and how long to keep it.
     fn describe_save(&self) -> String {
         let mut text = String::new();
@@ -302,18 +316,13 @@ impl Saver<'_> {
     /// Deletes data that is not worth a copy. `reason` is a sentence that says why, and `proof` is the guard that
     /// tests that it still holds, with its condition.
     fn delete_unsaved_data(&self, reason: &str, proof: Option<(Operation, &str)>) -> Step {
-        let (shell, platform) = (&self.shell, &self.shell.host.platform);
+        let shell = &self.shell;
         let text =
             format!("Delete the data, to force an SST. {reason} The command works only once, and only for this node.");
-        let host_name = platform.ssh_login.as_deref().and_then(|login| login.rsplit('@').next());
-        let mut values = paths([("marker", &self.target.path("deleted"))]);
-        values.insert("host_name".to_owned(), (host_name.unwrap_or(&self.node.name).to_owned(), CaptureType::Node));
-        // Elsewhere, the name of the container or pod identifies the node.
-        let host_guard = (shell.is_host() || platform.is_remote)
-            .then_some((Operation::RequireHost, "this must be the host that the step names"));
-        let first_time = (Operation::RequireFirstDeletion, "this step must not have been done before");
+        let values = self.deletion_values();
+
         let mut step = self.step(Rejoin, Action::MoveDataAside, text);
-        for (guard, condition) in [host_guard, Some(first_time), proof].into_iter().flatten() {
+        for (guard, condition) in self.deletion_guards(proof) {
             step = step.guarded_by(shell, guard, values.clone(), condition);
         }
 
@@ -331,6 +340,28 @@ impl Saver<'_> {
                 &format!(" It also deletes files that are not the server's, so move those first: {}.", list(files));
         }
         step.outlined("Clear the data of {nodes} for an SST.").chained()
+    }
+
+    /// Returns the values that identify a deletion: the file that records it, and the host on which it must run.
+    fn deletion_values(&self) -> CommandValues {
+        let login = self.shell.host.platform.ssh_login.as_deref();
+        let host_name = login.and_then(|login| login.rsplit('@').next()).unwrap_or(&self.node.name);
+
+        let mut values = paths([("marker", &self.target.path("deleted"))]);
+        values.insert("host_name".to_owned(), (host_name.to_owned(), CaptureType::Node));
+        values
+    }
+
+    /// Returns the guards of [`Self::delete_unsaved_data`] in their order, each with its condition.
+    fn deletion_guards<'c>(&self, proof: Option<(Operation, &'c str)>) -> Vec<(Operation, &'c str)> {
+        let mut guards = Vec::new();
+        // Elsewhere, the name of the container or pod identifies the node.
+        if self.shell.is_host() || self.shell.host.platform.is_remote {
+            guards.push((Operation::RequireHost, "this must be the host that the step names"));
+        }
+        guards.push((Operation::RequireFirstDeletion, "this step must not have been done before"));
+        guards.extend(proof);
+        guards
     }
 
     /// Appends the commands that protect the binary logs of data that is not saved. Also returns the patterns for those
@@ -463,6 +494,41 @@ impl Saver<'_> {
             true => format!("{}.sql", self.target.path(if is_named { "dump" } else { &name })),
             false => format!("{}/{name}.sql", self.target.path("copy")),
         }
+    }
+
+    /// Copies the files that a temporary server needs into one directory, for [`Self::dump_copy`].
+    fn copy_for_dump(&self) -> Step {
+        let shell = &self.shell;
+        let values = self.data_values("copy");
+        let save = self.target.path("copy");
+        let text = format!("Copy the data to {save}, so that it can be read without changing the original.");
+
+        let mut step = self.step(Isolate, Action::CopyData, text).requiring(Precondition::NodeStopped);
+        step = step.then(shell, Operation::CreateSave, values.clone());
+        step = step.then(shell, Operation::CopyDirectory, values.clone());
+
+        // A server without option files looks for all of these in its data directory.
+        let data = self.copy_path("copy", "data");
+        for set in self.layout().separate_files.iter().filter(|set| set.kind.belongs_to_engine()) {
+            step = self.on_files(step, Operation::CopyFiles, set, &data);
+        }
+        if self.handles_outside_tables() {
+            step = step.then_with(shell, Operation::TransferOutsideTables, "cp -a", values);
+        }
+        Step { risk: Risk::Low, ..step.chained() }
+    }
+
+    /// Dumps all databases of the copy that [`Self::copy_for_dump`] has made.
+    fn dump_copy(&self) -> Step {
+        let mut values = self.data_values("copy");
+        values.extend(paths([("file", &self.dump_file())]));
+        let (arguments, _) = DumpScope { table: None, is_serving: false }.arguments();
+
+        let mut commands = self.start_on_copy(&self.copy_path("copy", "data"));
+        commands.extend(self.shell.commands_with(Operation::DumpCopy, &arguments, values));
+
+        let text = "Dump the copy. The commands start a temporary server on it, and stop that server again.".to_owned();
+        self.step(Isolate, Action::Dump, text).running(commands, Risk::Low)
     }
 
     /// Returns the commands that start a temporary server on `copy`, which has all files in one directory.
@@ -691,38 +757,38 @@ impl<'a> Steps<'a> {
     /// Returns the check of the free space, and the steps that save and clear the data. With `may_skip_save`, the data is
     /// deleted without a copy if that check fails.
     fn save_and_clear(self, saver: &Saver<'_>, may_skip_save: bool) -> Vec<Step> {
-        let (node, target) = (saver.node, &saver.target);
-        let mut text = match target.can_rename {
-            true => format!("Check that {} will fit next to the old data.", saver.replacement.noun()),
-            false => format!("Check that {} has room for a copy of the data.", target.place()),
-        };
-        if target.is_on_own_volume {
-            text.push_str(
-                " The data directory is a volume of its own, which the SST empties, so the copy cannot stay there.",
-            );
-        }
-        let check = saver.check_space(Rejoin, Operation::CheckSpace, &text, 1);
-        let keep_original = |step: Step| step.or_else(KEEP_ORIGINAL, vec![self.collect()]);
-        let mut steps = if target.can_rename {
+        let mut steps = if saver.target.can_rename {
             vec![saver.rename().or_else(KEEP_STOPPED, vec![self.collect()])]
         } else {
-            let outcome = format!("{KEEP_ORIGINAL} If the disk is full, delete the incomplete copy.");
-            let copy = saver.copy().requiring(Precondition::NodeStopped).or_else(outcome, vec![self.collect()]);
-            let verifications = saver.verify().into_iter().map(keep_original);
-            let delete = saver.delete_saved_data().or_else(KEEP_STOPPED, vec![self.collect()]);
-            [copy].into_iter().chain(verifications).chain([delete]).collect()
+            self.copy_and_delete(saver)
         };
+
+        let check = saver.check_space_for_save();
         let check = if may_skip_save {
             let outcome = "If it prints nothing, do without a copy, because the cluster has all of this data.";
             // A flag that the evidence already shows is known to be outdated.
-            let proof = (!node.is_marked_safe)
+            let proof = (!saver.node.is_marked_safe)
                 .then_some((Operation::RequireNotLastMember, "grastate.dat must have safe_to_bootstrap: 0"));
             let instead = vec![saver.delete_unsaved_data("The cluster has all of it.", proof)];
             check.or_skip(outcome, instead, steps.len())
         } else {
             check.or_else(self.describe_other_target(), vec![self.collect()])
         };
+
         steps.insert(0, check);
+        steps
+    }
+
+    /// Returns the steps that copy the data, verify each part of the copy, and only then delete the original.
+    fn copy_and_delete(self, saver: &Saver<'_>) -> Vec<Step> {
+        let outcome = format!("{KEEP_ORIGINAL} If the disk is full, delete the incomplete copy.");
+        let copy = saver.copy().requiring(Precondition::NodeStopped).or_else(outcome, vec![self.collect()]);
+
+        let mut steps = vec![copy];
+        for verification in saver.verify() {
+            steps.push(verification.or_else(KEEP_ORIGINAL, vec![self.collect()]));
+        }
+        steps.push(saver.delete_saved_data().or_else(KEEP_STOPPED, vec![self.collect()]));
         steps
     }
 
@@ -783,40 +849,19 @@ impl<'a> Steps<'a> {
             let outcome = format!("If the dump fails, delete its .part file. {DECIDE_WITHOUT_DUMP}");
             return vec![check, dump.or_else(outcome, vec![self.collect()])];
         }
+
         let saver = self.saver(node);
-        let (shell, mut values, data) = (&saver.shell, saver.data_values("copy"), saver.copy_path("copy", "data"));
         let text = format!("Check that {} has room for a copy of the data and its dump.", saver.target.place());
         let check = saver.check_space(Isolate, Operation::CheckSpace, &text, 2);
+        let check = check.or_skip(format!("If it prints nothing, do without this dump. {consolation}"), Vec::new(), 2);
 
-        let save = saver.target.path("copy");
-        let text = format!("Copy the data to {save}, so that it can be read without changing the original.");
-        let mut copy = saver.step(Isolate, Action::CopyData, text).requiring(Precondition::NodeStopped);
-        copy = copy.then(shell, Operation::CreateSave, values.clone()).then(
-            shell,
-            Operation::CopyDirectory,
-            values.clone(),
-        );
-        // A server without option files looks for all of these in its data directory.
-        for set in saver.layout().separate_files.iter().filter(|set| set.kind.belongs_to_engine()) {
-            copy = saver.on_files(copy, Operation::CopyFiles, set, &data);
-        }
-        if saver.handles_outside_tables() {
-            copy = copy.then_with(shell, Operation::TransferOutsideTables, "cp -a", values.clone());
-        }
         let outcome = format!("If the copy fails, delete it. {DECIDE_WITHOUT_DUMP}");
-        let copy = Step { risk: Risk::Low, ..copy.chained() }.or_else(outcome, vec![self.collect()]);
+        let copy = saver.copy_for_dump().or_else(outcome, vec![self.collect()]);
 
-        let text = "Dump the copy. The commands start a temporary server on it, and stop that server again.".to_owned();
-        let mut commands = saver.start_on_copy(&data);
-        values.extend(paths([("file", &saver.dump_file())]));
-        let (arguments, _) = DumpScope { table: None, is_serving: false }.arguments();
-        commands.extend(shell.commands_with(Operation::DumpCopy, &arguments, values));
         let outcome =
             format!("If the dump fails, as it does for encrypted tables, run the last command. {DECIDE_WITHOUT_DUMP}");
-        let dump =
-            saver.step(Isolate, Action::Dump, text).running(commands, Risk::Low).or_else(outcome, vec![self.collect()]);
+        let dump = saver.dump_copy().or_else(outcome, vec![self.collect()]);
 
-        let check = check.or_skip(format!("If it prints nothing, do without this dump. {consolation}"), Vec::new(), 2);
         self.check_layout(node, Isolate).into_iter().chain([check, copy, dump]).collect()
     }
 

@@ -41,46 +41,55 @@ impl Steps<'_> {
     /// Returns the steps that compare the tables of `joiners` with those of `donor`, which is any member that has kept
     /// its data, and with those of their saves.
     pub(crate) fn compare_tables(self, joiners: &[SstJoiner], donor: Option<&Node>) -> Vec<Step> {
-        let donor_name = donor.map_or("the donor", |node| &node.name);
-        let on_donor = |text: &str, query: &str| {
-            let names = Vec::from_iter(donor.map(|node| node.name.clone()));
-            self.query_tables(text, query, NodeRole::Donor, &names)
-        };
-        let on_joiner = |joiner: &SstJoiner, text: &str, query: &str, outcome: &str| {
-            let step = self.query_tables(text, query, NodeRole::Joiner, std::slice::from_ref(&joiner.node.name));
-            Step { check: format!("it prints the same as on {donor_name}"), ..step }
-                .or_else(outcome, vec![self.collect()])
-        };
-
-        let mut steps =
-            vec![on_donor("Count the tables, because Synced does not prove a complete SST.", SUMMARY_QUERY)];
+        let text = "Count the tables, because Synced does not prove a complete SST.";
+        let mut steps = vec![self.query_donor(donor, text, SUMMARY_QUERY)];
         for joiner in joiners {
             let text = "Count the tables here too, before clients return to this node. This reads no rows.";
             let outcome = "If a line differs, keep clients away from this node. `galera-rca compare` names the tables.";
-            append(&mut steps, on_joiner(joiner, text, SUMMARY_QUERY, outcome));
+            let count = self.query_joiner(joiner, donor, text, SUMMARY_QUERY);
+            append(&mut steps, count.or_else(outcome, vec![self.collect()]));
         }
 
         let after_rsync = Vec::from_iter(joiners.iter().filter(|joiner| self.may_have_old_rows(joiner)));
         if !after_rsync.is_empty() {
-            let (text, query) = match self.checksum_statement() {
-                Some(query) => ("Checksum the tables with a DATA DIRECTORY, which rsync does not transfer.", query),
-                None => (
-                    "Run CHECKSUM TABLE for each table that this lists, because rsync does not transfer those.",
-                    OUTSIDE_TABLES_QUERY.to_owned(),
-                ),
-            };
-            steps.push(on_donor(text, &query));
-            for joiner in after_rsync {
-                let outcome =
-                    "If a checksum differs while no client writes to that table, keep clients away from this node.";
-                append(&mut steps, on_joiner(joiner, "Do the same here.", &query, outcome));
-            }
+            self.append_checksums(&mut steps, &after_rsync, donor);
         }
 
         for joiner in joiners.iter().filter(|joiner| joiner.is_cleared && !joiner.node.has_only_partial_sst()) {
             append(&mut steps, self.compare_saved_tables(joiner));
         }
         steps
+    }
+
+    /// Appends the steps that compare the checksums of the outside tables on `joiners` with those on `donor`.
+    fn append_checksums(self, steps: &mut Vec<Step>, joiners: &[&SstJoiner], donor: Option<&Node>) {
+        let (text, query) = match self.checksum_statement() {
+            Some(query) => ("Checksum the tables with a DATA DIRECTORY, which rsync does not transfer.", query),
+            None => (
+                "Run CHECKSUM TABLE for each table that this lists, because rsync does not transfer those.",
+                OUTSIDE_TABLES_QUERY.to_owned(),
+            ),
+        };
+        steps.push(self.query_donor(donor, text, &query));
+
+        let outcome = "If a checksum differs while no client writes to that table, keep clients away from this node.";
+        for joiner in joiners {
+            let checksum = self.query_joiner(joiner, donor, "Do the same here.", &query);
+            append(steps, checksum.or_else(outcome, vec![self.collect()]));
+        }
+    }
+
+    /// Runs `query` on `donor`, or on whichever node is the donor if that is unknown.
+    fn query_donor(self, donor: Option<&Node>, text: &str, query: &str) -> Step {
+        let names = Vec::from_iter(donor.map(|node| node.name.clone()));
+        self.query_tables(text, query, NodeRole::Donor, &names)
+    }
+
+    /// Runs `query` on `joiner`, where it must print the same as on `donor`.
+    fn query_joiner(self, joiner: &SstJoiner, donor: Option<&Node>, text: &str, query: &str) -> Step {
+        let donor_name = donor.map_or("the donor", |node| &node.name);
+        let step = self.query_tables(text, query, NodeRole::Joiner, std::slice::from_ref(&joiner.node.name));
+        Step { check: format!("it prints the same as on {donor_name}"), ..step }
     }
 
     fn query_tables(self, text: &str, query: &str, role: NodeRole, names: &[String]) -> Step {

@@ -11,7 +11,7 @@ use std::io::{self, Write};
 
 use galera_rca_document::data::DataPosition;
 use galera_rca_document::incident::select_events;
-use galera_rca_document::{CheckResult, Diagnosis, Document, Source, UnexplainedSummary, Verdict};
+use galera_rca_document::{CheckResult, Diagnosis, Document, Source, Verdict};
 use galera_rca_log::parse::line_prefix::Level;
 use galera_rca_plan::FixOutline;
 use galera_rca_rules::schema::{Risk, Role};
@@ -42,11 +42,8 @@ pub fn write(out: &mut dyn Write, document: &Document) -> io::Result<()> {
 /// truncate it.
 pub fn brief(document: &Document, index: usize) -> Value {
     let selected = document.diagnoses.get(index);
-    let others = document.diagnoses.iter().filter(|other| selected.is_some_and(|selected| selected.rank != other.rank));
-    let others = others.filter(|other| !is_hint(document, other));
-    let other_json = |other: &Diagnosis| json!({ "rank": other.rank, "severity": other.severity, "over": other.is_resolved(), "title": other.title });
-    let error_json = |unexplained: &UnexplainedSummary| json!({ "input": summary::short_file_name(document, &unexplained.input), "line": unexplained.line, "count": unexplained.count, "text": unexplained.text });
     let screen = if index == 0 { screen::blocks(document) } else { Vec::new() };
+
     json!({
         "schema": SCHEMA,
         "cluster": document.cluster.label.as_ref().or(document.cluster.name.as_ref()),
@@ -65,13 +62,43 @@ pub fn brief(document: &Document, index: usize) -> Value {
         "next": document.node_to_check().map(|node| json!({ "on": node.node, "run": node.run })),
         "bootstrap": document.bootstrap,
         "diagnosis": selected.map(|selected| diagnosis_json(document, selected)),
-        "others": Value::from_iter(others.map(other_json)),
+        "others": other_diagnoses(document, selected),
         "configuration_hints": configuration_hints(document),
-        "unknown_errors": Value::from_iter(document.unexplained.iter().filter(|unexplained| unexplained.level == Level::Error).map(error_json)),
+        "unknown_errors": unknown_errors(document),
         "harmless": most_frequent_benign(document),
         "unproven": unproven_statements(document, selected),
         "missing": missing_inputs(document),
     })
+}
+
+/// Lists the diagnoses other than `selected` and the configuration hints. The list is empty if none is selected.
+fn other_diagnoses(document: &Document, selected: Option<&Diagnosis>) -> Vec<Value> {
+    let Some(selected) = selected else { return Vec::new() };
+
+    let mut others = Vec::new();
+    for other in document.diagnoses.iter().filter(|other| other.rank != selected.rank && !is_hint(document, other)) {
+        others.push(json!({
+            "rank": other.rank,
+            "severity": other.severity,
+            "over": other.is_resolved(),
+            "title": other.title,
+        }));
+    }
+    others
+}
+
+/// Lists the errors that no rule recognizes.
+fn unknown_errors(document: &Document) -> Vec<Value> {
+    let mut errors = Vec::new();
+    for error in document.unexplained.iter().filter(|message| message.level == Level::Error) {
+        errors.push(json!({
+            "input": summary::short_file_name(document, &error.input),
+            "line": error.line,
+            "count": error.count,
+            "text": error.text,
+        }));
+    }
+    errors
 }
 
 /// Iterates over the content of the first screen under `label`.

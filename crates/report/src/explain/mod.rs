@@ -132,17 +132,18 @@ pub fn explain_query(scanner: &Scanner, text: &[u8]) -> Explanation {
             remaining.push(pasted);
             continue;
         }
+
         // A log record can contain a client error too: applications log them, and a line that is pasted below a log
         // line is parsed as a continuation of it.
-        for line in String::from_utf8_lossy(&pasted.record).lines().filter(|_| !pasted.has_synthetic_prefix) {
-            let found = lookup::look_up(table, line.trim()).filter(|found| !found.is_ambiguous);
-            explanation.add_entries(found.unwrap_or_default().entries);
+        if !pasted.has_synthetic_prefix {
+            explanation.add_entries(entries_in_record(table, &pasted.record));
         }
         match look_up_message(scanner, &pasted) {
-            Some(found) => explanation.add_lookup(found),
+            Some(line_lookup) => explanation.add_lookup(line_lookup),
             None => remaining.push(pasted),
         }
     }
+
     if !explanation.entries.is_empty() || !explanation.not_found.is_empty() {
         remaining.retain(|pasted| !(pasted.has_synthetic_prefix && lookup::is_decoration(&pasted.message)));
     }
@@ -151,6 +152,19 @@ pub fn explain_query(scanner: &Scanner, text: &[u8]) -> Explanation {
         not_found: explanation.not_found,
         ..explain_messages(scanner, &remaining)
     }
+}
+
+/// Returns the reference entries that the lines of a log record name unambiguously.
+fn entries_in_record(table: &RuleTable, record: &[u8]) -> Vec<ReferenceEntry> {
+    let mut entries = Vec::new();
+    for line in String::from_utf8_lossy(record).lines() {
+        if let Some(line_lookup) = lookup::look_up(table, line.trim())
+            && !line_lookup.is_ambiguous
+        {
+            entries.extend(line_lookup.entries);
+        }
+    }
+    entries
 }
 
 /// Looks up a message in the reference. Returns `None` if it should be explained as a log message instead, which is
@@ -281,60 +295,73 @@ fn has_matches(scanned: &ScannedBlock) -> bool {
 fn explain_message(scanner: &Scanner, pasted: &PastedMessage) -> ExplainedMessage {
     let table = &scanner.table;
     let scanned = scan_message(scanner, pasted);
+    let prefix = parse_line_prefix(&pasted.record);
+
     let mut matches = matching_rules(table, &scanned);
-    let mut subjects: BTreeSet<MatchId> = matches.iter().map(|(subject, _)| *subject).collect();
-    let level = parse_line_prefix(&pasted.record).and_then(|prefix| prefix.level);
-    for event in &scanned.events {
-        for signature in table
-            .events
-            .iter()
-            .filter(|signature| signature.kind == event.kind() && event_matches(signature, event, level))
-        {
-            subjects.insert(signature.match_id);
-            matches.push((signature.match_id, event_captures(signature, event)));
-        }
-    }
-    let mut meanings: Vec<MessageMeaning> = Vec::new();
-    for (subject, captured) in &matches {
-        let is_same_rule = |meaning: &MessageMeaning| {
-            table.rule(*subject).is_some_and(|rule| meaning.rule.as_ref() == Some(&rule.rule.id))
-        };
-        if !meanings.iter().any(is_same_rule) {
-            // If other lines can only refute a rule, the rule applies to this line by itself. The exception is a
-            // symptom whose line is also an event: the event describes it without calling it a failure.
-            let is_self_contained = scanned.events.is_empty()
-                || table.rule(*subject).is_some_and(|compiled| compiled.rule.role == Role::Cause);
-            let adjust_needs_more = |meaning: MessageMeaning| MessageMeaning {
-                needs_more: !meaning.needs.is_empty() || (meaning.needs_more && !is_self_contained),
-                ..meaning
-            };
-            meanings.extend(rule::rule_meaning(table, *subject, captured).map(adjust_needs_more));
-        }
-    }
-    meanings.sort_by_key(|meaning| {
-        (meaning.needs_more, meaning.normal, std::cmp::Reverse(meaning.severity), meaning.rule.clone())
-    });
+    matches.extend(matching_events(table, &scanned, prefix.as_ref().and_then(|prefix| prefix.level)));
+    let subjects: BTreeSet<MatchId> = matches.iter().map(|(subject, _)| *subject).collect();
+
+    let mut meanings = rule_meanings(table, &scanned, &matches);
     let mut kinds: Vec<&str> = scanned.events.iter().map(Event::kind).collect();
     kinds.dedup();
     meanings.extend(kinds.into_iter().filter_map(event_meaning));
-    let original_prefix = parse_line_prefix(&pasted.record).filter(|_| !pasted.has_synthetic_prefix);
+
+    let nearest = if meanings.is_empty() {
+        nearest::find_similar(table, &String::from_utf8_lossy(first_line(&pasted.record)))
+    } else {
+        Vec::new()
+    };
+
+    let text = if pasted.has_synthetic_prefix { pasted.message.as_bytes() } else { first_line(&pasted.record) };
+    let original_prefix = prefix.filter(|_| !pasted.has_synthetic_prefix);
     ExplainedMessage {
-        text: printable(truncate(if pasted.has_synthetic_prefix {
-            pasted.message.as_bytes()
-        } else {
-            first_line(&pasted.record)
-        })),
+        text: printable(truncate(text)),
         printed_by: original_prefix.as_ref().map_or_else(|| source_from_meanings(&meanings), describe_producer),
         level: original_prefix.and_then(|prefix| prefix.level),
         normal: overall_normality(&meanings),
         used_by: referencing_rules(table, &subjects, &meanings),
-        nearest: if meanings.is_empty() {
-            nearest::find_similar(table, &String::from_utf8_lossy(first_line(&pasted.record)))
-        } else {
-            Vec::new()
-        },
+        nearest,
         meanings,
     }
+}
+
+/// The subject of a signature that matches a message, with the captured names and values.
+type SignatureMatch = (MatchId, Vec<(String, String)>);
+
+/// Returns the event signatures that match the events of a message, which was logged at `level`.
+fn matching_events(table: &RuleTable, scanned: &ScannedBlock, level: Option<Level>) -> Vec<SignatureMatch> {
+    let mut matches = Vec::new();
+    for event in &scanned.events {
+        for signature in table.events.iter().filter(|signature| signature.kind == event.kind()) {
+            if event_matches(signature, event, level) {
+                matches.push((signature.match_id, event_captures(signature, event)));
+            }
+        }
+    }
+    matches
+}
+
+/// Returns one meaning for each rule among `matches`. Those that need no other lines come first.
+fn rule_meanings(table: &RuleTable, scanned: &ScannedBlock, matches: &[SignatureMatch]) -> Vec<MessageMeaning> {
+    let mut meanings: Vec<MessageMeaning> = Vec::new();
+    for (subject, captured) in matches {
+        let Some(compiled) = table.rule(*subject) else { continue };
+        if meanings.iter().any(|meaning| meaning.rule.as_ref() == Some(&compiled.rule.id)) {
+            continue;
+        }
+        let Some(mut meaning) = rule::rule_meaning(table, *subject, captured) else { continue };
+
+        // If other lines can only refute a rule, the rule applies to this line by itself. The exception is a
+        // symptom whose line is also an event: the event describes it without calling it a failure.
+        let is_self_contained = scanned.events.is_empty() || compiled.rule.role == Role::Cause;
+        meaning.needs_more = !meaning.needs.is_empty() || (meaning.needs_more && !is_self_contained);
+        meanings.push(meaning);
+    }
+
+    meanings.sort_by_key(|meaning| {
+        (meaning.needs_more, meaning.normal, std::cmp::Reverse(meaning.severity), meaning.rule.clone())
+    });
+    meanings
 }
 
 /// Decides whether the line by itself is normal. Rules that need no other lines take precedence over events. A rule
@@ -350,7 +377,7 @@ fn overall_normality(meanings: &[MessageMeaning]) -> Normality {
 }
 
 /// Returns the rules whose literal or regex signatures match the message, each with its captured names and values.
-fn matching_rules(table: &RuleTable, scanned: &ScannedBlock) -> Vec<(MatchId, Vec<(String, String)>)> {
+fn matching_rules(table: &RuleTable, scanned: &ScannedBlock) -> Vec<SignatureMatch> {
     let signatures = scanned.matched_signatures().filter_map(|index| table.signatures.get(index as usize));
     let lines = || scanned.block.text.split(|byte| *byte == b'\n');
     signatures

@@ -38,6 +38,7 @@ fn write_parts(out: &mut dyn Write, answer: &Explanation, options: TextOptions, 
     let mut separate = |page: &mut TextWriter<'_>| {
         if std::mem::take(&mut is_first) { Ok(()) } else { page.write_blank_line() }
     };
+
     if let Some(concept) = answer.concept {
         separate(&mut page)?;
         page.write_concept(concept)?;
@@ -46,6 +47,7 @@ fn write_parts(out: &mut dyn Write, answer: &Explanation, options: TextOptions, 
         separate(&mut page)?;
         page.write_entry(entry, detail)?;
     }
+
     for message in &answer.messages {
         separate(&mut page)?;
         match detail {
@@ -53,6 +55,7 @@ fn write_parts(out: &mut dyn Write, answer: &Explanation, options: TextOptions, 
             Detail::Summary => page.write_message_summary(message)?,
         }
     }
+
     for sentence in &answer.not_found {
         separate(&mut page)?;
         page.write_field("UNKNOWN", sentence)?;
@@ -72,6 +75,7 @@ pub fn write_summary(out: &mut dyn Write, answer: &Explanation, options: TextOpt
     let mut text = Vec::new();
     write_parts(&mut text, answer, options, Detail::Summary)?;
     let mut lines = Vec::from_iter(text.split_inclusive(|byte| *byte == b'\n'));
+
     let subjects = answer.entries.len() + answer.messages.len() + answer.not_found.len();
     if subjects <= 1 && lines.len() > MAX_SUMMARY_LINES {
         // Only whole fields are dropped. Their first lines start with a label.
@@ -79,6 +83,7 @@ pub fn write_summary(out: &mut dyn Write, answer: &Explanation, options: TextOpt
         lines.truncate(lines[..=MAX_SUMMARY_LINES].iter().rposition(starts_field).unwrap_or_default());
         lines.pop_if(|line| line.trim_ascii().is_empty());
     }
+
     let (summary, mut full) = (lines.concat(), Vec::new());
     write(&mut full, answer, options)?;
     out.write_all(&summary)?;
@@ -107,6 +112,7 @@ impl TextWriter<'_> {
         self.write_field("NOTE", &entry.notes.join(" "))?;
         self.write_copyable_command("CHECK", &entry.check)?;
         self.write_rule_ids(&entry.rules, detail)?;
+
         for (index, cause) in entry.causes.iter().enumerate() {
             self.write_blank_line()?;
             let label = if entry.causes.len() == 1 { "CAUSE".to_owned() } else { format!("CAUSE {}", index + 1) };
@@ -144,24 +150,12 @@ impl TextWriter<'_> {
         if message.normal == Normality::Unknown {
             self.write_similar(&message.nearest)?;
         }
+
         let best = message.meanings.iter().find(|meaning| message.suffices_for(meaning));
         if let Some(meaning) = best {
-            self.write_meaning_headline(meaning)?;
-            let likely =
-                Vec::from_iter(meaning.alternatives.iter().filter_map(|cause| Some((cause, cause.repair.as_ref()?))));
-            for ((cause, repair), number) in likely.iter().zip(1..) {
-                self.write_field(&format!("CAUSE {number}"), &format!("{} Check on {}.", cause.text, cause.on))?;
-                self.write_copyable_command("CHECK", &cause.run)?;
-                self.write_field("FIX", repair)?;
-            }
-            if likely.is_empty() {
-                self.write_check_commands("CHECK", "Confirmed if ", &meaning.verify[..meaning.verify.len().min(1)])?;
-                if let Some(remedy) = meaning.remedy.first() {
-                    self.write_field("FIX", &format!("{}{}", remedy.step, risk_suffix(remedy.risk)))?;
-                }
-            }
-            self.write_field("RULE", meaning.rule.as_deref().unwrap_or_default())?;
+            self.write_meaning_summary(meaning)?;
         }
+
         if best.is_none_or(|meaning| meaning.rule.is_none()) {
             let possible = message.meanings.iter().filter(|meaning| !message.suffices_for(meaning));
             for (index, meaning) in possible.take(MAX_POSSIBLE_DIAGNOSES).enumerate() {
@@ -169,6 +163,29 @@ impl TextWriter<'_> {
             }
         }
         Ok(())
+    }
+
+    /// Writes a meaning with the likely causes that have their own repair, or else with its first check and fix.
+    fn write_meaning_summary(&mut self, meaning: &MessageMeaning) -> io::Result<()> {
+        self.write_meaning_headline(meaning)?;
+
+        let likely =
+            Vec::from_iter(meaning.alternatives.iter().filter_map(|cause| Some((cause, cause.repair.as_ref()?))));
+        for ((cause, repair), number) in likely.iter().zip(1..) {
+            self.write_field(&format!("CAUSE {number}"), &format!("{} Check on {}.", cause.text, cause.on))?;
+            self.write_copyable_command("CHECK", &cause.run)?;
+            self.write_field("FIX", repair)?;
+        }
+
+        if likely.is_empty() {
+            let first_check = meaning.verify.get(..1).unwrap_or_default();
+            self.write_check_commands("CHECK", "Confirmed if ", first_check)?;
+            if let Some(remedy) = meaning.remedy.first() {
+                self.write_field("FIX", &format!("{}{}", remedy.step, risk_suffix(remedy.risk)))?;
+            }
+        }
+
+        self.write_field("RULE", meaning.rule.as_deref().unwrap_or_default())
     }
 
     fn write_message(&mut self, message: &ExplainedMessage) -> io::Result<()> {
@@ -179,32 +196,41 @@ impl TextWriter<'_> {
         if message.normal == Normality::Unknown {
             self.write_similar(&message.nearest)?;
         }
+
         let (standalone, conditional): (Vec<_>, Vec<_>) =
             message.meanings.iter().partition(|meaning| message.suffices_for(meaning));
         for meaning in &standalone {
             self.write_meaning(meaning)?;
         }
-        for (index, meaning) in conditional.iter().enumerate() {
-            if index == 0 {
-                self.write_blank_line()?;
-                self.write_section_title("Possible diagnoses that require other log lines")?;
-            }
-            let rule = meaning.rule.as_deref().unwrap_or_default();
-            self.write_field("", &format!("{} ({rule})", meaning.title))?;
-            if meaning.needs.is_empty() {
-                self.write_field("  IF", "the surrounding lines show no other cause")?;
-            } else {
-                self.write_field("  NEEDS", &meaning.needs.join("; "))?;
-            }
+
+        if !conditional.is_empty() {
+            self.write_blank_line()?;
+            self.write_section_title("Possible diagnoses that require other log lines")?;
+        }
+        for meaning in &conditional {
+            self.write_conditional_meaning(meaning)?;
             if standalone.is_empty() {
                 self.write_field("  WHY", &meaning.why)?;
             }
         }
+
         if !message.used_by.is_empty() {
             self.write_blank_line()?;
             self.write_field("USED BY", &message.used_by.join(", "))?;
         }
         Ok(())
+    }
+
+    /// Writes the title of a meaning that the message alone does not prove, and what else it needs.
+    fn write_conditional_meaning(&mut self, meaning: &MessageMeaning) -> io::Result<()> {
+        let rule = meaning.rule.as_deref().unwrap_or_default();
+        self.write_field("", &format!("{} ({rule})", meaning.title))?;
+
+        if meaning.needs.is_empty() {
+            self.write_field("  IF", "the surrounding lines show no other cause")
+        } else {
+            self.write_field("  NEEDS", &meaning.needs.join("; "))
+        }
     }
 
     fn write_similar(&mut self, similar: &[SimilarMessage]) -> io::Result<()> {
@@ -238,6 +264,7 @@ impl TextWriter<'_> {
         self.write_field("IMPACT", &meaning.impact)?;
         self.write_related("BEFORE", &meaning.before, meaning.more_before)?;
         self.write_related("AFTER", &meaning.after, meaning.more_after)?;
+
         self.write_check_commands("CHECK", "Confirmed if ", &meaning.verify)?;
         for (index, remedy) in meaning.remedy.iter().enumerate() {
             let text = format!("{}. {}{}", index + 1, remedy.step, risk_suffix(remedy.risk));
@@ -247,6 +274,7 @@ impl TextWriter<'_> {
             self.write_labeled_line("OTHER CAUSES", "")?;
             self.write_check_commands("", "", &meaning.alternatives)?;
         }
+
         for (index, source) in meaning.printed_by.iter().enumerate() {
             self.write_field(if index == 0 { "SOURCE" } else { "" }, source)?;
         }

@@ -6,7 +6,9 @@ use std::collections::BTreeSet;
 use galera_rca_document::printable::printable;
 use galera_rca_document::run_on_label;
 use galera_rca_rules::placeholder::generic_title;
-use galera_rca_rules::schema::{Blame, CaptureType, NodeRelation, Risk, Role, Rule, Severity, TimeRelation};
+use galera_rca_rules::schema::{
+    Alternative, Blame, CaptureType, Condition, NodeRelation, Remedy, Risk, Role, Rule, Severity, TimeRelation, Verify,
+};
 use galera_rca_rules::table::{CompiledCondition, CompiledRule, MatchId, RuleTable};
 use galera_rca_rules::tables::Normality;
 use galera_rca_text::fill;
@@ -88,17 +90,16 @@ pub(super) type CapturedValues = [(String, String)];
 pub(super) fn rule_meaning(table: &RuleTable, subject: MatchId, captured: &CapturedValues) -> Option<MessageMeaning> {
     let compiled = table.rule(subject)?;
     let rule = &compiled.rule;
-    let lookup = |name: &str| {
-        let (_, value) = captured.iter().find(|(capture_name, _)| capture_name == name)?;
-        Some((printable(value.as_bytes()), rule.captures.get(name).copied().unwrap_or(CaptureType::Text)))
-    };
-    let render = |text: &str| {
-        fill::fill_text(&text.replace(" {node|}", ""), &|name| {
-            lookup(name).or_else(|| Some((generic_node_name(name, rule.blame)?, CaptureType::Text)))
-        })
+    let texts = RuleTexts { rule, captured };
+
+    let description = if rule.diagnosis.cause.is_empty() {
+        format!("{}.", generic_title(&rule.title))
+    } else {
+        capitalized(&texts.fill_text(&rule.diagnosis.cause))
     };
     let (before, more_before) = preceding_messages(table, subject, &rule.area);
     let (after, more_after) = following_messages(table, compiled);
+
     Some(MessageMeaning {
         rule: Some(rule.id.clone()),
         event: None,
@@ -108,43 +109,70 @@ pub(super) fn rule_meaning(table: &RuleTable, subject: MatchId, captured: &Captu
         needs_more: !compiled.require.is_empty() || compiled.threshold.is_some(),
         needs: describe_requirements(table, compiled),
         printed_by: source_files(rule),
-        description: if rule.diagnosis.cause.is_empty() {
-            format!("{}.", generic_title(&rule.title))
-        } else {
-            capitalized(&render(&rule.diagnosis.cause))
-        },
-        why: render(&rule.diagnosis.why),
-        impact: render(&rule.diagnosis.impact),
+        description,
+        why: texts.fill_text(&rule.diagnosis.why),
+        impact: texts.fill_text(&rule.diagnosis.impact),
         before,
         more_before,
         after,
         more_after,
-        alternatives: rule
-            .alternatives
-            .iter()
-            .map(|alternative| ExplainedCheck {
-                text: render(&alternative.cause),
-                run: alternative.check.as_deref().map(|run| fill::fill_command(run, &lookup).text).unwrap_or_default(),
-                on: run_on_label(alternative.on),
-                repair: alternative.remedy_in(&rule.remedy).map(|remedy| render(&remedy.step)),
-            })
-            .collect(),
-        verify: rule
-            .verify
-            .iter()
-            .map(|check| ExplainedCheck {
-                text: render(&check.outcomes()[0]),
-                run: fill::fill_command(&check.run, &lookup).text,
-                on: run_on_label(check.on),
-                repair: None,
-            })
-            .collect(),
-        remedy: rule
-            .remedy
-            .iter()
-            .map(|remedy| ExplainedRemedy { step: render(&remedy.text()), risk: remedy.risk })
-            .collect(),
+        alternatives: rule.alternatives.iter().map(|alternative| texts.explain_alternative(alternative)).collect(),
+        verify: rule.verify.iter().map(|check| texts.explain_check(check)).collect(),
+        remedy: rule.remedy.iter().map(|remedy| texts.explain_remedy(remedy)).collect(),
     })
+}
+
+/// Fills the values that were captured from one line into the texts and commands of a rule.
+struct RuleTexts<'a> {
+    rule: &'a Rule,
+    captured: &'a CapturedValues,
+}
+
+impl RuleTexts<'_> {
+    /// Returns the escaped value of a placeholder and its type, or `None` if the line does not have it.
+    fn captured_value(&self, name: &str) -> Option<(String, CaptureType)> {
+        let (_, value) = self.captured.iter().find(|(capture_name, _)| capture_name == name)?;
+        let capture_type = self.rule.captures.get(name).copied().unwrap_or(CaptureType::Text);
+        Some((printable(value.as_bytes()), capture_type))
+    }
+
+    /// Returns the captured value of a placeholder, or else the generic name of the node that it stands for.
+    fn value_in_prose(&self, name: &str) -> Option<(String, CaptureType)> {
+        self.captured_value(name).or_else(|| Some((generic_node_name(name, self.rule.blame)?, CaptureType::Text)))
+    }
+
+    fn fill_text(&self, text: &str) -> String {
+        fill::fill_text(&text.replace(" {node|}", ""), &|name: &str| self.value_in_prose(name))
+    }
+
+    fn fill_command(&self, command: &str) -> String {
+        fill::fill_command(command, &|name: &str| self.captured_value(name)).text
+    }
+
+    /// Returns another possible cause, with the command that distinguishes it and its remedy.
+    fn explain_alternative(&self, alternative: &Alternative) -> ExplainedCheck {
+        ExplainedCheck {
+            text: self.fill_text(&alternative.cause),
+            run: alternative.check.as_deref().map(|run| self.fill_command(run)).unwrap_or_default(),
+            on: run_on_label(alternative.on),
+            repair: alternative.remedy_in(&self.rule.remedy).map(|remedy| self.fill_text(&remedy.step)),
+        }
+    }
+
+    /// Returns a command with the outcome that confirms the cause.
+    fn explain_check(&self, check: &Verify) -> ExplainedCheck {
+        let [confirmation, _] = check.outcomes();
+        ExplainedCheck {
+            text: self.fill_text(&confirmation),
+            run: self.fill_command(&check.run),
+            on: run_on_label(check.on),
+            repair: None,
+        }
+    }
+
+    fn explain_remedy(&self, remedy: &Remedy) -> ExplainedRemedy {
+        ExplainedRemedy { step: self.fill_text(&remedy.text()), risk: remedy.risk }
+    }
 }
 
 /// Describes in words the threshold and the other log lines that a rule requires.
@@ -153,27 +181,31 @@ fn describe_requirements(table: &RuleTable, compiled: &CompiledRule) -> Vec<Stri
     let threshold =
         rule.threshold.iter().map(|threshold| format!("{} occurrences within {}", threshold.count, threshold.within));
     let releases = rule.releases.first().map(|_| "startup messages that show the versions of the nodes".to_owned());
-    let lines = rule.require.iter().zip(&compiled.require).filter(|(condition, _)| !condition.absent).map(
-        |(condition, compiled)| {
-            let single_rule = if let [subject] = table.group(compiled.group) { table.rule(*subject) } else { None };
-            let name = single_rule
-                .map(|required| generic_title(&required.rule.title))
-                .or(condition.rule.as_ref().map(|name| name.trim_start_matches('@').to_owned()))
-                .or(condition.event.clone());
-            let fields = Vec::from_iter(condition.fields.iter().map(|(field, value)| format!("{field}={value}")));
-            let fields = if fields.is_empty() { String::new() } else { format!(" ({})", fields.join(", ")) };
-            let when = match condition.when {
-                TimeRelation::Previous => "in the previous server process",
-                TimeRelation::SinceStart => "since the start of the server",
-                TimeRelation::Before => "earlier in the log",
-                TimeRelation::After => "later in the log",
-                TimeRelation::Around => "at about the same time",
-            };
-            let location = if condition.node == NodeRelation::Peer { ", on another node" } else { "" };
-            format!("'{}'{fields} {when}{location}", name.unwrap_or_default())
-        },
-    );
+    let required = rule.require.iter().zip(&compiled.require).filter(|(condition, _)| !condition.absent);
+    let lines = required.map(|(condition, compiled)| describe_required_line(table, condition, compiled));
     threshold.chain(lines).chain(releases).collect()
+}
+
+/// Describes the log line that a condition requires, and when and where it must have been logged.
+fn describe_required_line(table: &RuleTable, condition: &Condition, compiled: &CompiledCondition) -> String {
+    let single_rule = if let [subject] = table.group(compiled.group) { table.rule(*subject) } else { None };
+    let name = single_rule
+        .map(|required| generic_title(&required.rule.title))
+        .or(condition.rule.as_ref().map(|name| name.trim_start_matches('@').to_owned()))
+        .or(condition.event.clone());
+
+    let fields = Vec::from_iter(condition.fields.iter().map(|(field, value)| format!("{field}={value}")));
+    let fields = if fields.is_empty() { String::new() } else { format!(" ({})", fields.join(", ")) };
+
+    let when = match condition.when {
+        TimeRelation::Previous => "in the previous server process",
+        TimeRelation::SinceStart => "since the start of the server",
+        TimeRelation::Before => "earlier in the log",
+        TimeRelation::After => "later in the log",
+        TimeRelation::Around => "at about the same time",
+    };
+    let location = if condition.node == NodeRelation::Peer { ", on another node" } else { "" };
+    format!("'{}'{fields} {when}{location}", name.unwrap_or_default())
 }
 
 fn normality(rule: &Rule) -> Normality {

@@ -19,12 +19,10 @@ pub(super) fn render_evidence(diagnosis: &Diagnosis, anchors: &Anchors<'_>, shri
     let is_in_excerpt = |evidence: &Evidence| excerpts.iter().any(|excerpt| contains_evidence(excerpt, evidence));
     let cited: Vec<&Evidence> = diagnosis.evidence.iter().filter(|evidence| !is_in_excerpt(evidence)).collect();
     let (cited, omitted_note) = limit_list(&cited, MAX_LIST_ITEMS, shrink, "cited lines");
-    let has_decisive_line = |log: &&[&Excerpt]| {
-        let mut decisive = diagnosis.evidence.iter().filter(|evidence| evidence.role == EvidenceRole::Decisive);
-        decisive.any(|evidence| log.iter().any(|excerpt| contains_evidence(excerpt, evidence)))
-    };
-    let (decisive_logs, supporting_logs): (Vec<_>, Vec<_>) =
-        excerpts.chunk_by(|left, right| left.input == right.input).partition(has_decisive_line);
+
+    let logs = excerpts.chunk_by(|left, right| left.input == right.input);
+    let (decisive_logs, supporting_logs): (Vec<_>, Vec<_>) = logs.partition(|log| has_decisive_line(log, diagnosis));
+
     html! {
         @for log in &decisive_logs { (render_excerpts(log, diagnosis, anchors)) }
         @if decisive_logs.is_empty() {
@@ -36,20 +34,29 @@ pub(super) fn render_evidence(diagnosis: &Diagnosis, anchors: &Anchors<'_>, shri
             }
         }
         @if !cited.is_empty() {
-            ul.cited {
-                @for evidence in cited {
-                    li data-node=(evidence.node) data-input=(evidence.input) data-line=(evidence.line) {
-                        @let source = format!("{}:{}", evidence.input, evidence.line);
-                        @match anchors.line_link(&evidence.input, evidence.line) {
-                            Some(link) => a href=(link) { (source) },
-                            None => span.place { (source) },
-                        }
-                        " " span.role { (evidence_label(evidence)) }
-                        (render_highlighted(&truncate_chars(&evidence.text, MAX_CITATION_CHARS), Some(evidence)))
-                    }
-                }
-            }
+            ul.cited { @for evidence in cited { (render_citation(evidence, anchors)) } }
             (omitted_note)
+        }
+    }
+}
+
+/// Returns whether the excerpts of one log contain a decisive line of `diagnosis`.
+fn has_decisive_line(log: &[&Excerpt], diagnosis: &Diagnosis) -> bool {
+    let mut decisive = diagnosis.evidence.iter().filter(|evidence| evidence.role == EvidenceRole::Decisive);
+    decisive.any(|evidence| log.iter().any(|excerpt| contains_evidence(excerpt, evidence)))
+}
+
+/// Renders a single line as a list item, with a link to its excerpt if the page has one.
+fn render_citation(evidence: &Evidence, anchors: &Anchors<'_>) -> Markup {
+    let source = format!("{}:{}", evidence.input, evidence.line);
+    html! {
+        li data-node=(evidence.node) data-input=(evidence.input) data-line=(evidence.line) {
+            @match anchors.line_link(&evidence.input, evidence.line) {
+                Some(link) => a href=(link) { (source) },
+                None => span.place { (source) },
+            }
+            " " span.role { (evidence_label(evidence)) }
+            (render_highlighted(&truncate_chars(&evidence.text, MAX_CITATION_CHARS), Some(evidence)))
         }
     }
 }

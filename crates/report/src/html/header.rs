@@ -36,20 +36,27 @@ pub(super) fn render_header(writer: &HtmlWriter<'_>, sections: &[Section<'_>]) -
                     (writer.block(block))
                 }
             }
-            nav.parts aria-label="Report sections" {
-                @if sections.iter().any(|section| matches!(section.kind, SectionKind::Incidents)) {
-                    a href="#incidents" { "Incidents" }
-                }
-                a href="#timeline" { "Timeline" }
-                @for section in sections {
-                    @match section.kind {
-                        SectionKind::Diagnosis(diagnosis, _) if diagnosis.rank == 1 => a href="#diagnosis-1" { "Evidence" },
-                        SectionKind::Recovery => a href="#recovery" { (section.title) },
-                        SectionKind::Crashes => a href="#crashes" { (section.title) },
-                        SectionKind::Nodes => a href="#nodes" { (section.title) },
-                        SectionKind::Inputs => a href="#logs" { (section.title) },
-                        _ => {}
-                    }
+            (render_navigation(sections))
+        }
+    }
+}
+
+/// Renders the links to the most important sections.
+fn render_navigation(sections: &[Section<'_>]) -> Markup {
+    html! {
+        nav.parts aria-label="Report sections" {
+            @if sections.iter().any(|section| matches!(section.kind, SectionKind::Incidents)) {
+                a href="#incidents" { "Incidents" }
+            }
+            a href="#timeline" { "Timeline" }
+            @for section in sections {
+                @match section.kind {
+                    SectionKind::Diagnosis(diagnosis, _) if diagnosis.rank == 1 => a href="#diagnosis-1" { "Evidence" },
+                    SectionKind::Recovery => a href="#recovery" { (section.title) },
+                    SectionKind::Crashes => a href="#crashes" { (section.title) },
+                    SectionKind::Nodes => a href="#nodes" { (section.title) },
+                    SectionKind::Inputs => a href="#logs" { (section.title) },
+                    _ => {}
                 }
             }
         }

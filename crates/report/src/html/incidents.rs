@@ -23,10 +23,12 @@ pub(super) fn with_write_up<'a>(writer: &HtmlWriter<'a>) -> &'a [Incident] {
 pub(super) fn render(writer: &HtmlWriter<'_>, list: Option<&Section<'_>>) -> Markup {
     let document = &writer.ticket.document;
     let shown = with_write_up(writer);
-    let chart = match (writer.shrink < MAX_SHRINK).then(|| picture::render(writer)) {
-        Some(chart) => chart.unwrap_or_default(),
-        None => html! { p.hint { "The chart was omitted to limit the page size." } },
+    let chart = if writer.shrink < MAX_SHRINK {
+        picture::render(writer).unwrap_or_default()
+    } else {
+        html! { p.hint { "The chart was omitted to limit the page size." } }
     };
+
     html! {
         @if let Some(list) = list {
             @let (totals, table) = list.blocks.split_at(list.blocks.len() - 1);
@@ -43,15 +45,20 @@ pub(super) fn render(writer: &HtmlWriter<'_>, list: Option<&Section<'_>>) -> Mar
             p.hint { "Only the latest " (shown.len()) " incidents have a write-up here. For any other, use galera-rca report --incident NUMBER." }
         }
         div.write-ups.single[list.is_none()] {
-            @for incident in shown {
-                @let section = incidents::write_up(document, incident);
-                section.write-up #(format!("incident-{}", incident.number)) {
-                    h3 { (limit_text(&section.title, writer.shrink)) }
-                    (writer.blocks(&section.blocks))
-                    @if let Some(rank) = incident.root {
-                        p { a href=(writer.anchors.diagnosis_link(rank)) { "Evidence and checks for the root cause" } }
-                    }
-                }
+            @for incident in shown { (render_write_up(writer, incident)) }
+        }
+    }
+}
+
+/// Renders the write-up of one incident, with a link to the diagnosis of its root cause.
+fn render_write_up(writer: &HtmlWriter<'_>, incident: &Incident) -> Markup {
+    let section = incidents::write_up(&writer.ticket.document, incident);
+    html! {
+        section.write-up #(format!("incident-{}", incident.number)) {
+            h3 { (limit_text(&section.title, writer.shrink)) }
+            (writer.blocks(&section.blocks))
+            @if let Some(rank) = incident.root {
+                p { a href=(writer.anchors.diagnosis_link(rank)) { "Evidence and checks for the root cause" } }
             }
         }
     }

@@ -10,13 +10,13 @@ use std::io::{self, Write};
 
 use galera_rca_document::cause::Cause;
 use galera_rca_document::data::{DataAnswer, DataPosition, DataReport, DataScope, DataStatement};
-use galera_rca_document::incident::{EventKind, IncidentKind, KeyEvent};
+use galera_rca_document::incident::{EventKind, Incident, IncidentKind, KeyEvent};
 use galera_rca_document::invocation::Inputs;
 use galera_rca_document::node_status::{Answer, Liveness, NodeStatus};
 use galera_rca_document::printable::truncate_chars;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{
-    CheckResult, CommandKind, Diagnosis, DiagnosisCheck, Document, Effect, Verdict, run_on_label,
+    CheckResult, CommandKind, Diagnosis, DiagnosisCheck, Document, Effect, Evidence, Verdict, run_on_label,
 };
 use galera_rca_log::parse::line_prefix::Level;
 use galera_rca_model::log::UNNAMED_NODE;
@@ -125,6 +125,7 @@ impl<'a> FirstScreen<'a> {
         self.add_forecasts();
         self.add_status();
         self.add_causes();
+
         match headline {
             Some(diagnosis) => self.add_diagnosis(diagnosis),
             None => self.add_state_without_fault(),
@@ -132,6 +133,7 @@ impl<'a> FirstScreen<'a> {
         self.add_bootstrap_advice();
         self.add_other_diagnoses();
         self.add_notes(headline.is_some());
+
         self.add_next_command();
         let is_stall = headline.is_some_and(|first| first.stall.is_some());
         self.layout.add_text("MORE", Fact, if is_stall { "Add --watch to keep monitoring." } else { "" });
@@ -187,23 +189,20 @@ impl<'a> FirstScreen<'a> {
     fn add_incident_list(&mut self) {
         let document = self.document;
         self.add_status();
+
         for (label, sentences) in wording::totals(document).into_iter().filter(|(label, _)| *label != "NODES") {
             self.layout.add_text(label, Fact, sentences.join(" "));
         }
         let losses = wording::describe_losses(document);
         self.layout.add_text("DATA", Fact, if losses.is_empty() { "No sign of a loss." } else { &losses });
+
         let number_width = document.incidents.len().to_string().len();
         let unplanned = document.incidents.iter().rev().filter(|incident| incident.kind != IncidentKind::Planned);
         for (index, incident) in unplanned.take(MAX_INCIDENTS).enumerate() {
-            let start = incident.from.map(ReportTimestamp::format_date_time).unwrap_or_default();
-            let summary = format!("{start}  {}  {}", wording::duration(incident), wording::impact(incident));
-            let title = truncate_chars(&wording::title(incident), REFERENCE_WIDTH - LABEL_WIDTH - number_width - 3);
-            let paragraphs = vec![
-                Paragraph::new(TextKind::Prose, format!("{:<number_width$}  ", incident.number), summary),
-                Paragraph::new(TextKind::Prose, " ".repeat(number_width + 2), title),
-            ];
-            self.layout.add("LATEST", if index == 0 { Fact } else { Explanation }, paragraphs);
+            let priority = if index == 0 { Fact } else { Explanation };
+            self.layout.add("LATEST", priority, list_incident(incident, number_width));
         }
+
         if let Some(latest) = document.diagnoses.first()
             && let Some(remedy) = latest.remedy.iter().find(|remedy| remedy.kind == RemedyKind::Investigate)
         {
@@ -211,6 +210,7 @@ impl<'a> FirstScreen<'a> {
                 format!("The cluster needs no repair. About the latest failure ({}): {}", latest.node, remedy.step);
             self.layout.add_text("FIX", Fact, text);
         }
+
         self.add_input_problem();
         self.suggest("Complete list", document.invocation.command("incidents"));
         self.layout.add_text("MORE", Fact, "Add --incident NUMBER to this run for the details of one.");
@@ -238,44 +238,69 @@ impl<'a> FirstScreen<'a> {
 
     /// Adds whether clients can write, a row for each group of equal nodes, and the time that both refer to.
     fn add_status(&mut self) {
-        let (document, logs_end) = (self.document, self.document.end_time());
+        let document = self.document;
         if document.is_message_without_context() {
             return;
         }
+
         // After a clean shutdown of all nodes, the sentence would only repeat the rows below.
         let outage = summary::describe_outage(document).filter(|_| !summary::is_cluster_shut_down(document));
+        self.add_service(outage.as_deref());
+        self.add_node_groups();
+
+        // During a failure, an outage that is over changes nothing about the repair.
+        let priority = if document.is_open_failure() { Explanation } else { Fact };
+        let past_outage = outage.filter(|_| !document.is_cluster_down());
+        self.layout.add_text("STATUS", priority, past_outage.unwrap_or_default());
+
+        self.add_time_of_status();
+    }
+
+    /// Adds whether clients can write. While the cluster is down, the sentence about the `outage` says that.
+    fn add_service(&mut self, outage: Option<&str>) {
+        let document = self.document;
         let is_down = document.is_cluster_down();
-        let service = match &document.service {
-            _ if is_down && outage.is_some() => outage.as_deref(),
-            _ if is_down => Some("Clients cannot write."),
-            service => service.as_deref(),
+        let service = if is_down {
+            outage.unwrap_or("Clients cannot write.")
+        } else {
+            document.service.as_deref().unwrap_or_default()
         };
+
         let priority = if is_down || self.needs_repair() { Fact } else { Explanation };
-        self.layout.add_text("STATUS", priority, service.unwrap_or_default());
+        self.layout.add_text("STATUS", priority, service);
         if document.has_no_reserve {
             self.layout.add_text("STATUS", Explanation, "If one more node fails, writes can stop.");
         }
+    }
+
+    /// Adds the states of the nodes at the end of the logs, of the time range or of the selected incident.
+    fn add_node_groups(&mut self) {
+        let document = self.document;
         if let Some(earlier) = summary::describe_range_end(document) {
             self.layout.add_text("STATUS", Fact, earlier);
-            let later = format!("At the end of the logs: {}", summary::summarize_nodes(&document.now, logs_end));
-            self.layout.add_text("STATUS", Fact, later);
+            let later = summary::summarize_nodes(&document.now, document.end_time());
+            self.layout.add_text("STATUS", Fact, format!("At the end of the logs: {later}"));
         } else {
             let groups = summary::describe_present_groups(document);
             self.layout.add("STATUS", Fact, groups.into_iter().map(Paragraph::prose).collect());
         }
+
         self.add_restart_loop();
         if let Some(incident) = document.selected_incident().filter(|incident| !incident.is_open) {
             let note = format!("These are the states at the end of incident {}.", incident.number);
             self.layout.add_text("STATUS", Fact, note);
         }
-        // During a failure, an outage that is over changes nothing about the repair.
-        let priority = if document.is_open_failure() { Explanation } else { Fact };
-        self.layout.add_text("STATUS", priority, outage.filter(|_| !is_down).unwrap_or_default());
+    }
+
+    /// Adds the time zone, and the time to which the states refer.
+    fn add_time_of_status(&mut self) {
+        let document = self.document;
         if let Some(zone) = &document.cluster.time_zone {
             self.layout.add_text("STATUS", Fact, format!("All times are in {zone}."));
         }
-        let stalls = document.diagnoses.iter().filter(|diagnosis| diagnosis.stall.is_some());
-        let as_of = match (stalls.filter_map(|diagnosis| diagnosis.last_seen).next(), logs_end) {
+
+        let mut stalls = document.diagnoses.iter().filter(|diagnosis| diagnosis.stall.is_some());
+        let as_of = match (stalls.find_map(|diagnosis| diagnosis.last_seen), document.end_time()) {
             (Some(sampled_at), _) => format!("The nodes were sampled at {}.", sampled_at.format_date_time()),
             (None, Some(end)) => format!("As of {}.", end.format_date_time()),
             (None, None) => String::new(),
@@ -314,35 +339,50 @@ impl<'a> FirstScreen<'a> {
     fn add_causes(&mut self) {
         let document = self.document;
         self.has_several_causes = document.causes.len() > 1;
+
         for (number, cause) in (1..).zip(document.causes.iter().take(MAX_FAULTS)) {
-            let number = if self.has_several_causes { format!("{number}. ") } else { String::new() };
-            let mut paragraphs = self.describe_events(cause);
-            match cause.diagnosis.and_then(|rank| document.diagnosis_with_rank(rank)) {
-                Some(fault) => paragraphs.extend(self.describe_fault(fault, cause)),
-                None => paragraphs.push(Paragraph::prose(&*cause.statement)),
-            }
-            for (index, paragraph) in paragraphs.iter_mut().enumerate() {
-                paragraph.marker.insert_str(0, &if index == 0 { number.clone() } else { " ".repeat(number.len()) });
-            }
-            self.layout.add("CAUSE", Fact, paragraphs);
+            let marker = if self.has_several_causes { format!("{number}. ") } else { String::new() };
+            self.add_cause(cause, &marker);
         }
         if let Some(count @ 1..) = document.causes.len().checked_sub(MAX_FAULTS) {
             self.layout.add_text("CAUSE", Fact, format!("Add --full for the other faults ({count})."));
         }
+
         self.add_leads();
-        let losses = document.data.iter().flat_map(DataReport::current).take(MAX_DATA_STATEMENTS);
-        let told = Vec::from_iter(
-            losses
-                .filter(|loss| matches!(loss.answer, DataAnswer::Lost | DataAnswer::MayBeLost))
-                .flat_map(|loss| &loss.nodes),
-        );
-        let is_in_data =
-            |event: &KeyEvent| event.kind == EventKind::DataLoss && event.nodes.iter().all(|node| told.contains(&node));
+        self.add_other_events();
+    }
+
+    /// Adds the events and the fault of one cause after `marker`, with a hanging indent.
+    fn add_cause(&mut self, cause: &Cause, marker: &str) {
+        let mut paragraphs = self.describe_events(cause);
+        match cause.diagnosis.and_then(|rank| self.document.diagnosis_with_rank(rank)) {
+            Some(fault) => paragraphs.extend(self.describe_fault(fault, cause)),
+            None => paragraphs.push(Paragraph::prose(&*cause.statement)),
+        }
+
+        let margin = " ".repeat(marker.len());
+        for (index, paragraph) in paragraphs.iter_mut().enumerate() {
+            paragraph.marker.insert_str(0, if index == 0 { marker } else { &margin });
+        }
+        self.layout.add("CAUSE", Fact, paragraphs);
+    }
+
+    /// Adds the events that are no causes, except for the losses that DATA reports.
+    fn add_other_events(&mut self) {
+        let document = self.document;
+        let statements = document.data.iter().flat_map(DataReport::current).take(MAX_DATA_STATEMENTS);
+        let losses = statements.filter(|loss| matches!(loss.answer, DataAnswer::Lost | DataAnswer::MayBeLost));
+        let nodes_with_loss = Vec::from_iter(losses.flat_map(|loss| &loss.nodes));
+
+        let is_in_data = |event: &KeyEvent| {
+            event.kind == EventKind::DataLoss && event.nodes.iter().all(|node| nodes_with_loss.contains(&node))
+        };
         let events = document.other_events.iter().filter(|event| !is_in_data(event));
+
         // FIX does not depend on the other events, unless they have put data at risk.
         let has_fact = events.clone().any(|event| event.endangers_data || event.count > 1);
-        let events = events.map(|event| self.list_event(event)).collect();
-        self.layout.add("EVENTS", if has_fact { Fact } else { Explanation }, events);
+        let rows = events.map(|event| self.list_event(event)).collect();
+        self.layout.add("EVENTS", if has_fact { Fact } else { Explanation }, rows);
     }
 
     fn add_leads(&mut self) {
@@ -405,41 +445,59 @@ impl<'a> FirstScreen<'a> {
     /// Returns the cause of a fault with its node, and the line that proves it with its time. In a long list of faults,
     /// only that of the headline has a quotation, and each of the others refers to the step that repairs it.
     fn describe_fault(&self, fault: &Diagnosis, cause: &Cause) -> Vec<Paragraph> {
-        let (document, text) = (self.document, &cause.statement);
-        let is_named = !fault.node_known || fault.nodes().any(|node| node == UNNAMED_NODE || text.contains(node));
-        let node = if is_named { String::new() } else { format!("On {}: ", fault.node) };
-        let time = summary::describe_time_of_death(document, fault).map(|time| format!(" {time}")).unwrap_or_default();
-        let setting = fault.cause_in_files.as_ref().map(|setting| format!(" {setting}")).unwrap_or_default();
-        let mut paragraphs = vec![Paragraph::prose(format!("{node}{text}{time}{setting}"))];
+        let document = self.document;
+        let time_of_death = summary::describe_time_of_death(document, fault);
+        let statement = state_fault(fault, &cause.statement, time_of_death.as_deref());
         let line = summary::quoted_line(fault);
 
         let is_brief = document.causes.len() > MAX_QUOTED_FAULTS && document.headline.diagnosis != Some(fault.rank);
-        if let Some(step) = cause.fix_step.filter(|_| is_brief) {
+        if is_brief && let Some(step) = cause.fix_step {
             let place = line.map(|line| format!("{}; ", summary::cite(document, line))).unwrap_or_default();
-            paragraphs[0].text += &format!(" ({place}FIX {step})");
-            return paragraphs;
+            return vec![Paragraph::prose(format!("{statement} ({place}FIX {step})"))];
         }
 
-        let Some(line) = line else { return paragraphs };
-        // FIX shows the line of an option file that it changes, with its place.
-        let mut removed = document.fix.iter().flat_map(|fix| &fix.items).flat_map(|item| &item.diff);
-        let is_in_fix = removed.any(|removed| removed.split_whitespace().skip(1).eq(line.text.split_whitespace()));
-        let time =
-            line.time.filter(|_| time.is_empty()).map(|at| format!(" {}", self.format_time(at))).unwrap_or_default();
+        let Some(line) = line else { return vec![Paragraph::prose(statement)] };
         let place = summary::cite(document, line);
-        if is_in_fix || !document.is_quotation(fault, line) {
-            paragraphs[0].text += &format!(" ({place}{time})");
-            return paragraphs;
+        let source = match line.time {
+            Some(at) if time_of_death.is_none() => format!("{place} {}", self.format_time(at)),
+            _ => place,
+        };
+        // FIX shows the line of an option file that it changes, with its place.
+        if is_in_fix_diff(document, line) || !document.is_quotation(fault, line) {
+            return vec![Paragraph::prose(format!("{statement} ({source})"))];
         }
+
         let label = if line.note.is_empty() { String::new() } else { format!("{}: ", line.note) };
         let rows = if line.deciding.is_empty() { QUOTATION_ROWS } else { self.proof_rows };
         let message = HighlightedMessage::new(&line.text, &line.deciding);
-        paragraphs.push(quote("| ", &(place + &time), &label, &message, rows));
-        paragraphs
+        vec![Paragraph::prose(statement), quote("| ", &source, &label, &message, rows)]
     }
 
     /// Adds what follows the causes: the details of the headline's fault, the data, the check and the fix.
     fn add_diagnosis(&mut self, diagnosis: &Diagnosis) {
+        self.add_fault_details(diagnosis);
+        self.add_data();
+        self.add_check_result(diagnosis);
+        if diagnosis.is_refuted() {
+            return;
+        }
+        self.add_refuted_causes();
+
+        // A message that names no cause has no single check or fix.
+        let has_repair_per_cause = diagnosis.alternatives.iter().any(|alternative| !alternative.repair.is_empty());
+        if has_repair_per_cause && !diagnosis.is_resolved() && diagnosis.verified.is_none() {
+            return self.add_likely_causes(diagnosis);
+        }
+
+        self.add_next_check(diagnosis);
+        self.add_fix(self.introduce_advice());
+        if let Some(stall) = &diagnosis.stall {
+            self.layout.add_text("AVOID", Fact, &stall.avoid);
+        }
+    }
+
+    /// Adds what only some faults have: further evidence, a crash, advice on the release, or an inconsistency vote.
+    fn add_fault_details(&mut self, diagnosis: &Diagnosis) {
         if diagnosis.stall.is_some() || self.document.comparison.is_some() {
             self.add_more_evidence(diagnosis);
         }
@@ -447,16 +505,13 @@ impl<'a> FirstScreen<'a> {
             self.layout.add_text("CRASH", if crash.is_unexplained { Fact } else { Stock }, &crash.description);
         }
         self.layout.add_text("RELEASE", Fact, diagnosis.release_advice.as_deref().unwrap_or_default());
-        self.layout.add_text(
-            "VOTE",
-            if diagnosis.is_resolved() { Explanation } else { Fact },
-            summary::describe_vote(self.document, diagnosis).unwrap_or_default(),
-        );
-        self.add_data();
-        // A message that names no cause has no single check or fix.
-        let lists_causes = diagnosis.alternatives.iter().any(|alternative| !alternative.repair.is_empty())
-            && !diagnosis.is_resolved()
-            && diagnosis.verified.is_none();
+
+        let vote = summary::describe_vote(self.document, diagnosis).unwrap_or_default();
+        self.layout.add_text("VOTE", if diagnosis.is_resolved() { Explanation } else { Fact }, vote);
+    }
+
+    /// Adds what the checks of a diagnosis have shown, if any have been answered.
+    fn add_check_result(&mut self, diagnosis: &Diagnosis) {
         if let Some(answer) = &diagnosis.verified {
             let repeats_cause = answer.result == CheckResult::Confirmed && diagnosis.cause.starts_with(&answer.why);
             let result =
@@ -465,31 +520,30 @@ impl<'a> FirstScreen<'a> {
         } else if let Some(observation) = find_observation(diagnosis) {
             self.layout.add_text("RESULT", Fact, format!("This is no longer so: {observation}"));
         }
-        if diagnosis.is_refuted() {
-            return;
-        }
-        self.add_refuted_causes();
-        if lists_causes {
-            return self.add_likely_causes(diagnosis);
-        }
+    }
+
+    /// Adds the check that confirms the cause, or else the one that shows that the fix has worked.
+    fn add_next_check(&mut self, diagnosis: &Diagnosis) {
+        let document = self.document;
         // The check of a fault that is over cannot change FIX.
-        if let Some(check) =
-            self.document.next_check().filter(|_| !diagnosis.is_resolved() || self.document.has_only_logs())
+        if let Some(check) = document.next_check()
+            && (!diagnosis.is_resolved() || document.has_only_logs())
         {
             self.add_check(check);
-        } else if let Some(check) = &self.document.success_check {
+        } else if let Some(check) = &document.success_check {
             let command = Paragraph::command(&summary::introduce_success_check(check), &check.run);
             self.layout.add("CHECK", Explanation, command);
         }
+    }
+
+    /// Returns the words that precede a FIX which is only advice, and otherwise an empty string.
+    fn introduce_advice(&self) -> &'static str {
         let recovery = &self.document.recovery;
         let is_optional = !recovery.has_plan && !recovery.has_obstacles && !self.needs_repair();
-        self.add_fix(match (self.document.has_only_advice(), is_optional) {
+        match (self.document.has_only_advice(), is_optional) {
             (true, true) => "The cluster needs no repair. To remove the warning, change one node at a time.",
             (true, false) => "All nodes are in service. Change one node at a time, and wait for Synced.",
             (false, _) => "",
-        });
-        if let Some(stall) = &diagnosis.stall {
-            self.layout.add_text("AVOID", Fact, &stall.avoid);
         }
     }
 
@@ -556,89 +610,91 @@ impl<'a> FirstScreen<'a> {
     /// Adds whether data was lost or is at risk. It precedes every fix, because a start can destroy data.
     fn add_data(&mut self) {
         let document = self.document;
-        let mut statements =
-            Vec::from_iter(document.data.iter().flat_map(DataReport::current).take(MAX_DATA_STATEMENTS));
-        let of_incident = document.headline_incident().and_then(|incident| incident.data.as_ref());
-        // A loss stays part of an open incident, although further nodes have failed since.
-        if let Some(loss) = of_incident.filter(|loss| loss.answer < DataAnswer::Unknown && document.is_open_failure())
-            && statements.iter().all(|statement| statement.answer >= DataAnswer::Unknown)
-        {
-            statements = vec![loss];
-        }
         if let Some(node) = &document.recovery.in_bootstrap_loop {
             self.layout.add_text("DATA", Fact, format!("Any writes during the loop exist only on {node}."));
         }
         for node in &document.recovery.emptied_by_sst {
             self.layout.add_text("DATA", Fact, format!("An unfinished SST has left {node} without data."));
         }
-        let is_only_doubt = |statement: &DataStatement| {
-            statement.answer == DataAnswer::Unknown && statement.scope != DataScope::CachedWriteSets
-        };
+
+        let statements = select_data_statements(document);
         for statement in &statements {
-            if is_only_doubt(statement) && (document.is_open_failure() || document.is_cluster_stopped()) {
-                if statements.iter().any(|other| other.answer <= DataAnswer::Unknown && !is_only_doubt(other)) {
-                    continue;
-                }
-                // FIX says how to remove the doubt.
-                let mut events = document.headline_incident().into_iter().flat_map(|incident| &incident.events);
-                let last_end = events.rfind(|event| {
-                    event.kind == EventKind::Kill || (event.kind == EventKind::Stop && event.seqno.is_some())
-                });
-                let has_survivor = document.now.iter().any(|node| {
-                    (node.alive.is_some() && !node.awaits_primary()) || node.state == OperationalState::NonPrimary
-                });
-                let have_all_died = last_end.is_some_and(|event| event.kind == EventKind::Kill) && !has_survivor;
-                let text = match document.data.as_ref().and_then(|data| data.missing_fact.as_ref()) {
-                    _ if have_all_died || statement.scope == DataScope::LastCommits => {
-                        POSSIBLE_LOSS_IN_CRASH.to_owned()
-                    }
-                    Some(fact) => format!("Unknown: the evidence lacks {fact}."),
-                    None => statement.text.clone(),
-                };
-                self.layout.add_text("DATA", Fact, text);
-                self.layout.add_text("DATA", Fact, self.describe_last_positions().unwrap_or_default());
-            } else {
-                self.layout.add_text("DATA", Fact, &statement.text);
-                if statement.answer == DataAnswer::MayBeLost && statements.len() == 1 && self.has_several_causes {
-                    self.layout.add_text("DATA", Fact, self.describe_last_positions().unwrap_or_default());
-                }
-            }
+            self.add_data_statement(statement, &statements);
         }
-        let has_obstacle =
-            document.headline_diagnosis().is_some_and(Diagnosis::is_obstacle) && !document.now.is_empty();
-        let is_urgent = self.needs_repair() || has_obstacle || self.has_several_causes;
+
         let is_answered = statements.iter().any(|statement| statement.answer != DataAnswer::Unknown);
-        if is_answered || !(is_urgent || document.service.is_some()) {
+        let needs_answer = self.is_data_urgent() || document.service.is_some();
+        if is_answered || !needs_answer {
             return;
         }
-        let items = || document.fix.iter().flat_map(|fix| &fix.items);
-        if let Some(merge) = items().find(|item| item.action == Action::Merge) {
+
+        if let Some(merge) = fix_items(document).find(|item| item.action == Action::Merge) {
             let names = format_name_list(&Vec::from_iter(merge.nodes.iter().map(String::as_str)));
             let text = format!("An SST would delete any rows that are only on {names}.");
             let priority = if statements.is_empty() || self.has_several_causes { Fact } else { Explanation };
-            return self.layout.add_text("DATA", priority, text);
+            self.layout.add_text("DATA", priority, text);
+        } else if statements.is_empty() {
+            self.add_data_without_statement();
         }
-        if !statements.is_empty() {
+    }
+
+    /// Returns whether the reader must know about the data even if nothing shows a loss.
+    fn is_data_urgent(&self) -> bool {
+        let document = self.document;
+        let has_obstacle =
+            document.headline_diagnosis().is_some_and(Diagnosis::is_obstacle) && !document.now.is_empty();
+        self.needs_repair() || has_obstacle || self.has_several_causes
+    }
+
+    /// Adds one of the `selected` statements. While the cluster has failed or is stopped, a mere doubt is shortened, or
+    /// omitted if another statement says more.
+    fn add_data_statement(&mut self, statement: &DataStatement, selected: &[&DataStatement]) {
+        let document = self.document;
+        if is_only_doubt(statement) && (document.is_open_failure() || document.is_cluster_stopped()) {
+            let is_superseded =
+                selected.iter().any(|other| other.answer <= DataAnswer::Unknown && !is_only_doubt(other));
+            if !is_superseded {
+                // FIX says how to remove the doubt.
+                self.layout.add_text("DATA", Fact, describe_doubt(document, statement));
+                self.add_last_positions();
+            }
             return;
         }
+
+        self.layout.add_text("DATA", Fact, &statement.text);
+        if statement.answer == DataAnswer::MayBeLost && selected.len() == 1 && self.has_several_causes {
+            self.add_last_positions();
+        }
+    }
+
+    /// Adds what is known about the data if there is no current statement: an earlier loss, that the nodes may differ,
+    /// or that nothing shows a loss.
+    fn add_data_without_statement(&mut self) {
+        let document = self.document;
         if let Some((at, loss)) = document.data.as_ref().and_then(|data| data.recent_loss(document.end_time()?)) {
             let text =
                 format!("{} That was in an earlier incident, and was noticed at {}.", loss.text, self.format_time(at));
             return self.layout.add_text("DATA", Fact, text);
         }
-        if is_urgent && items().any(|item| matches!(item.action, Action::Decide | Action::StopWrites)) {
-            return self.layout.add_text(
-                "DATA",
-                Fact,
-                "The data of the nodes may differ, and an SST would discard one side.",
-            );
+
+        let is_urgent = self.is_data_urgent();
+        if is_urgent && fix_items(document).any(|item| matches!(item.action, Action::Decide | Action::StopWrites)) {
+            let text = "The data of the nodes may differ, and an SST would discard one side.";
+            return self.layout.add_text("DATA", Fact, text);
         }
+
         let is_at_risk = document.diagnoses.iter().any(|diagnosis| diagnosis.effect == Some(Effect::DataAtRisk));
-        let answer = of_incident.map(|data| data.answer).or(document.data.as_ref().map(|data| data.answer));
+        let incident_answer = headline_data_statement(document).map(|statement| statement.answer);
+        let answer = incident_answer.or(document.data.as_ref().map(|data| data.answer));
         if !is_at_risk && matches!(answer, Some(DataAnswer::NoneLost | DataAnswer::Unknown)) {
             let text = if document.has_unlogged_deaths() { POSSIBLE_LOSS_IN_CRASH } else { "No sign of a loss." };
             self.layout.add_text("DATA", if is_urgent { Fact } else { Explanation }, text);
         }
+    }
+
+    fn add_last_positions(&mut self) {
+        let positions = self.describe_last_positions().unwrap_or_default();
+        self.layout.add_text("DATA", Fact, positions);
     }
 
     /// Lists the seqno of each node, if the whole cluster is down.
@@ -663,12 +719,14 @@ impl<'a> FirstScreen<'a> {
             [] => " (adapt the names)".to_owned(),
             _ => format!(" (replace {})", markers.join(", ")),
         };
+
         // With socket activation, a client would start a stopped server.
         let has_stopped_node = self.document.now.iter().any(|node| node.state.has_ended());
         let avoids_stopped =
             check.kind == CommandKind::Sql && check.on == run_on_label(RunOn::Every) && has_stopped_node;
         let place = if avoids_stopped { "every running node".into() } else { describe_location(&check.on) };
         let lead_in = format!("On {place}{hint}:");
+
         self.layout.add("CHECK", Check, Paragraph::command(&lead_in, &check.run));
         self.layout.add_text("CHECK", Check, check.confirmation());
         self.layout.add_text("CHECK", Stock, check.refutation());
@@ -681,34 +739,41 @@ impl<'a> FirstScreen<'a> {
     /// Adds the outline of the recovery plan. `lead_in` precedes it.
     fn add_fix(&mut self, lead_in: &str) {
         let Some(fix) = &self.document.fix else { return };
-        let has_runbook = self.has_logs();
         self.layout.add_text("FIX", Fact, lead_in);
+
         for (number, items) in fix.numbered() {
             // The runbook lists the repairs of the next plan.
-            if items[0].number == 0 && fix.items.len() > 1 {
-                self.layout.add("FIX", Explanation, vec![Paragraph::new(TextKind::Prose, number, items[0].summary())]);
+            if let Some(first) = items.first()
+                && first.number == 0
+                && fix.items.len() > 1
+            {
+                self.layout.add("FIX", Explanation, vec![Paragraph::new(TextKind::Prose, number, first.summary())]);
                 continue;
             }
-            let (margin, (text, risk)) = (" ".repeat(number.len()), describe_fix_step(items));
+
+            let margin = " ".repeat(number.len());
+            let (text, risk) = describe_fix_step(items);
             self.layout.add("FIX", Fact, vec![Paragraph::new(TextKind::Step(risk), number, text)]);
-            let mut add_lines = |priority, kind, lines: &[String]| {
-                self.layout.add(
-                    "FIX",
-                    priority,
-                    lines.iter().map(|line| Paragraph::new(kind, &*margin, line)).collect(),
-                );
-            };
             for item in items {
-                let (commands, options) = item.lines.split_at(item.command_count.min(item.lines.len()));
-                add_lines(Fact, TextKind::Diff, &item.diff);
-                let is_in_runbook = has_runbook && item.action != Action::Collect;
-                add_lines(if is_in_runbook { Shortcut } else { Fact }, TextKind::Command, commands);
-                add_lines(Fact, TextKind::Verbatim, options);
-                if let Some(node) = item.recommended.as_ref().filter(|_| has_runbook) {
-                    let command = self.document.invocation.runbook(&format!("--keep {}", node_argument(node)));
-                    add_lines(Fact, TextKind::Command, &[command]);
-                }
+                self.add_fix_lines(item, &margin);
             }
+        }
+    }
+
+    /// Adds the diff, the commands and the option lines of one item of FIX, each after `margin`.
+    fn add_fix_lines(&mut self, item: &OutlineItem, margin: &str) {
+        let has_runbook = self.has_logs();
+        let is_in_runbook = has_runbook && item.action != Action::Collect;
+        let command_priority = if is_in_runbook { Shortcut } else { Fact };
+        let (commands, options) = item.lines.split_at(item.command_count.min(item.lines.len()));
+
+        self.layout.add("FIX", Fact, indent_lines(TextKind::Diff, margin, &item.diff));
+        self.layout.add("FIX", command_priority, indent_lines(TextKind::Command, margin, commands));
+        self.layout.add("FIX", Fact, indent_lines(TextKind::Verbatim, margin, options));
+
+        if has_runbook && let Some(node) = &item.recommended {
+            let command = self.document.invocation.runbook(&format!("--keep {}", node_argument(node)));
+            self.layout.add("FIX", Fact, indent_lines(TextKind::Command, margin, &[command]));
         }
     }
 
@@ -751,7 +816,7 @@ impl<'a> FirstScreen<'a> {
         let Some(advice) = &self.document.bootstrap else { return };
         // A node is only advised if the state files show that the servers stopped, even though a log may end earlier.
         let state = |node: &NodeStatus| if advice.node.is_some() { node.state } else { node.displayed_state() };
-        let mut items = self.document.fix.iter().flat_map(|fix| &fix.items);
+        let mut items = fix_items(self.document);
         // State files alone give no node a state, and the screen then has no FIX.
         let is_in_fix = !self.document.now.is_empty()
             && items.any(|item| {
@@ -760,6 +825,7 @@ impl<'a> FirstScreen<'a> {
         if is_in_fix || self.document.now.iter().any(|node| state(node).is_available()) {
             return;
         }
+
         let summary = advice.summary();
         let (answer, details) = summary.split_at(summary.find(". ").map_or(summary.len(), |end| end + 1));
         self.layout.add_text("BOOTSTRAP", Fact, answer);
@@ -769,46 +835,36 @@ impl<'a> FirstScreen<'a> {
     /// Lists the diagnoses that are no causes. During a failure, those are only the obstacles to the next restart.
     fn add_other_diagnoses(&mut self) {
         let document = self.document;
-        let is_told = |other: &Diagnosis| {
-            let mut events = document.causes.iter().flat_map(|cause| &cause.events).chain(&document.other_events);
-            document
-                .causes
-                .iter()
-                .any(|cause| cause.diagnosis == Some(other.rank) || cause.further_diagnoses.contains(&other.rank))
-                || events.any(|event| event.diagnosis == Some(other.rank))
-                || document.startup_headlines().iter().any(|forecast| forecast.rule.as_ref() == Some(&other.rule))
-        };
-        let is_listed = |other: &&Diagnosis| match document.is_open_failure() {
-            true => {
-                other.effect.is_none()
-                    && !other.is_resolved()
-                    && (other.is_obstacle() || other.tags.contains(&Tag::UnfinishedChange))
-            }
-            // An error that a successful operation has retried would only alarm the reader.
-            false => other.severity > Severity::Info || !other.is_resolved(),
-        };
-        let others = document.diagnoses.iter().filter(is_listed).filter(|other| !is_told(other));
-        let first_priority = if others.clone().all(Diagnosis::is_resolved) { Explanation } else { Fact };
-        let mut summaries = Vec::from_iter(others.map(|other| self.summarize_diagnosis(other)));
+        let mut others = Vec::from_iter(&document.diagnoses);
+        others.retain(|other| is_worth_listing(document, other) && !is_already_shown(document, other));
+        let first_priority = if others.iter().all(|other| other.is_resolved()) { Explanation } else { Fact };
+
+        let mut summaries = Vec::from_iter(others.into_iter().map(|other| self.summarize_diagnosis(other)));
         // Advice about a setting has the same title for each node.
         summaries.dedup();
+
         let count = summaries.len();
         for (index, summary) in summaries.into_iter().take(MAX_LISTED).enumerate() {
             let total = if index == 0 && count > 1 { format!(" ({} more)", count - 1) } else { String::new() };
             let text = format!("{}{total}", truncate_chars(&summary, MAX_SENTENCE_CHARS));
             self.layout.add_text("ALSO", if index == 0 { first_priority } else { Stock }, text);
         }
-        let errors =
-            document.unexplained.iter().filter(|message| message.level == Level::Error && document.leads.is_empty());
-        if let Some(error) = errors.max_by_key(|error| error.time) {
-            let place = format!("{}:{}", summary::short_file_name(document, &error.input), error.line);
-            let message = HighlightedMessage::new(&error.text, "");
-            self.layout.add(
-                "ALSO",
-                Explanation,
-                vec![quote("", &place, "Unrecognized error: ", &message, QUOTATION_ROWS)],
-            );
+
+        if document.leads.is_empty() {
+            self.add_unrecognized_error();
         }
+    }
+
+    /// Quotes the latest error that no rule recognizes.
+    fn add_unrecognized_error(&mut self) {
+        let document = self.document;
+        let errors = document.unexplained.iter().filter(|message| message.level == Level::Error);
+        let Some(error) = errors.max_by_key(|error| error.time) else { return };
+
+        let place = format!("{}:{}", summary::short_file_name(document, &error.input), error.line);
+        let message = HighlightedMessage::new(&error.text, "");
+        let quotation = quote("", &place, "Unrecognized error: ", &message, QUOTATION_ROWS);
+        self.layout.add("ALSO", Explanation, vec![quotation]);
     }
 
     /// Formats the time, status and title of a diagnosis, as in `07:49:14 [resolved] TITLE`.
@@ -832,6 +888,7 @@ impl<'a> FirstScreen<'a> {
             let has_cause = has_headline && !document.diagnoses.first().is_some_and(Diagnosis::is_symptom);
             self.layout.add_text("MISSING", if has_cause { Stock } else { Fact }, missing.summary());
         }
+
         // Next to a failure, the caveat would only distract from the fix.
         if let Some(note) = summary::liveness_note(document).filter(|_| document.verdict != Verdict::Failure) {
             self.layout.add_text("NOTE", Explanation, note);
@@ -841,14 +898,13 @@ impl<'a> FirstScreen<'a> {
                 self.layout.add("NOTE", Stock, Paragraph::command(&lead_in, &node.run));
             }
         }
-        let signs = Vec::from_iter(document.now.iter().filter(|node| node.own_log).map(|node| node.alive));
-        let are_all_in_service = document.now.iter().all(|node| node.displayed_state().is_available());
-        let is_unconfirmed = |sign: &Option<Liveness>| sign.map_or(are_all_in_service, |sign| sign == Liveness::Peer);
-        if !has_headline && signs.len() > 1 && signs.iter().all(is_unconfirmed) {
+
+        if !has_headline && is_state_unconfirmed(document) {
             let note = "The present state is not confirmed: a later kill or power failure of all nodes leaves no line. If \
                         clients fail, check that the servers are running, and run galera-rca collect before any bootstrap.";
             self.layout.add_text("NOTE", Explanation, note);
         }
+
         self.layout.add_text("NOTE", Fact, summary::short_log_note(document).unwrap_or_default());
         self.layout.add_text("NOTE", Explanation, document.assumption.as_deref().unwrap_or_default());
         if let Some(comparison) = document.comparison.as_ref().filter(|_| !has_headline) {
@@ -857,6 +913,7 @@ impl<'a> FirstScreen<'a> {
         if !document.corrections.is_empty() {
             self.layout.add_text("NOTE", Stock, "With --diff, the check command prints all changes as a patch.");
         }
+
         self.add_input_problem();
         self.layout.add_text("NOTE", Fact, summary::left_out_note(document).unwrap_or_default());
     }
@@ -866,6 +923,124 @@ impl<'a> FirstScreen<'a> {
             self.layout.add_text("NOTE", Fact, truncate_chars(problem, MAX_SENTENCE_CHARS));
         }
     }
+}
+
+/// Returns the two rows of an incident in a list whose numbers have up to `number_width` digits.
+fn list_incident(incident: &Incident, number_width: usize) -> Vec<Paragraph> {
+    let start = incident.from.map(ReportTimestamp::format_date_time).unwrap_or_default();
+    let summary = format!("{start}  {}  {}", wording::duration(incident), wording::impact(incident));
+    let title = truncate_chars(&wording::title(incident), REFERENCE_WIDTH - LABEL_WIDTH - number_width - 3);
+
+    vec![
+        Paragraph::new(TextKind::Prose, format!("{:<number_width$}  ", incident.number), summary),
+        Paragraph::new(TextKind::Prose, " ".repeat(number_width + 2), title),
+    ]
+}
+
+/// Completes the `statement` of a fault with its node, the time of a server's death and its cause in the option files.
+fn state_fault(fault: &Diagnosis, statement: &str, time_of_death: Option<&str>) -> String {
+    let is_named = !fault.node_known || fault.nodes().any(|node| node == UNNAMED_NODE || statement.contains(node));
+    let node = if is_named { String::new() } else { format!("On {}: ", fault.node) };
+    let time = time_of_death.map(|time| format!(" {time}")).unwrap_or_default();
+    let setting = fault.cause_in_files.as_ref().map(|setting| format!(" {setting}")).unwrap_or_default();
+    format!("{node}{statement}{time}{setting}")
+}
+
+/// Iterates over the items of FIX.
+fn fix_items(document: &Document) -> impl Iterator<Item = &OutlineItem> {
+    document.fix.iter().flat_map(|fix| &fix.items)
+}
+
+/// Returns whether a diff in FIX has the text of `line`, apart from white space.
+fn is_in_fix_diff(document: &Document, line: &Evidence) -> bool {
+    let mut diff_lines = fix_items(document).flat_map(|item| &item.diff);
+    diff_lines.any(|diff_line| diff_line.split_whitespace().skip(1).eq(line.text.split_whitespace()))
+}
+
+/// Returns a paragraph for each line, after `margin`.
+fn indent_lines(kind: TextKind, margin: &str, lines: &[String]) -> Vec<Paragraph> {
+    lines.iter().map(|line| Paragraph::new(kind, margin, line)).collect()
+}
+
+/// Returns the statement about the data in the incident of the headline.
+fn headline_data_statement(document: &Document) -> Option<&DataStatement> {
+    document.headline_incident()?.data.as_ref()
+}
+
+/// Returns the statements that DATA is based on.
+fn select_data_statements(document: &Document) -> Vec<&DataStatement> {
+    let current = Vec::from_iter(document.data.iter().flat_map(DataReport::current).take(MAX_DATA_STATEMENTS));
+
+    // A loss stays part of an open incident, although further nodes have failed since.
+    if let Some(loss) = headline_data_statement(document)
+        && loss.answer < DataAnswer::Unknown
+        && document.is_open_failure()
+        && current.iter().all(|statement| statement.answer >= DataAnswer::Unknown)
+    {
+        return vec![loss];
+    }
+    current
+}
+
+/// Returns whether a statement says no more than that the answer is unknown.
+fn is_only_doubt(statement: &DataStatement) -> bool {
+    statement.answer == DataAnswer::Unknown && statement.scope != DataScope::CachedWriteSets
+}
+
+/// Says briefly why it is unknown whether data was lost.
+fn describe_doubt(document: &Document, statement: &DataStatement) -> String {
+    if have_all_nodes_died(document) || statement.scope == DataScope::LastCommits {
+        return POSSIBLE_LOSS_IN_CRASH.to_owned();
+    }
+
+    match document.data.as_ref().and_then(|data| data.missing_fact.as_ref()) {
+        Some(fact) => format!("Unknown: the evidence lacks {fact}."),
+        None => statement.text.clone(),
+    }
+}
+
+/// Returns whether no node has survived the incident of the headline, and the last one did not shut down cleanly.
+fn have_all_nodes_died(document: &Document) -> bool {
+    let is_end =
+        |event: &&KeyEvent| event.kind == EventKind::Kill || (event.kind == EventKind::Stop && event.seqno.is_some());
+    let last_end = document.headline_incident().and_then(|incident| incident.events.iter().rfind(is_end));
+
+    let is_survivor = |node: &NodeStatus| {
+        (node.alive.is_some() && !node.awaits_primary()) || node.state == OperationalState::NonPrimary
+    };
+    last_end.is_some_and(|event| event.kind == EventKind::Kill) && !document.now.iter().any(is_survivor)
+}
+
+/// Returns whether a diagnosis that is no cause matters enough for ALSO.
+fn is_worth_listing(document: &Document, diagnosis: &Diagnosis) -> bool {
+    if document.is_open_failure() {
+        let affects_restart = diagnosis.is_obstacle() || diagnosis.tags.contains(&Tag::UnfinishedChange);
+        return diagnosis.effect.is_none() && !diagnosis.is_resolved() && affects_restart;
+    }
+
+    // An error that a successful operation has retried would only alarm the reader.
+    diagnosis.severity > Severity::Info || !diagnosis.is_resolved()
+}
+
+/// Returns whether a cause, an event or a startup forecast reports a diagnosis.
+fn is_already_shown(document: &Document, diagnosis: &Diagnosis) -> bool {
+    let rank = diagnosis.rank;
+    let is_cause =
+        document.causes.iter().any(|cause| cause.diagnosis == Some(rank) || cause.further_diagnoses.contains(&rank));
+
+    let mut events = document.causes.iter().flat_map(|cause| &cause.events).chain(&document.other_events);
+    let is_event = events.any(|event| event.diagnosis == Some(rank));
+
+    let forecasts = document.startup_headlines();
+    is_cause || is_event || forecasts.iter().any(|forecast| forecast.rule.as_ref() == Some(&diagnosis.rule))
+}
+
+/// Returns whether several nodes have logs, and nothing but those logs shows that any of them is still running.
+fn is_state_unconfirmed(document: &Document) -> bool {
+    let signs = Vec::from_iter(document.now.iter().filter(|node| node.own_log).map(|node| node.alive));
+    let are_all_in_service = document.now.iter().all(|node| node.displayed_state().is_available());
+    let is_unconfirmed = |sign: &Option<Liveness>| sign.map_or(are_all_in_service, |sign| sign == Liveness::Peer);
+    signs.len() > 1 && signs.iter().all(is_unconfirmed)
 }
 
 /// Says what has happened in an event, without its time.

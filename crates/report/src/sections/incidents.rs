@@ -32,6 +32,7 @@ pub(crate) fn list(document: &Document) -> Section<'_> {
         let has_several = sentences.len() > 1;
         blocks.push(field(label, sentences.into_iter().map(if has_several { Item::Entry } else { Item::Text })));
     }
+
     let mut table = new_table("incidents", &["#", "start", "duration", "impact", "data", "root cause"]);
     table.keeps_last_rows = true;
     for incident in &document.incidents {
@@ -45,6 +46,7 @@ pub(crate) fn list(document: &Document) -> Section<'_> {
         ]);
     }
     blocks.push(Block::Table(table));
+
     let title = format!("{}{}", wording::count_incidents(document), document.time_zone_suffix());
     Section::new(SectionKind::Incidents, title, blocks)
 }
@@ -77,48 +79,72 @@ pub(super) fn timeline(document: &Document) -> Section<'_> {
 
 /// Returns the draft of a post-mortem. It leaves out what the logs cannot know.
 pub(crate) fn write_up<'a>(document: &'a Document, incident: &'a Incident) -> Section<'a> {
-    let time_of = |event: &KeyEvent| event.at.zip(incident.from).map(|(at, from)| at.format_relative_to(from));
-    let mut events = new_table("events", &["time", "event", "source"]);
-    let mut quotes = Vec::new();
-    for event in &incident.events {
-        let source = wording::cite(document, event);
-        if let Some(quote) = &event.quote {
-            quotes.push(format!("{source}  {}", truncate_chars(quote, MAX_QUOTE_CHARS)));
-        }
-        let cause = event.caused_by.and_then(|index| time_of(incident.events.get(index)?));
-        let cause = cause.map(|time| format!(", as a result of the event at {time}")).unwrap_or_default();
-        events.rows.push(vec![
-            Cell(time_of(event).unwrap_or_else(|| "-".to_owned()), CellKind::Time(event.at)),
-            text(format!("{}{cause}", event.with_reason())),
-            Cell(source, CellKind::Line(&event.input, event.line)),
-        ]);
-    }
-    quotes.dedup();
-    let cause = match (wording::describe_cause(incident), document.root_cause_of(incident)) {
-        (Some(cause), Some(root)) => Some(format!("{cause} (Diagnosis: {}.)", describe_rule(root))),
-        (Some(cause), None) => Some(cause),
-        (None, _) => {
-            (incident.kind == IncidentKind::Failure).then(|| "No diagnosis explains this incident.".to_owned())
-        }
-    };
+    let data = incident.data.as_ref().map_or(wording::NO_POSITIONS, |statement| &statement.text);
     let trigger = incident.trigger.and_then(|index| incident.events.get(index));
-    let is_in_chain = |rank| incident.events.iter().any(|event| event.diagnosis == Some(rank));
-    let mut factors = Vec::from_iter(incident.diagnoses.iter().filter_map(|rank| document.diagnosis_with_rank(*rank)));
-    factors.retain(|other| Some(other.rank) != incident.root && !is_in_chain(other.rank));
-    factors.sort_by_key(|other| other.severity < Severity::Error);
-    let factors = factors.into_iter().take(MAX_FACTORS).map(|other| Item::Entry(format!("{}.", other.title)));
+
     let blocks = [
         text_field("SUMMARY", Some(wording::summary(incident))),
         text_field("CLUSTER", Some(wording::describe_cluster(document))),
         text_field("IMPACT", wording::describe_impact(incident)),
-        text_field("DATA", Some(incident.data.as_ref().map_or(wording::NO_POSITIONS, |statement| &statement.text))),
+        text_field("DATA", Some(data)),
         text_field("TRIGGER", trigger.map(|event| event.sentence(incident.from))),
-        text_field("ROOT CAUSE", cause),
-        Block::Table(events),
-        field("LOG LINES", quotes.into_iter().take(MAX_QUOTES).map(Item::Entry)),
-        field("OTHER FACTORS", factors),
+        text_field("ROOT CAUSE", describe_root_cause(document, incident)),
+        Block::Table(event_table(document, incident)),
+        field("LOG LINES", quoted_lines(document, incident)),
+        field("OTHER FACTORS", other_factors(document, incident)),
         field("PREVENTION", incident.prevention.iter().cloned().map(Item::Entry)),
     ];
+
     let title = format!("Incident {}: {}", incident.number, incident.title);
     Section::new(SectionKind::WriteUp, title, blocks)
+}
+
+/// States the root cause with its diagnosis. Returns `None` if there is none and the incident is not a failure.
+fn describe_root_cause(document: &Document, incident: &Incident) -> Option<String> {
+    match (wording::describe_cause(incident), document.root_cause_of(incident)) {
+        (Some(cause), Some(root)) => Some(format!("{cause} (Diagnosis: {}.)", describe_rule(root))),
+        (Some(cause), None) => Some(cause),
+        (None, _) if incident.kind == IncidentKind::Failure => Some("No diagnosis explains this incident.".to_owned()),
+        (None, _) => None,
+    }
+}
+
+/// Returns a row for each event of an incident, with the time of the event that caused it.
+fn event_table<'a>(document: &Document, incident: &'a Incident) -> Table<'a> {
+    let time_of = |event: &KeyEvent| event.at.zip(incident.from).map(|(at, from)| at.format_relative_to(from));
+    let mut table = new_table("events", &["time", "event", "source"]);
+
+    for event in &incident.events {
+        let cause_time = event.caused_by.and_then(|index| time_of(incident.events.get(index)?));
+        let cause = cause_time.map(|time| format!(", as a result of the event at {time}")).unwrap_or_default();
+        table.rows.push(vec![
+            Cell(time_of(event).unwrap_or_else(|| "-".to_owned()), CellKind::Time(event.at)),
+            text(format!("{}{cause}", event.with_reason())),
+            Cell(wording::cite(document, event), CellKind::Line(&event.input, event.line)),
+        ]);
+    }
+    table
+}
+
+/// Returns the first log lines that the events of an incident quote, each after its place.
+fn quoted_lines<'a>(document: &Document, incident: &Incident) -> Vec<Item<'a>> {
+    let mut quotes = Vec::new();
+    for event in &incident.events {
+        if let Some(quote) = &event.quote {
+            quotes.push(format!("{}  {}", wording::cite(document, event), truncate_chars(quote, MAX_QUOTE_CHARS)));
+        }
+    }
+
+    quotes.dedup();
+    quotes.into_iter().take(MAX_QUOTES).map(Item::Entry).collect()
+}
+
+/// Returns the diagnoses of an incident that are neither its root cause nor one of its events, with the errors first.
+fn other_factors<'a>(document: &Document, incident: &Incident) -> Vec<Item<'a>> {
+    let is_in_chain = |rank| incident.events.iter().any(|event| event.diagnosis == Some(rank));
+    let mut factors = Vec::from_iter(incident.diagnoses.iter().filter_map(|rank| document.diagnosis_with_rank(*rank)));
+    factors.retain(|other| Some(other.rank) != incident.root && !is_in_chain(other.rank));
+
+    factors.sort_by_key(|other| other.severity < Severity::Error);
+    factors.into_iter().take(MAX_FACTORS).map(|other| Item::Entry(format!("{}.", other.title))).collect()
 }

@@ -15,7 +15,7 @@ use std::collections::BTreeSet;
 use galera_rca_document::headline::VerdictLabel;
 use galera_rca_document::incident::IncidentKind;
 use galera_rca_document::timestamp::ReportTimestamp;
-use galera_rca_document::{CheckOutcome, Diagnosis, Document, Evidence, Source};
+use galera_rca_document::{CheckOutcome, Diagnosis, Document, Evidence, OptionFilePatch, Source};
 use galera_rca_rules::schema::{Risk, Severity};
 
 use galera_rca_text::prose::format_name_list;
@@ -207,43 +207,76 @@ fn text_field<'a>(label: &str, text: Option<impl Into<String>>) -> Block<'a> {
 /// Returns the sections of the full report in reading order. The first is always the summary, and none is empty.
 pub(crate) fn build<'a>(document: &'a Document, detail: Detail<'a>) -> Vec<Section<'a>> {
     let ticket = if let Detail::Standalone(ticket) = detail { Some(ticket) } else { None };
+    let unplanned = document.incidents.len() - document.count_incidents(IncidentKind::Planned);
+    let min_listed = if ticket.is_some() { 1 } else { 2 };
+    let mut incident_list = (unplanned >= min_listed).then(|| incidents::list(document));
+
     let mut sections = vec![Section::new(SectionKind::Summary(document), "", screen::blocks(document))];
     sections.extend(ticket.map(support::settings));
     sections.push(details_section(document, detail));
-    let unplanned = document.incidents.len() - document.count_incidents(IncidentKind::Planned);
-    let mut list = (unplanned > usize::from(ticket.is_none())).then(|| incidents::list(document));
-    sections.extend(list.take_if(|_| document.leads_with_incidents()));
+    if document.leads_with_incidents() {
+        sections.extend(incident_list.take());
+    }
+
     sections.extend(diagnosis_sections(document, detail));
     sections.extend(document.tls.as_ref().map(trust::section));
-    sections.extend(ticket.map(support::crashes));
-    for plan in ticket.iter().flat_map(|ticket| &ticket.runbooks) {
+    if let Some(ticket) = ticket {
+        sections.push(support::crashes(ticket));
+        sections.extend(recovery_sections(ticket));
+    }
+
+    sections.push(advice_section(document));
+    sections.push(differences_section(document));
+    sections.extend(document.corrections.iter().map(correction_section));
+
+    if let Some(incident) = document.selected_incident() {
+        sections.push(incidents::write_up(document, incident));
+    } else {
+        sections.extend(incident_list);
+        sections.push(incidents::timeline(document));
+    }
+
+    sections.push(tables::unexplained(document));
+    sections.push(missing_section(document));
+    if ticket.is_some() {
+        sections.push(tables::nodes(document));
+    }
+    sections.push(tables::inputs(document, ticket));
+    if ticket.is_some() {
+        sections.extend(tables::appendix(document));
+    }
+
+    sections.retain(|section| !section.blocks.is_empty());
+    sections
+}
+
+/// Returns the steps of each plan in a ticket, and those of the plan that follows its recommendation.
+fn recovery_sections(ticket: &Ticket) -> Vec<Section<'_>> {
+    let mut sections = Vec::new();
+    for plan in &ticket.runbooks {
         sections.push(Section::new(SectionKind::Recovery, "Recovery steps", runbook::plan_blocks(plan)));
+
         // The reader of a ticket may be unable to run the program again with `--keep`.
         if plan.continuation.iter().any(|step| step.number == 0) {
             let steps = Block::Steps(StepList::new(&plan.continuation, &[]));
             sections.push(Section::new(SectionKind::Appendix, "Next plan, if you follow the recommendation", [steps]));
         }
     }
+    sections
+}
+
+/// Returns the node to bootstrap and the scope of a comparison.
+fn advice_section(document: &Document) -> Section<'_> {
     let bootstrap = text_field("BOOTSTRAP", document.bootstrap.as_ref().map(|advice| advice.summary()));
     let scope = text_field("SCOPE", document.comparison.as_ref().map(|scope| scope.summary()));
-    sections.push(Section::new(SectionKind::Advice, "Advice", [bootstrap, scope]));
-    sections.push(differences_section(document));
-    for patch in &document.corrections {
-        let apply = [Item::Command(patch.patch_command()), Item::Text(patch.decisions_note().unwrap_or_default())];
-        let title = format!("Configuration changes for {}", patch.node);
-        sections.push(Section::new(SectionKind::Corrections, title, [Block::Diff(&patch.diff), field("APPLY", apply)]));
-    }
-    match document.selected_incident() {
-        Some(incident) => sections.push(incidents::write_up(document, incident)),
-        None => sections.extend(list.into_iter().chain([incidents::timeline(document)])),
-    }
-    sections.push(tables::unexplained(document));
-    sections.push(missing_section(document));
-    sections.extend(ticket.map(|_| tables::nodes(document)));
-    sections.push(tables::inputs(document, ticket));
-    sections.extend(ticket.into_iter().flat_map(|_| tables::appendix(document)));
-    sections.retain(|section| !section.blocks.is_empty());
-    sections
+    Section::new(SectionKind::Advice, "Advice", [bootstrap, scope])
+}
+
+/// Returns the changes to the option files of one node, and the command that applies them.
+fn correction_section(patch: &OptionFilePatch) -> Section<'_> {
+    let apply = [Item::Command(patch.patch_command()), Item::Text(patch.decisions_note().unwrap_or_default())];
+    let title = format!("Configuration changes for {}", patch.node);
+    Section::new(SectionKind::Corrections, title, [Block::Diff(&patch.diff), field("APPLY", apply)])
 }
 
 /// Returns the sections that show one diagnosis of any rank in full, with the node states and the inputs.
@@ -272,6 +305,7 @@ fn details_section<'a>(document: &'a Document, detail: Detail<'a>) -> Section<'a
         field("LEADS", document.leads.iter().map(|lead| Item::Entry(lead.summary()))),
         field("POSITIONS", statements.chain(positions.map(|position| Item::Entry(position.summary())))),
     ];
+
     match document.headline_diagnosis() {
         Some(_) if stands_alone && document.leads_with_incidents() => blocks.push(incidents::worst(document)),
         Some(_) if stands_alone || document.leads_with_incidents() => {}
@@ -318,47 +352,79 @@ fn is_same_advice(first: &Diagnosis, other: &Diagnosis) -> bool {
     first.rule == other.rule && is_advice(first) && is_advice(other) && for_first_node(&other.cause) == first.cause
 }
 
+/// Returns a section for each diagnosis, followed by one that lists the resolved problems.
 fn diagnosis_sections<'a>(document: &'a Document, detail: Detail<'a>) -> Vec<Section<'a>> {
     let Some(first) = document.diagnoses.first() else { return Vec::new() };
     let stands_alone = matches!(detail, Detail::Standalone(_));
-    let (mut sections, mut resolved) = (Vec::new(), Vec::new());
+    let mut sections = Vec::new();
+    let mut resolved = Vec::new();
+
+    for (diagnosis, further_nodes) in merge_same_advice(&document.diagnoses) {
+        let also = text_field("ALSO ON", Some(format_name_list(&further_nodes)));
+        let is_headline = document.headline.diagnosis == Some(diagnosis.rank) && !document.leads_with_incidents();
+
+        if !stands_alone && is_headline {
+            // The details of this diagnosis directly precede it.
+            sections.push(Section::new(SectionKind::Advice, "", [also]));
+        } else if !stands_alone && diagnosis.rank != first.rank && diagnosis.is_historical(first) {
+            resolved.push(text_field(&format!("{}.", diagnosis.rank), Some(summary::summarize_resolved(diagnosis))));
+        } else {
+            sections.push(diagnosis_section(document, diagnosis, detail, also));
+        }
+    }
+
+    sections.push(Section::new(SectionKind::Resolved, "Resolved problems", resolved));
+    sections
+}
+
+/// Returns the diagnoses without those that repeat earlier advice, each with the nodes of its repetitions.
+fn merge_same_advice(diagnoses: &[Diagnosis]) -> Vec<(&Diagnosis, Vec<&str>)> {
+    let mut distinct = Vec::new();
     let mut merged_ranks = BTreeSet::new();
-    for (index, diagnosis) in document.diagnoses.iter().enumerate() {
+
+    for (index, diagnosis) in diagnoses.iter().enumerate() {
         if merged_ranks.contains(&diagnosis.rank) {
             continue;
         }
-        let later = if diagnosis.source == Source::Check { &document.diagnoses[index + 1..] } else { &[] };
+
         let mut further_nodes = Vec::new();
-        for other in later.iter().filter(|other| is_same_advice(diagnosis, other)) {
-            merged_ranks.insert(other.rank);
-            further_nodes.extend(other.nodes());
+        if diagnosis.source == Source::Check {
+            for other in diagnoses.iter().skip(index + 1).filter(|other| is_same_advice(diagnosis, other)) {
+                merged_ranks.insert(other.rank);
+                further_nodes.extend(other.nodes());
+            }
         }
-        let also = text_field("ALSO ON", Some(format_name_list(&further_nodes)));
-        let is_first = diagnosis.rank == first.rank;
-        let label = label_of(document, diagnosis, is_first);
-        let title = format!("{}. {}", diagnosis.rank, diagnosis.title);
-        let (facts, details) = (diagnosis::facts(diagnosis), diagnosis::details(document, diagnosis, detail));
-        // Next to the state of a node, an informational diagnosis is not worth a page.
-        let is_main = is_first && (document.headline.node.is_none() || diagnosis.severity > Severity::Info);
-        if !stands_alone && document.headline.diagnosis == Some(diagnosis.rank) && !document.leads_with_incidents() {
-            // The details of this diagnosis directly precede it.
-            sections.push(Section::new(SectionKind::Advice, "", [also]));
-        } else if !stands_alone && !is_first && diagnosis.is_historical(first) {
-            resolved.push(text_field(&format!("{}.", diagnosis.rank), Some(summary::summarize_resolved(diagnosis))));
-        } else if matches!(detail, Detail::Condensed) && !is_main {
-            let blocks = diagnosis::brief(document, diagnosis).into_iter().chain([also]);
-            sections.push(Section::new(SectionKind::OtherDiagnosis(diagnosis, label), title, blocks));
-        } else {
-            let title = if matches!(detail, Detail::Condensed) { &diagnosis.title } else { &title };
-            sections.push(Section::new(
-                SectionKind::Diagnosis(diagnosis, label),
-                title,
-                [facts].into_iter().chain(diagnosis::cause_and_result(diagnosis)).chain([also]).chain(details),
-            ));
-        }
+        distinct.push((diagnosis, further_nodes));
     }
-    sections.push(Section::new(SectionKind::Resolved, "Resolved problems", resolved));
-    sections
+    distinct
+}
+
+/// Returns one diagnosis in full or in brief. `also` is the field with the further nodes to which it applies.
+fn diagnosis_section<'a>(
+    document: &'a Document,
+    diagnosis: &'a Diagnosis,
+    detail: Detail<'a>,
+    also: Block<'a>,
+) -> Section<'a> {
+    let is_first = document.diagnoses.first().is_some_and(|first| first.rank == diagnosis.rank);
+    let is_condensed = matches!(detail, Detail::Condensed);
+    let label = label_of(document, diagnosis, is_first);
+    let numbered_title = format!("{}. {}", diagnosis.rank, diagnosis.title);
+
+    // Next to the state of a node, an informational diagnosis is not worth a page.
+    let is_main = is_first && (document.headline.node.is_none() || diagnosis.severity > Severity::Info);
+    if is_condensed && !is_main {
+        let blocks = diagnosis::brief(document, diagnosis).into_iter().chain([also]);
+        return Section::new(SectionKind::OtherDiagnosis(diagnosis, label), numbered_title, blocks);
+    }
+
+    let mut blocks = vec![diagnosis::facts(diagnosis)];
+    blocks.extend(diagnosis::cause_and_result(diagnosis));
+    blocks.push(also);
+    blocks.extend(diagnosis::details(document, diagnosis, detail));
+
+    let title = if is_condensed { &diagnosis.title } else { &numbered_title };
+    Section::new(SectionKind::Diagnosis(diagnosis, label), title, blocks)
 }
 
 fn label_of(document: &Document, diagnosis: &Diagnosis, is_first: bool) -> DiagnosisLabel {

@@ -3,7 +3,7 @@
 use galera_rca_document::history::LogPosition;
 use galera_rca_document::printable::truncate_chars;
 use galera_rca_document::timestamp::ReportTimestamp;
-use galera_rca_document::{Document, NodeInfo};
+use galera_rca_document::{Document, InputSummary, NodeInfo};
 use galera_rca_text::prose::format_bytes;
 
 use super::{Block, Cell, CellKind, Item, Section, SectionKind, Table, field, text_field};
@@ -49,6 +49,7 @@ pub(super) fn nodes(document: &Document) -> Section<'_> {
             text(describe_clock_offset(clocks.last_offset(&node.name))),
         ]);
     }
+
     let states = field("STATUS", summary::describe_each_node(document).map(Item::Entry));
     let statements =
         document.data.iter().flat_map(|data| &data.statements).map(|statement| Item::Text(statement.text.clone()));
@@ -66,29 +67,37 @@ pub(super) fn inputs<'a>(document: &'a Document, ticket: Option<&Ticket>) -> Sec
     } else {
         new_table("files", &["node", "file", "lines"])
     };
-    table.header.extend(ticket.into_iter().flat_map(|_| ["size", "SHA-256"]));
+    if ticket.is_some() {
+        table.header.extend(["size", "SHA-256"]);
+    }
+
     for input in &document.inputs {
         let mut row = vec![text(&input.node), Cell(input.name.clone(), CellKind::Code), count(input.lines)];
         if has_times {
             row.extend([input.first_time, input.last_time].map(|time| text(format_time(time))));
         }
         if let Some(ticket) = ticket {
-            let stored = ticket.files.iter().find(|file| file.name == input.name);
-            let on_disk = stored.filter(|file| file.bytes != input.bytes);
-            let on_disk =
-                on_disk.map(|file| format!(" ({} on disk)", format_bytes(file.bytes as f64))).unwrap_or_default();
-            row.extend([
-                text(format_bytes(input.bytes as f64) + &on_disk),
-                code(stored.map_or("-", |file| &file.sha256)),
-            ]);
+            row.extend(size_and_checksum(input, ticket));
         }
         table.rows.push(row);
     }
+
     let problems = document.inputs.iter().flat_map(|input| input.problems.iter().cloned());
     let notes = document.cluster.mixed_versions_note().into_iter().chain(problems);
     let notes = notes.map(|note| text_field("NOTE", Some(note)));
     let left_out = field("LEFT OUT", document.left_out.iter().map(|input| Item::Entry(input.explanation())));
     Section::new(SectionKind::Inputs, "Inputs", [Block::Table(table), left_out].into_iter().chain(notes))
+}
+
+/// Returns the cells with the size and the checksum of an input. The size on disk is added if it differs.
+fn size_and_checksum<'a>(input: &InputSummary, ticket: &Ticket) -> [Cell<'a>; 2] {
+    let stored = ticket.files.iter().find(|file| file.name == input.name);
+    let on_disk = match stored {
+        Some(file) if file.bytes != input.bytes => format!(" ({} on disk)", format_bytes(file.bytes as f64)),
+        _ => String::new(),
+    };
+
+    [text(format_bytes(input.bytes as f64) + &on_disk), code(stored.map_or("-", |file| &file.sha256))]
 }
 
 /// Returns the latest server runs of each node that restarted, and the harmless messages that were recognized.
@@ -110,6 +119,7 @@ pub(super) fn appendix(document: &Document) -> [Section<'_>; 2] {
             ]);
         }
     }
+
     let mut benign = new_table("message types", &["count", "message"]);
     benign.rows.extend(document.benign.iter().map(|message| vec![count(message.count), text(&message.title)]));
     [("Latest server runs", runs), ("Known harmless messages", benign)]

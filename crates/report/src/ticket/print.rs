@@ -51,6 +51,7 @@ pub fn write(out: &mut dyn Write, ticket: &Ticket) -> io::Result<()> {
         write_footer(&mut rendered, &ticket.document)?;
         return out.write_all(&rendered);
     }
+
     let sections = sections::build(&ticket.document, Detail::Standalone(ticket));
     for level in DETAIL_LEVELS {
         rendered.clear();
@@ -64,34 +65,44 @@ pub fn write(out: &mut dyn Write, ticket: &Ticket) -> io::Result<()> {
 
 fn write_page(out: &mut Vec<u8>, ticket: &Ticket, sections: &[Section<'_>], level: DetailLevel) -> io::Result<()> {
     for section in sections {
-        match section.kind {
-            SectionKind::Summary(_) => {
-                write_section(out, section)?;
-                write_redaction(out, ticket)?;
-            }
-            SectionKind::Diagnosis(diagnosis, _) if diagnosis.rank > level.diagnoses => {}
-            SectionKind::Crashes if level.crashes == 0 => {}
-            SectionKind::Crashes => {
-                let shown = &section.blocks[..section.blocks.len().min(level.crashes)];
-                write_collapsed(out, &section.title, |out| write_blocks(out, shown))?;
-            }
-            SectionKind::Recovery if !level.has_plan => {}
-            SectionKind::Appendix if !level.has_appendix => {}
-            SectionKind::Diagnosis(..)
-            | SectionKind::Recovery
-            | SectionKind::Nodes
-            | SectionKind::Inputs
-            | SectionKind::Appendix => {
-                write_collapsed(out, &full_title(section), |out| write_blocks(out, &section.blocks))?;
-            }
-            _ => write_section(out, section)?,
-        }
+        write_section_at_level(out, ticket, section, level)?;
     }
+
     if level.excerpts > 0 && !ticket.excerpts.is_empty() {
         write_collapsed(out, "Lines around the evidence", |out| write_excerpts(out, ticket, level.excerpts))?;
     }
+
     write_omissions(out, ticket, level)?;
     write_footer(out, &ticket.document)
+}
+
+/// Writes a section expanded or collapsed, unless `level` omits it.
+fn write_section_at_level(
+    out: &mut Vec<u8>,
+    ticket: &Ticket,
+    section: &Section<'_>,
+    level: DetailLevel,
+) -> io::Result<()> {
+    match section.kind {
+        SectionKind::Summary(_) => {
+            write_section(out, section)?;
+            write_redaction(out, ticket)
+        }
+        SectionKind::Diagnosis(diagnosis, _) if diagnosis.rank > level.diagnoses => Ok(()),
+        SectionKind::Crashes if level.crashes == 0 => Ok(()),
+        SectionKind::Crashes => {
+            let shown = &section.blocks[..section.blocks.len().min(level.crashes)];
+            write_collapsed(out, &section.title, |out| write_blocks(out, shown))
+        }
+        SectionKind::Recovery if !level.has_plan => Ok(()),
+        SectionKind::Appendix if !level.has_appendix => Ok(()),
+        SectionKind::Diagnosis(..)
+        | SectionKind::Recovery
+        | SectionKind::Nodes
+        | SectionKind::Inputs
+        | SectionKind::Appendix => write_collapsed(out, &full_title(section), |out| write_blocks(out, &section.blocks)),
+        _ => write_section(out, section),
+    }
 }
 
 fn write_redaction(out: &mut Vec<u8>, ticket: &Ticket) -> io::Result<()> {

@@ -120,12 +120,14 @@ fn describe_view_members(event: &Event, labeler: &EventLabeler) -> Option<String
     let list = |members: &[ViewMember]| {
         members.iter().map(|member| labeler.names.resolve(&member.uuid)).collect::<Vec<_>>().join(" ")
     };
+
     let is_new = |member: &&ViewMember| !labeler.previous_members.iter().any(|known| known.uuid == member.uuid);
     let new: Vec<ViewMember> = if joined.is_empty() && !labeler.previous_members.is_empty() {
         members.iter().filter(is_new).cloned().collect()
     } else {
         joined.clone()
     };
+
     let number = seq.map_or_else(String::new, |seq| format!(" {seq}"));
     let mut text = format!("view{number} {status}: {}", list(members));
     for (prefix, group) in [(" +", &new), (" -", left), (" lost ", partitioned)] {
@@ -140,6 +142,7 @@ fn describe_view_members(event: &Event, labeler: &EventLabeler) -> Option<String
 fn transfer_label(event: &Event, endpoints: &TransferEndpoints, is_bypassed: bool) -> Option<(RowKind, String)> {
     let name = |end: &Option<String>| end.clone().unwrap_or_else(|| DEPARTED_MEMBER.to_owned());
     let (from, to) = (name(&endpoints.donor), name(&endpoints.joiner));
+
     let text = match event {
         Event::TransferRequired { group, local } => format!("needs transfer: {} -> {}", local.seqno, group.seqno),
         Event::TransferRequested { .. } | Event::TransferResult { .. } => {
@@ -154,7 +157,8 @@ fn transfer_label(event: &Event, endpoints: &TransferEndpoints, is_bypassed: boo
         Event::SstRun { role: TransferRole::Joiner, method, .. } => format!("ready to receive ({method})"),
         Event::SstRun { role, method, .. } => format!("SST {method} as {role}"),
         Event::SstScriptFailed { method, role, code, .. } => {
-            format!("SST {method} as {role} FAILED{}", code.map_or_else(String::new, |code| format!(", exit {code}")))
+            let exit = code.map_or_else(String::new, |code| format!(", exit {code}"));
+            format!("SST {method} as {role} FAILED{exit}")
         }
         Event::SstReceived { position } => format!("SST received {}", position.seqno),
         Event::SstSent { outcome, .. } => format!("SST sent: {outcome}"),

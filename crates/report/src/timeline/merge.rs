@@ -1,4 +1,6 @@
 //! Merges the rows of all logs into one sequence. An event that every cluster member logs becomes a single row.
+//!
+//! A shared event has at most one entry from each log, so the repetitions within one log are never taken for copies.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -39,6 +41,29 @@ struct SharedEvent {
 }
 
 impl SharedEvent {
+    /// Creates the event that `entry` describes, as yet without entries.
+    fn new(first_time: ReportTimestamp, entry: &TimelineEntry) -> Self {
+        Self {
+            first_time,
+            shared_text: entry.shared_text.clone().unwrap_or_default(),
+            endpoints: entry.endpoints(),
+            entry_indices: BTreeMap::new(),
+            is_emitted: false,
+        }
+    }
+
+    /// Returns whether `time` is too late for another copy of this event.
+    fn is_closed_at(&self, time: ReportTimestamp) -> bool {
+        time.instant() - self.first_time.instant() > SHARED_EVENT_WINDOW
+    }
+
+    /// Returns whether an entry of `log` with this text and these endpoints can be that log's copy of the event.
+    fn accepts(&self, log: usize, shared_text: &str, endpoints: &TransferEndpoints) -> bool {
+        self.shared_text == shared_text
+            && self.endpoints.is_compatible_with(endpoints)
+            && !self.entry_indices.contains_key(&log)
+    }
+
     /// Returns the row that represents the event, with its earliest time. It prefers the log that names both endpoints,
     /// then the joiner's, then the donor's.
     fn representative_row(&self, logs: &[Vec<TimelineEntry>]) -> Option<TimelineRow> {
@@ -89,45 +114,41 @@ pub(crate) fn merge_logs(mut logs: Vec<Vec<TimelineEntry>>) -> Vec<TimelineRow> 
 
 /// Finds the entries of different logs that describe the same event, and sets their `group`.
 fn group_shared_events(logs: &mut [Vec<TimelineEntry>]) -> Vec<SharedEvent> {
-    let mut shared: Vec<(ReportTimestamp, usize, usize)> = Vec::new();
-    for (log, entries) in logs.iter().enumerate() {
-        let candidates = entries.iter().enumerate().filter(|(_, entry)| entry.shared_text.is_some());
-        shared.extend(candidates.filter_map(|(index, entry)| Some((entry.row.at?, log, index))));
-    }
-    shared.sort();
     let mut groups: Vec<SharedEvent> = Vec::new();
     let mut open: VecDeque<usize> = VecDeque::new();
-    for (time, log, index) in shared {
-        let entry = &mut logs[log][index];
-        let (endpoints, shared_text) = (entry.endpoints(), entry.shared_text.clone().unwrap_or_default());
-        while open
-            .front()
-            .is_some_and(|&group| time.instant() - groups[group].first_time.instant() > SHARED_EVENT_WINDOW)
-        {
+
+    for (time, log, index) in shared_entries_by_time(logs) {
+        while open.front().is_some_and(|&group| groups[group].is_closed_at(time)) {
             open.pop_front();
         }
-        let fits = |group: &SharedEvent| {
-            group.shared_text == shared_text
-                && group.endpoints.is_compatible_with(&endpoints)
-                && !group.entry_indices.contains_key(&log)
-        };
-        let existing = open.iter().copied().find(|&group| fits(&groups[group]));
-        let group = existing.unwrap_or_else(|| {
-            open.push_back(groups.len());
-            groups.push(SharedEvent {
-                first_time: time,
-                shared_text,
-                endpoints: endpoints.clone(),
-                entry_indices: BTreeMap::new(),
-                is_emitted: false,
-            });
-            groups.len() - 1
-        });
+
+        let entry = &mut logs[log][index];
+        let endpoints = entry.endpoints();
+        let shared_text = entry.shared_text.as_deref().unwrap_or_default();
+        let existing = open.iter().copied().find(|&group| groups[group].accepts(log, shared_text, &endpoints));
+        let group = existing.unwrap_or(groups.len());
+        if existing.is_none() {
+            open.push_back(group);
+            groups.push(SharedEvent::new(time, entry));
+        }
+
         groups[group].entry_indices.insert(log, index);
         groups[group].endpoints.fill_from(&endpoints);
         entry.group = Some(group);
     }
     groups
+}
+
+/// Returns the time, the log and the index of each timed entry that other members log too, in chronological order.
+fn shared_entries_by_time(logs: &[Vec<TimelineEntry>]) -> Vec<(ReportTimestamp, usize, usize)> {
+    let mut shared = Vec::new();
+    for (log, entries) in logs.iter().enumerate() {
+        let candidates = entries.iter().enumerate().filter(|(_, entry)| entry.shared_text.is_some());
+        shared.extend(candidates.filter_map(|(index, entry)| Some((entry.row.at?, log, index))));
+    }
+
+    shared.sort();
+    shared
 }
 
 /// Returns the index of the log whose next entry comes first, or `None` if all logs are exhausted.

@@ -83,6 +83,7 @@ pub fn build_timeline(model: &ClusterModel<'_>, document: &Document, selected_no
     let mut selected: Vec<(LogId, &Log)> = logs_with_ids(logs).filter(|(_, log)| is_selected(log)).collect();
     selected.sort_by_key(|&(_, log)| (log.name(), &log.stem));
     let selected_logs: Vec<&Log> = selected.iter().map(|(_, log)| *log).collect();
+
     let columns = ColumnNames::new(&logs.iter().collect::<Vec<_>>());
     let mut entries: Vec<Vec<TimelineEntry>> =
         selected.iter().map(|(id, _)| log_entries(model, *id, &columns)).collect();
@@ -90,9 +91,11 @@ pub fn build_timeline(model: &ClusterModel<'_>, document: &Document, selected_no
     for (log, entries) in selected_logs.iter().zip(&mut entries) {
         entries.retain(|entry| entry.row.at.zip(log.window.since).is_none_or(|(at, since)| at.instant() >= since));
     }
+
     let mut nodes: Vec<TimelineColumn> = selected_logs.iter().map(|log| column(log)).collect();
     nodes.dedup_by(|left, right| left.name == right.name);
     let forgotten = selected_logs.iter().map(|log| log.event_log.dropped).sum();
+
     let mut rows = merge_logs(entries);
     if let Some(incident) = document.selected_incident() {
         rows.retain(|row| incident.from <= row.at && (incident.is_open || row.at <= incident.to));
@@ -109,12 +112,14 @@ fn column(log: &Log) -> TimelineColumn {
 fn log_entries(model: &ClusterModel<'_>, id: LogId, columns: &ColumnNames) -> Vec<TimelineEntry> {
     let log = &model.logs()[id];
     let names = &MemberNameResolver { by_id: model.names(), log };
+
     let mut entries: Vec<TimelineEntry> = Vec::new();
     let mut transfers = TransferTracker::new(log, columns);
     let mut members: Vec<ViewMember> = Vec::new();
     let mut intervals = model.node_of_log(id).map_or(&[][..], |node| &node.intervals).iter().peekable();
     let mut state: Option<OperationalState> = None;
     let mut latest: Option<NaiveDateTime> = None;
+
     for timed in log.event_log.all_in_order() {
         while let Some(interval) = intervals.next_if(|interval| has_begun(interval, id, log, timed)) {
             state = Some(interval.state);
@@ -123,6 +128,7 @@ fn log_entries(model: &ClusterModel<'_>, id: LogId, columns: &ColumnNames) -> Ve
                 entries.extend(silent_failure_entry(model, id, interval, &mut latest));
             }
         }
+
         let endpoints = transfers.track(&timed.event);
         let labeler = EventLabeler {
             names,
@@ -132,14 +138,14 @@ fn log_entries(model: &ClusterModel<'_>, id: LogId, columns: &ColumnNames) -> Ve
         };
         let description = labeler.label(&timed.event);
         update_members(&timed.event, &mut members);
+
         let Some((kind, text)) = description else { continue };
         latest = latest.max(log.cluster_time(timed.time));
         let text = printable(text.as_bytes());
-        entries.push(TimelineEntry::new(
-            build_row(log, timed, latest, (kind, text), endpoints, state),
-            shared_description(&timed.event),
-        ));
+        let row = build_row(log, timed, latest, (kind, text), endpoints, state);
+        entries.push(TimelineEntry::new(row, shared_description(&timed.event)));
     }
+
     entries.extend(intervals.filter_map(|interval| silent_failure_entry(model, id, interval, &mut latest)));
     entries
 }
@@ -162,18 +168,21 @@ fn silent_failure_entry(
     interval: &StateInterval,
     latest: &mut Option<NaiveDateTime>,
 ) -> Option<TimelineEntry> {
-    let (start, logs) = (interval.start, model.logs());
+    let start = interval.start;
+    let logs = model.logs();
     let source = &logs[start.log];
     let text = match interval.state {
         OperationalState::Killed => "DIED, no shutdown logged".to_owned(),
         OperationalState::Unreachable => format!("UNREACHABLE from {}", printable(source.name().as_bytes())),
         _ => return None,
     };
+
     // A node can have several logs, but the row must appear only once.
     let shown_in = if interval.basis == Basis::OwnLog { start.log } else { model.node_of_log(id)?.log? };
     if shown_in != id {
         return None;
     }
+
     *latest = start.at.max(*latest);
     let row = TimelineRow {
         at: latest.map(ReportTimestamp::from),

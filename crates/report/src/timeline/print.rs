@@ -38,6 +38,7 @@ pub fn write_text(out: &mut dyn Write, timeline: &Timeline, options: TextOptions
             timeline.forgotten
         )?;
     }
+
     let width = (options.width.saturating_sub(TIME_WIDTH) / timeline.nodes.len().max(1)).saturating_sub(1);
     if width < MIN_COLUMN_WIDTH {
         write_list(out, timeline, options)
@@ -50,6 +51,7 @@ fn write_columns(out: &mut dyn Write, timeline: &Timeline, options: TextOptions,
     let names: Vec<&str> = timeline.nodes.iter().map(|node| node.name.as_str()).collect();
     let headings: Vec<String> = names.iter().map(|name| pad_or_truncate(&truncate_start(name, width), width)).collect();
     writeln!(out, "{}", format!("{:TIME_WIDTH$}{}", "", headings.join(" ")).trim_end())?;
+
     let mut states: Vec<char> = vec![' '; names.len()];
     let mut day = None;
     for row in &timeline.rows {
@@ -60,6 +62,7 @@ fn write_columns(out: &mut dyn Write, timeline: &Timeline, options: TextOptions,
         }
         write_row(out, row, column, &ColumnGrid { names: &names, state_symbols: &states, width }, options)?;
     }
+
     writeln!(out, "\n| Synced  D Donor/Desynced  J starting or joining  ? unreachable or unknown")?;
     writeln!(out, ": non-Primary or not a member  . down  * also in this node's log")
 }
@@ -74,7 +77,8 @@ fn write_row(
 ) -> io::Result<()> {
     let description = row_text(row);
     let mut clock = time_of_day(row);
-    let rest = match draw_arrow(row, &description, grid) {
+
+    let remaining_text = match draw_arrow(row, &description, grid) {
         Some(arrow) => {
             let line = arrow.line.trim_end();
             let line = if options.color { paint(row, line) } else { line.to_owned() };
@@ -84,14 +88,17 @@ fn write_row(
         }
         None => Some(description),
     };
-    for line in rest.iter().flat_map(|text| textwrap::wrap(text, grid.width.saturating_sub(2))) {
-        let cell = |at: usize| {
+    let Some(text) = remaining_text else { return Ok(()) };
+
+    for line in textwrap::wrap(&text, grid.width.saturating_sub(2)) {
+        let mut cells = Vec::new();
+        for (at, symbol) in grid.state_symbols.iter().enumerate() {
             let mark = if !clock.is_empty() && grid.is_confirmed_in(row, at) { "*" } else { " " };
-            let text = if at == column { line.as_ref() } else { "" };
-            let plain = pad_or_truncate(&format!("{}{mark}{text}", grid.state_symbols[at]), grid.width);
-            if at == column && options.color { paint(row, &plain) } else { plain }
-        };
-        let cells: Vec<String> = (0..grid.names.len()).map(cell).collect();
+            let content = if at == column { line.as_ref() } else { "" };
+            let plain = pad_or_truncate(&format!("{symbol}{mark}{content}"), grid.width);
+            cells.push(if at == column && options.color { paint(row, &plain) } else { plain });
+        }
+
         writeln!(out, "{}", format!("{clock:TIME_WIDTH$}{}", cells.join(" ")).trim_end())?;
         clock.clear();
     }

@@ -81,16 +81,13 @@ impl<'a> TransferTracker<'a> {
     /// Advances the tracker by `event` and returns its donor and joiner. Both are `None` if it is not part of a
     /// transfer. Events must be passed in log order.
     pub(crate) fn track(&mut self, event: &Event) -> TransferEndpoints {
-        match event {
-            Event::TransferRequired { local, .. } => self.own_position = Some(local.clone()),
-            Event::SstRun { command, .. } => self.is_bypassed = command.contains("--bypass"),
-            Event::SstReceived { position } => self.is_bypassed = self.own_position.as_ref() == Some(position),
-            _ => {}
-        }
+        self.track_bypass(event);
+
         let own_column = || Some(printable(self.log.name().as_bytes()));
         let column = |member: &str| Some(self.columns.column_for(self.log, member));
         // A member that has left the cluster is logged with a negative index and without its name.
         let column_if_member = |index: i32, member: &str| if index < 0 { None } else { column(member) };
+
         match event {
             Event::TransferRequested { joiner, donor, .. } => {
                 let endpoints = TransferEndpoints { donor: column(donor), joiner: column(joiner) };
@@ -110,6 +107,16 @@ impl<'a> TransferTracker<'a> {
             Event::IstSending { .. } => TransferEndpoints { donor: own_column(), joiner: self.current_joiner.clone() },
             Event::SstRun { role: TransferRole::Joiner, .. } => TransferEndpoints { donor: None, joiner: own_column() },
             _ => TransferEndpoints::default(),
+        }
+    }
+
+    /// Records whether an IST replaces the SST of the latest transfer.
+    fn track_bypass(&mut self, event: &Event) {
+        match event {
+            Event::TransferRequired { local, .. } => self.own_position = Some(local.clone()),
+            Event::SstRun { command, .. } => self.is_bypassed = command.contains("--bypass"),
+            Event::SstReceived { position } => self.is_bypassed = self.own_position.as_ref() == Some(position),
+            _ => {}
         }
     }
 }

@@ -35,44 +35,56 @@ impl Viewer<'_> {
         let Rect { width, height, .. } = rest;
         if width < 40 || height < 12 {
             let warning = StyledRow::new("The terminal must be at least 40x12. Press q to quit.", PLAIN);
-            return draw_rows(
-                buffer,
-                rest,
-                &warning.wrap_with_prefix(StyledRow::default(), width.into(), height.into()),
-            );
+            let rows = warning.wrap_with_prefix(StyledRow::default(), width.into(), height.into());
+            return draw_rows(buffer, rest, &rows);
         }
-        draw_rows(buffer, take_top(&mut rest, 1), &[self.status_bar().truncated(width.into())]);
-        if let Some(outage) =
-            summary::describe_outage(&self.document).filter(|_| !summary::is_cluster_shut_down(&self.document))
-        {
-            draw_rows(buffer, take_top(&mut rest, 1), &[StyledRow::new(&outage, BOLD).truncated(width.into())]);
-        }
+
+        self.draw_status(buffer, &mut rest);
         let body_height = rest.height - 1;
         let mut body = take_top(&mut rest, body_height);
         draw_rows(buffer, rest, &[self.bottom_bar(width.into())]);
+
         if let Some(overlay) = &mut self.overlay {
-            return draw_rows(
-                buffer,
-                body,
-                &overlay.visible_rows(&self.document, self.topics[self.selected].rank, body),
-            );
+            let rows = overlay.visible_rows(&self.document, self.topics[self.selected].rank, body);
+            return draw_rows(buffer, body, &rows);
         }
+
         let has_list = !self.log_has_focus || width >= MIN_WIDTH_FOR_LIST_AND_LOG;
         let rows = usize::from(height / 8);
         let advice = self.advice_rows(width, if has_list { rows } else { 0 }, rows);
         let mut panes = take_top(&mut body, body_height - advice.len() as u16);
         draw_rows(buffer, body, &advice);
+
         if has_list {
-            let mut left = take_left(buffer, &mut panes, (width / 4 + 7).min(46));
-            let title = StyledRow::new("Diagnoses", if self.log_has_focus { BOLD } else { ACCENT.bold() });
-            let title = title_bar(title, &format!("{}/{}", self.selected + 1, self.topics.len()), left.width);
-            draw_rows(buffer, take_top(&mut left, 1), &[title]);
-            draw_rows(buffer, left, &self.list_rows(left.width.into(), left.height.into()));
+            let list_area = take_left(buffer, &mut panes, (width / 4 + 7).min(46));
+            self.draw_topic_list(buffer, list_area);
         }
         match &self.external_evidence {
             Some(quote) => draw_rows(buffer, panes, &self.quoted_evidence_rows(quote, panes)),
             None => self.draw_logs(buffer, panes),
         }
+    }
+
+    /// Draws the status bar and any outage of the cluster at the top of `area`, and removes their rows from it.
+    fn draw_status(&self, buffer: &mut Buffer, area: &mut Rect) {
+        let width = usize::from(area.width);
+        draw_rows(buffer, take_top(area, 1), &[self.status_bar().truncated(width)]);
+
+        if let Some(outage) = summary::describe_outage(&self.document)
+            && !summary::is_cluster_shut_down(&self.document)
+        {
+            draw_rows(buffer, take_top(area, 1), &[StyledRow::new(&outage, BOLD).truncated(width)]);
+        }
+    }
+
+    /// Draws the list of topics under its title.
+    fn draw_topic_list(&self, buffer: &mut Buffer, mut area: Rect) {
+        let title = StyledRow::new("Diagnoses", if self.log_has_focus { BOLD } else { ACCENT.bold() });
+        let position = format!("{}/{}", self.selected + 1, self.topics.len());
+        let title = title_bar(title, &position, area.width);
+
+        draw_rows(buffer, take_top(&mut area, 1), &[title]);
+        draw_rows(buffer, area, &self.list_rows(area.width.into(), area.height.into()));
     }
 
     fn status_bar(&self) -> StyledRow {
@@ -100,21 +112,13 @@ impl Viewer<'_> {
         if !self.notice.is_empty() {
             return StyledRow::new(&format!(" {} ", self.notice), PLAIN.reversed()).truncated(width);
         }
-        let hints = |hints: &str, width: usize| {
-            let pairs = hints.split(',').filter_map(|hint| hint.split_once(' '));
-            let hint_rows = pairs.map(|(key, action)| {
-                StyledRow::new(&format!(" {key}"), ACCENT.bold()).with_text(&format!(" {action} "), DIM)
-            });
-            hint_rows.fold(StyledRow::default(), |row, hint| {
-                if row.width() + hint.width() <= width { row.followed_by(hint) } else { row }
-            })
-        };
         if self.overlay.is_some() {
-            return hints(OVERLAY_KEY_HINTS, width);
+            return key_hints(OVERLAY_KEY_HINTS, width);
         }
-        let always = hints("? keys,q quit", width);
-        hints(if self.log_has_focus { LOG_KEY_HINTS } else { LIST_KEY_HINTS }, width - always.width() + 1)
-            .followed_by(always)
+
+        let always = key_hints("? keys,q quit", width);
+        let hints = if self.log_has_focus { LOG_KEY_HINTS } else { LIST_KEY_HINTS };
+        key_hints(hints, width - always.width() + 1).followed_by(always)
     }
 
     /// Draws the log with the cursor, and as many peer logs as fit, aligned to the same time.
@@ -124,11 +128,13 @@ impl Viewer<'_> {
         let peer_area_height = if is_side_by_side { height } else { height / 2 };
         let hidden_peers = peers.split_off(peers.len().min((peer_area_height / MIN_PEER_HEIGHT).into())).len();
         peers.sort();
+
         let peer_height = peer_area_height.checked_div(peers.len() as u16).unwrap_or(0);
         let main = match peers.len() as u16 {
             1.. if is_side_by_side => take_left(buffer, &mut area, width / 2 + 5),
             count => take_top(&mut area, height - count * peer_height),
         };
+
         let (above, page) = self.draw_log(buffer, main, self.cursor.log, hidden_peers);
         (self.cursor.rows_above, self.page_height) = (Some(above).filter(|_| self.log_has_focus), page);
         for log in peers {
@@ -170,6 +176,7 @@ impl Viewer<'_> {
             Some(0) => "same second".to_owned(),
             Some(seconds) => format!("{} {}", format_seconds(seconds), if seconds < 0 { "earlier" } else { "later" }),
         };
+
         let offset_secs = line.clock_offset_secs;
         let clock = (offset_secs != 0)
             .then(|| format!("time {}{}", if offset_secs < 0 { '-' } else { '+' }, format_seconds(offset_secs)));
@@ -188,6 +195,18 @@ impl Viewer<'_> {
         rows.extend(text.wrap_with_prefix(StyledRow::new("> ", ACCENT.bold()), area.width.into(), area.height.into()));
         rows
     }
+}
+
+/// Returns a row with those of the comma-separated `hints` that fit `width`.
+fn key_hints(hints: &str, width: usize) -> StyledRow {
+    let mut row = StyledRow::default();
+    for (key, action) in hints.split(',').filter_map(|hint| hint.split_once(' ')) {
+        let hint = StyledRow::new(&format!(" {key}"), ACCENT.bold()).with_text(&format!(" {action} "), DIM);
+        if row.width() + hint.width() <= width {
+            row = row.followed_by(hint);
+        }
+    }
+    row
 }
 
 /// Formats the magnitude of a duration, rounded to one unit.

@@ -28,11 +28,14 @@ impl Viewer<'_> {
     /// Handles one key press, and cancels any running search. Returns the action that the caller must perform, if any.
     pub fn handle_key(&mut self, key: KeyEvent) -> Option<TerminalRequest> {
         let was_searching = self.search.take().is_some();
-        (self.has_received_key, self.notice) = (true, String::new());
+        self.has_received_key = true;
+        self.notice.clear();
+
         // When Esc and another key arrive together, as over a slow connection, the terminal reports Alt with that key.
         if key.modifiers.contains(KeyModifiers::ALT) {
             self.handle_key(Esc.into());
         }
+
         let code = match (key.modifiers.contains(KeyModifiers::CONTROL), key.code) {
             (false, code) => code,
             (true, Char('c')) if was_searching => return None,
@@ -45,16 +48,12 @@ impl Viewer<'_> {
             (true, code @ Char('f' | 'b' | 'd' | 'u')) if self.prompt.is_none() => code,
             (true, _) => return None,
         };
+
         match code {
             _ if self.prompt.is_some() => self.handle_prompt_key(code),
             Char('c') => return self.copy("the command", &self.selected_topic().command.clone()),
             _ if self.overlay.is_some() => self.handle_overlay_key(code),
-            Char('y') => {
-                return self.copy(
-                    "the line",
-                    &self.external_evidence.clone().map_or(self.current_line().text, |quote| quote.text),
-                );
-            }
+            Char('y') => return self.copy_line(),
             Char('q') => return Some(TerminalRequest::Quit),
             Esc if was_searching => {}
             _ => self.handle_pane_key(code),
@@ -88,10 +87,8 @@ impl Viewer<'_> {
             Char('<') => self.go_to_cause(),
             Tab => self.switch_to_log(self.visible_peers().first().copied()),
             BackTab => self.switch_to_log(self.visible_peers().last().copied()),
-            Char('0') => {
-                self.hidden_logs =
-                    if self.hidden_logs.is_empty() { self.visible_peers() } else { Vec::new() }.into_iter().collect()
-            }
+            Char('0') if self.hidden_logs.is_empty() => self.hidden_logs = self.visible_peers().into_iter().collect(),
+            Char('0') => self.hidden_logs.clear(),
             Char(digit @ '1'..='9') => self.toggle_log(digit as usize - '1' as usize),
             Char(lead @ ('/' | ':')) => self.prompt = Some(InputPrompt { prefix: lead, text: String::new() }),
             Char(letter @ ('n' | 'N')) => self.search_again(letter == 'n'),
@@ -200,6 +197,7 @@ impl Viewer<'_> {
             .iter()
             .find(|diagnosis| is_cited && Some(diagnosis.rank) == self.selected_topic().rank);
         let Some(diagnosis) = selected else { return };
+
         let is_diagnosed =
             |rule: &String| *rule == diagnosis.rule || diagnosis.explains.iter().any(|symptom| symptom.rule == *rule);
         if meanings.iter().any(|meaning| meaning.rule.as_ref().is_some_and(is_diagnosed)) {
@@ -208,6 +206,15 @@ impl Viewer<'_> {
             let main_index = meanings.iter().position(|meaning| meaning.rule.as_ref() == Some(&diagnosis.rule));
             meanings[..=main_index.unwrap_or(0)].rotate_right(1);
         }
+    }
+
+    /// Requests that the line under the cursor be copied, or the quoted evidence if it is shown in place of the logs.
+    fn copy_line(&mut self) -> Option<TerminalRequest> {
+        let text = match &self.external_evidence {
+            Some(quote) => quote.text.clone(),
+            None => self.current_line().text,
+        };
+        self.copy("the line", &text)
     }
 
     /// Requests that `text` be copied. It has no trailing newline, so pasting it into a shell does not run it.

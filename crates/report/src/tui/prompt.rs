@@ -31,17 +31,17 @@ impl Viewer<'_> {
     pub fn continue_search(&mut self) -> bool {
         let Some(mut search) = self.search.take() else { return false };
         let row_count = self.current_log().last_row() + 1;
+
         for _ in 0..BLOCKS_PER_STEP {
-            let from = (search.row + if search.forward { 1 } else { row_count - 1 }) % row_count;
-            let Some((rows, matches)) =
-                self.current_log().search_block(from, &search.pattern).filter(|_| search.rows_searched < row_count)
-            else {
-                self.show_notice(&format!(
-                    "not found in the log of {}; press Tab for the next node",
-                    node_name(self.current_log())
-                ));
+            let step = if search.forward { 1 } else { row_count - 1 };
+            let from = (search.row + step) % row_count;
+            let block = self.current_log().search_block(from, &search.pattern);
+            let Some((rows, matches)) = block.filter(|_| search.rows_searched < row_count) else {
+                let node = node_name(self.current_log());
+                self.show_notice(&format!("not found in the log of {node}; press Tab for the next node"));
                 return true;
             };
+
             let (next_match, edge) = match search.forward {
                 true => (matches.into_iter().find(|row| *row >= from), rows.end - 1),
                 false => (matches.into_iter().rfind(|row| *row <= from), rows.start),
@@ -52,12 +52,13 @@ impl Viewer<'_> {
                 self.jump(self.cursor.log, row);
                 return true;
             }
-            (search.row, search.rows_searched) = (edge, search.rows_searched + edge.abs_diff(from) + 1);
+
+            search.row = edge;
+            search.rows_searched += edge.abs_diff(from) + 1;
         }
-        self.show_notice(&format!(
-            "searching, {}%; press any key to stop",
-            search.rows_searched.min(row_count) * 100 / row_count
-        ));
+
+        let percent = search.rows_searched.min(row_count) * 100 / row_count;
+        self.show_notice(&format!("searching, {percent}%; press any key to stop"));
         self.search = Some(search);
         true
     }

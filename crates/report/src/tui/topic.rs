@@ -63,9 +63,11 @@ pub(crate) fn build_topics(document: &Document) -> Vec<ListTopic> {
     diagnoses.sort_by_key(|(diagnosis, incident)| {
         *incident.and_then(|incident| incident.diagnoses.iter().min()).unwrap_or(&diagnosis.rank)
     });
+
     let mut topics: Vec<ListTopic> =
         diagnoses.into_iter().map(|(diagnosis, incident)| diagnosis_topic(document, diagnosis, incident)).collect();
     topics.extend(document.unexplained.iter().map(unexplained_topic));
+
     // The current state comes first unless the headline is a diagnosis.
     if document.headline.diagnosis.is_none() {
         topics.insert(0, current_state_topic(document, document.headline.text.clone()));
@@ -81,32 +83,18 @@ fn diagnosis_topic(document: &Document, diagnosis: &Diagnosis, incident: Option<
         (None, Some(remedy)) => ("FIX", format!("{}{}", remedy.step, risk_suffix(remedy.risk)), remedy.paste.clone()),
         (None, None) => Default::default(),
     };
-    let mut consequences: Vec<_> =
-        diagnosis.explains.iter().filter_map(|symptom| Some((symptom.first.as_deref()?, symptom))).collect();
-    consequences.sort_by_key(|((time, evidence), _)| (*time, &evidence.node, evidence.line));
-    let mut evidence = diagnosis.evidence.clone();
-    evidence.sort_by_key(|line| line.role);
-    // `deciding` is the part of a line that the rule matched. It is not stored for the last of many repeated lines, so
-    // take it from another evidence line.
-    for line in evidence.iter_mut().filter(|line| line.deciding.is_empty()) {
-        let known = diagnosis.evidence.iter().map(|other| &other.deciding).filter(|words| line.text.contains(*words));
-        line.deciding = known.max_by_key(|words| words.len()).cloned().unwrap_or_default();
-    }
+
     let state = if diagnosis.is_resolved() { "resolved" } else { crate::labels::severity_name(diagnosis.severity) };
     let times = if diagnosis.count > 1 { format!(" · ×{}", diagnosis.count) } else { String::new() };
+    let heading = match incident {
+        Some(incident) => incident_heading(document, incident),
+        None if document.incidents.iter().all(|incident| incident.diagnoses.is_empty()) => "Findings".to_owned(),
+        None => "Other findings".to_owned(),
+    };
+
     ListTopic {
         key: format!("{} {} {:?}", diagnosis.rule, diagnosis.node, diagnosis.first_seen),
-        heading: incident.map_or_else(
-            || {
-                if document.incidents.iter().all(|incident| incident.diagnoses.is_empty()) {
-                    "Findings"
-                } else {
-                    "Other findings"
-                }
-                .to_owned()
-            },
-            |incident| incident_heading(document, incident),
-        ),
+        heading,
         title: diagnosis.title.clone(),
         rank: Some(diagnosis.rank),
         root_rank: incident.and_then(|incident| incident.diagnoses.first().copied()),
@@ -117,12 +105,36 @@ fn diagnosis_topic(document: &Document, diagnosis: &Diagnosis, incident: Option<
         step,
         command,
         lookup_command: diagnosis.next_check().map(|check| check.lookup_command.clone()).unwrap_or_default(),
-        evidence,
-        consequences: consequences
-            .into_iter()
-            .map(|((_, line), symptom)| (format!("{}: {}", symptom.node, symptom.title), line.clone()))
-            .collect(),
+        evidence: evidence_lines(diagnosis),
+        consequences: consequences(diagnosis),
     }
+}
+
+/// Returns the evidence of a diagnosis, with the decisive lines first.
+fn evidence_lines(diagnosis: &Diagnosis) -> Vec<Evidence> {
+    let mut evidence = diagnosis.evidence.clone();
+    evidence.sort_by_key(|line| line.role);
+
+    // `deciding` is the part of a line that the rule matched. It is not stored for the last of many repeated lines, so
+    // take it from another evidence line.
+    for line in evidence.iter_mut().filter(|line| line.deciding.is_empty()) {
+        let matched_parts = diagnosis.evidence.iter().map(|other| &other.deciding);
+        let longest = matched_parts.filter(|words| line.text.contains(*words)).max_by_key(|words| words.len());
+        line.deciding = longest.cloned().unwrap_or_default();
+    }
+    evidence
+}
+
+/// Returns the title and the first log line of each symptom of a diagnosis, in chronological order.
+fn consequences(diagnosis: &Diagnosis) -> Vec<(String, Evidence)> {
+    let mut symptoms: Vec<_> =
+        diagnosis.explains.iter().filter_map(|symptom| Some((symptom.first.as_deref()?, symptom))).collect();
+    symptoms.sort_by_key(|((time, evidence), _)| (*time, &evidence.node, evidence.line));
+
+    symptoms
+        .into_iter()
+        .map(|((_, line), symptom)| (format!("{}: {}", symptom.node, symptom.title), line.clone()))
+        .collect()
 }
 
 fn incident_heading(document: &Document, incident: &Incident) -> String {

@@ -56,43 +56,66 @@ pub(crate) fn find_nodes<'a>(logs: &'a [Log], query: &WhoisQuery<'_>) -> Vec<Mat
     clusters.into_iter().flat_map(|cluster| find_in_cluster(logs, cluster, query)).collect()
 }
 
+/// Returns the nodes of one cluster that match the query, first those that have a log.
 fn find_in_cluster<'a>(logs: &'a [Log], cluster: ClusterId, query: &WhoisQuery<'_>) -> Vec<MatchedNode<'a>> {
     let cluster_logs: Vec<usize> = (0..logs.len()).filter(|&log| logs[log].cluster == cluster).collect();
     let ids = matching_ids(logs, &cluster_logs, query);
+
     let mut nodes: Vec<MatchedNode<'a>> = Vec::new();
-    for &log in cluster_logs.iter().filter(|&&log| log_matches(&logs[log], query, &ids)) {
-        let name = logs[log].name();
-        let existing = nodes.iter().position(|node| node.name.as_deref() == Some(name));
-        let index = existing.unwrap_or_else(|| {
-            nodes.push(MatchedNode { cluster, name: Some(name.to_owned()), ids: BTreeSet::new(), logs: Vec::new() });
-            nodes.len() - 1
-        });
-        nodes[index].logs.push(log);
-        nodes[index].ids.extend(logs[log].identity.own_ids().map(|fact| fact.value.as_str()));
+    for &index in cluster_logs.iter().filter(|&&log| log_matches(&logs[log], query, &ids)) {
+        add_log(&mut nodes, &logs[index], index);
     }
     for id in ids {
-        if nodes.iter().any(|node| node.has_id(id)) {
-            continue;
-        }
-        let name = name_for_id(logs, &cluster_logs, id);
-        match nodes.iter_mut().find(|node| name.is_some() && node.name.as_deref() == name) {
-            Some(node) => _ = node.ids.insert(id),
-            None => nodes.push(MatchedNode {
-                cluster,
-                name: name.map(str::to_owned),
-                ids: BTreeSet::from([id]),
-                logs: Vec::new(),
-            }),
+        if !nodes.iter().any(|node| node.has_id(id)) {
+            add_id(&mut nodes, cluster, id, name_for_id(logs, &cluster_logs, id));
         }
     }
+
     for node in &mut nodes {
-        let name = node.name.clone();
         for &log in &cluster_logs {
-            let named = logs[log].identity.names.iter().filter(|(_, fact)| Some(&fact.value) == name.as_ref());
-            node.ids.extend(named.map(|(uuid, _)| uuid));
+            add_ids_with_same_name(node, &logs[log]);
         }
     }
     nodes
+}
+
+/// Adds the log with this `index` and its own ids to the node of its name, which is created if necessary.
+fn add_log<'a>(nodes: &mut Vec<MatchedNode<'a>>, log: &'a Log, index: usize) {
+    let name = log.name();
+    let own_ids = log.identity.own_ids().map(|fact| fact.value.as_str());
+
+    match nodes.iter_mut().find(|node| node.name.as_deref() == Some(name)) {
+        Some(node) => {
+            node.logs.push(index);
+            node.ids.extend(own_ids);
+        }
+        None => nodes.push(MatchedNode {
+            cluster: log.cluster,
+            name: Some(name.to_owned()),
+            ids: own_ids.collect(),
+            logs: vec![index],
+        }),
+    }
+}
+
+/// Adds `id` to the node called `name`, or as a new node if there is none or the name is unknown.
+fn add_id<'a>(nodes: &mut Vec<MatchedNode<'a>>, cluster: ClusterId, id: &'a str, name: Option<&str>) {
+    match nodes.iter_mut().find(|node| name.is_some() && node.name.as_deref() == name) {
+        Some(node) => _ = node.ids.insert(id),
+        None => nodes.push(MatchedNode {
+            cluster,
+            name: name.map(str::to_owned),
+            ids: BTreeSet::from([id]),
+            logs: Vec::new(),
+        }),
+    }
+}
+
+/// Adds to a node all ids that `log` knows under the node's name.
+fn add_ids_with_same_name<'a>(node: &mut MatchedNode<'a>, log: &'a Log) {
+    let Some(name) = &node.name else { return };
+    let named = log.identity.names.iter().filter(|(_, fact)| fact.value == *name);
+    node.ids.extend(named.map(|(uuid, _)| uuid));
 }
 
 /// Returns the ids that equal the query, have it as their name or were seen at it as an address.

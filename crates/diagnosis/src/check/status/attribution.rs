@@ -38,29 +38,16 @@ struct StatusFileGroup<'a> {
 impl StatusByNode {
     /// Parses `statuses` and attributes them to nodes. `known` lists the nodes found in logs and option files.
     pub(crate) fn new(statuses: &[StatusInput], known: &[KnownNode]) -> Self {
-        let (mut by_node, mut known) = (Self::default(), known.to_vec());
-        let mut groups: BTreeMap<_, StatusFileGroup<'_>> = BTreeMap::new();
-        for status in statuses.iter().filter(|status| !by_node.add_proxy_report(status)) {
-            let given_name = status.node.as_deref();
-            let (directory, name_hint) = if given_name.is_some() {
-                Default::default()
-            } else {
-                (node_directory(&status.input), snapshot_node_name(&status.input))
-            };
-            let group = groups.entry((given_name, directory, name_hint.clone())).or_insert(StatusFileGroup {
-                directory,
-                name_hint,
-                given_name,
-                files: Vec::new(),
-            });
-            group.files.push((status, parse_snapshots(&status.text)));
-        }
-        let mut groups: Vec<StatusFileGroup<'_>> = groups.into_values().collect();
+        let mut by_node = Self::default();
+        let mut known = known.to_vec();
+
+        let mut groups = group_files(statuses.iter().filter(|status| !by_node.add_proxy_report(status)));
         // Handle groups with a `wsrep_node_name` first, since the others may belong to the same servers.
         groups.sort_by_key(|group| group.values_of("wsrep_node_name").is_empty());
-        let mut nodes_by_directory: BTreeMap<&str, BTreeSet<String>> = BTreeMap::new();
         let (without_counters, with_counters): (Vec<_>, Vec<_>) =
             groups.into_iter().partition(|group| !group.snapshots().any(StatusSnapshot::has_counters));
+
+        let mut nodes_by_directory: BTreeMap<&str, BTreeSet<String>> = BTreeMap::new();
         for group in with_counters {
             let node = group.is_single_node().then(|| by_node.distinct_name(&group, &known));
             let uuids = group.values_of("wsrep_gcomm_uuid").into_iter().map(str::to_owned).collect();
@@ -68,11 +55,14 @@ impl StatusByNode {
             nodes_by_directory.entry(group.directory).or_default().extend(node.clone());
             by_node.add_group(group, node.as_deref(), &known);
         }
+
         for group in without_counters {
-            let neighbors =
-                nodes_by_directory.get(group.directory).filter(|nodes| nodes.len() == 1 && group.is_nameless());
-            let node = neighbors.and_then(|nodes| nodes.first().cloned()).unwrap_or_else(|| group.node_name(&known));
-            let node = group.is_single_node().then_some(node);
+            let only_neighbor = match nodes_by_directory.get(group.directory) {
+                Some(neighbors) if neighbors.len() == 1 && group.is_nameless() => neighbors.first().cloned(),
+                _ => None,
+            };
+            let name = only_neighbor.unwrap_or_else(|| group.node_name(&known));
+            let node = group.is_single_node().then_some(name);
             by_node.add_group(group, node.as_deref(), &known);
         }
         by_node
@@ -103,12 +93,14 @@ impl StatusByNode {
                 Some(node) => file_snapshots.iter_mut().for_each(|snapshot| node.clone_into(&mut snapshot.node)),
                 None => assign_node_names(&mut file_snapshots, given_name, &stem, known),
             }
+
             let mut nodes: BTreeSet<String> = file_snapshots.iter().map(|snapshot| snapshot.node.clone()).collect();
             nodes.extend(file_snapshots.is_empty().then(|| node.unwrap_or(&stem).to_owned()));
             // If one input covers several nodes, its process lists cannot be attributed to any of them.
             let owner = nodes.first().filter(|_| nodes.len() == 1).unwrap_or(&stem);
             self.activities.entry(owner.clone()).or_default().add_text(&status.input, &status.text);
             nodes.iter().for_each(|node| _ = self.activities.entry(node.clone()).or_default());
+
             self.nodes_by_input.insert(status.input.clone(), nodes);
             file_snapshots.iter_mut().for_each(|snapshot| snapshot.input.clone_from(&status.input));
             self.snapshots.extend(file_snapshots);
@@ -175,6 +167,25 @@ impl StatusFileGroup<'_> {
             .find(|name| !name.is_empty())
             .map_or(file, str::to_owned)
     }
+}
+
+/// Parses `statuses`, and groups them by the given node name, or else by directory and file name.
+fn group_files<'a>(statuses: impl Iterator<Item = &'a StatusInput>) -> Vec<StatusFileGroup<'a>> {
+    let mut groups: BTreeMap<_, StatusFileGroup<'a>> = BTreeMap::new();
+    for status in statuses {
+        let given_name = status.node.as_deref();
+        let (directory, name_hint) = if given_name.is_some() {
+            Default::default()
+        } else {
+            (node_directory(&status.input), snapshot_node_name(&status.input))
+        };
+
+        let key = (given_name, directory, name_hint.clone());
+        let group =
+            groups.entry(key).or_insert(StatusFileGroup { directory, name_hint, given_name, files: Vec::new() });
+        group.files.push((status, parse_snapshots(&status.text)));
+    }
+    groups.into_values().collect()
 }
 
 fn file_stem(input: &str) -> String {

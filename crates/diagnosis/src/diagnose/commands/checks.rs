@@ -190,6 +190,7 @@ pub(crate) fn build_alternative(definition: &schema::Alternative, values: &dyn P
         },
     };
     let spec = CheckSpec { condition: target.bind_condition(definition.condition.as_deref(), values), ..spec };
+
     let check = fill_pending(&spec.source).text;
     let confirms = spec.source.template.expected_output.map_or(&*definition.confirms, |expected| expected.confirms);
     AlternativeCause {
@@ -217,19 +218,22 @@ fn build_check(definition: &schema::Verify, values: &dyn Placeholders) -> Diagno
     let target = values.command_target(definition.on);
     let spec = target.check_spec(&definition.run, definition.on, values);
     let run = fill_pending(&spec.source);
+    let condition = target.bind_condition(definition.condition.as_deref(), values);
+
     let schema::Verify { confirms, if_confirmed, refutes, if_refuted, .. } = definition;
     let expected =
         spec.source.template.expected_output.unwrap_or(ExpectedOutput { confirms, if_confirmed, refutes, if_refuted });
+
     let on_node = |node: &TargetNode| {
         let source = node.command(&definition.run, values);
         NodeCommand { on: node.name.clone(), run: fill_pending(&source).text, source }
     };
-    let condition = target.bind_condition(definition.condition.as_deref(), values);
-    let (confirmed_by, refuted_by) = (definition.confirmed_by.clone(), definition.refuted_by.clone());
+    let node_variants = target.others.iter().map(on_node).filter(|other| other.run != run.text).collect();
+
     DiagnosisCheck {
         kind: if spec.source.template.is_sql { CommandKind::Sql } else { CommandKind::Shell },
         on: target.describe_for(&run.text),
-        node_variants: target.others.iter().map(on_node).filter(|other| other.run != run.text).collect(),
+        node_variants,
         run: run.text,
         condition: condition.as_ref().map(|bound| bound.id.to_owned()),
         safe: definition.class == CommandClass::ReadOnly,
@@ -244,8 +248,8 @@ fn build_check(definition: &schema::Verify, values: &dyn Placeholders) -> Diagno
             reads: definition.reads,
             is_first_if_together: definition.first_if_together,
             condition,
-            confirmed_by,
-            refuted_by,
+            confirmed_by: definition.confirmed_by.clone(),
+            refuted_by: definition.refuted_by.clone(),
             ..spec
         },
     }

@@ -9,29 +9,16 @@ use super::checks::Placeholders;
 /// Fills in the text, the nodes and the commands of a rule's remedy step.
 pub(crate) fn build_remedy(remedy: &Remedy, values: &dyn Placeholders) -> RemedyStep {
     let targets = remedy.on.clone().unwrap_or_else(|| vec![StepTarget::Node]);
-    let mut nodes = Vec::new();
-    for target in &targets {
-        let on = match target {
-            // The diagnoses of several nodes are merged later.
-            StepTarget::Node | StepTarget::Every => continue,
-            StepTarget::Observer => RunOn::This,
-            StepTarget::Peer => RunOn::Peer,
-            StepTarget::Donor => RunOn::Donor,
-            StepTarget::Joiner => RunOn::Joiner,
-        };
-        nodes.extend(values.command_target(on).nodes);
-    }
-    let mut example = remedy.example.clone();
-    if example.is_empty() && remedy.run.is_empty() && remedy.kind == RemedyKind::Fix {
-        // A repair for which the server must be stopped concerns its data directory.
-        example.extend(remedy.option.as_deref().filter(|_| !remedy.offline).map(list_files_with));
-    }
+    let nodes = target_nodes(&targets, values);
+    let example = example_commands(remedy);
+    let then = remedy.then.map(|action| Start {
+        action,
+        fix_text: values.render_text(&remedy.instruction()),
+        joiners: values.command_target(RunOn::Joiner).nodes,
+    });
+
     RemedyStep {
-        then: remedy.then.map(|action| Start {
-            action,
-            fix_text: values.render_text(&remedy.instruction()),
-            joiners: values.command_target(RunOn::Joiner).nodes,
-        }),
+        then,
         option: remedy.option.clone(),
         edits_options: remedy.edits_options,
         sets: remedy.option.clone().zip(remedy.value.clone()),
@@ -44,6 +31,33 @@ pub(crate) fn build_remedy(remedy: &Remedy, values: &dyn Placeholders) -> Remedy
         targets,
         nodes,
         ..RemedyStep::new(remedy.kind, remedy.risk, values.render_text(&remedy.text()))
+    }
+}
+
+/// Returns the nodes that have the roles among `targets`.
+fn target_nodes(targets: &[StepTarget], values: &dyn Placeholders) -> Vec<String> {
+    let mut nodes = Vec::new();
+    for target in targets {
+        let on = match target {
+            // The diagnoses of several nodes are merged later.
+            StepTarget::Node | StepTarget::Every => continue,
+            StepTarget::Observer => RunOn::This,
+            StepTarget::Peer => RunOn::Peer,
+            StepTarget::Donor => RunOn::Donor,
+            StepTarget::Joiner => RunOn::Joiner,
+        };
+        nodes.extend(values.command_target(on).nodes);
+    }
+    nodes
+}
+
+/// Returns the example commands of a step. A fix of an option without any command gets one that finds that option.
+fn example_commands(remedy: &Remedy) -> Vec<String> {
+    let is_fix_without_commands = remedy.example.is_empty() && remedy.run.is_empty() && remedy.kind == RemedyKind::Fix;
+    match &remedy.option {
+        // A repair for which the server must be stopped concerns its data directory.
+        Some(option) if is_fix_without_commands && !remedy.offline => vec![list_files_with(option)],
+        _ => remedy.example.clone(),
     }
 }
 

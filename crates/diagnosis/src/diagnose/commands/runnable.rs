@@ -40,43 +40,12 @@ pub(crate) fn make_commands_runnable(
         stopped: document.now.iter().filter(|node| node.state.has_ended()).map(|node| &node.node).collect(),
         copies: document.inputs.iter().map(|input| &input.name).filter(|name| !name.starts_with("/var/")).collect(),
     };
+
     for diagnosis in document.diagnoses.iter_mut().chain(unlisted) {
-        let is_open = !diagnosis.is_resolved();
-        // A command for every node is written for the node that logged the fault.
-        let observer = diagnosis.observed_by.first();
-        let node_of =
-            |spec: &CheckSpec| spec.nodes.first().or(observer.filter(|_| spec.target == RunOn::Every)).cloned();
-        let is_stopped =
-            |spec: &CheckSpec| !spec.nodes.is_empty() && spec.nodes.iter().all(|node| writer.stopped.contains(&node));
-        let must_wait = |check: &DiagnosisCheck| {
-            is_open && is_stopped(&check.spec) && check.spec.source.template.needs_running_server
-        };
-        for check in &mut diagnosis.verify {
-            add_configured_values(check, configurations);
-            let node = node_of(&check.spec);
-            check.run = writer.write(&check.spec.source, &check.spec, node.as_ref());
-            check.lookup_command = writer.write_lookups(&check.spec, node.as_ref());
-            for variant in &mut check.node_variants {
-                variant.run = writer.write(&variant.source, &check.spec, Some(&variant.on));
-            }
-            if diagnosis.platform.is_host() && !diagnosis.platform.is_mysql && !diagnosis.platform.is_arbitrator {
-                look_up_tls_paths(check);
-                add_journal_fallback(check);
-            }
-            if must_wait(check) {
-                check.on.push_str(" (once the server is running)");
-            } else if is_stopped(&check.spec) {
-                check.node_variants.extend(in_copy_of_pod(&check.spec.source));
-            }
-        }
-        diagnosis.verify.sort_by_key(must_wait);
-        for alternative in diagnosis.alternatives.iter_mut().filter(|other| !other.spec.source.template.run.is_empty())
-        {
-            let node = node_of(&alternative.spec);
-            alternative.check = writer.write(&alternative.spec.source, &alternative.spec, node.as_ref());
-            alternative.lookup_command = writer.write_lookups(&alternative.spec, node.as_ref());
-        }
+        writer.write_checks(diagnosis, configurations);
+        writer.write_alternatives(diagnosis);
     }
+
     for node in &mut document.now {
         node.run = with_sudo(&node.run);
     }
@@ -91,6 +60,59 @@ struct CommandWriter<'a> {
 }
 
 impl CommandWriter<'_> {
+    /// Writes the checks of a diagnosis, and moves those that must wait for a running server to the end.
+    fn write_checks(&self, diagnosis: &mut Diagnosis, configurations: &[NodeConfig]) {
+        let platform = &diagnosis.platform;
+        let is_mariadb_on_host = platform.is_host() && !platform.is_mysql && !platform.is_arbitrator;
+        let is_open = !diagnosis.is_resolved();
+        let must_wait = |check: &DiagnosisCheck| {
+            is_open && self.are_targets_stopped(&check.spec) && check.spec.source.template.needs_running_server
+        };
+
+        for check in &mut diagnosis.verify {
+            add_configured_values(check, configurations);
+
+            let node = node_to_write_for(&check.spec, &diagnosis.observed_by);
+            check.run = self.write(&check.spec.source, &check.spec, node);
+            check.lookup_command = self.write_lookups(&check.spec, node);
+            for variant in &mut check.node_variants {
+                variant.run = self.write(&variant.source, &check.spec, Some(&variant.on));
+            }
+
+            if is_mariadb_on_host {
+                look_up_tls_paths(check);
+                add_journal_fallback(check);
+            }
+
+            if must_wait(check) {
+                check.on.push_str(" (once the server is running)");
+            } else if self.are_targets_stopped(&check.spec) {
+                check.node_variants.extend(in_copy_of_pod(&check.spec.source));
+            }
+        }
+
+        diagnosis.verify.sort_by_key(must_wait);
+    }
+
+    /// Writes the checks of those alternative causes of a diagnosis that have one.
+    fn write_alternatives(&self, diagnosis: &mut Diagnosis) {
+        for alternative in &mut diagnosis.alternatives {
+            let spec = &alternative.spec;
+            if spec.source.template.run.is_empty() {
+                continue;
+            }
+
+            let node = node_to_write_for(spec, &diagnosis.observed_by);
+            alternative.check = self.write(&spec.source, spec, node);
+            alternative.lookup_command = self.write_lookups(spec, node);
+        }
+    }
+
+    /// Returns whether the nodes of a check are known, and none of their servers is running.
+    fn are_targets_stopped(&self, spec: &CheckSpec) -> bool {
+        !spec.nodes.is_empty() && spec.nodes.iter().all(|node| self.stopped.contains(&node))
+    }
+
     /// Writes one form of the check `spec` for `node`.
     fn write(&self, command: &PendingCommand, spec: &CheckSpec, node: Option<&String>) -> String {
         let text = fill_with(self.template_for(&command.template, node), &command.values).text;
@@ -111,6 +133,13 @@ impl CommandWriter<'_> {
         let is_stopped = node.is_some_and(|node| self.stopped.contains(&node));
         template.when_stopped.as_ref().filter(|_| is_stopped).unwrap_or(&template.run)
     }
+}
+
+/// Returns the node for which a check is written. A command for every node is written for the node that logged the
+/// fault.
+fn node_to_write_for<'a>(spec: &'a CheckSpec, observed_by: &'a [String]) -> Option<&'a String> {
+    let observer = observed_by.first().filter(|_| spec.target == RunOn::Every);
+    spec.nodes.first().or(observer)
 }
 
 /// Lets a check read the paths of the provider's TLS files from the option files, if it lacks nothing else. Few log lines
@@ -159,6 +188,7 @@ fn add_configured_values(check: &mut DiagnosisCheck, configurations: &[NodeConfi
     };
     let nodes = Vec::from_iter(configurations.iter().filter(is_target));
     let Some((first, others)) = nodes.split_first().filter(|_| nodes.len() >= check.spec.nodes.len()) else { return };
+
     let source = &mut check.spec.source;
     for name in &check.missing {
         let is_common = |value: &&str| others.iter().all(|other| option_value(name, other) == Some(value));
@@ -166,6 +196,7 @@ fn add_configured_values(check: &mut DiagnosisCheck, configurations: &[NodeConfi
             source.values.insert(name.clone(), (value.to_owned(), CaptureType::Path));
         }
     }
+
     check.missing = fill_with(&source.template.run, &source.values).missing;
     let missing = &check.missing;
     check.spec.lookups.retain(|(prefix, _)| missing.iter().any(|name| name.starts_with(prefix)));

@@ -61,7 +61,9 @@ pub(crate) fn log_findings<'a>(
     parents: &[Option<RuleMatchId>],
     incidents: &mut Incidents<'_>,
 ) -> Vec<Finding<'a>> {
-    let (table, logs, rule_matches) = (causality.table, causality.model.logs(), causality.rule_matches);
+    let Causality { table, model, rule_matches, .. } = *causality;
+    let logs = model.logs();
+
     let mut roots: BTreeMap<(MatchId, &BlamedNode), Vec<RuleMatchId>> = BTreeMap::new();
     let mut folded = vec![Vec::new(); rule_matches.len()];
     for (id, rule_match) in RuleMatchId::all(rule_matches).zip(rule_matches) {
@@ -70,26 +72,29 @@ pub(crate) fn log_findings<'a>(
             None => roots.entry((rule_match.rule, &causality.blamed[id])).or_default().push(id),
         }
     }
-    let builder = FindingBuilder {
-        causality,
-        table,
-        model: causality.model,
-        logs,
-        rule_matches,
-        folded,
-        cluster_keys: cluster_keys(logs),
-    };
-    let groups = builder.group_by_incident(roots.into_values(), incidents);
-    let scoped = groups.into_iter().filter_map(|group| builder.scope(&group.recent).map(|scope| (group, scope)));
-    let (groups, scopes): (Vec<_>, Vec<_>) = scoped.filter(|(_, scope)| !scope.is_false_death(causality.model)).unzip();
-    let resolutions = recovery::resolve_all(causality.model, &scopes);
+    let builder =
+        FindingBuilder { causality, table, model, logs, rule_matches, folded, cluster_keys: cluster_keys(logs) };
+
+    let mut groups = Vec::new();
+    let mut scopes = Vec::new();
+    for group in builder.group_by_incident(roots.into_values(), incidents) {
+        if let Some(scope) = builder.scope(&group.recent)
+            && !scope.is_false_death(model)
+        {
+            groups.push(group);
+            scopes.push(scope);
+        }
+    }
+
+    let resolutions = recovery::resolve_all(model, &scopes);
     let has_error = scopes.iter().any(|scope| scope.rule.severity >= Severity::Error);
     let lacks_member_log = has_error && !missing::absent_members(logs).is_empty();
+
     let mut findings = Vec::new();
     for ((group, scope), resolved) in groups.iter().zip(&scopes).zip(resolutions) {
         findings.extend(builder.build(group, scope, resolved, lacks_member_log));
     }
-    simultaneous::merge(findings, causality.model, &Rc::new(QuorumAnswers::new(causality.model)))
+    simultaneous::merge(findings, model, &Rc::new(QuorumAnswers::new(model)))
 }
 
 /// The root matches of one rule and node at fault that become one finding. Both lists are in time order.
@@ -99,6 +104,13 @@ struct MatchGroup {
     /// The matches of the latest occurrence. Never empty.
     recent: Vec<RuleMatchId>,
     incident: Option<IncidentId>,
+}
+
+impl MatchGroup {
+    /// Returns the matches of all occurrences, in time order.
+    fn members(&self) -> Vec<RuleMatchId> {
+        [self.older.as_slice(), &self.recent].concat()
+    }
 }
 
 /// The inputs shared by all findings of one analysis.
@@ -124,30 +136,49 @@ impl<'a> FindingBuilder<'a> {
         roots: impl Iterator<Item = Vec<RuleMatchId>>,
         incidents: &mut Incidents<'_>,
     ) -> Vec<MatchGroup> {
-        let model = self.causality.model;
-        let mut groups: Vec<MatchGroup> = Vec::new();
+        let mut groups = Vec::new();
         for members in roots {
-            let mut previous: Option<MatchGroup> = None;
-            for recent in self.split_into_occurrences(members) {
-                let Some(scope) = self.scope(&recent) else { continue };
-                let mut group = MatchGroup { older: Vec::new(), incident: scope.incident(model, incidents), recent };
-                if let Some(earlier) = previous.take() {
-                    let is_other_incident = earlier.incident.is_none() || earlier.incident != group.incident;
-                    let is_separate = is_other_incident
-                        && (scope.rule.severity >= Severity::Error || earlier.incident.is_some())
-                        && self.scope(&earlier.recent).is_some_and(|scope| scope.resolve(model, &[]).is_some());
-                    if is_separate {
-                        groups.push(earlier);
-                    } else {
-                        group.older = [earlier.older, earlier.recent].concat();
-                    }
-                }
-                previous = Some(group);
-            }
-            groups.extend(previous);
+            groups.extend(self.group_occurrences(members, incidents));
         }
+
+        self.add_faults_without_outage(&mut groups, incidents);
+        groups
+    }
+
+    /// Returns the groups of the root matches of one rule and node, in time order.
+    fn group_occurrences(&self, members: Vec<RuleMatchId>, incidents: &Incidents<'_>) -> Vec<MatchGroup> {
+        let mut groups: Vec<MatchGroup> = Vec::new();
+        for recent in self.split_into_occurrences(members) {
+            let Some(scope) = self.scope(&recent) else { continue };
+            let incident = scope.incident(self.model, incidents);
+
+            match groups.last_mut() {
+                Some(group) if !self.ends_group(group, scope.rule, incident) => {
+                    group.older.append(&mut group.recent);
+                    group.recent = recent;
+                    group.incident = incident;
+                }
+                _ => groups.push(MatchGroup { older: Vec::new(), recent, incident }),
+            }
+        }
+        groups
+    }
+
+    /// Returns whether an occurrence of `rule` in `incident` is another fault than that of the `earlier` group.
+    fn ends_group(&self, earlier: &MatchGroup, rule: &Rule, incident: Option<IncidentId>) -> bool {
+        let is_other_incident = earlier.incident.is_none() || earlier.incident != incident;
+        let is_failure = rule.severity >= Severity::Error || earlier.incident.is_some();
+
+        is_other_incident
+            && is_failure
+            && self.scope(&earlier.recent).is_some_and(|scope| scope.resolve(self.model, &[]).is_some())
+    }
+
+    /// Adds to `incidents`, in time order, each group that belongs to no outage and is at least a warning.
+    fn add_faults_without_outage(&self, groups: &mut [MatchGroup], incidents: &mut Incidents<'_>) {
         let mut without_outage = Vec::from_iter(groups.iter_mut().filter(|group| group.incident.is_none()));
         without_outage.sort_by_key(|group| self.match_period(group.recent[0]));
+
         for group in without_outage {
             let first = &self.rule_matches[group.recent[0]];
             let rule = self.table.rule(first.rule).map(|compiled| &compiled.rule);
@@ -156,7 +187,6 @@ impl<'a> FindingBuilder<'a> {
                 group.incident = Some(incidents.add_fault(self.logs[first.log].cluster, period));
             }
         }
-        groups
     }
 
     /// Builds the finding of one group. The most confident match of the latest occurrence supplies the values for the
@@ -164,99 +194,49 @@ impl<'a> FindingBuilder<'a> {
     fn build(
         &self,
         group: &MatchGroup,
-        scope: &FaultScope<'_>,
+        fault: &FaultScope<'_>,
         mut resolved: Option<Resolved>,
         lacks_member_log: bool,
     ) -> Option<NodeFinding<'a>> {
-        let (model, rule_matches) = (self.causality.model, self.rule_matches);
-        let members = [group.older.as_slice(), &group.recent].concat();
+        let rule_matches = self.rule_matches;
         let recent = Vec::from_iter(group.recent.iter().map(|&id| &rule_matches[id]));
         let best = *recent.iter().max_by(|left, right| left.confidence.total_cmp(&right.confidence))?;
-        let (newest, blamed) = (*recent.last()?, &self.causality.blamed[group.recent[0]]);
+        let newest = *recent.last()?;
+        let blamed = &self.causality.blamed[group.recent[0]];
         let compiled = self.table.rule(best.rule)?;
         let rule = &compiled.rule;
 
         let mut severity = rule.severity;
         let consequences = group.recent.iter().flat_map(|&id| &self.folded[id]).map(|&id| &rule_matches[id]);
-        let progress = progress::progress(model, self.table, scope, &recent, consequences);
+        let progress = progress::progress(self.model, self.table, fault, &recent, consequences);
         if let Progress::Succeeded(end) = progress {
-            (severity, resolved) = (Severity::Info, resolved.or(end));
+            severity = Severity::Info;
+            resolved = resolved.or(end);
         }
-        let has_consequences = group.recent.iter().any(|&id| !self.folded[id].is_empty());
-        let has_done_harm = group.recent.iter().flat_map(|&id| &self.folded[id]).any(|&id| {
-            self.table
-                .rule(rule_matches[id].rule)
-                .is_some_and(|other| other.rule.severity >= Severity::Error || other.rule.transfer)
-        });
         // A pause that is over, and has neither caused an error nor delayed a joiner, is the normal course of a backup.
-        if rule.resolved_by == Some(ResolvedBy::Resume) && resolved.is_some() && !has_done_harm {
+        if rule.resolved_by == Some(ResolvedBy::Resume) && resolved.is_some() && !self.has_done_harm(&group.recent) {
             severity = Severity::Info;
         }
-        let mut latest = self.period_with_consequences(&group.recent, rule);
-        if let Some(((_, end), resolved)) = latest.as_mut().zip(resolved) {
-            *end = resolved.at.max(*end);
-        }
 
-        let bursts = Vec::from_iter(members.iter().filter_map(|&id| rule_matches[id].burst(self.model)));
-        // A node that logged only an earlier occurrence may have been repaired since.
-        let mut observed_by = Vec::from_iter(recent.iter().map(|own| sanitize(self.logs[own.log].name())));
-        observed_by.sort();
-        observed_by.dedup();
-        let spans = || members.iter().filter_map(|&id| rule_matches[id].span(self.model));
-        let lines = || spans().flat_map(|span| [span.first, span.last]).filter(|line| line.position.time.is_some());
-        let (first, last) = (lines().min_by_key(|line| line.at), lines().max_by_key(|line| line.at));
-        let onset =
-            recent.iter().filter_map(|rule_match| rule_match.span(self.model)?.first.report_time(self.logs)).min();
-        let values = MatchPlaceholders::new(model, compiled, best, blamed, &observed_by);
         let (confidence, maturity) = self.confidence(compiled, best, lacks_member_log);
         let observed = ObservedFault {
             confidence,
             node: blamed.names.as_ref().map(NodeNames::escaped),
-            observed_by,
-            peers: self.causality.parties(group.recent[0]).into_iter().flatten().map(sanitize).collect(),
-            first_seen: first.and_then(|line| line.report_time(self.logs)).map(ReportTimestamp::from),
-            last_seen: last.and_then(|line| line.report_time(self.logs)).map(ReportTimestamp::from),
-            began: first.and_then(|line| line.at),
-            onset: onset.map(ReportTimestamp::from),
             cluster: self.cluster_keys.get(&self.logs[best.log].cluster).cloned(),
-            latest,
-            first_lost_contact: self.first_lost_contact(&group.recent),
-            follows_error: rule.follows_error || recent.iter().all(|own| self.was_killed_outside_cluster(own)),
-            count: bursts.iter().map(|burst| burst.count + burst.dropped_before).sum(),
-            evidence: self.collect_evidence(&group.recent, &group.older),
-            explains: self.summarize_consequences(&members),
-            resolved,
+            ..self.observations(group, rule, resolved)
         };
-        let mut nodes_out = scope.nodes_out(model);
-        nodes_out.extend(self.waiting_joiners(&group.recent, scope.cluster));
-        let is_stopped = |node: &&NodeHistory<'_>| node.present_state() == Some(OperationalState::Stopped);
-        let is_on_stopped_nodes = rule.resolved_by == Some(ResolvedBy::Reconnect)
-            && !scope.at_fault.is_empty()
-            && scope.at_fault.iter().all(is_stopped);
+        let values = MatchPlaceholders::new(self.model, compiled, best, blamed, &observed.observed_by);
+
+        let has_consequences = group.recent.iter().any(|&id| !self.folded[id].is_empty());
         let is_silent_end = self.silently_ended_process(newest).is_some();
         let scope = Scope {
-            is_standing: rule.resolved_by == Some(ResolvedBy::Restart) && !rule.threatens_service,
             is_unproven: maturity == Some(Maturity::NeverSeen) && !has_consequences && !reports_bad_data(rule),
-            observed_until: model.observed_until(scope.last),
-            last_own_line: scope.last.at,
-            is_on_stopped_nodes,
             is_silent_end,
-            incident: group.incident,
-            nodes_out: nodes_out.into_iter().map(|node| sanitize(node.name)).collect(),
-            resolved_by: Some(rule.resolved_by.unwrap_or_default()),
             is_retried: matches!(progress, Progress::Retrying),
-            prevents_bootstrap: rule.prevents_bootstrap,
-            is_transfer: rule.transfer,
-            errors: bursts
-                .iter()
-                .flat_map(|burst| errno::find_all(&burst.first.text))
-                .map(|found| found.errno)
-                .collect(),
-            tags: rule.known_tags().collect(),
             fails: rule.fails.as_ref().and_then(|id| Requirement::new(id, &values.render_text(&rule.subject))),
-            ..Scope::default()
+            ..self.relation_to_cluster(group, fault)
         };
-        let last_occurrence = LastOccurrence::from_match(self.model, newest, is_silent_end);
+
         Some(NodeFinding {
             rule,
             severity,
@@ -265,9 +245,87 @@ impl<'a> FindingBuilder<'a> {
             observed,
             scope,
             values,
-            last_occurrence,
+            last_occurrence: LastOccurrence::from_match(self.model, newest, is_silent_end),
             lines: self.rule_lines(&group.recent),
         })
+    }
+
+    /// Returns whether an error or a fault of a state transfer is among the consequences of these root matches.
+    fn has_done_harm(&self, members: &[RuleMatchId]) -> bool {
+        let consequences = members.iter().flat_map(|&member| &self.folded[member]);
+        let mut rules = consequences.filter_map(|&id| self.table.rule(self.rule_matches[id].rule));
+        rules.any(|compiled| compiled.rule.severity >= Severity::Error || compiled.rule.transfer)
+    }
+
+    /// Returns what the lines of a group show. The caller sets the confidence, the node at fault and the cluster.
+    fn observations(&self, group: &MatchGroup, rule: &Rule, resolved: Option<Resolved>) -> ObservedFault {
+        let members = group.members();
+        let recent = || group.recent.iter().map(|&id| &self.rule_matches[id]);
+        let bursts = members.iter().filter_map(|&id| self.rule_matches[id].burst(self.model));
+
+        // A node that logged only an earlier occurrence may have been repaired since.
+        let mut observed_by = Vec::from_iter(recent().map(|rule_match| sanitize(self.logs[rule_match.log].name())));
+        observed_by.sort();
+        observed_by.dedup();
+
+        let spans = || members.iter().filter_map(|&id| self.rule_matches[id].span(self.model));
+        let lines = || spans().flat_map(|span| [span.first, span.last]).filter(|line| line.position.time.is_some());
+        let first = lines().min_by_key(|line| line.at);
+        let last = lines().max_by_key(|line| line.at);
+        let onset = recent().filter_map(|rule_match| rule_match.span(self.model)?.first.report_time(self.logs)).min();
+
+        let mut latest = self.period_with_consequences(&group.recent, rule);
+        if let Some(((_, end), resolved)) = latest.as_mut().zip(resolved) {
+            *end = resolved.at.max(*end);
+        }
+
+        ObservedFault {
+            observed_by,
+            peers: self.causality.parties(group.recent[0]).into_iter().flatten().map(sanitize).collect(),
+            first_seen: first.and_then(|line| line.report_time(self.logs)).map(ReportTimestamp::from),
+            last_seen: last.and_then(|line| line.report_time(self.logs)).map(ReportTimestamp::from),
+            began: first.and_then(|line| line.at),
+            onset: onset.map(ReportTimestamp::from),
+            latest,
+            first_lost_contact: self.first_lost_contact(&group.recent),
+            follows_error: rule.follows_error || recent().all(|rule_match| self.was_killed_outside_cluster(rule_match)),
+            count: bursts.map(|burst| burst.count + burst.dropped_before).sum(),
+            evidence: self.collect_evidence(&group.recent, &group.older),
+            explains: self.summarize_consequences(&members),
+            resolved,
+            ..ObservedFault::default()
+        }
+    }
+
+    /// Returns the part of a finding's scope that follows from its rule, its lines and the outages of its nodes.
+    fn relation_to_cluster(&self, group: &MatchGroup, fault: &FaultScope<'_>) -> Scope<'a> {
+        let rule = fault.rule;
+
+        let mut nodes_out = fault.nodes_out(self.model);
+        nodes_out.extend(self.waiting_joiners(&group.recent, fault.cluster));
+
+        let is_stopped = |node: &&NodeHistory<'_>| node.present_state() == Some(OperationalState::Stopped);
+        let is_on_stopped_nodes = rule.resolved_by == Some(ResolvedBy::Reconnect)
+            && !fault.at_fault.is_empty()
+            && fault.at_fault.iter().all(is_stopped);
+
+        let bursts = group.members().into_iter().filter_map(|id| self.rule_matches[id].burst(self.model));
+        let errors = bursts.flat_map(|burst| errno::find_all(&burst.first.text)).map(|error| error.errno).collect();
+
+        Scope {
+            is_standing: rule.resolved_by == Some(ResolvedBy::Restart) && !rule.threatens_service,
+            observed_until: self.model.observed_until(fault.last),
+            last_own_line: fault.last.at,
+            is_on_stopped_nodes,
+            incident: group.incident,
+            nodes_out: nodes_out.into_iter().map(|node| sanitize(node.name)).collect(),
+            resolved_by: Some(rule.resolved_by.unwrap_or_default()),
+            prevents_bootstrap: rule.prevents_bootstrap,
+            is_transfer: rule.transfer,
+            errors,
+            tags: rule.known_tags().collect(),
+            ..Scope::default()
+        }
     }
 
     /// Returns the rules and lines of these root matches and their consequences.
@@ -311,6 +369,7 @@ impl<'a> FindingBuilder<'a> {
     /// [`INCIDENT_GAP`].
     fn split_into_occurrences(&self, mut members: Vec<RuleMatchId>) -> Vec<Vec<RuleMatchId>> {
         members.sort_by_key(|&member| self.match_period(member).map(|(from, _)| from));
+
         let (mut occurrences, mut latest) = (Vec::<Vec<RuleMatchId>>::new(), None::<Span>);
         for member in members {
             let span = self.rule_matches[member].span(self.model);
@@ -322,10 +381,12 @@ impl<'a> FindingBuilder<'a> {
                     || self.causality.model.are_separated(latest, span)
                     || self.has_blamed_peer_left_between(member, latest, span)
             });
+
             match occurrences.last_mut().filter(|_| !is_separate) {
                 Some(occurrence) => occurrence.push(member),
                 None => occurrences.push(vec![member]),
             }
+
             if latest.zip(span).is_none_or(|(latest, span)| span.last.at >= latest.last.at) {
                 latest = span.or(latest);
             }
@@ -361,6 +422,7 @@ impl<'a> FindingBuilder<'a> {
             members.iter().find_map(|&member| Some((&self.rule_matches[member], self.match_period(member)?)))?;
         let all = members.iter().chain(members.iter().flat_map(|&member| &self.folded[member]));
         let to = all.filter_map(|&id| self.match_period(id)).map(|(_, to)| to).max()?;
+
         let model = self.causality.model;
         let node = model.node_of_log(first.log).filter(|_| rule.role != Role::Cause);
         let outage = node.and_then(|node| model.outage_of(node, first.span(self.model)?.first));
@@ -451,6 +513,7 @@ impl<'a> FindingBuilder<'a> {
             let decisive = burst.into_iter().flat_map(galera_rca_model::burst::Burst::hits);
             self.add_lines(lines, rule_match.log, decisive, EvidenceRole::Decisive);
         }
+
         for rule_match in group {
             for (list, role) in
                 [(&rule_match.supports, EvidenceRole::Supports), (&rule_match.contradicts, EvidenceRole::Contradicts)]
@@ -461,6 +524,7 @@ impl<'a> FindingBuilder<'a> {
                 }
             }
         }
+
         lines[existing_count..]
             .sort_by(|left, right| (left.role, &left.input, left.line).cmp(&(right.role, &right.input, right.line)));
     }
@@ -475,16 +539,19 @@ impl<'a> FindingBuilder<'a> {
     ) {
         let log = &self.logs[log];
         let node = sanitize(log.name());
+
         for hit in hits {
             if lines.len() >= MAX_EVIDENCE_LINES {
                 return;
             }
+
             let same_node = lines.iter().filter(|line| line.node == node && line.role == role).count();
             let input = log.files.get(hit.file).map_or_else(String::new, |file| sanitize(&file.path));
             let is_duplicate = lines.iter().any(|line| line.input == input && line.line == hit.line);
             if is_duplicate || same_node >= MAX_EVIDENCE_LINES_PER_NODE {
                 continue;
             }
+
             let text = printable(&hit.text);
             lines.push(Evidence {
                 input,
@@ -507,6 +574,7 @@ impl<'a> FindingBuilder<'a> {
             let count = rule_match.burst(self.model).map_or(0, |burst| burst.count + burst.dropped_before);
             counts.entry((rule_match.rule, self.logs[rule_match.log].name())).or_insert((0, id)).0 += count;
         }
+
         counts
             .into_iter()
             .filter_map(|((rule, node), (count, id))| {

@@ -47,15 +47,17 @@ pub(crate) fn node_at_fault(model: &ClusterModel<'_>, table: &RuleTable, rule_ma
 /// the captures of the line, else as the other side of a state transfer, else as the member that was lost next, else
 /// as the only member that is missing.
 fn peer_at_fault(model: &ClusterModel<'_>, table: &RuleTable, rule_match: &RuleMatch) -> BlamedNode {
-    let logs = model.logs();
     let captured = captured_peer(model, table, rule_match);
     let lost = rule_match.span(model).map(|span| model.members_lost_after(span.first)).unwrap_or_default();
     if let Some(name) = captured.as_deref().filter(|name| lost.contains(name)) {
         return BlamedNode::named(model, name);
     }
+
+    let logs = model.logs();
     let mut names: Vec<&str> = rule_match.blamed_logs.iter().map(|&log| logs[log].name()).collect();
     names.sort();
     names.dedup();
+
     // Other joiners may have failed at about the same time, for reasons of their own.
     let is_transfer = table.rule(rule_match.rule).is_some_and(|compiled| compiled.rule.transfer);
     let has_one_subject =
@@ -67,6 +69,20 @@ fn peer_at_fault(model: &ClusterModel<'_>, table: &RuleTable, rule_match: &RuleM
         let log = if rule_match.blamed_logs.len() == 1 { rule_match.blamed_logs.first().copied() } else { None };
         return BlamedNode { names: Some(names.into_iter().collect()), log };
     }
+
+    let name = captured
+        .or_else(|| transfer_counterpart(table, model, rule_match))
+        .or_else(|| peer_by_membership(model, table, rule_match, &lost));
+    name.map(|name| BlamedNode::named(model, &name)).unwrap_or_default()
+}
+
+/// Returns the only member that can be the peer at fault. `lost` are the members that were lost next after the match.
+fn peer_by_membership(
+    model: &ClusterModel<'_>,
+    table: &RuleTable,
+    rule_match: &RuleMatch,
+    lost: &[&str],
+) -> Option<String> {
     let only_lost = lost.first().filter(|_| lost.len() == 1).map(|name| (*name).to_owned());
     let only_absent = || Some(model.only_absent_member(rule_match.span(model)?.first)?.to_owned());
     // The rule would have named any peer with a log by its own line.
@@ -74,17 +90,15 @@ fn peer_at_fault(model: &ClusterModel<'_>, table: &RuleTable, rule_match: &RuleM
         table.rule(rule_match.rule).filter(|compiled| compiled.evidence.iter().any(|condition| condition.names))?;
         Some(model.only_unlogged_peer(rule_match.span(model)?.first, rule_match.burst(model)?.count)?.to_owned())
     };
+
     // Members that are connected make no handshakes, so a refused one is not that of a member that is lost afterward.
-    let rule = table.rule(rule_match.rule).map(|compiled| &compiled.rule);
-    let by_membership = || match rule {
+    match table.rule(rule_match.rule).map(|compiled| &compiled.rule) {
         Some(rule) if rule.known_tags().any(|tag| tag == Tag::Tls) => {
             only_absent().or_else(only_unlogged).or(only_lost)
         }
         Some(rule) if rule.fails.is_some() => only_absent().or_else(only_unlogged),
         _ => only_lost.or_else(only_absent),
-    };
-    let name = captured.or_else(|| transfer_counterpart(table, model, rule_match)).or_else(by_membership);
-    name.map(|name| BlamedNode::named(model, &name)).unwrap_or_default()
+    }
 }
 
 /// Returns the other side of the state transfer that the logging node took part in. Applies to SST and IST rules only.
@@ -96,30 +110,24 @@ fn transfer_counterpart(table: &RuleTable, model: &ClusterModel<'_>, rule_match:
 
 /// Returns the name of the peer that the matched lines identify by node name, UUID or address.
 pub(crate) fn captured_peer(model: &ClusterModel<'_>, table: &RuleTable, rule_match: &RuleMatch) -> Option<String> {
-    let (logs, names) = (model.logs(), model.names());
+    let logs = model.logs();
+    let log = &logs[rule_match.log];
     let types = &table.rule(rule_match.rule)?.rule.captures;
     let burst = rule_match.burst(model)?;
-    let moment = burst.first.instant();
-    let captures = burst.hits().flat_map(|hit| hit.captures());
-    let log = &logs[rule_match.log];
+
     // A message that every member logs may name the logging node itself, so that node is not excluded here.
-    if let Some((_, member)) =
-        burst.first.captures().iter().find(|(name, _)| types.get(name.as_str()) == Some(&CaptureType::Node))
-    {
-        if !log.belongs_to(member) {
-            return Some(member.to_string());
-        }
-        // A wsrep_node_name that several members share identifies none of them.
-        let is_namesake =
-            |other: &Log| other.cluster == log.cluster && other.name() != log.name() && other.belongs_to(member);
-        return (!logs.iter().any(is_namesake)).then(|| log.name().to_owned());
+    let node_capture =
+        burst.first.captures().iter().find(|(name, _)| types.get(name.as_str()) == Some(&CaptureType::Node));
+    if let Some((_, member)) = node_capture {
+        return name_of_member(logs, log, member);
     }
-    for (name, value) in captures {
+
+    for (name, value) in burst.hits().flat_map(|hit| hit.captures()) {
         let peer = match (types.get(name.as_str()), name.as_str()) {
             (Some(CaptureType::Node), _) => Some(value.to_string()),
             (Some(CaptureType::Uuid), _) | (None, "peer") => model.name_of_id(log, value).map(str::to_owned),
             (Some(CaptureType::Address | CaptureType::Host), _) | (None, "address") => {
-                name_of_host(names, logs, rule_match.log, host_of(value), moment)
+                name_of_host(model.names(), logs, rule_match.log, host_of(value), burst.first.instant())
             }
             _ => None,
         };
@@ -128,4 +136,16 @@ pub(crate) fn captured_peer(model: &ClusterModel<'_>, table: &RuleTable, rule_ma
         }
     }
     None
+}
+
+/// Returns the name of the node that a line in `log` calls `member`, or `None` if that is ambiguous.
+fn name_of_member(logs: &[Log], log: &Log, member: &str) -> Option<String> {
+    if !log.belongs_to(member) {
+        return Some(member.to_owned());
+    }
+
+    // A wsrep_node_name that several members share identifies none of them.
+    let is_namesake =
+        |other: &Log| other.cluster == log.cluster && other.name() != log.name() && other.belongs_to(member);
+    (!logs.iter().any(is_namesake)).then(|| log.name().to_owned())
 }

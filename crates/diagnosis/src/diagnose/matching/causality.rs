@@ -1,6 +1,7 @@
 //! Relates rule matches to the cluster model: which nodes each one is about, and which can be the cause of another.
 
 use galera_rca_model::cluster::{ClusterModel, Moment, Span};
+use galera_rca_model::ids::ClusterId;
 use galera_rca_model::thresholds::{CLOCK_SKEW, EARLY_SYMPTOM};
 use galera_rca_rules::schema::{Blame, ResolvedBy, Role, Rule, Severity};
 use galera_rca_rules::table::RuleTable;
@@ -59,6 +60,7 @@ impl<'a> Causality<'a> {
         if !self.rule(effect).is_some_and(is_lost_contact) || !self.rule(cause).is_some_and(is_setting) {
             return false;
         }
+
         let left_at = |id: RuleMatchId| {
             let (line, name) = (self.span(id)?.first, self.blamed[id].names.as_ref()?.iter().next()?);
             let node = self.model.node(self.model.logs()[line.log].cluster, name)?;
@@ -75,10 +77,12 @@ impl<'a> Causality<'a> {
         if self.table.event_signatures("process-ended").all(|signature| signature.match_id != rule_match.rule) {
             return false;
         }
+
         let log = &logs[rule_match.log];
         let last_output = rule_match.burst(self.model).and_then(|burst| log.process(burst.process)?.last_output());
         let alive_at = last_output.and_then(|line| log.cluster_time(line.position.time));
         let ended = self.last_line(effect).and_then(|line| line.at);
+
         let is_earlier = alive_at.zip(ended).is_some_and(|(alive_at, ended)| alive_at - ended > CLOCK_SKEW);
         let is_about_others = self.blamed[effect].names.as_ref().is_some_and(|names| !names.contains(log.name()));
         is_earlier && is_about_others && self.rule(effect).is_some_and(|rule| rule.severity >= Severity::Error)
@@ -123,6 +127,7 @@ impl<'a> Causality<'a> {
         if !self.model.are_separated(cause_span, effect_span) || self.is_part_of_restart(cause_span, effect) {
             return true;
         }
+
         match self.rule(cause).and_then(|rule| rule.resolved_by) {
             // A node with diverged data is Synced in its own cluster, so only an SST ends that fault.
             Some(ResolvedBy::Sst | ResolvedBy::SharedHistory | ResolvedBy::Resync) => {
@@ -163,6 +168,7 @@ impl<'a> Causality<'a> {
     fn concerns_same_nodes(&self, cause: RuleMatchId, effect: RuleMatchId) -> bool {
         let Some(at_fault) = &self.blamed[cause].names else { return true };
         let parties @ [donor, joiner, _] = self.parties(cause);
+
         // The peers know a joiner by its present wsrep_node_name, which may have been copied from another node.
         let log = &self.model.logs()[self.rule_matches[cause].log];
         let is_own_transfer = at_fault.contains(log.name()) && self.rule(cause).is_some_and(|rule| rule.transfer);
@@ -171,10 +177,12 @@ impl<'a> Causality<'a> {
                 || self.model.node_that_copied_name(log, name).is_some_and(|node| at_fault.contains(node))
         };
         let takes_part = |name: &str| at_fault.contains(name) || parties.contains(&Some(name)) || is_alias(name);
+
         let observer = self.observer(effect);
         if takes_part(observer) {
             return true;
         }
+
         let mut subjects: Vec<&str> = self.blamed[effect].names.iter().flat_map(|names| names.iter()).collect();
         subjects.extend(self.mentioned[effect].as_deref());
         // Every member logs the result of a transfer.
@@ -183,6 +191,7 @@ impl<'a> Causality<'a> {
         if !subjects.is_empty() {
             return subjects.into_iter().any(takes_part);
         }
+
         // A failed transfer can cost a third node its quorum, but it cannot make that node's server fail.
         let is_server_failure =
             |rule: &Rule| rule.severity >= Severity::Error && rule.resolved_by != Some(ResolvedBy::Reconnect);
@@ -212,15 +221,8 @@ impl<'a> Causality<'a> {
 
         let is_backup_client = |name: &str| self.model.is_backup_client(cluster, name);
         let is_failed_backup = members.iter().all(|&id| self.transfers[id].joiner.is_some_and(is_backup_client));
-        let mut involved = Vec::new();
-        let is_failure = |id: &&RuleMatchId| self.rule(**id).is_some_and(|rule| rule.severity >= Severity::Error);
-        for &id in members.iter().chain(consequences.iter().filter(is_failure)) {
-            let Some(line) = self.last_line(id) else { continue };
-            let blamed = self.blamed[id].names.iter().flat_map(|names| names.iter());
-            for name in blamed.chain([self.observer(id)]).chain(self.transfers[id].joiner) {
-                involved.extend(node(name).map(|node| Involvement { node, line }));
-            }
-        }
+        let involved = if is_failed_backup { Vec::new() } else { self.involvements(cluster, members, consequences) };
+
         let peer = burst.first.captures().iter().find(|(name, _)| name == "peer");
         Some(FaultScope {
             rule: self.rule(last)?,
@@ -229,9 +231,30 @@ impl<'a> Causality<'a> {
             named_peer: peer.and_then(|(_, name)| node(name)),
             last: self.last_line(last)?,
             process: burst.process + usize::from(burst.precedes_next_start),
-            involved: if is_failed_backup { Vec::new() } else { involved },
+            involved,
             is_failed_backup,
         })
+    }
+
+    /// Returns the nodes that logged the `members` of a fault or an error among its `consequences`, and the nodes that
+    /// those lines are about.
+    fn involvements(
+        &'a self,
+        cluster: ClusterId,
+        members: &[RuleMatchId],
+        consequences: &[RuleMatchId],
+    ) -> Vec<Involvement<'a>> {
+        let is_failure = |id: &&RuleMatchId| self.rule(**id).is_some_and(|rule| rule.severity >= Severity::Error);
+
+        let mut involved = Vec::new();
+        for &id in members.iter().chain(consequences.iter().filter(is_failure)) {
+            let Some(line) = self.last_line(id) else { continue };
+            let blamed = self.blamed[id].names.iter().flat_map(|names| names.iter());
+            for name in blamed.chain([self.observer(id)]).chain(self.transfers[id].joiner) {
+                involved.extend(self.model.node(cluster, name).map(|node| Involvement { node, line }));
+            }
+        }
+        involved
     }
 
     fn rule(&self, rule_match: RuleMatchId) -> Option<&'a Rule> {

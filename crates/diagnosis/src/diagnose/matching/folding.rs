@@ -3,6 +3,8 @@
 //! Each rule lists in `explains` the rules whose rule matches it can cause. The result maps each rule match to its root cause,
 //! so that consequences are not reported as separate diagnoses. The time window of an entry only limits the search;
 //! [`super::causality`] decides from the cluster model whether two rule matches can be cause and effect.
+//!
+//! Each rule match has at most one direct cause, and the causes never form a cycle, so every chain has a root.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -22,72 +24,124 @@ use galera_rca_model::thresholds::{DEFAULT_WINDOW_SECONDS, EARLY_SYMPTOM, SAME_L
 
 /// Returns, for each rule match, the id of its root cause (not of its direct cause), or `None` if nothing explains it.
 pub(crate) fn fold(causality: &Causality<'_>, nodes: &LogTopology) -> Vec<Option<RuleMatchId>> {
-    let (table, model, rule_matches) = (causality.table, causality.model, causality.rule_matches);
+    let Causality { table, model, rule_matches, .. } = *causality;
     let match_index = MatchIndex::new(model, rule_matches);
-    let mut parents: Vec<Option<RuleMatchId>> = vec![None; rule_matches.len()];
-    // A rule can explain hundreds of rules, of which few have rule matches. Those few are computed once per rule.
-    let mut explained_rules: Vec<Option<Vec<Vec<MatchId>>>> = vec![None; match_index.by_rule.len()];
+
+    let mut parents = direct_causes(causality, nodes, &match_index);
+    fold_signals_under_errors(causality, &match_index, &mut parents);
+    explain_repetitions(causality, &match_index, &mut parents);
+
+    let roots: Vec<Option<RuleMatchId>> =
+        RuleMatchId::all(rule_matches).map(|id| explanations(&parents, id).last()).collect();
+    trace::folded(table, model, rule_matches, &roots);
+    roots
+}
+
+/// Returns, for each rule match, its best direct cause according to the `explains` entries of the rules.
+fn direct_causes(
+    causality: &Causality<'_>,
+    nodes: &LogTopology,
+    match_index: &MatchIndex<'_>,
+) -> Vec<Option<RuleMatchId>> {
+    let Causality { table, model, rule_matches, .. } = *causality;
+
     // Process the best explanations first, so that an effect in another log can be removed from the index once it has
     // been visited.
     let mut causes: Vec<RuleMatchId> = RuleMatchId::all(rule_matches).collect();
     causes.sort_by_cached_key(|&cause| (Reverse(explanation_score(table, model, &rule_matches[cause])), cause));
-    let mut interval_cache: BTreeMap<(MatchId, LogScope), IntervalIndex<RuleMatchId>> = BTreeMap::new();
+
+    // A rule can explain hundreds of rules, of which few have rule matches. Those few are computed once per rule.
+    let mut explained_rules: Vec<Option<Vec<Vec<MatchId>>>> = vec![None; match_index.by_rule.len()];
+    let mut other_logs = OtherLogSearch { causality, nodes, match_index, interval_cache: BTreeMap::new() };
+    let mut parents: Vec<Option<RuleMatchId>> = vec![None; rule_matches.len()];
+
     for cause in causes {
         let rule_match = &rule_matches[cause];
         let Some((rule, burst)) = table.rule(rule_match.rule).zip(rule_match.burst(model)) else { continue };
         let rule_groups = explained_rules[rule_match.rule.index()].get_or_insert_with(|| {
             rule.explains.iter().map(|explains| match_index.rules_with_matches(table.group(explains.group))).collect()
         });
+
         for (explains, rules) in rule.explains.iter().zip(rule_groups) {
-            let mut effects = effects_in_same_log(model, rule_matches, &match_index, rule_match, explains, rules);
+            let mut effects = effects_in_same_log(model, rule_matches, match_index, rule_match, explains, rules);
             effects.retain(|&effect| causality.can_explain(cause, effect));
-            let scope = nodes.scope(rule_match.log, explains.node);
-            let span = burst.period();
-            // Searching other logs requires timestamps and more than one log in the scope.
-            if let Some((from, to)) = span.filter(|_| nodes.logs(scope).len() > 1) {
-                let window = TimeDelta::seconds(explains.within.unwrap_or(DEFAULT_WINDOW_SECONDS));
-                for &rule in &*rules {
-                    let intervals = interval_cache
-                        .entry((rule, scope))
-                        .or_insert_with(|| match_index.intervals(model, rule_matches, nodes, rule, scope));
-                    intervals.visit(from - window, to + window, |effect| {
-                        let log = rule_matches[effect].log;
-                        let is_peer = nodes.are_peers(log, rule_match.log);
-                        let is_in_scope = log != rule_match.log && (is_peer || explains.node != NodeRelation::Peer);
-                        if !is_in_scope || !causality.can_explain(cause, effect) {
-                            return VisitAction::Keep;
-                        }
-                        effects.push(effect);
-                        VisitAction::Remove
-                    });
-                }
-            }
+            effects.extend(other_logs.take_effects(cause, burst, explains, rules));
+
             for effect in effects {
-                // Two matches can explain each other. The better explanation comes first, and remains the cause.
-                let is_circular = explanations(&parents, cause).any(|own| own == effect);
-                if effect != cause
-                    && !is_circular
-                    && is_better_explanation(table, rule_matches, model, cause, parents[effect], effect)
-                {
-                    trace::explained(
-                        table,
-                        model,
-                        &rule_matches[effect],
-                        rule_match,
-                        explains,
-                        parents[effect].is_some(),
-                    );
-                    parents[effect] = Some(cause);
-                }
+                offer_explanation(causality, &mut parents, cause, effect, explains);
             }
         }
     }
-    fold_signals_under_errors(causality, &match_index, &mut parents);
-    explain_repetitions(causality, &match_index, &mut parents);
-    let roots: Vec<Option<RuleMatchId>> =
-        RuleMatchId::all(rule_matches).map(|id| explanations(&parents, id).last()).collect();
-    trace::folded(table, model, rule_matches, &roots);
-    roots
+    parents
+}
+
+/// Makes `cause` the direct cause of `effect`, unless that would form a cycle or the present cause is at least as good.
+fn offer_explanation(
+    causality: &Causality<'_>,
+    parents: &mut [Option<RuleMatchId>],
+    cause: RuleMatchId,
+    effect: RuleMatchId,
+    explains: &CompiledExplains,
+) {
+    let Causality { table, model, rule_matches, .. } = *causality;
+
+    // Two matches can explain each other. The better explanation comes first, and remains the cause.
+    let is_circular = effect == cause || explanations(parents, cause).any(|ancestor| ancestor == effect);
+    if is_circular || !is_better_explanation(table, rule_matches, model, cause, parents[effect], effect) {
+        return;
+    }
+
+    let replaces_other = parents[effect].is_some();
+    trace::explained(table, model, &rule_matches[effect], &rule_matches[cause], explains, replaces_other);
+    parents[effect] = Some(cause);
+}
+
+/// Finds the effects of rule matches in other logs than their own.
+struct OtherLogSearch<'a> {
+    causality: &'a Causality<'a>,
+    nodes: &'a LogTopology,
+    match_index: &'a MatchIndex<'a>,
+    /// The rule matches of each rule and scope that no cause has taken yet, indexed by time on first use.
+    interval_cache: BTreeMap<(MatchId, LogScope), IntervalIndex<RuleMatchId>>,
+}
+
+impl OtherLogSearch<'_> {
+    /// Returns the matches of `rules` that `cause` can explain through one of its `explains` entries, and removes them
+    /// from the index. `burst` is that of `cause`.
+    fn take_effects(
+        &mut self,
+        cause: RuleMatchId,
+        burst: &Burst,
+        explains: &CompiledExplains,
+        rules: &[MatchId],
+    ) -> Vec<RuleMatchId> {
+        let Self { causality, nodes, match_index, .. } = *self;
+        let Causality { model, rule_matches, .. } = *causality;
+        let cause_log = rule_matches[cause].log;
+        let scope = nodes.scope(cause_log, explains.node);
+
+        // Searching other logs requires timestamps and more than one log in the scope.
+        let Some((from, to)) = burst.period().filter(|_| nodes.logs(scope).len() > 1) else { return Vec::new() };
+        let window = TimeDelta::seconds(explains.within.unwrap_or(DEFAULT_WINDOW_SECONDS));
+        let is_in_scope =
+            |log: LogId| log != cause_log && (nodes.are_peers(log, cause_log) || explains.node != NodeRelation::Peer);
+
+        let mut effects = Vec::new();
+        for &rule in rules {
+            let intervals = self
+                .interval_cache
+                .entry((rule, scope))
+                .or_insert_with(|| match_index.intervals(model, rule_matches, nodes, rule, scope));
+            intervals.visit(from - window, to + window, |effect| {
+                if !is_in_scope(rule_matches[effect].log) || !causality.can_explain(cause, effect) {
+                    return VisitAction::Keep;
+                }
+                effects.push(effect);
+                VisitAction::Remove
+            });
+        }
+        effects
+    }
 }
 
 /// Gives an unexplained match in a loop the cause of its next repetition, if the bursts of that cause were dropped at its
@@ -124,6 +178,7 @@ fn fold_signals_under_errors(
         let Some((error, burst)) = crash.and_then(|crash| crash.error.as_ref()).zip(match_index.bursts[signal]) else {
             continue;
         };
+
         let reports_error = |id: &RuleMatchId| {
             let rule = causality.table.rule(rule_matches[*id].rule);
             let mut lines = match_index.bursts[*id].into_iter().flat_map(Burst::hits);

@@ -2,9 +2,9 @@
 
 use galera_rca_document::Resolution;
 use galera_rca_log::parse::line_prefix::{Level, Producer, parse_line_prefix};
-use galera_rca_model::burst::Hit;
-use galera_rca_model::cluster::operations::{OperationKind, OperationOutcome};
-use galera_rca_model::cluster::{ClusterModel, Moment};
+use galera_rca_model::burst::{Burst, Hit};
+use galera_rca_model::cluster::operations::{Operation, OperationKind, OperationOutcome};
+use galera_rca_model::cluster::{ClusterModel, Moment, Span};
 use galera_rca_model::state::OperationalState;
 use galera_rca_model::thresholds::MAX_RETRY_TIME;
 use galera_rca_rules::schema::{ResolvedBy, Severity};
@@ -39,19 +39,17 @@ pub(crate) fn progress<'m>(
     if scope.rule.severity < Severity::Error || !ends_with_operation || scope.rule.ends.is_some() {
         return Progress::None;
     }
+
     let is_error = |rule_match: &&RuleMatch| {
         table.rule(rule_match.rule).is_some_and(|compiled| compiled.rule.severity >= Severity::Error)
     };
-    let (mut succeeded_at, mut is_in_progress, mut has_fatal_line) = (None::<Moment>, false, false);
+    let mut succeeded_at = None::<Moment>;
+    let mut is_in_progress = false;
+    let mut has_fatal_line = false;
     for rule_match in roots.iter().copied().chain(consequences.filter(is_error)) {
         let Some((burst, span)) = rule_match.burst(model).zip(rule_match.span(model)) else { continue };
-        let has_lasted = burst.period().is_some_and(|(from, to)| to - from >= MAX_RETRY_TIME);
-        let Some(operation) = model.operation_at(span.last, burst.process) else { return Progress::None };
-        // A pause has no joiner, so an error of a transfer is left over from an earlier one.
-        let is_foreign = operation.kind == OperationKind::Pause && scope.rule.transfer;
-        if has_lasted || is_foreign || burst.precedes_next_start || !operation.start.is_above(span.first) {
-            return Progress::None;
-        }
+        let Some(operation) = retrying_operation(model, scope, burst, span) else { return Progress::None };
+
         has_fatal_line |= burst.hits().any(is_fatal);
         match operation.outcome {
             OperationOutcome::Failed => return Progress::None,
@@ -59,20 +57,44 @@ pub(crate) fn progress<'m>(
             OperationOutcome::Succeeded(end) => succeeded_at = Some(end),
         }
     }
+
     let nodes_out = scope.nodes_out(model);
-    let follows_crash = nodes_out.iter().any(|node| node.open_outage().is_some_and(|outage| outage.has_failure));
-    match succeeded_at {
-        _ if nodes_out.iter().any(|node| node.present_state() != Some(OperationalState::Joining)) => Progress::None,
+    if nodes_out.iter().any(|node| node.present_state() != Some(OperationalState::Joining)) {
+        return Progress::None;
+    }
+
+    if is_in_progress {
         // Waiting does not make a primary component appear, and a node that has failed is a failure until it is back.
-        _ if is_in_progress && (scope.rule.prevents_bootstrap || (follows_crash && !scope.rule.transfer)) => {
-            Progress::None
-        }
-        _ if is_in_progress && !has_fatal_line => Progress::Retrying,
-        Some(end) if !is_in_progress && !blames_failed_peer(model, scope) => {
+        let follows_crash = nodes_out.iter().any(|node| node.open_outage().is_some_and(|outage| outage.has_failure));
+        let is_failure = scope.rule.prevents_bootstrap || (follows_crash && !scope.rule.transfer);
+        return if is_failure || has_fatal_line { Progress::None } else { Progress::Retrying };
+    }
+
+    match succeeded_at {
+        Some(end) if !blames_failed_peer(model, scope) => {
             Progress::Succeeded(resolved_at(model, end, Resolution::Rejoin))
         }
         _ => Progress::None,
     }
+}
+
+/// Returns the operation whose retries a burst may be. The burst must lie within that operation, and be shorter than
+/// [`MAX_RETRY_TIME`].
+fn retrying_operation(
+    model: &ClusterModel<'_>,
+    scope: &FaultScope<'_>,
+    burst: &Burst,
+    span: Span,
+) -> Option<Operation> {
+    let operation = model.operation_at(span.last, burst.process)?;
+
+    let has_lasted = burst.period().is_some_and(|(from, to)| to - from >= MAX_RETRY_TIME);
+    // A pause has no joiner, so an error of a transfer is left over from an earlier one.
+    let is_foreign = operation.kind == OperationKind::Pause && scope.rule.transfer;
+    if has_lasted || is_foreign || burst.precedes_next_start || !operation.start.is_above(span.first) {
+        return None;
+    }
+    Some(operation)
 }
 
 /// Returns whether the fault is the failure of another node, which the logging node only noticed during its operation.

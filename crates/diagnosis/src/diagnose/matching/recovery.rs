@@ -11,6 +11,7 @@ use galera_rca_model::cluster::incidents::{IncidentId, Incidents};
 use galera_rca_model::cluster::retries::RetriedTransfer;
 use galera_rca_model::cluster::{Basis, ClusterModel, Moment, NodeHistory, NodeKey, Outage, StateInterval};
 use galera_rca_model::ids::{ClusterId, logs_with_ids};
+use galera_rca_model::log::Log;
 use galera_rca_model::membership::MembershipChange;
 use galera_rca_model::process::ServerProcess;
 use galera_rca_model::state::OperationalState;
@@ -67,6 +68,7 @@ impl NodeOutage<'_> {
 /// another open fault accounts for that node.
 pub(crate) fn resolve_all(model: &ClusterModel<'_>, faults: &[FaultScope<'_>]) -> Vec<Option<Resolved>> {
     let mut resolutions: Vec<_> = faults.iter().map(|fault| fault.resolve(model, faults)).collect();
+
     let mut accounted_for = BTreeSet::new();
     for (fault, resolved) in faults.iter().zip(&resolutions) {
         if resolved.is_none() && fault.rule.severity >= Severity::Error {
@@ -80,6 +82,7 @@ pub(crate) fn resolve_all(model: &ClusterModel<'_>, faults: &[FaultScope<'_>]) -
             *resolved = None;
         }
     }
+
     for retry in model.retried_transfers() {
         resolve_failed_attempt(model, &retry, faults, &mut resolutions);
     }
@@ -101,12 +104,14 @@ fn resolve_failed_attempt(
         if !is_open_error || fault.last.at < retry.first_requested_at() || !is_about_joiner() {
             continue;
         }
+
         let is_outlasted = retry.has_outlasted_failures && fault.rule.has_tag(Tag::StartTimeout);
         if (fault.rule.role == Role::Cause && !is_outlasted) || !retry.is_during_failure(fault.last.at) {
             return;
         }
         errors.push(resolved);
     }
+
     for resolved in errors {
         *resolved = resolved_at(model, retry.restart, Resolution::LaterStart);
     }
@@ -159,37 +164,57 @@ impl<'a> FaultScope<'a> {
 
     /// Resolves a fault that takes nodes out of service or keeps them from joining.
     fn end_of_outage(&self, model: &ClusterModel<'_>, faults: &[FaultScope<'_>]) -> Option<(Moment, Resolution)> {
-        let own = self.own_outages(model);
-        if self.is_failed_backup && own.is_empty() {
+        let own_outages = self.own_outages(model);
+        if self.is_failed_backup && own_outages.is_empty() {
             return Some((self.last, Resolution::Rejoin));
         }
         if let Some(bootstrap) = self.end_of_wait_for_bootstrap(model) {
             return Some((bootstrap, Resolution::Rejoin));
         }
-        if let Some(rejoin) =
-            self.rejoin_without_donor(model).filter(|_| !own.is_empty() && own.iter().all(NodeOutage::is_intended))
+        if own_outages.is_empty() {
+            return self.end_for_affected_nodes(model, faults);
+        }
+
+        if let Some(rejoin) = self.rejoin_without_donor(model)
+            && own_outages.iter().all(NodeOutage::is_intended)
         {
             return Some((rejoin, Resolution::Rejoin));
         }
-        if !own.is_empty() {
-            let ends: Option<Vec<_>> = own.iter().map(|&tied| self.end_for_node(model, tied, faults)).collect();
-            return ends?.into_iter().max_by_key(|(line, _)| line.at);
+
+        let ends: Option<Vec<_>> = own_outages.iter().map(|&tied| self.end_for_node(model, tied, faults)).collect();
+        ends?.into_iter().max_by_key(|(line, _)| line.at)
+    }
+
+    /// Resolves a fault that belongs to no outage of a node at fault, from the outages of the nodes that it affected.
+    fn end_for_affected_nodes(
+        &self,
+        model: &ClusterModel<'_>,
+        faults: &[FaultScope<'_>],
+    ) -> Option<(Moment, Resolution)> {
+        let mut outages = self.involved_outages(model);
+        if outages.is_empty() && self.may_concern_any_node() {
+            outages = outages_at(model, model.nodes_of(self.cluster), self.last);
         }
-        let mut others = self.involved_outages(model);
-        if others.is_empty() && self.may_concern_any_node() {
-            others = outages_at(model, model.nodes_of(self.cluster), self.last);
-        }
-        let ends = others.iter().filter_map(|&tied| self.end_for_node(model, tied, faults));
+
+        let ends = outages.iter().filter_map(|&tied| self.end_for_node(model, tied, faults));
         if let Some(end) = ends.max_by_key(|(line, _)| line.at) {
             return Some(end);
         }
-        if others.is_empty() && self.is_abandoned_transfer() {
-            return Some((self.last, Resolution::Rejoin));
+
+        if outages.is_empty() {
+            if self.is_abandoned_transfer() {
+                return Some((self.last, Resolution::Rejoin));
+            }
+            if let Some(restart) = self.next_restart(model) {
+                return Some((restart, Resolution::Restart));
+            }
+            if let Some(snapshot) = self.resumed_commits(model) {
+                return Some((snapshot, Resolution::Status));
+            }
         }
-        let may_expire = others.iter().all(|tied| tied.is_intended() || model.was_removed(tied.node));
-        let restart = self.next_restart(model).filter(|_| others.is_empty()).map(|line| (line, Resolution::Restart));
-        let commit = self.resumed_commits(model).filter(|_| others.is_empty()).map(|line| (line, Resolution::Status));
-        restart.or(commit).or_else(|| self.expiry(model).filter(|_| may_expire && self.was_logged_in_service(model)))
+
+        let may_expire = outages.iter().all(|tied| tied.is_intended() || model.was_removed(tied.node));
+        self.expiry(model).filter(|_| may_expire && self.was_logged_in_service(model))
     }
 
     /// Returns the line at which a joiner that blames its donor was in service all the same.
@@ -242,6 +267,7 @@ impl<'a> FaultScope<'a> {
                 self.is_refusal() && (self.is_refused_after(model, end) || self.has_only_outlasted_joiner(model, tied));
             return (!persists).then_some((end, Resolution::Rejoin));
         }
+
         match self.rule.resolved_by {
             Some(ResolvedBy::Reconnect) => {
                 let is_later =
@@ -341,6 +367,7 @@ impl<'a> FaultScope<'a> {
             !is_same_log || outage.end_process.is_none_or(|process| process > self.process)
         };
         let node = self.subject(model)?;
+
         // In a restart loop, each server is Synced for a moment before its supervisor stops it.
         let is_in_loop = node.live.is_refused_by_supervisor() && !is_long_ago(model, self.last);
         // Without the supervisor's own state, only a server that outlasts the next check shows that the loop has ended.
@@ -350,6 +377,7 @@ impl<'a> FaultScope<'a> {
             let until = next_stop.or_else(|| model.observed_until(*end).filter(|_| node.live.supervision.is_none()));
             until.zip(end.at).is_none_or(|(until, at)| until - at >= MAX_RETRY_TIME)
         };
+
         let mut returns = node.outages_from(self.last).filter(is_later_process).map_while(|outage| outage.end);
         returns.find(|end| !is_in_loop && (!is_of_agent || is_checked(end)))
     }
@@ -365,6 +393,7 @@ impl<'a> FaultScope<'a> {
         if own_recovery.is_some() || self.rule.resolved_by != Some(ResolvedBy::SharedHistory) {
             return own_recovery;
         }
+
         let data_nodes = model.nodes_of(self.cluster).filter(|node| !node.is_arbitrator);
         let others = data_nodes.filter(|node| self.at_fault.iter().all(|own| own.name != node.name));
         // A node can join a cluster with another history only by SST, which only its own log would show.
@@ -376,6 +405,7 @@ impl<'a> FaultScope<'a> {
                 .rfind(|record| matches!(&record.change, MembershipChange::Synced(name) if name == node.name))?;
             Some(Moment::new(model.logs(), self.last.log, record.position)).filter(|line| self.last.is_above(*line))
         };
+
         let recoveries: Option<Vec<Moment>> = others
             .map(|node| if node.log.is_some() { recovery(&node).or_else(|| seen_synced(node)) } else { rejoin(node) })
             .collect();
@@ -402,52 +432,67 @@ impl<'a> FaultScope<'a> {
         if is_name_refused && model.saved_positions().is_empty() && model.wrong_cluster_name(node).is_some() {
             return None;
         }
+
         let (log_id, log) = node.log.zip(model.log_of(node))?;
         let stage =
             |process: &ServerProcess| (process.provider_loaded.is_some(), !process.availability.awaits_first_primary);
-        // Only a server that dials its peers can show that they accept it, and only a member requests a transfer.
-        let is_refusal = self.rule.blame == Blame::Peer && !self.rule.transfer;
-        let could_recur = |process: &ServerProcess| match self.rule.transfer {
-            true => !process.availability.awaits_first_primary,
-            false => !is_refusal || process.availability.has_dialed_peers,
-        };
-        let has_other_cause = |start: Moment| {
-            faults.iter().any(|other| {
-                let is_cause = other.rule.role == Role::Cause && other.rule.severity >= Severity::Error;
-                let is_later =
-                    other.last.at >= start.at && start.may_precede(other.last) && other.rule.id != self.rule.id;
-                // A joiner that fails before its transfer shows nothing about a fault of its donor.
-                let is_on_donor = self.rule.transfer && self.at_fault.iter().all(|own| own.name != node.name);
-                let is_same_stage = other.rule.transfer || !is_on_donor || self.at_fault.is_empty();
-                is_cause && is_later && is_same_stage && other.at_fault.iter().any(|blamed| blamed.name == node.name)
-            })
-        };
+
         let mut failed_stage = None;
         for process in log.processes.iter() {
             let started = process.started.filter(|_| !process.is_auxiliary());
             let Some(start) = started.map(|position| Moment::new(model.logs(), log_id, position)) else { continue };
-            // A server logs some errors just before its start line.
-            let is_own_start =
-                start.at.zip(self.last.at).is_some_and(|(start, last)| (start - last).num_seconds() == 0)
-                    && log.process(self.process).is_none_or(|failed| !failed.start_seen || failed.synced);
-            let is_later = if log_id == self.last.log {
-                process.number > self.process && !is_own_start
-            } else {
-                start.at > self.last.at
-            };
+            if !self.is_later_start(log, process, start) {
+                failed_stage = Some(stage(process));
+                continue;
+            }
+            if self.rule.has_tag(Tag::CheckedAfterJoin) && !process.synced {
+                continue;
+            }
+
+            let got_further = failed_stage.is_some_and(|failed| stage(process) > failed);
             let ends_before_provider =
                 failed_stage.is_some_and(|(had_provider, _)| had_provider) && process.provider_loaded.is_none();
-            if !is_later {
-                failed_stage = Some(stage(process));
-            } else if self.rule.has_tag(Tag::CheckedAfterJoin) && !process.synced {
-                continue;
-            } else if failed_stage.is_some_and(|failed| stage(process) > failed)
-                || (could_recur(process) && !ends_before_provider && has_other_cause(start))
-            {
+            let could_recur = self.could_recur_in(process) && !ends_before_provider;
+            if got_further || (could_recur && faults.iter().any(|other| self.is_other_cause(other, node, start))) {
                 return Some(start);
             }
         }
         None
+    }
+
+    /// Returns whether `process` was started after the fault. `start` is its start line in `log`.
+    fn is_later_start(&self, log: &Log, process: &ServerProcess, start: Moment) -> bool {
+        if start.log != self.last.log {
+            return start.at > self.last.at;
+        }
+
+        // A server logs some errors just before its start line.
+        let is_same_second = start.at.zip(self.last.at).is_some_and(|(start, last)| (start - last).num_seconds() == 0);
+        let is_own_start =
+            is_same_second && log.process(self.process).is_none_or(|failed| !failed.start_seen || failed.synced);
+        process.number > self.process && !is_own_start
+    }
+
+    /// Returns whether `process` got far enough for the fault to recur.
+    fn could_recur_in(&self, process: &ServerProcess) -> bool {
+        // Only a server that dials its peers can show that they accept it, and only a member requests a transfer.
+        if self.rule.transfer {
+            !process.availability.awaits_first_primary
+        } else {
+            self.rule.blame != Blame::Peer || process.availability.has_dialed_peers
+        }
+    }
+
+    /// Returns whether `other` is a different cause for which `node` has failed since the `start` of its server.
+    fn is_other_cause(&self, other: &FaultScope<'_>, node: &NodeHistory<'_>, start: Moment) -> bool {
+        let is_cause = other.rule.role == Role::Cause && other.rule.severity >= Severity::Error;
+        let is_later = other.last.at >= start.at && start.may_precede(other.last) && other.rule.id != self.rule.id;
+
+        // A joiner that fails before its transfer shows nothing about a fault of its donor.
+        let is_on_donor = self.rule.transfer && self.at_fault.iter().all(|blamed| blamed.name != node.name);
+        let is_same_stage = other.rule.transfer || !is_on_donor || self.at_fault.is_empty();
+
+        is_cause && is_later && is_same_stage && other.at_fault.iter().any(|blamed| blamed.name == node.name)
     }
 
     fn expiry(&self, model: &ClusterModel<'_>) -> Option<(Moment, Resolution)> {

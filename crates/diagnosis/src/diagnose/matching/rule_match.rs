@@ -129,6 +129,7 @@ pub fn evaluate_rules(table: &RuleTable, model: &ClusterModel<'_>, nodes: &LogTo
             logs_by_subject.entry(subject).or_default().push(log);
         }
     }
+
     let mut evaluator = RuleEvaluator {
         table,
         order_cache: BTreeMap::new(),
@@ -147,6 +148,7 @@ pub fn evaluate_rules(table: &RuleTable, model: &ClusterModel<'_>, nodes: &LogTo
             evaluator.rule_matches.insert(rule, found);
         }
     }
+
     evaluator.rule_matches.into_values().flatten().collect()
 }
 
@@ -164,40 +166,14 @@ impl RuleEvaluator<'_> {
 
     /// Returns the rule match for one burst, or `None` if the burst does not meet all requirements of the rule.
     fn evaluate_burst(&mut self, rule: MatchId, log: LogId, burst: BurstId) -> Option<RuleMatch> {
-        let (table, logs) = (self.table, self.logs);
-        let compiled = table.rule(rule)?;
+        let logs = self.logs;
+        let compiled = self.table.rule(rule)?;
         let candidate = self.model.burst(BurstRef { log, match_id: rule, burst })?;
         let trace = RuleTrace { compiled, log: &logs[log], burst: candidate };
-        if compiled.threshold.is_some() && !candidate.meets_threshold {
-            trace.below_threshold();
+        if !is_long_enough(&trace) || !self.fits_cluster_state(log, &trace) {
             return None;
         }
-        let duration_seconds = candidate.period().map(|(from, to)| (to - from).num_seconds());
-        if compiled.lasting.is_some_and(|min_seconds| duration_seconds.is_none_or(|seconds| seconds < min_seconds)) {
-            trace.too_short(duration_seconds);
-            return None;
-        }
-        if let Some(must_run) = compiled.rule.cluster_running {
-            let line = Span::of_burst(log, candidate).first;
-            let holds =
-                if must_run { self.model.may_have_running_peer(line) } else { !self.model.has_running_member(line) };
-            if !holds {
-                trace.cluster_mismatch(must_run);
-                return None;
-            }
-        }
-        if let Some(must_be_down) = compiled.rule.peers_down
-            && must_be_down != self.were_peers_down(log, candidate)
-        {
-            trace.peers_mismatch(must_be_down);
-            return None;
-        }
-        if let Some(must_wait) = compiled.rule.waiting
-            && must_wait != self.model.was_waiting_at(Span::of_burst(log, candidate).last)
-        {
-            trace.wait_mismatch(must_wait);
-            return None;
-        }
+
         let mut rule_match = RuleMatch {
             rule,
             log,
@@ -215,12 +191,14 @@ impl RuleEvaluator<'_> {
             }
             rule_match.record_evidence(condition, &outcome, true);
         }
+
         let running = RunningVersions { logs, log: &logs[log], burst: candidate };
         let releases = &compiled.rule.releases;
         if !releases.is_empty() && !releases.iter().any(|wanted| running.matches(wanted)) {
             trace.release_mismatch();
             return None;
         }
+
         for (index, condition) in compiled.evidence.iter().enumerate() {
             let outcome = self.evaluate_condition(log, candidate, condition);
             if outcome.holds != condition.absent {
@@ -230,8 +208,39 @@ impl RuleEvaluator<'_> {
                 rule_match.record_evidence(condition, &outcome, condition.weight >= 0.0);
             }
         }
+
         trace.matched(rule_match.confidence);
         Some(rule_match)
+    }
+
+    /// Returns whether the cluster was in the state that the rule of `trace` asks for, and reports the reason if not.
+    fn fits_cluster_state(&self, log: LogId, trace: &RuleTrace<'_>) -> bool {
+        let rule = &trace.compiled.rule;
+
+        if let Some(must_run) = rule.cluster_running {
+            let line = Span::of_burst(log, trace.burst).first;
+            let holds =
+                if must_run { self.model.may_have_running_peer(line) } else { !self.model.has_running_member(line) };
+            if !holds {
+                trace.cluster_mismatch(must_run);
+                return false;
+            }
+        }
+
+        if let Some(must_be_down) = rule.peers_down
+            && must_be_down != self.were_peers_down(log, trace.burst)
+        {
+            trace.peers_mismatch(must_be_down);
+            return false;
+        }
+
+        if let Some(must_wait) = rule.waiting
+            && must_wait != self.model.was_waiting_at(Span::of_burst(log, trace.burst).last)
+        {
+            trace.wait_mismatch(must_wait);
+            return false;
+        }
+        true
     }
 
     /// Returns whether all other nodes were down from the start of the server of a burst until its last line.
@@ -257,50 +266,59 @@ impl RuleEvaluator<'_> {
         candidate: &Burst,
         condition: &CompiledCondition,
     ) -> ConditionOutcome {
-        let subjects = self.table.group(condition.group);
         let mut matches = ConditionMatches { nodes: BTreeSet::new(), count: 0, bursts: Vec::new() };
         if condition.node != NodeRelation::Peer {
-            let window = candidate.period().map(|period| search_window(period, condition.when, condition.within));
-            for (order, &subject) in subjects.iter().enumerate() {
-                let nearby = self.nearby_bursts(own_log, subject, candidate, window);
-                for (burst, other) in self.model.bursts_in_range(own_log, subject, nearby) {
-                    let burst_ref = ConditionBurstRef { log: own_log, subject_index: order, burst };
-                    let is_same_outage = || {
-                        condition.within.is_none()
-                            || condition.across_outages
-                            || !self
-                                .model
-                                .are_separated(Span::of_burst(own_log, candidate), Span::of_burst(own_log, other))
-                    };
-                    if is_in_window(candidate, other, condition, window)
-                        && is_same_outage()
-                        && captures_agree(candidate, other, condition)
-                        && is_valid_evidence(&self.rule_matches, burst_ref.to_burst_ref(subjects))
-                    {
-                        matches.add(self.nodes, other, burst_ref);
-                    }
-                }
-            }
+            self.search_own_log(own_log, candidate, condition, &mut matches);
         }
         if condition.when != TimeRelation::Previous {
             self.search_other_logs(own_log, candidate, condition, &mut matches);
         }
+
+        let subjects = self.table.group(condition.group);
         matches.bursts.sort();
-        let silent_peers =
-            if condition.on_some_peer { self.silent_peers(own_log, candidate, subjects, &matches) } else { Vec::new() };
+        let bursts = matches.bursts.iter().map(|matched| matched.to_burst_ref(subjects)).collect();
+
+        if condition.on_some_peer {
+            let silent_peers = self.silent_peers(own_log, candidate, subjects, &matches);
+            return ConditionOutcome { holds: silent_peers.is_empty(), bursts, silent_peers };
+        }
+
         // A log that has dropped the bursts of that period cannot show that there were none.
         let mut own_bursts = subjects.iter().filter_map(|subject| self.model.bursts(own_log, *subject));
         let is_unprovable = condition.absent
             && condition.node != NodeRelation::Peer
             && own_bursts.any(|bursts| bursts.has_dropped_around(candidate));
-        ConditionOutcome {
-            holds: if condition.on_some_peer {
-                silent_peers.is_empty()
-            } else {
-                matches.satisfies(condition) || is_unprovable
-            },
-            silent_peers,
-            bursts: matches.bursts.iter().map(|matched| matched.to_burst_ref(subjects)).collect(),
+        ConditionOutcome { holds: matches.satisfies(condition) || is_unprovable, bursts, silent_peers: Vec::new() }
+    }
+
+    /// Adds all matching bursts from the log of `candidate`.
+    fn search_own_log(
+        &mut self,
+        own_log: LogId,
+        candidate: &Burst,
+        condition: &CompiledCondition,
+        matches: &mut ConditionMatches,
+    ) {
+        let model = self.model;
+        let subjects = self.table.group(condition.group);
+        let window = candidate.period().map(|period| search_window(period, condition.when, condition.within));
+
+        let ignores_outages = condition.within.is_none() || condition.across_outages;
+        let is_same_outage =
+            |other: &Burst| !model.are_separated(Span::of_burst(own_log, candidate), Span::of_burst(own_log, other));
+
+        for (subject_index, &subject) in subjects.iter().enumerate() {
+            let nearby = self.nearby_bursts(own_log, subject, candidate, window);
+            for (burst, other) in model.bursts_in_range(own_log, subject, nearby) {
+                let burst_ref = ConditionBurstRef { log: own_log, subject_index, burst };
+                if is_in_window(candidate, other, condition, window)
+                    && (ignores_outages || is_same_outage(other))
+                    && captures_agree(candidate, other, condition)
+                    && is_valid_evidence(&self.rule_matches, burst_ref.to_burst_ref(subjects))
+                {
+                    matches.add(self.nodes, other, burst_ref);
+                }
+            }
         }
     }
 
@@ -347,6 +365,7 @@ impl RuleEvaluator<'_> {
             list.is_sorted_by_key(|burst| burst.process)
                 && list.iter().flat_map(|burst| [burst.first.instant(), burst.last().instant()]).is_sorted()
         });
+
         let Some((since, until)) = window.filter(|_| *is_ordered) else { return 0..list.len() };
         let start =
             list.partition_point(|burst| burst.process + 1 < candidate.process && burst.last().instant() < Some(since));
@@ -363,33 +382,38 @@ impl RuleEvaluator<'_> {
         condition: &CompiledCondition,
         matches: &mut ConditionMatches,
     ) {
-        let (model, nodes, subjects) = (self.model, self.nodes, self.table.group(condition.group));
+        let Self { model, nodes, .. } = *self;
+        let subjects = self.table.group(condition.group);
         let scope = nodes.scope(own_log, condition.node);
-        let span = candidate.period();
-        let Some(span) = span.filter(|_| nodes.logs(scope).len() > 1) else { return };
+        let Some(period) = candidate.period().filter(|_| nodes.logs(scope).len() > 1) else { return };
+
         let entry = self.interval_cache.entry((condition.group, scope));
         let intervals =
             entry.or_insert_with(|| IntervalIndex::new(burst_intervals(model, nodes.logs(scope), subjects)));
-        let (mut since, until) = search_window(span, condition.when, condition.within);
+
+        let (mut since, until) = search_window(period, condition.when, condition.within);
         if condition.when == TimeRelation::SinceStart {
             let log = &self.logs[own_log];
             let started = log.process(candidate.process).and_then(|process| log.cluster_time(process.started?.time));
             since = started.unwrap_or(since);
         }
+
         let limit = if condition.absent && !condition.on_some_peer { 1 } else { MAX_SUPPORTING_BURSTS };
+        let is_in_scope =
+            |log: LogId| log != own_log && (nodes.are_peers(log, own_log) || condition.node != NodeRelation::Peer);
+        let is_same_outage = |log: LogId, other: &Burst| {
+            !model.are_separated(Span::of_burst(own_log, candidate), Span::of_burst(log, other))
+        };
+
         intervals.visit(since, until, |burst_ref| {
             if matches.bursts.len() >= limit && matches.satisfies(condition) {
                 return VisitAction::Stop;
             }
-            let is_peer = nodes.are_peers(burst_ref.log, own_log);
-            let is_eligible = burst_ref.log != own_log && (is_peer || condition.node != NodeRelation::Peer);
+
             let other_ref = burst_ref.to_burst_ref(subjects);
-            if is_eligible
+            if is_in_scope(burst_ref.log)
                 && let Some(other) = model.burst(other_ref)
-                && (condition.across_outages
-                    || !self
-                        .model
-                        .are_separated(Span::of_burst(own_log, candidate), Span::of_burst(burst_ref.log, other)))
+                && (condition.across_outages || is_same_outage(burst_ref.log, other))
                 && captures_agree(candidate, other, condition)
                 && is_valid_evidence(&self.rule_matches, other_ref)
             {
@@ -398,6 +422,23 @@ impl RuleEvaluator<'_> {
             VisitAction::Keep
         });
     }
+}
+
+/// Returns whether the burst of `trace` meets the threshold and the minimum duration of its rule, and reports the
+/// reason if not.
+fn is_long_enough(trace: &RuleTrace<'_>) -> bool {
+    let RuleTrace { compiled, burst, .. } = *trace;
+    if compiled.threshold.is_some() && !burst.meets_threshold {
+        trace.below_threshold();
+        return false;
+    }
+
+    let duration_seconds = burst.period().map(|(from, to)| (to - from).num_seconds());
+    if compiled.lasting.is_some_and(|min_seconds| duration_seconds.is_none_or(|seconds| seconds < min_seconds)) {
+        trace.too_short(duration_seconds);
+        return false;
+    }
+    true
 }
 
 /// Returns whether a burst may satisfy a condition of another rule. A burst of a cause or symptom rule may do so only

@@ -1,6 +1,7 @@
 //! Merges the findings that several nodes report about themselves at the same time, so that one event is reported once,
 //! and writes the text of a finding from the logs.
 
+use std::cmp::{Ordering, Reverse};
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
@@ -12,7 +13,7 @@ use galera_rca_log::parse::vocabulary::ProcessEnding;
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::ids::ClusterId;
 use galera_rca_model::thresholds::{EvsTimeouts, SAME_EVENT_WINDOW};
-use galera_rca_rules::schema::{Blame, CaptureType, Maturity, Rule, Severity};
+use galera_rca_rules::schema::{Blame, CaptureType, Maturity, MultiNodeTexts, Rule, Severity};
 
 use super::finding::{Finding, FindingText, ObservedFault, RuleConditions, Scope};
 use super::rule_match::RuleMatch;
@@ -38,6 +39,52 @@ pub(crate) struct NodeFinding<'a> {
     pub last_occurrence: LastOccurrence,
     /// The matches of the latest occurrence, and their consequences.
     pub lines: Vec<RuleLines<'a>>,
+}
+
+impl<'a> NodeFinding<'a> {
+    /// Orders findings so that the one that should supply the text of an event comes first.
+    fn compare_by_fit(&self, other: &Self) -> Ordering {
+        let urgency = |finding: &Self| (finding.observed.resolved.is_some(), Reverse(finding.severity));
+        let by_urgency = urgency(self).cmp(&urgency(other));
+        let by_precedence = other.precedence.total_cmp(&self.precedence);
+        let by_symptoms = other.observed.explains.len().cmp(&self.observed.explains.len());
+        let by_start = self.observed.began.cmp(&other.observed.began);
+
+        by_urgency.then(by_precedence).then(by_symptoms).then(by_start)
+    }
+
+    /// Returns the key that all findings of one event share. It is `None` for the silent death of a server.
+    fn event_kind(&self) -> Option<&'a str> {
+        match &self.rule.diagnosis.together {
+            // Servers that died together are one event, even if only some of them have a journal that shows why.
+            Some(_) if self.scope.is_silent_end && !self.last_occurrence.is_freeze => None,
+            Some(texts) => Some(texts.title.as_str()),
+            None => Some(self.rule.id.as_str()),
+        }
+    }
+
+    /// Returns whether this finding describes, for a further node, the same event as the findings in `event`.
+    fn belongs_to(&self, event: &[Self]) -> bool {
+        let Some(first) = event.first() else { return false };
+
+        // Servers that died together remain one event even if only some of them have been restarted.
+        self.rule.blame == Blame::Own
+            && first.last_occurrence.coincides_with(self.last_occurrence)
+            && (self.scope.is_silent_end || self.has_status_of(first))
+            && (self.rule.diagnosis.together.is_some() || first.values.have_same_cause(&self.values))
+            && event.iter().all(|other| other.observed.node != self.observed.node)
+    }
+
+    /// Returns whether both findings agree in being resolved and in being harmless. Past faults must also belong to the
+    /// same incident.
+    fn has_status_of(&self, first: &Self) -> bool {
+        let is_past_fault = first.observed.resolved.is_some() && first.severity > Severity::Info;
+        let is_other_incident = is_past_fault && first.scope.incident != self.scope.incident;
+
+        first.observed.resolved.is_some() == self.observed.resolved.is_some()
+            && !is_other_incident
+            && (first.severity == Severity::Info) == (self.severity == Severity::Info)
+    }
 }
 
 /// The cluster and time of the most recent rule match of a finding.
@@ -92,43 +139,17 @@ pub(crate) fn merge<'a>(
     model: &'a ClusterModel<'a>,
     answers: &Rc<QuorumAnswers<'a>>,
 ) -> Vec<Finding<'a>> {
-    findings.sort_by(|left, right| {
-        let order =
-            |finding: &NodeFinding<'_>| (finding.observed.resolved.is_some(), std::cmp::Reverse(finding.severity));
-        let by_precedence = right.precedence.total_cmp(&left.precedence);
-        let by_symptoms = right.observed.explains.len().cmp(&left.observed.explains.len());
-        order(left)
-            .cmp(&order(right))
-            .then(by_precedence)
-            .then(by_symptoms)
-            .then(left.observed.began.cmp(&right.observed.began))
-    });
-    let mut events: BTreeMap<Option<&str>, Vec<Vec<NodeFinding<'_>>>> = BTreeMap::new();
+    findings.sort_by(NodeFinding::compare_by_fit);
+
+    let mut events: BTreeMap<Option<&str>, Vec<Vec<NodeFinding<'a>>>> = BTreeMap::new();
     for finding in findings {
-        let together = finding.rule.diagnosis.together.as_ref();
-        // Servers that died together are one event, even if only some of them have a journal that shows why.
-        let is_death = together.is_some() && finding.scope.is_silent_end && !finding.last_occurrence.is_freeze;
-        let kind = (!is_death).then(|| together.map_or(&finding.rule.id, |texts| &texts.title).as_str());
-        let similar_events = events.entry(kind).or_default();
-        let accepts = |event: &&mut Vec<NodeFinding<'_>>| {
-            let first = &event[0];
-            let is_past_fault = first.observed.resolved.is_some() && first.severity > Severity::Info;
-            let is_other_incident = is_past_fault && first.scope.incident != finding.scope.incident;
-            // Servers that died together remain one event even if only some of them have been restarted.
-            let has_same_status = finding.scope.is_silent_end
-                || (first.observed.resolved.is_some() == finding.observed.resolved.is_some()
-                    && !is_other_incident
-                    && (first.severity == Severity::Info) == (finding.severity == Severity::Info));
-            first.last_occurrence.coincides_with(finding.last_occurrence)
-                && has_same_status
-                && (together.is_some() || first.values.have_same_cause(&finding.values))
-                && event.iter().all(|other| other.observed.node != finding.observed.node)
-        };
-        match similar_events.iter_mut().find(accepts).filter(|_| finding.rule.blame == Blame::Own) {
+        let similar_events = events.entry(finding.event_kind()).or_default();
+        match similar_events.iter_mut().find(|event| finding.belongs_to(event)) {
             Some(event) => event.push(finding),
             None => similar_events.push(vec![finding]),
         }
     }
+
     events.into_values().flatten().filter_map(|event| merge_event(event, model, answers)).collect()
 }
 
@@ -143,6 +164,7 @@ fn merge_event<'a>(
         event.next()?;
     let (node, answers) = (observed.node.clone(), Rc::clone(answers));
     let mut text = LogText { model, rule, maturity, node, values, others: Vec::new(), answers, lines };
+
     for other in event {
         text.others.push((other.observed.node.clone().unwrap_or_default(), other.values));
         text.lines.extend(other.lines);
@@ -151,6 +173,7 @@ fn merge_event<'a>(
         scope.is_on_stopped_nodes &= other.scope.is_on_stopped_nodes;
         merge_into(&mut observed, other.observed);
     }
+
     let (source, role) = (Source::Log, Some(rule.role));
     Some(Finding { source, rule: &rule.id, role, severity, precedence, observed, scope, text: Box::new(text) })
 }
@@ -227,40 +250,53 @@ impl LogText<'_> {
         let remedy = shared.as_ref().unwrap_or(remedy);
         let template =
             DiagnosisTemplate { id, title, category, tags, cause, why, impact, alternatives, verify, remedy, sources };
+
         let mut diagnosis = build_diagnosis(&template, observed, &self.values);
         diagnosis.maturity = self.maturity;
         for (node, values) in &self.others {
             add_checks(&mut diagnosis.verify, node, build_checks(verify, values));
         }
-        if let Some(together) = texts.together.as_deref().filter(|_| !self.others.is_empty()) {
-            let names = format_name_list(&Vec::from_iter(diagnosis.node.iter()));
-            let is_common = |name: &str, value: &_| {
-                self.others.iter().all(|(_, other)| other.get(name, None).as_ref() == Some(value))
-            };
-            let lookup = |name: &str| match name {
-                "node" => Some((names.clone(), CaptureType::Text)),
-                _ => self.values.get(name, None).filter(|value| is_common(name, value)),
-            };
-            diagnosis.title = fill::fill_text(&together.title, &lookup);
-            diagnosis.cause = fill::fill_text(&together.cause, &lookup);
-            diagnosis.impact = fill::fill_text(&together.impact, &lookup);
-            // The suspects are known only if the hosts have survived.
-            if lookup("suspects").is_none() {
-                diagnosis.verify.sort_by_key(|check| !check.spec.is_first_if_together);
-            }
-            return diagnosis;
+
+        match texts.together.as_deref() {
+            Some(together) if !self.others.is_empty() => self.write_for_several_nodes(&mut diagnosis, together),
+            _ => self.name_nodes(&mut diagnosis),
         }
-        let nodes = Vec::from_iter(self.node.iter().flat_map(NodeNames::iter));
-        let also_on = diagnosis.node.iter().filter(|node| !self.others.is_empty() && !nodes.contains(node)).collect();
-        let observers = if self.others.is_empty() {
-            diagnosis.observed_by.iter().map(String::as_str).collect()
-        } else {
-            nodes.clone()
-        };
-        let subject = DiagnosisNodes { nodes, observers, also_on };
-        let render = |text: &str| self.values.render_text(text);
-        (diagnosis.title, diagnosis.cause) = (subject.title(title, render), subject.cause(cause, render));
         diagnosis
+    }
+
+    /// Replaces the title, the cause and the impact with the rule's texts for an event on several nodes. Only the
+    /// values that all nodes share are filled in.
+    fn write_for_several_nodes(&self, diagnosis: &mut Diagnosis, together: &MultiNodeTexts) {
+        let names = format_name_list(&Vec::from_iter(diagnosis.node.iter()));
+        let is_common =
+            |name: &str, value: &_| self.others.iter().all(|(_, other)| other.get(name, None).as_ref() == Some(value));
+        let lookup = |name: &str| match name {
+            "node" => Some((names.clone(), CaptureType::Text)),
+            _ => self.values.get(name, None).filter(|value| is_common(name, value)),
+        };
+
+        diagnosis.title = fill::fill_text(&together.title, &lookup);
+        diagnosis.cause = fill::fill_text(&together.cause, &lookup);
+        diagnosis.impact = fill::fill_text(&together.impact, &lookup);
+
+        // The suspects are known only if the hosts have survived.
+        if lookup("suspects").is_none() {
+            diagnosis.verify.sort_by_key(|check| !check.spec.is_first_if_together);
+        }
+    }
+
+    /// Rewrites the title and the cause so that both name the nodes of the event.
+    fn name_nodes(&self, diagnosis: &mut Diagnosis) {
+        let is_merged = !self.others.is_empty();
+        let nodes = Vec::from_iter(self.node.iter().flat_map(NodeNames::iter));
+        let also_on = diagnosis.node.iter().filter(|node| is_merged && !nodes.contains(node)).collect();
+        let observers =
+            if is_merged { nodes.clone() } else { diagnosis.observed_by.iter().map(String::as_str).collect() };
+        let subject = DiagnosisNodes { nodes, observers, also_on };
+
+        let render = |text: &str| self.values.render_text(text);
+        diagnosis.title = subject.title(&self.rule.title, render);
+        diagnosis.cause = subject.cause(&self.rule.diagnosis.cause, render);
     }
 }
 

@@ -151,9 +151,11 @@ fn describe(condition: &Condition) -> String {
         None => format!("event {}", condition.event.as_deref().unwrap_or_default()),
     };
     let mut parts = vec![format!("{negation}{subject} on {}", describe_node(condition.node))];
+
     for (field, filter) in &condition.fields {
         parts.push(format!("where {field} = {filter}"));
     }
+
     match condition.when {
         TimeRelation::Before => parts.push("earlier".to_owned()),
         TimeRelation::After => parts.push("later".to_owned()),
@@ -161,6 +163,7 @@ fn describe(condition: &Condition) -> String {
         TimeRelation::SinceStart => parts.push("since the start of the server".to_owned()),
         TimeRelation::Around => {}
     }
+
     if let Some(within) = &condition.within {
         parts.push(format!("within {within}"));
     }
@@ -173,6 +176,7 @@ fn describe(condition: &Condition) -> String {
     if let Some(capture) = &condition.same {
         parts.push(format!("with the same {capture}"));
     }
+
     parts.join(", ")
 }
 

@@ -44,30 +44,25 @@ struct DiagnosedCrash<'a> {
 /// Completes the diagnosis of `rule`. `lines` are its matches, followed by their consequences.
 pub(crate) fn explain(diagnosis: &mut Diagnosis, rule: &Rule, lines: &[RuleLines<'_>], model: &ClusterModel<'_>) {
     let logs = model.logs();
-    let Some(own) = lines.iter().rfind(|own| own.rule.id == rule.id) else { return };
+    let Some(last_match) = lines.iter().rfind(|lines| lines.rule.id == rule.id) else { return };
     let crash = latest_crash(rule, lines, logs);
-    let (log, process) =
-        crash.as_ref().map_or((&logs[own.span.first.log], own.process), |crash| (crash.log, crash.process));
+
+    let (log, process) = match &crash {
+        Some(crash) => (crash.log, crash.process),
+        None => (&logs[last_match.span.first.log], last_match.process),
+    };
     let logged_version = log.process(process).and_then(|process| process.version.as_deref());
     let version = crash.as_ref().and_then(|crash| crash.record.release.as_deref()).or(logged_version);
     let release = version.and_then(ProductRelease::of_server);
     if let Some(release) = release {
-        let node = sanitize(log.name());
-        let cited = diagnosis.evidence.iter().filter(|line| line.node == node && line.role == EvidenceRole::Decisive);
-        let messages = Vec::from_iter(cited.map(|line| line.text.as_bytes()));
-        let defects = describe_defects(release, messages, crash.as_ref().map(|crash| crash.record));
-        if defects.is_some() || crash.as_ref().is_some_and(|crash| crash.is_unexplained) {
-            let maintenance = describe_maintenance(release, model.end_time().map(|end| end.date()));
-            let provider = crash.as_ref().and_then(DiagnosedCrash::faulty_provider);
-            let ages = [Some(release), provider].into_iter().flatten().filter_map(describe_age);
-            let sentences = Vec::from_iter(defects.into_iter().chain(maintenance).chain(ages));
-            diagnosis.release_advice = (!sentences.is_empty()).then(|| sentences.join(" "));
-        }
+        add_release_advice(diagnosis, release, log, crash.as_ref(), model);
     }
+
     let Some(crash) = crash else { return };
     if crash.is_unexplained {
-        let reports_only_signal = crash.record.signal.is_some_and(|(_, at)| at.line == own.span.first.position.line);
-        if let Some(error) = crash.record.error.as_ref().filter(|_| reports_only_signal) {
+        let first_line = last_match.span.first.position.line;
+        let reports_only_signal = crash.record.signal.is_some_and(|(_, at)| at.line == first_line);
+        if reports_only_signal && let Some(error) = &crash.record.error {
             crash.cite_error(diagnosis, error);
         }
         if crash.recurrence.is_loop {
@@ -75,7 +70,33 @@ pub(crate) fn explain(diagnosis: &mut Diagnosis, rule: &Rule, lines: &[RuleLines
         }
         crash.add_remedies(diagnosis, model);
     }
+
     diagnosis.crash = Some(Box::new(crash.summarize(release)));
+}
+
+/// Adds advice on the `release` of the server that wrote `log`, if a known defect matches or its crash is unexplained.
+fn add_release_advice(
+    diagnosis: &mut Diagnosis,
+    release: ProductRelease,
+    log: &Log,
+    crash: Option<&DiagnosedCrash<'_>>,
+    model: &ClusterModel<'_>,
+) {
+    let node = sanitize(log.name());
+    let cited = diagnosis.evidence.iter().filter(|line| line.node == node && line.role == EvidenceRole::Decisive);
+    let messages = Vec::from_iter(cited.map(|line| line.text.as_bytes()));
+    let defects = describe_defects(release, messages, crash.map(|crash| crash.record));
+    let is_unexplained = crash.is_some_and(|crash| crash.is_unexplained);
+    if defects.is_none() && !is_unexplained {
+        return;
+    }
+
+    let maintenance = describe_maintenance(release, model.end_time().map(|end| end.date()));
+    let provider = crash.and_then(DiagnosedCrash::faulty_provider);
+    let ages = [Some(release), provider].into_iter().flatten().filter_map(describe_age);
+
+    let sentences = Vec::from_iter(defects.into_iter().chain(maintenance).chain(ages));
+    diagnosis.release_advice = (!sentences.is_empty()).then(|| sentences.join(" "));
 }
 
 /// Returns the latest crash of a server whose error, assertion, signal or first frame is among `lines`.
@@ -84,6 +105,7 @@ fn latest_crash<'a>(rule: &Rule, lines: &[RuleLines<'_>], logs: &'a [Log]) -> Op
     for RuleLines { span, process, .. } in lines {
         let log = &logs[span.first.log];
         let Some(record) = log.process(*process).and_then(|process| process.crash.as_deref()) else { continue };
+
         let cause = record.error.as_ref().filter(|_| record.is_caused_by_error()).map(|error| error.position);
         let mut own_lines = [Some(record.position), record.signal.map(|(_, at)| at), cause].into_iter().flatten();
         let (first, last) = (span.first.position, span.last.position);
@@ -94,6 +116,7 @@ fn latest_crash<'a>(rule: &Rule, lines: &[RuleLines<'_>], logs: &'a [Log]) -> Op
                 && (first.line..=last.line).contains(&record.position.line));
         crashes.extend((is_cited && !record.is_of_backup).then_some((record, log, *process)));
     }
+
     let (record, log, process) =
         crashes.into_iter().max_by_key(|(record, log, _)| log.cluster_time(record.position.time))?;
     let has_fix = rule.remedy.iter().any(|remedy| remedy.kind == RemedyKind::Fix);
@@ -151,6 +174,7 @@ impl DiagnosedCrash<'_> {
             _ => Some(format!("Undo any recent change of the packages or options of {node}, or install the newest release of its series.")),
         };
         diagnosis.remedy.splice(0..0, fix.map(|step| RemedyStep::new(RemedyKind::Fix, Risk::Low, step)));
+
         // An SST replaces damaged files and passes over the write-set, but does not keep a client from sending its query.
         let has_donor = model
             .nodes_of(self.log.cluster)
@@ -165,34 +189,46 @@ impl DiagnosedCrash<'_> {
             (rebuild.targets, rebuild.nodes) = (vec![StepTarget::Observer], vec![node]);
             diagnosis.remedy.push(rebuild);
         }
+
         diagnosis.remedy.push(RemedyStep::new(RemedyKind::Prevention, Risk::None, FOR_VENDOR.to_owned()));
     }
 
-    fn summarize(&self, release: Option<ProductRelease>) -> CrashSummary {
-        let (record, Recurrence { count, is_loop, other_nodes }) = (self.record, &self.recurrence);
-        let mut sentences = vec![describe_place(record)];
+    /// Returns sentences on where and how often the crash happened, and on what that suggests.
+    fn describe(&self) -> String {
+        let record = self.record;
+        let Recurrence { count, is_loop, other_nodes } = &self.recurrence;
         let same = if record.has_place() { "The same crash" } else { "A crash with the same signal" };
+        let mut sentences = vec![describe_place(record)];
+
         if !other_nodes.is_empty() && self.is_unexplained {
             let mut nodes = [&other_nodes[..], &[self.log.name()]].concat();
             nodes.sort_unstable();
             let nodes = sanitize(&format_name_list(&nodes));
             sentences.push(format!("{same} on {nodes} at once suggests a replicated statement rather than hardware."));
         }
+
         if *count > 1 {
             let outlook = if *is_loop { ", so a start alone is unlikely to repair it" } else { "" };
             sentences.push(format!("{same} happened {}{outlook}.", self.describe_count()));
         }
+
         // A bare SIGABRT may have been sent by a watchdog, and SIGBUS and SIGILL point to the host.
         let is_fault_of_code = matches!(record.signal, Some((8 | 11, _)));
         if self.is_unexplained && record.has_place() && is_fault_of_code {
-            sentences.push(format!(
-                "This is probably a {} defect.",
-                if self.is_in_provider() { "provider" } else { "server" }
-            ));
+            let component = if self.is_in_provider() { "provider" } else { "server" };
+            sentences.push(format!("This is probably a {component} defect."));
         }
+
+        sentences.join(" ")
+    }
+
+    fn summarize(&self, release: Option<ProductRelease>) -> CrashSummary {
+        let record = self.record;
+        let Recurrence { count, is_loop, other_nodes } = &self.recurrence;
+
         CrashSummary {
             node: sanitize(self.log.name()),
-            description: sentences.join(" "),
+            description: self.describe(),
             is_unexplained: self.is_unexplained,
             error: record.error.as_ref().map(|error| printable(&error.text)),
             signal: record.signal.map(|(number, _)| number),
@@ -242,15 +278,13 @@ fn describe_defects<'a>(
     crash: Option<&'a Crash>,
 ) -> Option<String> {
     messages.extend(crash.and_then(|crash| Some(&crash.error.as_ref()?.text[..])));
-    let is_logged = |line: &[u8], text: &str| {
-        let line = String::from_utf8_lossy(line);
-        line.find(text).is_some_and(|offset| !Quotations::find(line.as_bytes()).contains(offset))
-    };
     let top_frames = || crash.into_iter().flat_map(|crash| &crash.frames).take(TOP_FRAMES);
-    let (mut tickets_by_fix, mut has_other_causes) = (BTreeMap::<_, Vec<&str>>::new(), false);
+
+    let mut tickets_by_fix = BTreeMap::<_, Vec<&str>>::new();
+    let mut has_other_causes = false;
     for (defect, fix) in release.later_fixes() {
         let matches = match defect.signature {
-            DefectSignature::Message(text) => messages.iter().any(|line| is_logged(line, text)),
+            DefectSignature::Message(text) => messages.iter().any(|line| contains_unquoted(line, text)),
             DefectSignature::Frame(name) => top_frames().any(|frame| frame.function.as_deref() == Some(name)),
         };
         if matches {
@@ -258,15 +292,26 @@ fn describe_defects<'a>(
             has_other_causes |= defect.has_other_causes;
         }
     }
+    if tickets_by_fix.is_empty() {
+        return None;
+    }
+
     let mut clauses = Vec::new();
     for ((fix, may_be_planned), tickets) in tickets_by_fix {
         let status = if may_be_planned { "fixed or planned" } else { "fixed" };
         clauses.push(format!("{}, {status} in {fix}", tickets.join(" or ")));
     }
+
+    let defects = clauses.join(", or ");
     let caveat = if has_other_causes { ", although the message also occurs without a defect" } else { "" };
-    let (defects, series) = (clauses.join(", or "), release.version.series());
-    (!clauses.is_empty())
-        .then(|| format!("This may be {defects}{caveat}. Upgrade the server to the newest release of {series}."))
+    let series = release.version.series();
+    Some(format!("This may be {defects}{caveat}. Upgrade the server to the newest release of {series}."))
+}
+
+/// Returns whether `line` contains `text`, and its first occurrence is outside any quotation.
+fn contains_unquoted(line: &[u8], text: &str) -> bool {
+    let line = String::from_utf8_lossy(line);
+    line.find(text).is_some_and(|offset| !Quotations::find(line.as_bytes()).contains(offset))
 }
 
 /// Says that a release is withdrawn or no longer maintained. Returns `None` if neither is known. `today` is the latest

@@ -1,7 +1,8 @@
 //! Builds a `Diagnosis` from the text of a rule or configuration check and the data that was observed. All diagnoses
 //! are created here.
 
-use galera_rca_document::{ConfidenceLevel, Diagnosis};
+use galera_rca_document::{AlternativeCause, ConfidenceLevel, Diagnosis, RemedyStep};
+use galera_rca_rules::command::platform::Platform;
 use galera_rca_rules::schema::{self, Severity, Source};
 use galera_rca_rules::tag::Tag;
 
@@ -39,12 +40,7 @@ pub(crate) fn build_diagnosis(
 ) -> Diagnosis {
     let confidence = (observed.confidence * 100.0).round() / 100.0;
     let platform = values.platform();
-    let is_host = platform.is_host();
-    let applies = |kind| match kind {
-        schema::ServerKind::Host => is_host,
-        schema::ServerKind::Container => !is_host,
-        schema::ServerKind::Voting => values.may_vote(),
-    };
+
     Diagnosis {
         rank: 0,
         rank_reason: String::new(),
@@ -63,28 +59,11 @@ pub(crate) fn build_diagnosis(
         cause: values.render_text(template.cause),
         why: values.render_text(template.why),
         impact: values.render_text(template.impact),
-        alternatives: template
-            .alternatives
-            .iter()
-            .map(|definition| galera_rca_document::AlternativeCause {
-                repair: definition
-                    .remedy_in(template.remedy)
-                    .map(|own| values.render_text(&own.step))
-                    .unwrap_or_default(),
-                ..build_alternative(definition, values)
-            })
-            .filter(|alternative| !platform.is_foreign(&alternative.check))
-            .collect(),
+        alternatives: build_alternatives(template, values, &platform),
         verify: build_checks(template.verify, values),
         settled: Vec::new(),
+        remedy: build_remedies(template, values, &platform),
         platform,
-        remedy: template
-            .remedy
-            .iter()
-            .filter(|definition| definition.only.is_none_or(applies))
-            .map(|definition| build_remedy(definition, values))
-            .map(|step| adapt_remedy(step, || values.server_versions()))
-            .collect(),
         references: template.sources.iter().map(format_reference).collect(),
         confidence,
         confidence_level: ConfidenceLevel::from_confidence(confidence),
@@ -115,6 +94,41 @@ pub(crate) fn build_diagnosis(
         undecided: None,
         tags: template.tags.to_vec(),
     }
+}
+
+/// Builds the alternative causes whose checks apply to `platform`, each with the text of its repair.
+fn build_alternatives(
+    template: &DiagnosisTemplate<'_>,
+    values: &dyn Placeholders,
+    platform: &Platform,
+) -> Vec<AlternativeCause> {
+    let mut alternatives = Vec::new();
+    for definition in template.alternatives {
+        let remedy = definition.remedy_in(template.remedy);
+        let repair = remedy.map(|remedy| values.render_text(&remedy.step)).unwrap_or_default();
+        let alternative = AlternativeCause { repair, ..build_alternative(definition, values) };
+        if !platform.is_foreign(&alternative.check) {
+            alternatives.push(alternative);
+        }
+    }
+    alternatives
+}
+
+/// Builds the remedy steps that apply to the kind of server at fault.
+fn build_remedies(template: &DiagnosisTemplate<'_>, values: &dyn Placeholders, platform: &Platform) -> Vec<RemedyStep> {
+    let applies = |kind| match kind {
+        schema::ServerKind::Host => platform.is_host(),
+        schema::ServerKind::Container => !platform.is_host(),
+        schema::ServerKind::Voting => values.may_vote(),
+    };
+
+    template
+        .remedy
+        .iter()
+        .filter(|definition| definition.only.is_none_or(applies))
+        .map(|definition| build_remedy(definition, values))
+        .map(|step| adapt_remedy(step, || values.server_versions()))
+        .collect()
 }
 
 /// Formats a source as `repository path: "text": page`, omitting the parts that are absent.

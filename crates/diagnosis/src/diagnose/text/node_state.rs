@@ -10,7 +10,7 @@ use galera_rca_document::printable::printable;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_log::parse::line_prefix::{Producer, parse_line_prefix};
 use galera_rca_log::parse::vocabulary::ProcessEnding;
-use galera_rca_model::burst::Hit;
+use galera_rca_model::burst::{Burst, Hit};
 use galera_rca_model::cluster::live::UnitState;
 use galera_rca_model::cluster::present::PresentState;
 use galera_rca_model::cluster::service::{NodeService, Sign};
@@ -58,29 +58,42 @@ pub(crate) fn collect_exit_evidence<'a>(
             bursts.push((subject, id, model.bursts(id, subject).and_then(|bursts| bursts.list.last())));
         }
     }
+
     let mut exits = ExitsByNode::new();
     for (subject, id, burst) in bursts {
         let Some((compiled, burst)) = table.rule(subject).zip(burst) else { continue };
-        // A server that logs an error about a setting which fails every start does not continue.
-        let Rule { ends, resolved_by, severity, blame, .. } = compiled.rule;
-        let fails_start =
-            resolved_by == Some(ResolvedBy::Setting) && severity == Severity::Critical && blame == Blame::Own;
-        let is_starting = logs[id].process(burst.process).is_some_and(|process| !process.synced);
-        let is_abort = fails_start && is_starting && !compiled.rule.transfer && is_fatal(burst.last());
-        let Some(cause) = ends.or(is_abort.then_some(ExitCause::Abort)) else { continue };
         let log = &logs[id];
-        if log.process(burst.process).is_some_and(|process| process.ending != ProcessEnding::Killed) {
-            let evidence = exits.entry((log.cluster, log.name())).or_default();
-            // A supervisor repeats its line while the server is down, and the first one is closest to the death.
-            let is_refused_start =
-                parse_line_prefix(&burst.first.text).is_some_and(|prefix| prefix.producer == Producer::Entrypoint);
-            if (cause == ExitCause::Kill || is_refused_start) && burst.count > 1 {
-                evidence.push(ExitEvidence { cause, log: id, hit: burst.first.clone() });
-            }
-            evidence.push(ExitEvidence { cause, log: id, hit: burst.last().clone() });
+        let Some(cause) = exit_cause(&compiled.rule, log, burst) else { continue };
+        if log.process(burst.process).is_none_or(|process| process.ending == ProcessEnding::Killed) {
+            continue;
         }
+
+        let evidence = exits.entry((log.cluster, log.name())).or_default();
+        // A supervisor repeats its line while the server is down, and the first one is closest to the death.
+        let is_refused_start = is_of_entrypoint(&burst.first);
+        if (cause == ExitCause::Kill || is_refused_start) && burst.count > 1 {
+            evidence.push(ExitEvidence { cause, log: id, hit: burst.first.clone() });
+        }
+        evidence.push(ExitEvidence { cause, log: id, hit: burst.last().clone() });
     }
     exits
+}
+
+/// Returns how a server ended according to a burst of `rule` in `log`, or `None` if the burst shows no end.
+fn exit_cause(rule: &Rule, log: &Log, burst: &Burst) -> Option<ExitCause> {
+    // A server that logs an error about a setting which fails every start does not continue.
+    let fails_start = rule.resolved_by == Some(ResolvedBy::Setting)
+        && rule.severity == Severity::Critical
+        && rule.blame == Blame::Own;
+    let is_starting = log.process(burst.process).is_some_and(|process| !process.synced);
+    let is_abort = fails_start && is_starting && !rule.transfer && is_fatal(burst.last());
+
+    rule.ends.or(is_abort.then_some(ExitCause::Abort))
+}
+
+/// Returns whether the entrypoint of a container has logged a line.
+fn is_of_entrypoint(hit: &Hit) -> bool {
+    parse_line_prefix(&hit.text).is_some_and(|prefix| prefix.producer == Producer::Entrypoint)
 }
 
 /// Adds to the model each exit, such as an OOM kill, that follows everything that a server logged about itself.
@@ -89,53 +102,69 @@ pub(crate) fn record_exits<'a>(model: &mut ClusterModel<'a>, exits: &ExitsByNode
     for (&(cluster, name), evidence) in exits {
         let Some(log_id) = model.node(cluster, name).and_then(|node| node.log) else { continue };
         let log = &logs[log_id];
-        let process = log.last_process();
-        // A start that fails while it recovers the position has no start line, and so is no process of its own.
-        let shutdown = process.filter(|last| last.ending == ProcessEnding::Shutdown).and_then(|last| last.ended);
-        let is_failed_start = |exit: &&ExitEvidence| {
-            exit.cause == ExitCause::Abort
-                && exit.log == log_id
-                && shutdown.is_some_and(|end| exit.hit.position() > (end.file, end.line))
-        };
-        if let Some(ExitEvidence { hit, .. }) = evidence.iter().rfind(is_failed_start).filter(|_| !log.is_reversed()) {
-            model.record_exit(
-                (cluster, name),
-                OperationalState::Aborted,
-                Moment::of_hit(log_id, hit),
-                printable(&hit.text),
-            );
-        }
-        if log.is_reversed() || process.is_some_and(|last| last.has_ended() && last.ending != ProcessEnding::Unknown) {
+        if log.is_reversed() {
             continue;
         }
-        let last_line = log.last_activity();
-        for ExitEvidence { cause, log: source, hit } in evidence {
-            let is_last =
-                if *source == log_id { Some(hit.position()) >= last_line } else { hit.instant() >= log.end_time() };
-            let state = match cause {
-                ExitCause::Kill => OperationalState::Killed,
-                ExitCause::Crash => OperationalState::Crashed,
-                ExitCause::Abort => OperationalState::Aborted,
-                ExitCause::Stop if log.has_arbitrator_failed() => OperationalState::Aborted,
-                ExitCause::Stop => OperationalState::Stopped,
-                ExitCause::Hang if model.node(cluster, name).is_some_and(NodeHistory::is_serving) => {
-                    OperationalState::Unreachable
-                }
-                ExitCause::Systemd | ExitCause::Probe | ExitCause::Hang => continue,
-            };
-            // The entrypoint of a container runs only when no server does.
-            let is_of_entrypoint =
-                parse_line_prefix(&hit.text).is_some_and(|prefix| prefix.producer == Producer::Entrypoint);
-            let has_served = process.is_some_and(|last| last.synced && last.is_running() && last.availability.in_group);
-            if *cause == ExitCause::Abort && is_last && is_of_entrypoint && has_served {
-                model.record_refused_start((cluster, name), Moment::of_hit(*source, hit), printable(&hit.text));
-                break;
-            }
-            if is_last {
-                model.record_exit((cluster, name), state, Moment::of_hit(*source, hit), printable(&hit.text));
-                break;
-            }
+
+        if let Some(hit) = abort_after_shutdown(log_id, log, evidence) {
+            let line = Moment::of_hit(log_id, hit);
+            model.record_exit((cluster, name), OperationalState::Aborted, line, printable(&hit.text));
         }
+
+        let has_known_end =
+            log.last_process().is_some_and(|last| last.has_ended() && last.ending != ProcessEnding::Unknown);
+        if !has_known_end {
+            record_final_exit(model, (cluster, name), log_id, evidence);
+        }
+    }
+}
+
+/// Returns the last line of an abort that follows the shutdown of the last server process in `log`.
+///
+/// A start that fails while it recovers the position has no start line, and so is no process of its own.
+fn abort_after_shutdown<'e>(log_id: LogId, log: &Log, evidence: &'e [ExitEvidence]) -> Option<&'e Hit> {
+    let shutdown = log.last_process().filter(|last| last.ending == ProcessEnding::Shutdown)?.ended?;
+    let is_failed_start = |exit: &&ExitEvidence| {
+        exit.cause == ExitCause::Abort && exit.log == log_id && exit.hit.position() > (shutdown.file, shutdown.line)
+    };
+    evidence.iter().rfind(is_failed_start).map(|exit| &exit.hit)
+}
+
+/// Records the first exit among `evidence` that follows everything in the server log of a node.
+fn record_final_exit<'a>(model: &mut ClusterModel<'a>, node: NodeKey<'a>, log_id: LogId, evidence: &[ExitEvidence]) {
+    let (cluster, name) = node;
+    let log = &model.logs()[log_id];
+    let last_line = log.last_activity();
+    let has_served =
+        log.last_process().is_some_and(|last| last.synced && last.is_running() && last.availability.in_group);
+
+    for ExitEvidence { cause, log: source, hit } in evidence {
+        let is_last =
+            if *source == log_id { Some(hit.position()) >= last_line } else { hit.instant() >= log.end_time() };
+        if !is_last {
+            continue;
+        }
+
+        let state = match cause {
+            ExitCause::Kill => OperationalState::Killed,
+            ExitCause::Crash => OperationalState::Crashed,
+            ExitCause::Abort => OperationalState::Aborted,
+            ExitCause::Stop if log.has_arbitrator_failed() => OperationalState::Aborted,
+            ExitCause::Stop => OperationalState::Stopped,
+            ExitCause::Hang if model.node(cluster, name).is_some_and(NodeHistory::is_serving) => {
+                OperationalState::Unreachable
+            }
+            ExitCause::Systemd | ExitCause::Probe | ExitCause::Hang => continue,
+        };
+
+        let line = Moment::of_hit(*source, hit);
+        // The entrypoint of a container runs only when no server does.
+        if *cause == ExitCause::Abort && is_of_entrypoint(hit) && has_served {
+            model.record_refused_start(node, line, printable(&hit.text));
+        } else {
+            model.record_exit(node, state, line, printable(&hit.text));
+        }
+        return;
     }
 }
 
@@ -152,19 +181,23 @@ pub(crate) fn node_states(model: &ClusterModel<'_>, exits: &ExitsByNode<'_>) -> 
             (None, Some(current)) if node.live.present.is_none() => status_from_interval(model, node, current),
             (None, _) => status_from_observation(node, present.state),
         };
+
         let PresentState { state, last_state, alive, has_own_evidence: own_log, suppressed_lines, .. } = present;
         // The last line about a node does not date a loss that only its absence from a later view shows.
         let since = status.since.filter(|_| state != OperationalState::Unreachable || status.state == state);
+
         let is_unproven = state == OperationalState::Unknown && alive.is_none();
         let missed = model.log_of(node).filter(|_| is_unproven).and_then(|log| model.missed_loss(log));
         let missed_loss = missed.map(|member| StateRemark::MissedLoss { peer: sanitize(member.name) });
         let alone = model.is_alone_after_bootstrap(node).then_some(StateRemark::AloneAfterBootstrap);
         let remark = status.remark.clone().or(missed_loss).or(alone);
+
         let state = if because == Sign::NotResponding { OperationalState::Stalled } else { state };
         let (is_arbitrator, as_of) = (node.is_arbitrator, as_of.map(ReportTimestamp::from));
         let status = NodeStatus { serves, because, as_of, is_arbitrator, ..status };
         states.push(NodeStatus { state, since, last_state, alive, own_log, suppressed_lines, remark, ..status });
     }
+
     states.sort_by(|left, right| left.node.cmp(&right.node));
     states
 }
@@ -187,9 +220,11 @@ fn status_from_interval(model: &ClusterModel<'_>, node: &NodeHistory<'_>, interv
     if interval.basis == Basis::Live {
         return status_from_observation(node, interval.state);
     }
+
     let log = &model.logs()[interval.start.log];
     let place = log_position(log, interval.start.position);
     let proof = QuotedLine { node: node_name(log), place, text: interval.reason.to_string() };
+
     // Pacemaker's agent finds a server gone only at its next operation.
     let is_noticed_later = interval.basis == Basis::PeerLog
         || (interval.basis == Basis::Host && detect_platform(log).manager == Some(Manager::Pacemaker));
@@ -220,23 +255,12 @@ fn status_with_log(model: &ClusterModel<'_>, node: &NodeHistory<'_>, log: &Log, 
     };
     let status = status_from_interval(model, node, current);
     let source = &model.logs()[current.start.log];
+
     match (current.state, model.process_of(current)) {
         (OperationalState::Stopped | OperationalState::Stopping, Some(process)) => {
             with_shutdown_initiator(status, process, current.start, exits)
         }
-        (OperationalState::Aborted, _) => {
-            // A start that fails before the server runs has no process of its own, and follows a shutdown.
-            let is_start =
-                |process: &ServerProcess| process.has_only_started() || process.ending == ProcessEnding::Shutdown;
-            let first = model.down_since(node).unwrap_or(current);
-            let startup_failed = log.last_process().is_some_and(is_start) || first.state == OperationalState::Killed;
-            let NodeStatus { since, may_have_begun_earlier, .. } = status_from_interval(model, node, first);
-            let may_have_begun_earlier = may_have_begun_earlier
-                || model.is_of_failed_start(first)
-                || first.basis == Basis::Host
-                || model.begins_after_departure(node);
-            NodeStatus { startup_failed, since, may_have_begun_earlier, ..status }
-        }
+        (OperationalState::Aborted, _) => with_start_of_abort(status, model, node, log, current),
         // This line shows how far the node got, whereas the first line of the state shows only that it began to join.
         (OperationalState::Joining, Some(process)) if let Some(position) = process.availability.post_processing => {
             let text = "Starting the MySQL server used for post-processing".to_owned();
@@ -250,6 +274,29 @@ fn status_with_log(model: &ClusterModel<'_>, node: &NodeHistory<'_>, log: &Log, 
         }
         _ => status,
     }
+}
+
+/// Adds since when a node whose `current` state is Aborted has been down, and whether it was a start that failed.
+fn with_start_of_abort(
+    status: NodeStatus,
+    model: &ClusterModel<'_>,
+    node: &NodeHistory<'_>,
+    log: &Log,
+    current: &StateInterval,
+) -> NodeStatus {
+    let first = model.down_since(node).unwrap_or(current);
+
+    // A start that fails before the server runs has no process of its own, and follows a shutdown.
+    let is_start = |process: &ServerProcess| process.has_only_started() || process.ending == ProcessEnding::Shutdown;
+    let startup_failed = log.last_process().is_some_and(is_start) || first.state == OperationalState::Killed;
+
+    let NodeStatus { since, may_have_begun_earlier, .. } = status_from_interval(model, node, first);
+    let may_have_begun_earlier = may_have_begun_earlier
+        || model.is_of_failed_start(first)
+        || first.basis == Basis::Host
+        || model.begins_after_departure(node);
+
+    NodeStatus { startup_failed, since, may_have_begun_earlier, ..status }
 }
 
 /// Records who initiated the shutdown that was logged at `request`: an SQL account, a liveness probe, systemd, or a
@@ -276,6 +323,7 @@ fn with_shutdown_initiator(
 /// Adds the node's systemd unit, and a command that shows what its log does not.
 fn with_check(mut status: NodeStatus, node: &NodeHistory<'_>, log: &Log, present: PresentState) -> NodeStatus {
     status.unit = node.live.unit.map(|(unit, _)| UnitState { name: sanitize(&unit.name), ..*unit });
+
     let can_be_queried = (present.alive.is_some() || present.suppressed_lines.is_some()) && !log.is_arbitrator();
     let is_stopped = present.state == OperationalState::Stopped && present.alive.is_none();
     if is_stopped && status.stopped_by != Some(ShutdownInitiator::Operator) {
@@ -285,6 +333,7 @@ fn with_check(mut status: NodeStatus, node: &NodeHistory<'_>, log: &Log, present
     } else if present.needs_check {
         status.run = liveness_command(log);
     }
+
     if present.state == OperationalState::Unreachable && status.state != present.state {
         status.since = None;
     }

@@ -10,6 +10,7 @@ use std::collections::BTreeSet;
 use galera_rca_document::node_names::NodeNames;
 use galera_rca_document::run_on_label;
 use galera_rca_log::parse::version::Version;
+use galera_rca_model::burst::Burst;
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::cluster::arbitrator::is_arbitrator;
 use galera_rca_model::cluster::service::Sign;
@@ -56,114 +57,59 @@ pub(crate) struct MatchPlaceholders<'a> {
 
 impl Placeholders for MatchPlaceholders<'_> {
     fn get(&self, name: &str, log: Option<LogId>) -> Option<(String, CaptureType)> {
-        let node = |name: Option<&str>| Some((name?.to_owned(), CaptureType::Node));
+        let text = |value: String| Some((value, CaptureType::Text));
+        let node = |name: &str| Some((name.to_owned(), CaptureType::Node));
+
         match name {
-            "node" => Some((self.blamed.names.as_ref()?.to_string(), CaptureType::Text)),
-            "observer" => node(Some(self.observer())),
-            "observers" => Some((self.observers.clone(), CaptureType::Text)),
-            "cluster_name_option" => {
-                let (name, log) = (self.blamed.names.as_ref()?.to_string(), self.blamed.log.map(|log| &self.logs[log]));
-                let option = if is_arbitrator(&name, log) { "the group option" } else { "wsrep_cluster_name" };
-                Some((option.to_owned(), CaptureType::Text))
-            }
+            "node" => text(self.blamed.names.as_ref()?.to_string()),
+            "observer" => node(self.observer()),
+            "observers" => text(self.observers.clone()),
+            "cluster_name_option" => text(self.cluster_name_option()?.to_owned()),
             "log" => Some((self.log_file(log?)?, CaptureType::Path)),
-            "write_directory" => {
-                // The server logs the paths within its data directory as relative ones.
-                let file = self.typed_capture("path").filter(|(path, _)| path.starts_with('/'));
-                let directory = file.and_then(|(path, _)| Some(Path::new(&path).parent()?.to_str()?.to_owned()));
-                directory.map(|path| (path, CaptureType::Path)).or_else(|| self.get("datadir", log))
-            }
-            "intended" => {
-                let rule = &self.compiled.rule;
-                let failed = Requirement::new(
-                    rule.fails.as_ref()?,
-                    &fill::fill_text(&rule.subject, &|name| self.typed_capture(name)),
-                )?;
-                Some((failed.intended_option()?.to_owned(), CaptureType::Identifier))
-            }
-            "member_addresses" => {
-                let address_of = |log: &'_ Log| {
-                    let seen = self.model.address_seen_by_peers(self.model.node(log.cluster, log.name())?);
-                    // Virtual machines can all have the same address on their first interface.
-                    let is_unique = |own: &&str| {
-                        let mut others = self.logs.iter().filter(|other| other.name() != log.name());
-                        is_specific_host(own) && others.all(|other| other.facts.get(LogFact::NodeAddress) != Some(*own))
-                    };
-                    seen.or(log.facts.get(LogFact::NodeAddress).filter(is_unique)).map(str::to_owned)
-                };
-                let addresses = self.other_members().filter_map(address_of);
-                let list = Vec::from_iter(BTreeSet::from_iter(addresses)).join(",");
-                (!list.is_empty()).then_some((list, CaptureType::Text))
-            }
+            "write_directory" => match self.directory_of_captured_path() {
+                Some(directory) => Some((directory, CaptureType::Path)),
+                None => self.get("datadir", log),
+            },
+            "intended" => Some((self.intended_option()?, CaptureType::Identifier)),
+            "member_addresses" => text(self.member_addresses()?),
             "seen_address" => {
                 let node = self.model.node_of_log(self.blamed.log?)?;
                 Some((self.model.address_seen_by_peers(node)?.to_owned(), CaptureType::Host))
             }
-            "address_owner" => {
-                let own = self.model.address_seen_by_peers(self.model.node_of_log(self.rule_match.log)?);
-                let owner = match own.is_some() && self.capture("peer_address").map(host_of) == own {
-                    true => "its own address, which points to its own firewall".to_owned(),
-                    false => self.peer()?.to_string(),
-                };
-                Some((owner, CaptureType::Text))
-            }
+            "address_owner" => text(self.describe_address_owner()?),
             "ended_tense" => {
                 let state = self.model.node_of_log(self.rule_match.log)?.present_state()?;
                 state.has_ended().then(|| ("was".to_owned(), CaptureType::Text))
             }
-            "unproven_death" => {
-                let node = self.model.node_of_log(self.rule_match.log)?;
-                let words = match node.present_state()? {
-                    OperationalState::Unreachable => "froze or died",
-                    _ if self.model.service_of(node).because == Sign::LostByPeers => "probably died",
-                    _ => return None,
-                };
-                Some((words.to_owned(), CaptureType::Text))
-            }
-            "member_cluster_name" => Some((self.model.last_cluster_name()?.to_owned(), CaptureType::Text)),
-            "plaintext_members" => {
-                let lacks_tls = |log: &&Log| {
-                    log.facts.get(LogFact::SslCert).is_none()
-                        && log.facts.get(LogFact::ListenAddress).is_some_and(|address| address.starts_with("tcp://"))
-                };
-                let names = Vec::from_iter(self.other_members().filter(lacks_tls).map(Log::name)).join(", ");
-                (!names.is_empty()).then_some((names, CaptureType::Text))
-            }
+            "unproven_death" => text(self.describe_unproven_death()?.to_owned()),
+            "member_cluster_name" => text(self.model.last_cluster_name()?.to_owned()),
+            "plaintext_members" => text(self.plaintext_members()?),
             "lost_member" => match self.model.members_lost_after(self.rule_match.span(self.model)?.first)[..] {
-                [only] => Some((only.to_owned(), CaptureType::Node)),
+                [only] => node(only),
                 _ => None,
             },
-            name @ ("peer_addresses" | "required_addresses") => {
-                let burst = match name {
-                    "peer_addresses" => self.rule_match.burst(self.model)?,
-                    _ => self.model.burst(*self.rule_match.supports.first()?)?,
-                };
-                let captures = burst.hits().flat_map(|hit| hit.captures());
-                let addresses =
-                    captures.filter(|(name, _)| name.ends_with("address")).map(|(_, address)| address.as_str());
-                let list = format_name_list(&Vec::from_iter(BTreeSet::from_iter(addresses)));
-                (!list.is_empty()).then_some((list, CaptureType::Text))
-            }
+            "peer_addresses" => text(list_addresses(self.rule_match.burst(self.model)?)?),
+            "required_addresses" => text(list_addresses(self.model.burst(*self.rule_match.supports.first()?)?)?),
             "exception_text" => {
                 let mut captures = self.rule_match.burst(self.model)?.hits().flat_map(|hit| hit.captures());
-                captures.find(|(name, _)| name == "what").map(|(_, text)| (text.to_string(), CaptureType::Text))
+                let (_, exception) = captures.find(|(name, _)| name == "what")?;
+                text(exception.to_string())
             }
             "no_handshake" => (self.capture("peer")? == NO_PEER_ID)
                 .then(|| ("the other end never answered".to_owned(), CaptureType::Text)),
-            "other_variables" => Some((self.describe_other_variables()?, CaptureType::Text)),
-            "repeated_joins" => Some((self.describe_repeated_joins()?, CaptureType::Text)),
+            "other_variables" => text(self.describe_other_variables()?),
+            "repeated_joins" => text(self.describe_repeated_joins()?),
             "member_provider" => {
                 let path = self.other_members().find_map(|log| log.facts.get(LogFact::Provider))?;
                 Some((path.to_owned(), CaptureType::Path))
             }
             "release" => Some((self.running_versions()?.server()?.to_string(), CaptureType::Word)),
             "donor_release" => Some((self.running_versions()?.donor()?.to_string(), CaptureType::Word)),
-            _ => self.typed_capture(name).or_else(|| match name {
-                "peer_address" => Some((with_group_port(self.peer_host()?), CaptureType::Address)),
-                "peer" => Some((self.peer()?.to_string(), CaptureType::Node)),
-                "donor" | "joiner" => node(self.node_in_role(name)),
-                _ => self.typed_fact(name, log?),
-            }),
+            _ if let Some(capture) = self.typed_capture(name) => Some(capture),
+            "peer_address" => Some((with_group_port(self.peer_host()?), CaptureType::Address)),
+            "peer" => Some((self.peer()?.to_string(), CaptureType::Node)),
+            "donor" | "joiner" => node(self.node_in_role(name)?),
+            _ => self.typed_fact(name, log?),
         }
     }
 
@@ -198,6 +144,7 @@ impl Placeholders for MatchPlaceholders<'_> {
             RunOn::Every => None,
             RunOn::Client => return self.client_target(),
         };
+
         let nodes: Vec<&str> = node_names.iter().flat_map(NodeNames::iter).collect();
         let targets = if nodes.is_empty() { self.candidate_nodes(on) } else { nodes.clone() };
         let description = match on {
@@ -205,20 +152,23 @@ impl Placeholders for MatchPlaceholders<'_> {
             RunOn::Peer if nodes.is_empty() => self.unnamed_peer_host().unwrap_or(run_on_label(on)).to_owned(),
             _ => node_names.as_ref().map_or_else(|| run_on_label(on).to_owned(), NodeNames::to_string),
         };
+
         let mut target_nodes: Vec<TargetNode> =
             targets.iter().take(MAX_LOGS).map(|name| self.target_node(name)).collect();
         // If no node other than the observer is known, the list of targets is probably incomplete.
         let is_known = !nodes.is_empty() || targets.iter().any(|name| *name != self.observer());
-        let are_all_logs = is_known && target_nodes.iter().all(|node| node.log.is_some());
+        let has_all_logs = is_known && target_nodes.iter().all(|node| node.log.is_some());
+
         target_nodes.sort_by_key(|node| node.log.is_none());
-        let first = if target_nodes.is_empty() { self.target_node("") } else { target_nodes.remove(0) };
+        let primary = if target_nodes.is_empty() { self.target_node("") } else { target_nodes.remove(0) };
         target_nodes.retain(|node| node.log.is_some());
+
         CommandTarget {
             description: sanitize(&description),
             nodes: nodes.into_iter().map(sanitize).collect(),
-            primary: first,
+            primary,
             others: target_nodes,
-            has_all_logs: are_all_logs,
+            has_all_logs,
         }
     }
 }
@@ -269,6 +219,77 @@ impl<'a> MatchPlaceholders<'a> {
         nodes
             .filter(|node| node.is_serving() && node.name != self.observer())
             .filter_map(|node| self.model.log_of(node))
+    }
+
+    /// Returns the option that sets the cluster name on the node at fault.
+    fn cluster_name_option(&self) -> Option<&'static str> {
+        let name = self.blamed.names.as_ref()?.to_string();
+        let log = self.blamed.log.map(|log| &self.logs[log]);
+        Some(if is_arbitrator(&name, log) { "the group option" } else { "wsrep_cluster_name" })
+    }
+
+    /// Returns the directory of the captured path, if that path is absolute. The server logs the paths within its data
+    /// directory as relative ones.
+    fn directory_of_captured_path(&self) -> Option<String> {
+        let (path, _) = self.typed_capture("path").filter(|(path, _)| path.starts_with('/'))?;
+        Some(Path::new(&path).parent()?.to_str()?.to_owned())
+    }
+
+    /// Returns the option that was probably meant by the one that the line rejects.
+    fn intended_option(&self) -> Option<String> {
+        let rule = &self.compiled.rule;
+        let condition = rule.fails.as_ref()?;
+        let subject = fill::fill_text(&rule.subject, &|name| self.typed_capture(name));
+        let failed = Requirement::new(condition, &subject)?;
+        Some(failed.intended_option()?.to_owned())
+    }
+
+    /// Returns the known addresses of the other members, sorted and joined by commas.
+    fn member_addresses(&self) -> Option<String> {
+        let addresses = self.other_members().filter_map(|log| self.address_of_member(log));
+        let list = Vec::from_iter(BTreeSet::from_iter(addresses)).join(",");
+        (!list.is_empty()).then_some(list)
+    }
+
+    /// Returns the address at which the peers see the node of `log`, or else the one that it logs for itself.
+    fn address_of_member(&self, log: &Log) -> Option<String> {
+        let seen = self.model.address_seen_by_peers(self.model.node(log.cluster, log.name())?);
+
+        // Virtual machines can all have the same address on their first interface.
+        let is_unique = |address: &&str| {
+            let mut others = self.logs.iter().filter(|other| other.name() != log.name());
+            is_specific_host(address) && others.all(|other| other.facts.get(LogFact::NodeAddress) != Some(*address))
+        };
+        seen.or(log.facts.get(LogFact::NodeAddress).filter(is_unique)).map(str::to_owned)
+    }
+
+    /// Says whose address the line names: that of a peer, or that of the observer itself.
+    fn describe_address_owner(&self) -> Option<String> {
+        let own_address = self.model.address_seen_by_peers(self.model.node_of_log(self.rule_match.log)?);
+        if own_address.is_some() && self.capture("peer_address").map(host_of) == own_address {
+            return Some("its own address, which points to its own firewall".to_owned());
+        }
+        Some(self.peer()?.to_string())
+    }
+
+    /// Returns the predicate for an observer whose death is likely but not proven.
+    fn describe_unproven_death(&self) -> Option<&'static str> {
+        let node = self.model.node_of_log(self.rule_match.log)?;
+        match node.present_state()? {
+            OperationalState::Unreachable => Some("froze or died"),
+            _ if self.model.service_of(node).because == Sign::LostByPeers => Some("probably died"),
+            _ => None,
+        }
+    }
+
+    /// Lists the other members whose group communication does not use TLS.
+    fn plaintext_members(&self) -> Option<String> {
+        let lacks_tls = |log: &&Log| {
+            log.facts.get(LogFact::SslCert).is_none()
+                && log.facts.get(LogFact::ListenAddress).is_some_and(|address| address.starts_with("tcp://"))
+        };
+        let names = Vec::from_iter(self.other_members().filter(lacks_tls).map(Log::name)).join(", ");
+        (!names.is_empty()).then_some(names)
     }
 
     /// Returns the host of a peer whose name is unknown: the address in the line or, if any peer will do, a host that
@@ -405,11 +426,13 @@ impl<'a> MatchPlaceholders<'a> {
         let captures = burst.hits().flat_map(|hit| hit.captures());
         let mut values = captures.filter(|(capture, _)| capture == name).map(|(_, value)| value.as_str());
         let mut value = values.next()?;
+
         if name == "table" && !value.contains('.') {
             // A query needs the schema, which only some of the lines about a table include.
             value =
                 values.find(|other| other.split_once('.').is_some_and(|(_, table)| table == value)).unwrap_or(value);
         }
+
         // Galera prints group members as `0.0 (db1)`.
         let is_node = self.compiled.rule.captures.get(name) == Some(&CaptureType::Node);
         let member = value.strip_suffix(')').and_then(|value| value.split_once(" (")).map(|(_, name)| name);
@@ -465,6 +488,14 @@ impl<'a> MatchPlaceholders<'a> {
             && matches!(value, "/etc/my.cnf" | "/etc/mysql/my.cnf" | "/etc/mysql/mariadb.cnf");
         (!is_include_only).then(|| (value.to_owned(), kind))
     }
+}
+
+/// Lists the distinct addresses that the lines of a burst have captured.
+fn list_addresses(burst: &Burst) -> Option<String> {
+    let captures = burst.hits().flat_map(|hit| hit.captures());
+    let addresses = captures.filter(|(name, _)| name.ends_with("address")).map(|(_, address)| address.as_str());
+    let list = format_name_list(&Vec::from_iter(BTreeSet::from_iter(addresses)));
+    (!list.is_empty()).then_some(list)
 }
 
 /// Appends Galera's default group communication port to a host, with brackets around an IPv6 address.

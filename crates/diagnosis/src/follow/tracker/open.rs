@@ -99,60 +99,93 @@ impl OpenIncident {
     ) {
         let before = self.status.clone();
         self.refresh(observed, level);
-        let effect = self.status.effect;
-        let has_changed = self.status.pages && effect != before.effect;
-        // With the last followed node, the user loses sight of the cluster.
-        let is_last_out = std::mem::replace(&mut self.had_observer, observed.has_observer) && !observed.has_observer;
-        let is_worse = (self.status.pages && is_last_out && effect == Impact::NodeOut)
-            || self.status.pages != before.pages
-            || (has_changed && (effect > self.worst_effect || effect >= Impact::SplitBrain));
-        self.worst_effect = self.worst_effect.max(effect);
+
+        let is_worse = self.is_worse_than(&before, observed);
+        self.had_observer = observed.has_observer;
+        self.worst_effect = self.worst_effect.max(self.status.effect);
         if is_worse {
             self.record_block(observed);
         }
+
         for event in &observed.events {
             events.extend(self.report_event(event, input.now));
         }
+
         let mut changes = Vec::new();
-        let was_down = before.effect == Impact::ClusterDown;
-        // If the last node dies silently, only its restart shows the outage, which can be over by the next analysis.
-        let has_outage_ended = (has_changed && was_down) || observed.restored_at > self.outages_known_until;
+        changes.extend(self.effect_news(before.effect, observed, is_worse).map(|news| (Change::Effect, news)));
         self.outages_known_until = self.outages_known_until.max(observed.restored_at);
-        if has_outage_ended && !observed.serving.is_empty() {
-            let outage = if was_down { "" } else { "The cluster was down. " };
-            let rest = if is_worse { String::new() } else { describe_effect(observed) };
-            let news = format!("{outage}Service is restored on {}. {rest}", name_list(&observed.serving));
-            changes.push((Change::Effect, news.trim_end().to_owned()));
-        } else if has_changed && !is_worse {
-            let end = if before.effect == Impact::SplitBrain { "The split brain has ended. " } else { "" };
-            changes.push((Change::Effect, format!("{end}{}", describe_effect(observed))));
-        }
         if is_worse {
             changes.push((Change::Worse, observed.details.impact.clone()));
         }
-        for cause in observed.causes.iter().filter(|cause| is_active && !(cause.is_warning && self.status.pages)) {
-            let is_certain = input.is_final || cause.doubtful_until <= Some(input.now);
-            if is_certain && remember(&mut self.causes, cause.key.clone()) {
-                changes.push((
-                    Change::Cause,
-                    format!("{}: {}", if cause.is_root { "Cause" } else { "Also" }, cause.title),
-                ));
-            }
+        if is_active {
+            changes.extend(self.report_causes(observed, input).into_iter().map(|news| (Change::Cause, news)));
+            changes.extend(self.report_step(observed, level, input).map(|news| (Change::NextStep, news)));
         }
-        // The advice on a warning or on an unrelated shutdown can wait until a failure is over.
-        let is_advice =
-            self.status.pages && level < Level::Failure && !(level == Level::Planned && observed.awaits_return);
-        if is_active && !is_advice && self.has_new_step(observed, input) {
-            self.record_step(observed);
-            changes.extend(describe_next_step(observed).map(|news| (Change::NextStep, news)));
-        }
+
+        let is_revised = before.rule != self.status.rule && !before.rule.is_empty();
         for (change, news) in changes {
             self.updates += 1;
             let mut event = self.event("updated", Some(observed), news, input.now);
             event.change = Some(change);
-            event.revises = (before.rule != self.status.rule && !before.rule.is_empty()).then(|| before.rule.clone());
+            event.revises = is_revised.then(|| before.rule.clone());
             events.push(FollowEvent::Updated(event));
         }
+    }
+
+    /// Returns whether the refreshed status is worse than `before`. `had_observer` and `worst_effect` must still be
+    /// those of the previous update.
+    fn is_worse_than(&self, before: &IncidentStatus, observed: &ObservedIncident) -> bool {
+        let effect = self.status.effect;
+        // With the last followed node, the user loses sight of the cluster.
+        let is_last_out = self.had_observer && !observed.has_observer && effect == Impact::NodeOut;
+        let has_worse_effect = effect != before.effect && (effect > self.worst_effect || effect >= Impact::SplitBrain);
+        self.status.pages != before.pages || (self.status.pages && (is_last_out || has_worse_effect))
+    }
+
+    /// Describes restored service, or a change from the effect `before` that is not for the worse.
+    fn effect_news(&self, before: Impact, observed: &ObservedIncident, is_worse: bool) -> Option<String> {
+        let has_changed = self.status.pages && self.status.effect != before;
+        let was_down = before == Impact::ClusterDown;
+        // If the last node dies silently, only its restart shows the outage, which can be over by the next analysis.
+        let has_outage_ended = (has_changed && was_down) || observed.restored_at > self.outages_known_until;
+
+        if has_outage_ended && !observed.serving.is_empty() {
+            let outage = if was_down { "" } else { "The cluster was down. " };
+            let rest = if is_worse { String::new() } else { describe_effect(observed) };
+            let news = format!("{outage}Service is restored on {}. {rest}", name_list(&observed.serving));
+            Some(news.trim_end().to_owned())
+        } else if has_changed && !is_worse {
+            let end = if before == Impact::SplitBrain { "The split brain has ended. " } else { "" };
+            Some(format!("{end}{}", describe_effect(observed)))
+        } else {
+            None
+        }
+    }
+
+    /// Records the causes that are new and can no longer be refuted, and returns a line for each.
+    fn report_causes(&mut self, observed: &ObservedIncident, input: &TrackerInput<'_>) -> Vec<String> {
+        let mut lines = Vec::new();
+        for cause in &observed.causes {
+            let is_minor = cause.is_warning && self.status.pages;
+            let is_certain = input.is_final || cause.doubtful_until <= Some(input.now);
+            if !is_minor && is_certain && remember(&mut self.causes, cause.key.clone()) {
+                let label = if cause.is_root { "Cause" } else { "Also" };
+                lines.push(format!("{label}: {}", cause.title));
+            }
+        }
+        lines
+    }
+
+    /// Records a new FIX that is due to be reported, and returns its text.
+    fn report_step(&mut self, observed: &ObservedIncident, level: Level, input: &TrackerInput<'_>) -> Option<String> {
+        // The advice on a warning or on an unrelated shutdown can wait until a failure is over.
+        let is_advice =
+            self.status.pages && level < Level::Failure && !(level == Level::Planned && observed.awaits_return);
+        if is_advice || !self.has_new_step(observed, input) {
+            return None;
+        }
+        self.record_step(observed);
+        describe_next_step(observed)
     }
 
     /// Takes the present status. An incident that has paged stays a failure, and its severity never falls.

@@ -51,6 +51,7 @@ pub(in crate::pipeline) fn add_chains<'a>(
     for incident in incidents.iter() {
         by_cluster.entry(incident.cluster).or_insert_with(|| ClusterEvents::new(model, incident.cluster));
     }
+
     let mut events: Vec<Vec<ChainEvent<'a>>> = vec![Vec::new(); incidents.len()];
     for (cluster, known) in &by_cluster {
         for (index, incident) in incidents.iter().enumerate().filter(|(_, incident)| incident.cluster == *cluster) {
@@ -62,6 +63,7 @@ pub(in crate::pipeline) fn add_chains<'a>(
             }
         }
     }
+
     for (incident, events) in incidents.iter_mut().zip(events) {
         let own = Vec::from_iter(incident.diagnoses.iter().filter_map(|rank| diagnoses.get(rank - 1)));
         add_chain(model, incident, events, &own);
@@ -91,6 +93,7 @@ fn find_incident(incidents: &[Incident], cluster: ClusterId, event: &ChainEvent<
     let instant = |time: Option<ReportTimestamp>| time.map(ReportTimestamp::instant);
     let has_begun = |from| instant(from) <= at.map(|at| at + CLOCK_SKEW);
     let has_not_ended = |to| at <= instant(to).map(|to| to + TimeDelta::seconds(1));
+
     // A failure that no log shows comes last, and has neither a start nor events.
     let incidents = match incidents.split_last() {
         Some((last, logged)) if last.is_open && last.from.is_none() && last.outages.is_empty() => logged,
@@ -100,6 +103,7 @@ fn find_incident(incidents: &[Incident], cluster: ClusterId, event: &ChainEvent<
     let candidates = begun.iter().enumerate();
     let candidates =
         candidates.filter(|(_, known)| known.cluster == cluster && (known.is_open || has_not_ended(known.to)));
+
     let has_node_out = |incident: &Incident| {
         incident.outages.iter().any(|outage| {
             let is_own = event.nodes.iter().any(|node| sanitize(node) == outage.node);
@@ -109,6 +113,7 @@ fn find_incident(incidents: &[Incident], cluster: ClusterId, event: &ChainEvent<
     candidates.max_by_key(|(index, incident)| (has_node_out(incident), *index)).map(|(index, _)| index)
 }
 
+/// Writes the `events` of an incident as its chain, and derives its root cause, recovery and prevention from that.
 fn add_chain<'a>(
     model: &ClusterModel<'_>,
     incident: &mut Incident,
@@ -127,31 +132,48 @@ fn add_chain<'a>(
     let mut chain: Vec<(KeyEvent, Option<&Link<'_>>)> = Vec::new();
     chain.extend(links.iter().map(|link| (write(model, link), Some(link))));
     for diagnosis in diagnoses {
-        let is_cause = diagnosis.severity >= Severity::Error && !diagnosis.is_symptom() && !diagnosis.follows_error;
-        let is_notable = is_cause || Some(diagnosis.rank) == incident.root;
-        let has_own_events =
-            diagnosis.origin.as_ref().is_some_and(|origin| origin.events.iter().any(|event| event.at.is_some()));
-        if is_notable && !explaining.contains(&diagnosis.rank) && diagnosis.source != Source::Model && !has_own_events {
-            let Some(event) = fault_event(diagnosis, incident) else { continue };
-            let second = |event: &KeyEvent| event.at.map(ReportTimestamp::truncated_to_second);
-            // Within one second, a fault follows what people did and precedes the recovery.
-            let precedes = |known: &KeyEvent| (second(known), known.is_recovery()) <= (second(&event), false);
-            chain.insert(chain.partition_point(|(known, _)| precedes(known)), (event, None));
+        if !explaining.contains(&diagnosis.rank)
+            && needs_fault_event(diagnosis, incident)
+            && let Some(event) = fault_event(diagnosis, incident)
+        {
+            let index = chain.partition_point(|(other, _)| precedes_fault(other, &event));
+            chain.insert(index, (event, None));
         }
     }
+
     let written = Vec::from_iter(chain.iter().map(|(event, _)| event.clone()));
     let kept = select_events(&written, MAX_EVENTS);
     let links = Vec::from_iter(kept.iter().map(|&index| chain[index].1));
     incident.events = kept.iter().map(|&index| written[index].clone()).collect();
-    for (index, event) in incident.events.iter_mut().enumerate() {
-        event.caused_by = links[index].and_then(|link| find_cause(link, &links));
+    for (event, link) in incident.events.iter_mut().zip(&links) {
+        event.caused_by = link.and_then(|link| find_cause(link, &links));
     }
+
     incident.split_brain |= links.iter().flatten().any(|link| is_split_brain(&link.event));
     choose_root_cause(incident, &links, diagnoses);
-    diagnoses.iter().for_each(|diagnosis| add_origin(incident, diagnosis));
+    for diagnosis in diagnoses {
+        add_origin(incident, diagnosis);
+    }
+
     let recoveries = incident.events.iter().filter(|event| event.is_recovery());
     incident.recovery = recoveries.map(|event| event.sentence(incident.from)).collect();
     incident.prevention = prevention::measures(incident, diagnoses);
+}
+
+/// Returns whether a diagnosis that explains no event is important enough to appear in the chain by itself.
+fn needs_fault_event(diagnosis: &Diagnosis, incident: &Incident) -> bool {
+    let is_cause = diagnosis.severity >= Severity::Error && !diagnosis.is_symptom() && !diagnosis.follows_error;
+    let is_notable = is_cause || Some(diagnosis.rank) == incident.root;
+    let has_own_events =
+        diagnosis.origin.as_ref().is_some_and(|origin| origin.events.iter().any(|event| event.at.is_some()));
+    is_notable && diagnosis.source != Source::Model && !has_own_events
+}
+
+/// Returns whether `event` comes before the start of a `fault` in a chain.
+fn precedes_fault(event: &KeyEvent, fault: &KeyEvent) -> bool {
+    let second = |event: &KeyEvent| event.at.map(ReportTimestamp::truncated_to_second);
+    // Within one second, a fault follows what people did and precedes the recovery.
+    (second(event), event.is_recovery()) <= (second(fault), false)
 }
 
 /// Begins the chain with the events that made the nodes differ, and makes the last of them the cause of the vote.
@@ -192,6 +214,7 @@ fn explain<'a>(events: Vec<ChainEvent<'a>>, diagnoses: &[&'a Diagnosis]) -> Vec<
     for link in links.iter_mut().filter(|link| is_operation(link)) {
         link.diagnosis = find_explanation(&link.event, &others);
     }
+
     let used = Vec::from_iter(links.iter().filter_map(|link| Some(link.diagnosis?.rank)));
     let unused = Vec::from_iter(others.iter().copied().filter(|found| !used.contains(&found.rank)));
     for link in links.iter_mut().filter(|link| !is_operation(link)) {
@@ -221,6 +244,7 @@ fn find_explanation<'a>(event: &ChainEvent<'_>, diagnoses: &[&'a Diagnosis]) -> 
         _ => (EvsTimeouts::DEFAULT.impact_window(), EvsTimeouts::DEFAULT.inactive),
     };
     let (from, to) = (at - lead, event.until.unwrap_or(at) + lag);
+
     let mut best = None;
     for &diagnosis in diagnoses {
         let Some((first, last)) = diagnosis.latest.filter(|_| may_explain(diagnosis, event)) else { continue };
@@ -232,6 +256,7 @@ fn find_explanation<'a>(event: &ChainEvent<'_>, diagnoses: &[&'a Diagnosis]) -> 
             best = best.max(Some((diagnosis.severity >= Severity::Error, began_during, Reverse(diagnosis.rank))));
         }
     }
+
     let (.., Reverse(rank)) = best?;
     diagnoses.iter().copied().find(|diagnosis| diagnosis.rank == rank)
 }
@@ -287,35 +312,52 @@ fn drop_implied_starts(mut links: Vec<Link<'_>>) -> Vec<Link<'_>> {
 
 /// Counts an event under its first occurrence if the node has only repeated the same failures in between.
 fn fold_repetitions(links: Vec<Link<'_>>) -> Vec<Link<'_>> {
-    let is_retry = |link: &Link<'_>| matches!(link.event.change, Change::StartFailed | Change::TransferFailed(_));
     // A node that keeps failing and returning would crowd out everything else.
     let is_crowded = links.len() > MAX_EVENTS;
     let mut last_of_node: BTreeMap<Vec<&str>, usize> = BTreeMap::new();
     last_of_node.extend(links.iter().enumerate().map(|(index, link)| (link.event.nodes.clone(), index)));
+
     let mut folded: Vec<Link<'_>> = Vec::new();
     for (index, link) in links.into_iter().enumerate() {
         let is_last = last_of_node.get(&link.event.nodes) == Some(&index);
         let may_skip_others = is_crowded && !is_last && !endangers_data(&link.event);
-        let mut first = None;
-        for earlier in folded.iter_mut().rev().filter(|_| is_retry(&link) || may_skip_others) {
-            if earlier.event.nodes == link.event.nodes && is_alike(earlier, &link) {
-                first = Some(earlier);
-                break;
-            }
-            let is_interruption = matches!(earlier.event.change, Change::Formed(_))
-                || (earlier.event.nodes == link.event.nodes && !is_retry(earlier));
-            if is_interruption && !may_skip_others {
-                break;
-            }
-        }
-        match first {
+
+        match find_first_occurrence(&mut folded, &link, may_skip_others) {
             Some(first) => {
-                (first.count, first.event.until) = (first.count + link.count, link.event.until.or(link.event.line.at))
+                first.count += link.count;
+                first.event.until = link.event.until.or(link.event.line.at);
             }
             None => folded.push(link),
         }
     }
     folded
+}
+
+/// Returns the one of `folded` that `link` repeats. Unless it `may_skip_others`, only a retry is a repetition, and the
+/// search ends at a new primary component or at another kind of event of the same nodes.
+fn find_first_occurrence<'f, 'a>(
+    folded: &'f mut [Link<'a>],
+    link: &Link<'_>,
+    may_skip_others: bool,
+) -> Option<&'f mut Link<'a>> {
+    let is_retry = |link: &Link<'_>| matches!(link.event.change, Change::StartFailed | Change::TransferFailed(_));
+    if !is_retry(link) && !may_skip_others {
+        return None;
+    }
+
+    for earlier in folded.iter_mut().rev() {
+        let has_same_nodes = earlier.event.nodes == link.event.nodes;
+        if has_same_nodes && is_alike(earlier, link) {
+            return Some(earlier);
+        }
+
+        let is_interruption =
+            matches!(earlier.event.change, Change::Formed(_)) || (has_same_nodes && !is_retry(earlier));
+        if is_interruption && !may_skip_others {
+            break;
+        }
+    }
+    None
 }
 
 /// Combines the same event on several nodes. Nodes that were shut down at different positions stay apart, because their
@@ -328,6 +370,7 @@ fn merge_simultaneous(links: Vec<Link<'_>>) -> Vec<Link<'_>> {
         };
         let is_mergeable =
             !matches!(link.event.change, Change::Formed(_) | Change::Discarded(_) | Change::Outvoted { .. });
+
         let mut same = None;
         for earlier in merged.iter_mut().rev().take_while(is_recent).filter(|_| is_mergeable) {
             if earlier.event.nodes.contains(&link.event.nodes[0]) || matches!(earlier.event.change, Change::Formed(_)) {
@@ -338,6 +381,7 @@ fn merge_simultaneous(links: Vec<Link<'_>>) -> Vec<Link<'_>> {
                 break;
             }
         }
+
         let Some(earlier) = same else {
             merged.push(link);
             continue;
@@ -371,10 +415,47 @@ fn endangers_data(event: &ChainEvent<'_>) -> bool {
     }
 }
 
+/// Writes a link as an event without its cause. It cites the decisive line of the diagnosis that gives its reason, or
+/// else its own line.
 fn write(model: &ClusterModel<'_>, link: &Link<'_>) -> KeyEvent {
     let Link { event, diagnosis, count } = link;
+
+    let lacks_bootstrap = diagnosis.is_some_and(|fault| has_only_met_fault(model, event, fault));
+    let explanation = diagnosis.filter(|diagnosis| !only_restates(diagnosis, event) && !lacks_bootstrap);
+    let reason = match explanation {
+        Some(diagnosis) => Some(diagnosis.title.clone()),
+        None => lacks_bootstrap.then(|| NO_BOOTSTRAP.to_owned()),
+    };
+
     let place = log_position(&model.logs()[event.line.log], event.line.position);
-    let times = match (count, &event.change) {
+    let decisive = explanation.and_then(decisive_line);
+    let (input, line) = decisive.map_or((place.input, place.line), |line| (line.input.clone(), line.line));
+
+    let times = describe_repetitions(event, *count);
+    KeyEvent {
+        kind: sentences::kind_of(&event.change),
+        at: event.line.at.map(Into::into),
+        until: event.until.map(Into::into),
+        nodes: event.nodes.iter().copied().map(sanitize).collect(),
+        seqno: event.seqno,
+        lost_seqnos: lost_seqnos(&event.change),
+        count: *count,
+        description: sanitize(&format!("{}{times}", sentences::describe(event))),
+        caused_by: None,
+        diagnosis: diagnosis.map(|diagnosis| diagnosis.rank),
+        reason,
+        endangers_data: endangers_data(event),
+        is_noticed_death: matches!(event.change, Change::Killed { is_time_unknown: false, .. }),
+        is_host_failure: matches!(event.change, Change::Killed { manner: Death::WithHost, .. }),
+        input,
+        line,
+        quote: decisive.map(message_of).or_else(|| quote_formation(model, event)),
+    }
+}
+
+/// Returns the end of the description of an event that has happened `count` times. It is empty for a single one.
+fn describe_repetitions(event: &ChainEvent<'_>, count: usize) -> String {
+    match (count, &event.change) {
         (0 | 1, _) => String::new(),
         // A repetition can have another donor or position, and the last one may be an event of its own.
         (_, Change::TransferFailed(Transfer { donor: Some(_), .. })) => {
@@ -386,46 +467,24 @@ fn write(model: &ClusterModel<'_>, link: &Link<'_>) -> KeyEvent {
         // Further ones may be told as failed starts.
         (_, Change::Crashed | Change::Unreachable { .. }) => format!(" ({count}+ times)"),
         _ => format!(" ({count} times)"),
-    };
-    let lost_seqnos = match &event.change {
-        Change::Discarded(loss) if let Writes::Proven { first, last, .. } = loss.divergence.writes => {
-            Some((first, last))
-        }
-        _ => None,
-    };
-    // These diagnoses only restate their event.
-    let is_restated = |diagnosis: &&Diagnosis| {
-        diagnosis.tags.contains(&Tag::Membership)
-            || (diagnosis.is_symptom()
-                && !(matches!(event.change, Change::StartFailed) && diagnosis.tags.contains(&Tag::FoundNoPrimary)))
-            || diagnosis.source == Source::Model
-            || endangers_data(event)
-    };
-    let lacks_bootstrap = diagnosis.is_some_and(|fault| has_only_met_fault(model, event, fault));
-    let reason = diagnosis.filter(|diagnosis| !is_restated(diagnosis) && !lacks_bootstrap);
-    let decisive = reason.and_then(|diagnosis| decisive_line(diagnosis));
-    let (input, line) = decisive.map_or((place.input, place.line), |line| (line.input.clone(), line.line));
-    KeyEvent {
-        kind: sentences::kind_of(&event.change),
-        at: event.line.at.map(Into::into),
-        until: event.until.map(Into::into),
-        nodes: event.nodes.iter().copied().map(sanitize).collect(),
-        seqno: event.seqno,
-        lost_seqnos,
-        count: *count,
-        description: sanitize(&format!("{}{times}", sentences::describe(event))),
-        caused_by: None,
-        diagnosis: diagnosis.map(|diagnosis| diagnosis.rank),
-        reason: reason
-            .map(|diagnosis| diagnosis.title.clone())
-            .or_else(|| lacks_bootstrap.then(|| NO_BOOTSTRAP.to_owned())),
-        endangers_data: endangers_data(event),
-        is_noticed_death: matches!(event.change, Change::Killed { is_time_unknown: false, .. }),
-        is_host_failure: matches!(event.change, Change::Killed { manner: Death::WithHost, .. }),
-        input,
-        line,
-        quote: decisive.map(message_of).or_else(|| quote_formation(model, event)),
     }
+}
+
+/// Returns the first and the last seqno that a change is proven to have discarded.
+fn lost_seqnos(change: &Change<'_>) -> Option<(i64, i64)> {
+    let Change::Discarded(loss) = change else { return None };
+    let Writes::Proven { first, last, .. } = loss.divergence.writes else { return None };
+    Some((first, last))
+}
+
+/// Returns whether a diagnosis only restates its event, and gives no reason for it.
+fn only_restates(diagnosis: &Diagnosis, event: &ChainEvent<'_>) -> bool {
+    let explains_failed_start =
+        matches!(event.change, Change::StartFailed) && diagnosis.tags.contains(&Tag::FoundNoPrimary);
+    diagnosis.tags.contains(&Tag::Membership)
+        || (diagnosis.is_symptom() && !explains_failed_start)
+        || diagnosis.source == Source::Model
+        || endangers_data(event)
 }
 
 /// Returns whether a start has waited in vain while no node with a log served, and `fault` is that of other such nodes.
@@ -510,55 +569,92 @@ fn find_cause(link: &Link<'_>, chain: &[Option<&Link<'_>>]) -> Option<usize> {
 
 /// Sets the title, the root cause and the trigger. `links` holds the source of each of the incident's events.
 fn choose_root_cause(incident: &mut Incident, links: &[Option<&Link<'_>>], diagnoses: &[&Diagnosis]) {
-    let find = |rank: Option<usize>| diagnoses.iter().find(|diagnosis| Some(diagnosis.rank) == rank);
+    let root_event = match find_danger_to_data(incident) {
+        Some(index) => {
+            set_root_event(incident, index, links[index]);
+            Some(index)
+        }
+        None => set_cause_of_outage(incident, diagnoses),
+    };
+
+    incident.diagnoses.sort_by_key(|rank| Some(*rank) != incident.root);
+    if let Some(index) = root_event {
+        incident.trigger = find_trigger(&incident.events, index);
+    }
+}
+
+/// Returns the index of the event that is the root cause because it has endangered or discarded data.
+fn find_danger_to_data(incident: &Incident) -> Option<usize> {
     let events = &incident.events;
     let loss = events.iter().position(|event| event.kind == EventKind::DataLoss && event.lost_seqnos.is_some());
-    let formation = loss.and_then(|loss| events[loss].caused_by).filter(|cause| events[*cause].endangers_data);
-    let formation =
-        formation.or_else(|| events.iter().position(|event| event.endangers_data && event.kind != EventKind::DataLoss));
-    let mut root_event =
-        formation.or(loss.filter(|_| incident.root.is_none() || incident.kind != IncidentKind::Failure));
-    if let Some(index) = root_event {
-        let (event, mut request) = (&events[index], None);
-        incident.title = match links[index].map(|link| &link.event) {
-            Some(source @ ChainEvent { change: Change::Formed(component), .. }) => {
-                request = sentences::request_newer_logs(component);
-                incident.is_split_unproven = request.is_some();
-                sanitize(&sentences::title_of_formation(source, component))
-            }
-            _ => event.description.clone(),
-        };
-        let effects = events.iter().filter(|other| other.caused_by == Some(index));
-        let sentences = [event].into_iter().chain(effects).map(|event| event.sentence(incident.from));
-        incident.cause = Some(Vec::from_iter(sentences.chain(request)).join(" "));
-        (incident.kind, incident.root) = (IncidentKind::Failure, event.diagnosis);
-    } else {
-        // The ranking has already put the cause of an open incident's worst effect first.
-        let outage_cause = cause_of_cluster_outage(incident).filter(|_| !incident.is_open);
-        let is_failure = incident.kind == IncidentKind::Failure;
-        if let Some(last) = outage_cause.filter(|last| is_failure && is_shutdown_of_cluster(&events[..=*last])) {
-            // A cause precedes its effect, so a start that failed during the outage did not cause it.
-            let stops = events[..=last].iter().map(|stop| stop.sentence(incident.from));
-            incident.cause = Some(Vec::from_iter(stops).join(" "));
-            (incident.root, incident.title) = (None, "All nodes were shut down".to_owned());
-        } else if let Some(root) = find(outage_cause.and_then(|index| events[index].diagnosis)).or(find(incident.root))
-        {
-            (incident.root, incident.title, incident.cause) =
-                (Some(root.rank), root.title.clone(), Some(root.cause.clone()));
-            root_event = events.iter().position(|event| event.diagnosis == Some(root.rank));
+
+    let cause_of_loss = loss.and_then(|loss| events[loss].caused_by).filter(|cause| events[*cause].endangers_data);
+    let first_formation = events.iter().position(|event| event.endangers_data && event.kind != EventKind::DataLoss);
+    let is_diagnosed_failure = incident.root.is_some() && incident.kind == IncidentKind::Failure;
+    cause_of_loss.or(first_formation).or(loss.filter(|_| !is_diagnosed_failure))
+}
+
+/// Makes the event at `index`, whose source is `link`, the root cause of an incident, which is then a failure.
+fn set_root_event(incident: &mut Incident, index: usize, link: Option<&Link<'_>>) {
+    let events = &incident.events;
+    let event = &events[index];
+
+    let mut request = None;
+    incident.title = match link.map(|link| &link.event) {
+        Some(source @ ChainEvent { change: Change::Formed(component), .. }) => {
+            request = sentences::request_newer_logs(component);
+            incident.is_split_unproven = request.is_some();
+            sanitize(&sentences::title_of_formation(source, component))
         }
+        _ => event.description.clone(),
+    };
+
+    let effects = events.iter().filter(|other| other.caused_by == Some(index));
+    let sentences = [event].into_iter().chain(effects).map(|event| event.sentence(incident.from));
+    incident.cause = Some(Vec::from_iter(sentences.chain(request)).join(" "));
+    incident.kind = IncidentKind::Failure;
+    incident.root = event.diagnosis;
+}
+
+/// Makes what has stopped the whole cluster the root cause, or else keeps the diagnosis that the ranking has chosen.
+/// Returns the index of the first event that the root diagnosis explains.
+fn set_cause_of_outage(incident: &mut Incident, diagnoses: &[&Diagnosis]) -> Option<usize> {
+    // The ranking has already put the cause of an open incident's worst effect first.
+    let outage_cause = cause_of_cluster_outage(incident).filter(|_| !incident.is_open);
+    let events = &incident.events;
+
+    if let Some(last) = outage_cause
+        && incident.kind == IncidentKind::Failure
+        && is_shutdown_of_cluster(&events[..=last])
+    {
+        // A cause precedes its effect, so a start that failed during the outage did not cause it.
+        let stops = events[..=last].iter().map(|stop| stop.sentence(incident.from));
+        incident.cause = Some(Vec::from_iter(stops).join(" "));
+        incident.root = None;
+        incident.title = "All nodes were shut down".to_owned();
+        return None;
     }
-    incident.diagnoses.sort_by_key(|rank| Some(*rank) != incident.root);
-    let Some(root) = root_event.map(|index| &events[index]) else { return };
-    // The shutdown with which a failed restart begins is a part of that fault.
-    let earlier = &events[..root_event.unwrap_or_default()];
-    let is_other = |event: &KeyEvent| {
+
+    let with_rank = |rank: Option<usize>| diagnoses.iter().find(|diagnosis| Some(diagnosis.rank) == rank);
+    let root = with_rank(outage_cause.and_then(|index| events[index].diagnosis)).or(with_rank(incident.root))?;
+    incident.root = Some(root.rank);
+    incident.title = root.title.clone();
+    incident.cause = Some(root.cause.clone());
+    events.iter().position(|event| event.diagnosis == Some(root.rank))
+}
+
+/// Returns the index of the first important event that precedes the root event and is no part of the same fault.
+fn find_trigger(events: &[KeyEvent], root_index: usize) -> Option<usize> {
+    let root = events.get(root_index)?;
+    let earlier = events.get(..root_index)?;
+
+    earlier.iter().position(|event| {
         let is_same_fault = event.diagnosis.is_some() && event.diagnosis == root.diagnosis;
+        // The shutdown with which a failed restart begins is a part of that fault.
         let is_restart =
             event.kind == EventKind::Stop && event.nodes == root.nodes && !root.endangers_data && earlier.len() == 1;
         event.importance() > 1 && !is_same_fault && !is_restart
-    };
-    incident.trigger = earlier.iter().position(is_other);
+    })
 }
 
 /// Returns whether the `events` up to the outage of the whole cluster are nothing but clean shutdowns.

@@ -48,12 +48,7 @@ pub(super) struct ListedIncident<'a> {
 /// Returns the incidents that have a fault, or in which a member of the main cluster left service, in the order of
 /// their start. The first start of a node is no incident by itself.
 pub(super) fn list<'a>(effects: &ClusterEffects<'a>, faults: &[Fault<'_>]) -> Vec<ListedIncident<'a>> {
-    let new = |id: IncidentId| {
-        let known = effects.incidents.get(id);
-        let (number, severity, outages) = Default::default();
-        let (from, to, is_open, cluster) = (known.from, known.to, known.is_open, known.cluster);
-        ListedIncident { id, number, is_open, from, to, cluster, has_unlogged_failures: false, severity, outages }
-    };
+    let new = |id: IncidentId| ListedIncident::new(id, effects);
     let mut by_id: BTreeMap<IncidentId, ListedIncident<'a>> = BTreeMap::new();
     for node in effects.model.nodes() {
         for outage in &node.outages {
@@ -63,25 +58,16 @@ pub(super) fn list<'a>(effects: &ClusterEffects<'a>, faults: &[Fault<'_>]) -> Ve
     }
     for fault in faults.iter().filter(|fault| fault.root.severity >= Severity::Warning) {
         let Some(id) = fault.root.scope.incident else { continue };
-        let (incident, root) = (by_id.entry(id).or_insert_with(|| new(id)), &fault.root);
-        incident.severity = incident.severity.max(Some(root.severity));
-        incident.is_open |= fault.effect.is_some();
-        // A cause precedes its outage, and the lines of an open fault continue after the outage has begun.
-        if let Some((first, last)) = root.observed.latest.filter(|_| root.severity >= Severity::Error) {
-            let first_outage = incident.outages.iter().min_by_key(|(_, outage)| outage.start.at);
-            let earliest_death = first_outage
-                .filter(|_| root.scope.is_silent_end)
-                .and_then(|(node, outage)| effects.model.earliest_death(node, outage));
-            incident.from = incident.from.min(Some(first).max(root.observed.began).max(earliest_death));
-            incident.to = incident.to.max(Some(last));
-        }
+        by_id.entry(id).or_insert_with(|| new(id)).add_fault(fault, effects.model);
     }
+
     let mut listed = Vec::from_iter(by_id.into_values());
     listed.retain(|incident| incident.severity.is_some() || incident.has_reportable_outage(effects));
     listed.retain(|incident| !incident.is_only_first_start(faults));
     listed.sort_by_key(|incident| (incident.from, incident.to));
     listed.dedup_by(|later, earlier| earlier.absorb(later));
     add_unlogged_failures(&mut listed, effects, faults);
+
     for (incident, number) in listed.iter_mut().zip(1..) {
         incident.number = number;
         incident.outages.sort_by_key(|(_, outage)| outage.start.at);
@@ -144,6 +130,39 @@ pub(super) fn keep_downtime(model: &ClusterModel<'_>, incidents: &mut [Incident]
 }
 
 impl ListedIncident<'_> {
+    /// Creates the entry for an incident of the model, without its number, outages and faults.
+    fn new(id: IncidentId, effects: &ClusterEffects<'_>) -> Self {
+        let incident = effects.incidents.get(id);
+        Self {
+            id,
+            number: 0,
+            is_open: incident.is_open,
+            from: incident.from,
+            to: incident.to,
+            cluster: incident.cluster,
+            has_unlogged_failures: false,
+            severity: None,
+            outages: Vec::new(),
+        }
+    }
+
+    /// Extends the severity and the period of an incident that has its outages by one of its faults.
+    fn add_fault(&mut self, fault: &Fault<'_>, model: &ClusterModel<'_>) {
+        let root = &fault.root;
+        self.severity = self.severity.max(Some(root.severity));
+        self.is_open |= fault.effect.is_some();
+
+        // A cause precedes its outage, and the lines of an open fault continue after the outage has begun.
+        let Some((first, last)) = root.observed.latest.filter(|_| root.severity >= Severity::Error) else { return };
+        let first_outage = self.outages.iter().min_by_key(|(_, outage)| outage.start.at);
+        let earliest_death = match first_outage {
+            Some((node, outage)) if root.scope.is_silent_end => model.earliest_death(node, outage),
+            _ => None,
+        };
+        self.from = self.from.min(Some(first).max(root.observed.began).max(earliest_death));
+        self.to = self.to.max(Some(last));
+    }
+
     /// Returns whether nodes have only started for the first time, with warnings that are resolved.
     fn is_only_first_start(&self, faults: &[Fault<'_>]) -> bool {
         let is_open = |fault: &Fault<'_>| fault.root.scope.incident == Some(self.id) && fault.root.is_open();
@@ -213,6 +232,7 @@ impl ListedIncident<'_> {
             node.intervals_of(outage).iter().take(2).any(|interval| interval.state == OperationalState::Killed)
         });
         let start = self.from.filter(|_| has_died).or(first.start.at)?;
+
         // This spares most incidents the search of all their outages.
         model.latest_start(node, first).filter(|latest| *latest > start)?;
         let latest = self.outages.iter().filter_map(|(node, outage)| model.latest_start(node, outage)).min()?;
@@ -227,27 +247,17 @@ impl ListedIncident<'_> {
         cluster_outages: &[ClusterOutage],
     ) -> Incident {
         // An open warning ranks above a failure that is over, but does not explain it.
-        let root = diagnoses.iter().find(|found| found.severity >= Severity::Error).or(diagnoses.first());
-        let mut outages = Vec::new();
-        for (node, outage) in &self.outages {
-            let (from, to) = (outage.start.at, outage.end.and_then(|end| end.at));
-            let index = node.outages.iter().position(|known| std::ptr::eq(known, *outage)).unwrap_or_default();
-            outages.push(NodeOutage {
-                node: sanitize(node.name),
-                from: from.map(Into::into),
-                to: to.map(Into::into),
-                index,
-            });
-        }
+        let root = diagnoses.iter().find(|diagnosis| diagnosis.severity >= Severity::Error).or(diagnoses.first());
+
+        let outages = Vec::from_iter(self.outages.iter().map(|(node, outage)| write_outage(node, outage)));
         let nodes: BTreeSet<&str> = outages.iter().map(|outage| outage.node.as_str()).collect();
         let nodes = Vec::from_iter(nodes);
-        let is_own = |outage: &&ClusterOutage| {
-            let start = Some(outage.from.instant());
-            self.cluster == ClusterId::MAIN && self.outages.iter().any(|(_, own)| own.start.at == start)
-        };
-        let symptoms =
-            || diagnoses.iter().filter(|found| found.source == Source::Log).flat_map(|found| &found.explains);
-        let mut tags = diagnoses.iter().map(|found| &found.tags).chain(symptoms().map(|symptom| &symptom.tags));
+
+        let logged = diagnoses.iter().filter(|diagnosis| diagnosis.source == Source::Log);
+        let symptoms = Vec::from_iter(logged.flat_map(|diagnosis| &diagnosis.explains));
+        let split_brain = diagnoses.iter().any(|diagnosis| diagnosis.tags.contains(&Tag::SplitBrain))
+            || symptoms.iter().any(|symptom| symptom.tags.contains(&Tag::SplitBrain));
+
         Incident {
             number: self.number,
             kind: self.kind(),
@@ -262,19 +272,25 @@ impl ListedIncident<'_> {
             diagnoses: diagnoses.iter().map(|diagnosis| diagnosis.rank).collect(),
             nodes: nodes.into_iter().map(str::to_owned).collect(),
             is_split_unproven: false,
-            cluster_outages: cluster_outages.iter().filter(is_own).copied().collect(),
+            cluster_outages: cluster_outages.iter().filter(|outage| self.has_cluster_outage(outage)).copied().collect(),
             blocked_commits: Vec::new(),
-            split_brain: tags.any(|tags| tags.contains(&Tag::SplitBrain)),
+            split_brain,
             data: None,
             cause: root.map(|root| root.cause.clone()),
             trigger: None,
             events: Vec::new(),
             recovery: Vec::new(),
             prevention: Vec::new(),
-            symptoms: symptoms().map(|symptom| symptom.count).sum(),
+            symptoms: symptoms.iter().map(|symptom| symptom.count).sum(),
             cluster: self.cluster,
             outages,
         }
+    }
+
+    /// Returns whether an outage of the main cluster began with the outage of a node in this incident.
+    fn has_cluster_outage(&self, cluster_outage: &ClusterOutage) -> bool {
+        let start = Some(cluster_outage.from.instant());
+        self.cluster == ClusterId::MAIN && self.outages.iter().any(|(_, outage)| outage.start.at == start)
     }
 
     fn title_without_cause(&self, nodes: &[&str]) -> String {
@@ -288,6 +304,16 @@ impl ListedIncident<'_> {
     }
 }
 
+/// Writes an outage of `node`, with its index among the outages of that node.
+fn write_outage(node: &NodeHistory<'_>, outage: &Outage) -> NodeOutage {
+    NodeOutage {
+        node: sanitize(node.name),
+        from: outage.start.at.map(Into::into),
+        to: outage.end.and_then(|end| end.at).map(Into::into),
+        index: node.outages.iter().position(|other| std::ptr::eq(other, outage)).unwrap_or_default(),
+    }
+}
+
 /// Returns the periods in which no node of the main cluster served clients, in cluster time.
 pub(super) fn cluster_outages(model: &ClusterModel<'_>) -> Vec<ClusterOutage> {
     let mut written = Vec::new();
@@ -295,6 +321,7 @@ pub(super) fn cluster_outages(model: &ClusterModel<'_>) -> Vec<ClusterOutage> {
         let to = outage.end.and_then(|end| end.at);
         let Some(from) = outage.earliest_start else { continue };
         let Some(end) = to.or_else(|| model.end_of_open_period(from)) else { continue };
+
         // A node may be back in the second in which the last one leaves, as in a rolling restart.
         if to.is_none() || end - from >= CLOCK_SKEW {
             let seconds = (end - from).num_seconds().max(0);
@@ -329,6 +356,7 @@ pub(super) fn blocked_commits(
         else {
             continue;
         };
+
         let departure = node.outages.iter().filter_map(|outage| outage.start.at).find(|start| *start >= from);
         // The server logs nothing when it resumes, so a later status shows only that one retry has passed.
         let resumed = diagnosis.is_resolved().then_some(last.max(from + DISK_FULL_RETRY));

@@ -37,6 +37,7 @@ pub(super) fn describe(event: &ChainEvent<'_>) -> String {
     let names = format_name_list(&event.nodes);
     let (was, its) = if event.nodes.len() == 1 { ("was", "its") } else { ("were", "their") };
     let position = event.seqno.map(|seqno| format!(" at seqno {seqno}")).unwrap_or_default();
+
     match &event.change {
         Change::Stopped => format!("{names} {was} shut down{position}"),
         Change::Killed { is_time_unknown, manner: Death::WithHost } => {

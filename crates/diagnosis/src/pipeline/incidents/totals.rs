@@ -5,8 +5,9 @@ use std::collections::BTreeMap;
 
 use chrono::NaiveDateTime;
 use galera_rca_document::Document;
-use galera_rca_document::incident::{Availability, IncidentTotals, NodeAvailability, RecurringCause};
+use galera_rca_document::incident::{Availability, Incident, IncidentTotals, NodeAvailability, RecurringCause};
 use galera_rca_document::timestamp::ReportTimestamp;
+use galera_rca_model::cluster::coverage::Coverage;
 use galera_rca_model::cluster::{ClusterModel, NodeHistory};
 use galera_rca_model::ids::ClusterId;
 use galera_rca_rules::table::RuleTable;
@@ -33,48 +34,67 @@ pub(in crate::pipeline) fn totals(
     document: &Document,
     read: ReadSummary,
 ) -> Option<IncidentTotals> {
-    let logs = model.logs().iter().filter(|log| log.cluster == ClusterId::MAIN);
-    let start = logs.filter_map(|log| log.cluster_time(log.files.iter().find_map(|file| file.first_time))).min()?;
-    let incidents = || document.incidents.iter().filter(|incident| incident.cluster == ClusterId::MAIN);
+    let incidents = Vec::from_iter(document.incidents.iter().filter(|incident| incident.cluster == ClusterId::MAIN));
     let without_service =
-        incidents().flat_map(|incident| incident.cluster_outages.iter().chain(&incident.blocked_commits));
+        incidents.iter().flat_map(|incident| incident.cluster_outages.iter().chain(&incident.blocked_commits));
     let without_service = Vec::from_iter(without_service.map(|period| downtime(period.from, period.to)));
-    // Only a collection may show an outage that began after the last line.
-    let last_outage = incidents().flat_map(|incident| &incident.outages).filter_map(|outage| outage.from).max();
-    let end = model.end_time().max(without_service.iter().filter_map(|(_, end)| *end).max())?;
-    let end = last_outage.map_or(end, |from| end.max(from.instant()));
+
+    let Period { from: start, to: end } = period_of_evidence(model, &incidents, &without_service)?;
     let covered = Period { from: start.max(read.since.unwrap_or(start)), to: end.min(read.until.unwrap_or(end)) };
     if covered.to < covered.from {
         return None;
     }
+
     let forgotten_until = model.forgotten_until(table);
     let retained = Period {
         from: covered.from.max(forgotten_until.unwrap_or(start)),
         to: covered.to.min(model.end_of_confirmed_time().unwrap_or(end)),
     };
-    let (mut nodes, mut ssts) = (Vec::new(), 0);
-    for node in model.nodes_of(ClusterId::MAIN) {
-        ssts += node.ssts.iter().filter_map(|sst| sst.at).filter(|at| (covered.from..=covered.to).contains(at)).count();
 
-        let name = sanitize(node.name);
-        let own = incidents().flat_map(|incident| &incident.outages).filter(|outage| outage.node == name);
-        let outages = Vec::from_iter(own.filter_map(|outage| Some(downtime(outage.from?, outage.to))));
-        if let Some(availability) =
-            availability(retained, first_service(node), &outages).filter(|_| !node.has_clock_step())
-        {
-            nodes.push(NodeAvailability { node: name, availability });
-        }
-    }
+    let nodes = model.nodes_of(ClusterId::MAIN).filter_map(|node| node_availability(node, &incidents, retained));
+    let sst_times = model.nodes_of(ClusterId::MAIN).flat_map(|node| &node.ssts).filter_map(|sst| sst.at);
+    let ssts = sst_times.filter(|at| (covered.from..=covered.to).contains(at)).count();
 
     Some(IncidentTotals {
         from: covered.from.into(),
         to: covered.to.into(),
         cluster: cluster_availability(model, retained, without_service),
-        nodes,
+        nodes: nodes.collect(),
         gaps: describe_gaps(model, forgotten_until.filter(|until| *until > covered.from)),
         ssts,
         recurring: recurring_causes(document),
     })
+}
+
+/// Returns the period from the first line of the main cluster to the last line or the last change in its `incidents`.
+fn period_of_evidence(
+    model: &ClusterModel<'_>,
+    incidents: &[&Incident],
+    without_service: &[Downtime],
+) -> Option<Period> {
+    let logs = model.logs().iter().filter(|log| log.cluster == ClusterId::MAIN);
+    let start = logs.filter_map(|log| log.cluster_time(log.files.iter().find_map(|file| file.first_time))).min()?;
+
+    let last_recovery = without_service.iter().filter_map(|(_, end)| *end).max();
+    let end = model.end_time().max(last_recovery)?;
+
+    // Only a collection may show an outage that began after the last line.
+    let last_outage = incidents.iter().flat_map(|incident| &incident.outages).filter_map(|outage| outage.from).max();
+    Some(Period { from: start, to: last_outage.map_or(end, |from| end.max(from.instant())) })
+}
+
+/// Adds up the outages that a node has in `incidents`. Returns `None` if its clock has stepped, or no time is covered.
+fn node_availability(node: &NodeHistory<'_>, incidents: &[&Incident], period: Period) -> Option<NodeAvailability> {
+    if node.has_clock_step() {
+        return None;
+    }
+
+    let name = sanitize(node.name);
+    let outages = incidents.iter().flat_map(|incident| &incident.outages).filter(|outage| outage.node == name);
+    let downtimes = Vec::from_iter(outages.filter_map(|outage| Some(downtime(outage.from?, outage.to))));
+
+    let availability = availability(period, first_service(node), &downtimes)?;
+    Some(NodeAvailability { node: name, availability })
 }
 
 fn downtime(from: ReportTimestamp, to: Option<ReportTimestamp>) -> Downtime {
@@ -93,6 +113,7 @@ fn cluster_availability(model: &ClusterModel<'_>, period: Period, mut outages: V
     {
         return None;
     }
+
     let since = model.data_nodes_of(ClusterId::MAIN).filter_map(first_service).min();
     outages.sort();
     // Commits may still have been blocked when the nodes went down.
@@ -117,6 +138,7 @@ fn availability(period: Period, in_service_since: Option<NaiveDateTime>, outages
         outages: 0,
         down_since: None,
     };
+
     for &(start, end) in outages {
         let is_open = end.is_none();
         let (start, end) = (start.max(from), end.unwrap_or(period.to).min(period.to));
@@ -129,51 +151,68 @@ fn availability(period: Period, in_service_since: Option<NaiveDateTime>, outages
     (result.covered_seconds > 0).then_some(result)
 }
 
+/// Returns a sentence for each reason for which the totals may be incomplete.
 fn describe_gaps(model: &ClusterModel<'_>, forgotten_until: Option<NaiveDateTime>) -> Vec<String> {
-    let format = |time: NaiveDateTime| ReportTimestamp::from(time).format_date_time();
     let mut gaps = Vec::new();
     if let Some(until) = forgotten_until {
         gaps.push(format!(
             "Incidents before {} may be missing or lack their cause, because older records were discarded to limit \
              memory use. galera-rca incidents keeps about a thousand incidents.",
-            format(until)
+            format_time(until)
         ));
     }
     if let Some(end) = model.end_of_confirmed_time() {
         gaps.push(format!(
             "Only one log continues after {}, and its clock may be wrong. The durations exclude that period.",
-            format(end)
+            format_time(end)
         ));
     }
     if model.cluster_outages(ClusterId::MAIN).iter().any(|outage| outage.latest_start.is_some()) {
         gaps.push("The servers died at an unknown time. The downtime counts from their last sign of life.".to_owned());
     }
+
     for node in model.nodes_of(ClusterId::MAIN) {
         if let Some(tail) = node.lost_tails().next_back() {
-            gaps.push(sanitize(&format!("The log of {} has lost lines after {}.", node.name, format(tail.from))));
+            gaps.push(sanitize(&format!("The log of {} has lost lines after {}.", node.name, format_time(tail.from))));
         }
     }
+
     let without_log = model.data_nodes_of(ClusterId::MAIN).filter(|node| node.log.is_none());
     let without_log = Vec::from_iter(without_log.map(|node| node.name));
     if !without_log.is_empty() {
         gaps.push(sanitize(&format!("There is no log of {}.", format_name_list(&without_log))));
     }
-    for found in model.coverage().iter().filter(|found| model.logs()[found.log].cluster == ClusterId::MAIN) {
-        let name = node_name(&model.logs()[found.log]);
-        if let Some(start) = found.late_start {
-            gaps.push(format!("The log of {name} begins at {}, when its server was already running.", format(start)));
-        }
-        if let Some(end) = found.early_end {
-            gaps.push(format!("The log of {name} ends at {}, earlier than the others.", format(end)));
-        }
-        if !found.missing_rotations.is_empty() {
-            gaps.push(format!("A rotated file is missing from the log of {name}."));
-        }
-        if found.suppressed_lines > 0 {
-            gaps.push(format!("journald dropped {} lines from the log of {name}.", found.suppressed_lines));
+
+    for coverage in model.coverage() {
+        let log = &model.logs()[coverage.log];
+        if log.cluster == ClusterId::MAIN {
+            gaps.extend(describe_gaps_in_log(&node_name(log), coverage));
         }
     }
     gaps
+}
+
+/// Returns a sentence for each part that is missing from the log of the node `name`.
+fn describe_gaps_in_log(name: &str, coverage: &Coverage) -> Vec<String> {
+    let mut gaps = Vec::new();
+    if let Some(start) = coverage.late_start {
+        gaps.push(format!("The log of {name} begins at {}, when its server was already running.", format_time(start)));
+    }
+    if let Some(end) = coverage.early_end {
+        gaps.push(format!("The log of {name} ends at {}, earlier than the others.", format_time(end)));
+    }
+    if !coverage.missing_rotations.is_empty() {
+        gaps.push(format!("A rotated file is missing from the log of {name}."));
+    }
+    if coverage.suppressed_lines > 0 {
+        gaps.push(format!("journald dropped {} lines from the log of {name}.", coverage.suppressed_lines));
+    }
+    gaps
+}
+
+/// Formats a cluster time with its date.
+fn format_time(time: NaiveDateTime) -> String {
+    ReportTimestamp::from(time).format_date_time()
 }
 
 fn recurring_causes(document: &Document) -> Vec<RecurringCause> {
@@ -183,6 +222,7 @@ fn recurring_causes(document: &Document) -> Vec<RecurringCause> {
             by_rule.entry(&root.rule).or_default().push(incident.number);
         }
     }
+
     let mut causes = Vec::new();
     for (rule, incidents) in by_rule.into_iter().filter(|(_, incidents)| incidents.len() > 1) {
         causes.push(RecurringCause { rule: rule.to_owned(), incidents });

@@ -55,42 +55,46 @@ type Facts = Option<BTreeMap<String, String>>;
 /// Returns one lead for each source of facts in which a node of the failure differs. If there is none, returns the provider
 /// options that differ from their defaults and concern the failed operation.
 pub(super) fn find(failure: &Failure<'_>, written: &[OwnSetting<'_>]) -> Vec<Lead> {
-    let nodes = Vec::from_iter(failure.model.nodes().filter(|node| !node.is_arbitrator));
     let of_host =
         |read: fn(&HostFacts) -> Facts| move |node: &NodeHistory<'_>| read(&failure.configuration(node)?.host);
     let compare = |source: &str, facts: &dyn Fn(&NodeHistory<'_>) -> Facts| {
-        let known = Vec::from_iter(nodes.iter().filter_map(|node| Some((node.name, facts(node)?))));
-        to_lead(failure, source, &with_places(differing(failure, &known), written, |_| false))
+        let items = differing(failure, &facts_by_node(failure, facts));
+        to_lead(failure, source, &with_places(items, written, |_| false))
     };
-    let units =
-        Vec::from_iter(nodes.iter().filter_map(|node| Some((node.name, unit(&failure.configuration(node)?.host)?))));
-    let is_option = |line: &SettingLine<'_>| line.kind == SettingKind::Option;
-    let mut leads = Vec::from_iter(
-        [
-            compare("provider options", &|node| provider_options(failure, node)),
-            to_lead(failure, "server settings", &with_places(server_settings(failure), written, is_option)),
-            to_lead(
-                failure,
-                "systemd units",
-                &with_places(differing(failure, &units), written, |line| line.is_in_unit()),
-            ),
-            compare("options of the SST", &|node| Some(sst_options(failure.configuration(node)?))),
-            compare("file permissions", &of_host(permissions)),
-            compare("status counters", &|node| rising_counters(failure, node)),
-            compare("logged versions", &|node| versions(&failure.model.log_of(node)?.facts)),
-            compare("process limits", &of_host(limits)),
-            compare("data volumes", &of_host(data_volume)),
-            compare("network interfaces", &of_host(interfaces)),
-            compare("firewalls", &of_host(firewall)),
-            compare("installed programs", &of_host(programs)),
-        ]
-        .into_iter()
-        .flatten(),
-    );
+
+    let in_settings = with_places(server_settings(failure), written, |line| line.kind == SettingKind::Option);
+    let units = facts_by_node(failure, &of_host(unit));
+    let in_units = with_places(differing(failure, &units), written, |line| line.is_in_unit());
+
+    let by_source = [
+        compare("provider options", &|node| provider_options(failure, node)),
+        to_lead(failure, "server settings", &in_settings),
+        to_lead(failure, "systemd units", &in_units),
+        compare("options of the SST", &|node| Some(sst_options(failure.configuration(node)?))),
+        compare("file permissions", &of_host(permissions)),
+        compare("status counters", &|node| rising_counters(failure, node)),
+        compare("logged versions", &|node| versions(&failure.model.log_of(node)?.facts)),
+        compare("process limits", &of_host(limits)),
+        compare("data volumes", &of_host(data_volume)),
+        compare("network interfaces", &of_host(interfaces)),
+        compare("firewalls", &of_host(firewall)),
+        compare("installed programs", &of_host(programs)),
+    ];
+
+    let mut leads = Vec::from_iter(by_source.into_iter().flatten());
     if leads.is_empty() && !failure.has_likely_cause {
         leads.extend(changed_defaults(failure));
     }
     leads
+}
+
+/// Returns the name and the facts of each data node for which `read` has facts.
+fn facts_by_node<'a>(
+    failure: &Failure<'a>,
+    read: &dyn Fn(&NodeHistory<'_>) -> Facts,
+) -> Vec<(&'a str, BTreeMap<String, String>)> {
+    let data_nodes = failure.model.nodes().filter(|node| !node.is_arbitrator);
+    data_nodes.filter_map(|node| Some((node.name, read(node)?))).collect()
 }
 
 /// Returns the descriptions of the named `items`. Those that somebody has `written` come first and have their places. A
@@ -124,6 +128,7 @@ fn differing(failure: &Failure<'_>, known: &[(&str, BTreeMap<String, String>)]) 
             let value = facts.get(name).map_or(ABSENT, String::as_str);
             groups.entry(normalize(value)).or_insert((value, Vec::new())).1.push(node);
         }
+
         let mut groups = Vec::from_iter(groups.into_values());
         groups.sort_by_key(|(_, nodes)| nodes.len());
         if groups.len() > 1 && groups.iter().any(|(_, nodes)| sets_apart(failure, nodes)) {
@@ -163,6 +168,7 @@ fn provider_options(failure: &Failure<'_>, node: &NodeHistory<'_>) -> Facts {
         Some(files) => files.provider.options.iter().map(|option| (option.key.clone(), option.value.clone())).collect(),
         None => Some(logged_options(&failure.model.log_of(node)?.facts)).filter(|options| !options.is_empty())?,
     };
+
     let is_logged = failure.configuration(node).is_none();
     options.retain(|key, value| {
         let default = provider_option_specs().get(key).and_then(|spec| spec.default.as_deref());
@@ -247,11 +253,13 @@ fn unit(host: &HostFacts) -> Facts {
         let values = facts.entry(property.value.name.clone()).or_default();
         *values = format!("{values} {}", property.value.value).trim_start().to_owned();
     }
+
     // The directives say more than the names of their files.
     if host.unit_directives.is_some() {
         facts.remove("DropInPaths");
         return Some(facts);
     }
+
     // An argument can have a secret, or the name of the node.
     let arguments = host.unit_arguments.iter().flat_map(|arguments| &arguments.items);
     let names = arguments.filter_map(|argument| argument.value.argument.split('=').next());

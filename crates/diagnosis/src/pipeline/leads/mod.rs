@@ -75,54 +75,77 @@ pub(super) fn add_leads<'a>(
     if document.headline_diagnosis().is_none() {
         document.leads = lines::of_unknown_errors(document);
     }
+
     let is_only_forecast = !document.startup.is_empty() && !open.is_cluster_failure;
     if document.verdict != Verdict::Failure || document.describes_past() || is_only_forecast {
         return;
     }
+
     let unusual = UnusualLines::new(table, model.logs());
     lines::doubt_failures_beside_unknown_errors(document, model, &unusual);
-    let Some(failure) = find_failure(document, model, evidence) else {
-        if let Some(failure) = find_failure_with_likely_cause(document, model, evidence) {
-            let settings = own_settings::find(&failure);
-            document.leads = differences::find(&failure, &settings);
-            document.leads.truncate(MAX_LEADS);
-            open.inspections.extend(own_settings::to_check(&failure, &settings));
-        }
-        return;
-    };
-    let (mut leads, mut checks) = contradictions::find(&failure);
-    let settings = own_settings::find(&failure);
-    if checks.is_empty() {
-        checks.extend(own_settings::to_check(&failure, &settings));
+
+    if let Some(failure) = find_failure(document, model, evidence) {
+        add_leads_without_cause(document, open, &failure, &unusual);
+    } else if let Some(failure) = find_failure_with_likely_cause(document, model, evidence) {
+        let settings = own_settings::find(&failure);
+        document.leads = differences::find(&failure, &settings);
+        document.leads.truncate(MAX_LEADS);
+        open.inspections.extend(own_settings::to_check(&failure, &settings));
     }
-    let mut lines = lines::find(&failure, document, &unusual);
+}
+
+/// Adds the leads of all kinds and their checks, and says in the headline that the cause of `failure` is not known.
+fn add_leads_without_cause(
+    document: &mut Document,
+    open: &mut OpenFaults,
+    failure: &Failure<'_>,
+    unusual: &UnusualLines<'_>,
+) {
+    let (mut leads, mut checks) = contradictions::find(failure);
+    let settings = own_settings::find(failure);
+    if checks.is_empty() {
+        checks.extend(own_settings::to_check(failure, &settings));
+    }
+
+    let mut lines = lines::find(failure, document, unusual);
     let further_lines = lines.split_off(lines.len().min(PLACES_FOR_LINES));
-    leads.extend(lines.into_iter().chain(changes::find(&failure)).chain(differences::find(&failure, &settings)));
+    leads.extend(lines.into_iter().chain(changes::find(failure)).chain(differences::find(failure, &settings)));
+
     let free_places = MAX_LEADS.saturating_sub(leads.len());
     let end_of_lines =
         leads.partition_point(|lead| matches!(lead.kind, LeadKind::Contradiction | LeadKind::UnusualLine));
     leads.splice(end_of_lines..end_of_lines, further_lines.into_iter().take(free_places));
     leads.truncate(MAX_LEADS);
 
-    let names = Vec::from_iter(failure.nodes.iter().map(|node| sanitize(node.name)));
-    document.headline.text += &match document.headline_diagnosis().filter(|first| is_unproven(document, first)) {
+    let remark = describe_missing_cause(document, failure);
+    document.headline.text += &remark;
+    if !leads.is_empty() {
+        open.inspections.push(step_to_examine(&leads));
+    }
+    open.inspections.extend(checks);
+    document.leads = leads;
+}
+
+/// Returns the end of the headline, which says that `failure` has no proven cause.
+fn describe_missing_cause(document: &Document, failure: &Failure<'_>) -> String {
+    match document.headline_diagnosis().filter(|first| is_unproven(document, first)) {
         // The headline says so already.
         Some(first) if document.has_refuted_cause(first) => String::new(),
         Some(first) if first.role == Some(Role::Cause) => "; an unrecognized error may be the cause".to_owned(),
         Some(_) => "; the cause is not known".to_owned(),
         None => {
+            let names = Vec::from_iter(failure.nodes.iter().map(|node| sanitize(node.name)));
             format!("; no cause is known for {}", format_name_list(&Vec::from_iter(names.iter().map(String::as_str))))
         }
-    };
-    if !leads.is_empty() {
-        let summaries =
-            Vec::from_iter(leads.iter().zip(1..).map(|(lead, number)| format!("({number}) {}", lead.summary())));
-        let text =
-            format!("No cause is proven. Examine these leads before you change anything. {}", summaries.join(" "));
-        open.inspections.push(RemedyStep::new(RemedyKind::Investigate, Risk::None, text));
     }
-    open.inspections.extend(checks);
-    document.leads = leads;
+}
+
+/// Returns the step of the plan that lists `leads`.
+fn step_to_examine(leads: &[Lead]) -> RemedyStep {
+    let summaries =
+        Vec::from_iter(leads.iter().zip(1..).map(|(lead, number)| format!("({number}) {}", lead.summary())));
+    let text = format!("No cause is proven. Examine these leads before you change anything. {}", summaries.join(" "));
+    RemedyStep::new(RemedyKind::Investigate, Risk::None, text)
 }
 
 /// Returns whether a diagnosis reports a failure without its reason. A death, a bootstrap or a clean shutdown is a reason.
@@ -149,27 +172,13 @@ fn find_failure<'a>(
 ) -> Option<Failure<'a>> {
     let failures = document.diagnoses.iter().filter(|diagnosis| diagnosis.effect.is_some());
     let (unproven, proven): (Vec<&Diagnosis>, Vec<&Diagnosis>) =
-        failures.partition(|found| is_unproven(document, found));
-    let mentions = |diagnosis: &Diagnosis, name: &str| {
-        diagnosis.node.contains(name) || diagnosis.observed_by.iter().chain(&diagnosis.peers).any(|own| own == name)
-    };
-    let is_cause = |diagnosis: &Diagnosis| {
-        diagnosis.role == Some(Role::Cause) || !matches!(diagnosis.source, Source::Model | Source::Log)
-    };
-    // What one member's fault does to the others needs no cause of its own.
-    let has_cause = proven.iter().any(|diagnosis| is_cause(diagnosis));
-    let is_headline_unproven = unproven.iter().any(|diagnosis| Some(diagnosis.rank) == document.headline.diagnosis);
-    let is_failed = |node: &&NodeHistory<'_>| {
-        let name = sanitize(node.name);
-        let is_reported = unproven.iter().any(|diagnosis| diagnosis.node.contains(&name));
-        let is_explained = proven.iter().any(|diagnosis| is_cause(diagnosis) && mentions(diagnosis, &name));
-        let lacks_donor = model.is_refused_a_donor(node) && model.nodes().any(NodeHistory::is_serving);
-        let is_stopped = node.present_state() == Some(OperationalState::Stopped);
-        !is_explained
-            && !is_stopped
-            && ((is_reported && (is_headline_unproven || !has_cause)) || (lacks_donor && !has_cause))
-    };
-    let nodes = Vec::from_iter(model.nodes().filter(is_failed));
+        failures.partition(|diagnosis| is_unproven(document, diagnosis));
+
+    let nodes = nodes_without_cause(document, model, &unproven, &proven);
+    if nodes.is_empty() {
+        return None;
+    }
+
     let is_transfer = nodes.iter().any(|node| model.is_refused_a_donor(node) || model.has_requested_transfer(node));
     let is_partner = |node: &&NodeHistory<'_>| {
         let is_mentioned = unproven.iter().any(|diagnosis| mentions(diagnosis, &sanitize(node.name)));
@@ -177,7 +186,46 @@ fn find_failure<'a>(
         nodes.iter().all(|failed| failed.name != node.name) && (is_mentioned || may_be_donor)
     };
     let partners = model.nodes().filter(is_partner).collect();
-    (!nodes.is_empty()).then_some(Failure { model, evidence, nodes, partners, is_transfer, has_likely_cause: false })
+
+    Some(Failure { model, evidence, nodes, partners, is_transfer, has_likely_cause: false })
+}
+
+/// Returns the nodes that one of the `unproven` failures reports or that get no donor, unless a `proven` cause or a
+/// clean shutdown explains them.
+fn nodes_without_cause<'a>(
+    document: &Document,
+    model: &'a ClusterModel<'a>,
+    unproven: &[&Diagnosis],
+    proven: &[&Diagnosis],
+) -> Vec<&'a NodeHistory<'a>> {
+    let is_cause = |diagnosis: &Diagnosis| {
+        diagnosis.role == Some(Role::Cause) || !matches!(diagnosis.source, Source::Model | Source::Log)
+    };
+    // What one member's fault does to the others needs no cause of its own.
+    let has_cause = proven.iter().any(|diagnosis| is_cause(diagnosis));
+    let is_headline_unproven = unproven.iter().any(|diagnosis| Some(diagnosis.rank) == document.headline.diagnosis);
+
+    let mut nodes = Vec::new();
+    for node in model.nodes() {
+        let name = sanitize(node.name);
+        let is_explained = proven.iter().any(|diagnosis| is_cause(diagnosis) && mentions(diagnosis, &name));
+        if is_explained || node.present_state() == Some(OperationalState::Stopped) {
+            continue;
+        }
+
+        let is_reported = unproven.iter().any(|diagnosis| diagnosis.node.contains(&name));
+        let lacks_donor = model.is_refused_a_donor(node) && model.nodes().any(NodeHistory::is_serving);
+        if (is_reported && (is_headline_unproven || !has_cause)) || (lacks_donor && !has_cause) {
+            nodes.push(node);
+        }
+    }
+    nodes
+}
+
+/// Returns whether the node with the escaped `name` is at fault in a diagnosis, has observed it, or is one of its
+/// peers.
+fn mentions(diagnosis: &Diagnosis, name: &str) -> bool {
+    diagnosis.node.contains(name) || diagnosis.observed_by.iter().chain(&diagnosis.peers).any(|node| node == name)
 }
 
 /// Returns the failure of the headline, if its rule only names the usual cause of a message, and the collected files do not
@@ -197,6 +245,7 @@ fn find_failure_with_likely_cause<'a>(
     {
         return None;
     }
+
     let is_collected =
         |node: &&NodeHistory<'_>| first.node.contains(&sanitize(node.name)) && node.live.collection.is_some();
     let nodes = Vec::from_iter(model.nodes().filter(is_collected));

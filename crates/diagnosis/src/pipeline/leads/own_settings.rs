@@ -31,38 +31,46 @@ pub(super) struct OwnSetting<'a> {
 
 /// Returns the settings of the nodes of a failure and of their partners, the most suspicious first.
 pub(super) fn find<'a>(failure: &Failure<'a>) -> Vec<OwnSetting<'a>> {
-    let mut found = Vec::new();
-    for node in failure.participants() {
-        let Some(files) = failure.configuration(node) else { continue };
-        let side = if failure.has_failed(node) { &failure.nodes } else { &failure.partners };
-        let mut others = Vec::from_iter(&failure.evidence.configurations);
-        others.retain(|other| side.iter().all(|own| own.name != other.name));
-        let has_directives = others.iter().all(|other| other.host.unit_directives.is_some());
-        let of_others = Vec::from_iter(others.iter().flat_map(|other| SettingLine::all(other)));
+    let mut settings = Vec::from_iter(failure.participants().flat_map(|node| of_node(failure, node)));
+    settings.sort_by_key(|setting| order_of_suspicion(failure, setting));
+    settings
+}
 
-        // A later line is more likely to be the new one.
-        for line in SettingLine::all(files).into_iter().rev().filter(|_| !others.is_empty()) {
-            let is_comparable = line.kind != SettingKind::Directive || has_directives;
-            if is_comparable
-                && !of_others.iter().any(|other| line.is_same(other))
-                && !is_meant_to_differ(&line, files, &of_others)
-            {
-                let is_new = is_modified_since_good_start(line.file, files, node, failure.model);
-                found.push(OwnSetting { node, line, is_new });
-            }
-        }
+/// Returns the settings of `node` that no collected node outside its side of the failure has.
+fn of_node<'a>(failure: &Failure<'a>, node: &'a NodeHistory<'a>) -> Vec<OwnSetting<'a>> {
+    let Some(files) = failure.configuration(node) else { return Vec::new() };
+
+    let side = if failure.has_failed(node) { &failure.nodes } else { &failure.partners };
+    let mut others = Vec::from_iter(&failure.evidence.configurations);
+    others.retain(|other| side.iter().all(|member| member.name != other.name));
+    if others.is_empty() {
+        return Vec::new();
     }
 
-    found.sort_by_key(|own| {
-        (
-            own.is_new != Some(true),
-            is_tuning(&own.line),
-            !failure.has_failed(own.node),
-            !own.line.is_in_unit(),
-            std::cmp::Reverse(own.line.cited.line),
-        )
-    });
-    found
+    let has_directives = others.iter().all(|other| other.host.unit_directives.is_some());
+    let of_others = Vec::from_iter(others.iter().flat_map(|other| SettingLine::all(other)));
+
+    let mut settings = Vec::new();
+    // A later line is more likely to be the new one.
+    for line in SettingLine::all(files).into_iter().rev() {
+        let is_comparable = line.kind != SettingKind::Directive || has_directives;
+        if is_comparable
+            && !of_others.iter().any(|other| line.is_same(other))
+            && !is_meant_to_differ(&line, files, &of_others)
+        {
+            let is_new = is_modified_since_good_start(line.file, files, node, failure.model);
+            settings.push(OwnSetting { node, line, is_new });
+        }
+    }
+    settings
+}
+
+/// Returns a key that is smaller for the setting that is more likely to have caused the failure.
+fn order_of_suspicion(failure: &Failure<'_>, setting: &OwnSetting<'_>) -> impl Ord + use<> {
+    let may_be_old = setting.is_new != Some(true);
+    let is_on_partner = !failure.has_failed(setting.node);
+    let is_outside_unit = !setting.line.is_in_unit();
+    (may_be_old, is_tuning(&setting.line), is_on_partner, is_outside_unit, std::cmp::Reverse(setting.line.cited.line))
 }
 
 /// Returns whether a setting only affects the speed of the server.

@@ -15,7 +15,7 @@ use crate::identity::id::{host_of, is_specific_host, looks_like_ip_address};
 use crate::ids::{ClusterId, logs_with_ids};
 use crate::log::Log;
 use crate::platform::detect_platform;
-use crate::process::ServerProcess;
+use crate::process::{EvidenceLine, ServerProcess};
 
 /// Returns the events of all logs.
 pub(super) fn derive_events(model: &ClusterModel<'_>) -> Vec<DerivedEvent> {
@@ -92,6 +92,7 @@ fn members_beside_tls(model: &ClusterModel<'_>) -> Vec<DerivedEvent> {
         ((node.is_serving() && is_current) || model.log_of(node).is_some_and(keeps_joining_and_failing))
             && address.is_some_and(|address| address.starts_with(scheme))
     };
+
     let mut events = Vec::new();
     let Some(strict) = model.nodes().find(|node| listens_with(node, "ssl://")) else { return events };
     for node in model.nodes_of(strict.cluster).filter(|node| listens_with(node, "tcp://")) {
@@ -119,21 +120,8 @@ fn copied_addresses(model: &ClusterModel<'_>) -> Vec<DerivedEvent> {
         let [.., _, latest] = Vec::from_iter(log.identity.addresses.facts_for(address_source::BASE_HOST))[..] else {
             continue;
         };
-        let is_owner = |other: &&Log| {
-            let has_kept_it = other.identity.addresses.facts_for(address_source::BASE_HOST).count() == 1;
-            has_kept_it
-                && node_address(other) == Some(&latest.value)
-                && other.end_time() >= latest.first_seen_at(&log.clock)
-        };
-        let owner = model.nodes_of(node.cluster).filter_map(|other| model.log_of(other)).find(is_owner).map(Log::name);
-        let mut peers =
-            log.identity.peers.facts_for(&latest.value).filter_map(|peer| model.name_of_id(log, &peer.value));
-        // The node itself may have met a peer there, whose log shows no other address.
-        let owner = owner.or(peers.rfind(|peer| {
-            let known =
-                model.node(node.cluster, peer).filter(|other| other.name != node.name && !model.was_removed(other));
-            known.is_some_and(|other| model.log_of(other).and_then(node_address).is_none_or(|own| own == latest.value))
-        }));
+
+        let owner = owner_by_own_log(model, node, log, latest).or_else(|| owner_met_as_peer(model, node, log, latest));
         let is_reported = log.advertised_hosts.iter().any(|(address, _)| *address == latest.value);
         if let Some(owner) = owner.filter(|_| !is_reported && detect_platform(log).is_host()) {
             let event = Event::DuplicateAddress { address: latest.value.as_str().into(), peer: owner.into() };
@@ -144,6 +132,43 @@ fn copied_addresses(model: &ClusterModel<'_>) -> Vec<DerivedEvent> {
     events
 }
 
+/// Returns the node whose log has only ever had the `address` that `node` has taken, and continues after that change.
+fn owner_by_own_log<'a>(
+    model: &ClusterModel<'a>,
+    node: &NodeHistory<'_>,
+    log: &Log,
+    address: &IdentityFact,
+) -> Option<&'a str> {
+    for other in model.nodes_of(node.cluster).filter_map(|other| model.log_of(other)) {
+        let has_one_address = other.identity.addresses.facts_for(address_source::BASE_HOST).count() == 1;
+        let has_kept_address = has_one_address && node_address(other) == Some(address.value.as_str());
+        if has_kept_address && other.end_time() >= address.first_seen_at(&log.clock) {
+            return Some(other.name());
+        }
+    }
+    None
+}
+
+/// Returns the last peer that `node` has met at the `address` that it has taken, and whose log shows no other address.
+fn owner_met_as_peer<'a>(
+    model: &ClusterModel<'a>,
+    node: &NodeHistory<'_>,
+    log: &Log,
+    address: &IdentityFact,
+) -> Option<&'a str> {
+    for peer_id in log.identity.peers.facts_for(&address.value).rev() {
+        let Some(name) = model.name_of_id(log, &peer_id.value) else { continue };
+        let Some(peer) = model.node(node.cluster, name) else { continue };
+        if peer.name == node.name || model.was_removed(peer) {
+            continue;
+        }
+        if model.log_of(peer).and_then(node_address).is_none_or(|advertised| advertised == address.value) {
+            return Some(name);
+        }
+    }
+    None
+}
+
 /// Returns an event for each host that has always had the same address as a member, although it connects from another one,
 /// and has not requested a state transfer yet. Virtual machines often have the same address on their first interface.
 fn shared_addresses(model: &ClusterModel<'_>) -> Vec<DerivedEvent> {
@@ -151,6 +176,7 @@ fn shared_addresses(model: &ClusterModel<'_>) -> Vec<DerivedEvent> {
     for node in model.nodes().filter(|node| !node.is_serving()) {
         let Some((id, log)) = node.log.zip(model.log_of(node)) else { continue };
         let [own] = Vec::from_iter(log.identity.addresses.facts_for(address_source::BASE_HOST))[..] else { continue };
+
         let is_on_other_interface =
             |node: &NodeHistory<'_>| model.address_seen_by_peers(node).is_some_and(|seen| seen != own.value);
         let has_same_address = |member: &&NodeHistory<'_>| {
@@ -159,6 +185,7 @@ fn shared_addresses(model: &ClusterModel<'_>) -> Vec<DerivedEvent> {
                 && is_on_other_interface(member)
         };
         let Some(member) = model.nodes_of(node.cluster).find(has_same_address) else { continue };
+
         let was_member = node.intervals.iter().any(|interval| interval.state.is_available());
         if !was_member && log.advertised_hosts.is_empty() && detect_platform(log).is_host() {
             let event = Event::DuplicateAddress { address: own.value.as_str().into(), peer: member.name.into() };
@@ -200,27 +227,18 @@ fn wrong_cluster_addresses(model: &ClusterModel<'_>) -> Vec<DerivedEvent> {
     for node in model.nodes() {
         let Some((id, log)) = node.log.zip(model.log_of(node)) else { continue };
         let Some((phase, line)) = &log.last_connection_attempt else { continue };
-        let mut listed = listed_hosts(log);
-        if listed.iter().any(|host| !looks_like_ip_address(host)) && detect_platform(log).is_host() {
-            // The attempts that time out show what the names resolve to.
-            let is_recent = |fact: &IdentityFact| fact.last_seen_at(&log.clock) >= log.cluster_time(line.position.time);
-            let dialed =
-                log.identity.target_hosts.iter().filter(|(host, fact)| looks_like_ip_address(host) && is_recent(fact));
-            listed = dialed.map(|(host, _)| host).collect();
-        }
+
+        let listed = dialed_hosts(log, line);
         let has_connected = log.process(phase.process).is_none_or(|process| process.connected.is_some());
         if has_connected || listed.is_empty() || !listed.iter().all(|host| looks_like_ip_address(host)) {
             continue;
         }
+
         let logs = Vec::from_iter(model.nodes_of(node.cluster).filter_map(|node| model.log_of(node)));
-        let members = Vec::from_iter(logs.iter().filter(|other| other.primary_component_size().is_some()));
-        // An address that a member lists too may belong to a second interface, or be translated.
-        let mut known = BTreeSet::from_iter(members.iter().flat_map(|member| listed_hosts(member)));
-        known.extend(logs.iter().flat_map(|log| log.identity.addresses.iter()).map(|(_, own)| own.value.as_str()));
-        known.extend(logs.iter().flat_map(|log| log.identity.peers.iter()).map(|(host, _)| host));
-        if members.iter().all(|member| node_address(member).is_none()) || !known.is_disjoint(&listed) {
+        if !are_foreign_addresses(&listed, &logs) {
             continue;
         }
+
         let addresses = BTreeSet::from_iter(logs.iter().filter_map(|log| node_address(log)));
         let join = |hosts: BTreeSet<&str>| Vec::from_iter(hosts).join(",").into();
         events.push(DerivedEvent {
@@ -232,6 +250,34 @@ fn wrong_cluster_addresses(model: &ClusterModel<'_>) -> Vec<DerivedEvent> {
         });
     }
     events
+}
+
+/// Returns the hosts in the cluster address of the latest start. If it has host names, returns the IP addresses that
+/// the server has tried since its connection `attempt` instead.
+fn dialed_hosts<'a>(log: &'a Log, attempt: &EvidenceLine) -> BTreeSet<&'a str> {
+    let listed = listed_hosts(log);
+    if listed.iter().all(|host| looks_like_ip_address(host)) || !detect_platform(log).is_host() {
+        return listed;
+    }
+
+    // The attempts that time out show what the names resolve to.
+    let is_recent = |fact: &IdentityFact| fact.last_seen_at(&log.clock) >= log.cluster_time(attempt.position.time);
+    let dialed = log.identity.target_hosts.iter().filter(|(host, fact)| looks_like_ip_address(host) && is_recent(fact));
+    dialed.map(|(host, _)| host).collect()
+}
+
+/// Returns whether the `logs` of a cluster show the address of some member, but none of the `listed` ones.
+fn are_foreign_addresses(listed: &BTreeSet<&str>, logs: &[&Log]) -> bool {
+    let members = Vec::from_iter(logs.iter().filter(|log| log.primary_component_size().is_some()));
+    if members.iter().all(|member| node_address(member).is_none()) {
+        return false;
+    }
+
+    // An address that a member lists too may belong to a second interface, or be translated.
+    let mut in_use = BTreeSet::from_iter(members.iter().flat_map(|member| listed_hosts(member)));
+    in_use.extend(logs.iter().flat_map(|log| log.identity.addresses.iter()).map(|(_, fact)| fact.value.as_str()));
+    in_use.extend(logs.iter().flat_map(|log| log.identity.peers.iter()).map(|(host, _)| host));
+    in_use.is_disjoint(listed)
 }
 
 /// Returns the hosts in the cluster address of the latest start.

@@ -10,7 +10,7 @@ use galera_rca_log::parse::vocabulary::ComponentStatus;
 use super::{DerivedEvent, Occurrence};
 use crate::burst::Phase;
 use crate::cluster::history::{
-    BootstrapPoint, DataAnswer, DataHistory, Divergence, Formation, Loss, LossCause, Reason, Writes,
+    BootstrapPoint, DataAnswer, DataHistory, Divergence, Formation, Loss, LossCause, NodeData, Reason, Writes,
 };
 use crate::cluster::{ClusterModel, Moment};
 use crate::history_line::HistoryLine;
@@ -24,11 +24,13 @@ pub(super) fn derive_events(model: &ClusterModel<'_>) -> Vec<DerivedEvent> {
     if model.logs().iter().all(|log| log.history_lines.is_empty()) {
         return Vec::new();
     }
+
     let mut events = Vec::new();
     for (cluster, history) in model.data_histories() {
         events.extend(events_of_cluster(model, *cluster, history));
     }
     events.sort_by_key(|(at, _)| (at.log, at.position.file, at.position.line));
+
     let mut derived = Vec::new();
     for ((at, event), number) in events.into_iter().zip(0..) {
         let is_up_to = |kept: &&HistoryLine| {
@@ -58,13 +60,7 @@ fn events_of_cluster(model: &ClusterModel<'_>, cluster: ClusterId, history: &Dat
             }
             // A running second component is reported as a split brain.
             _ if history.is_in_other_component(&node.name) => {}
-            Reason::OtherUuid => {
-                let line = node.line.or_else(|| history.nodes.iter().find_map(|other| other.line));
-                let Some((own, group)) = node.position.clone().zip(history.position.clone()) else { continue };
-                events.extend(
-                    line.map(|line| (line, Event::OtherHistory { member: node.name.as_str().into(), own, group })),
-                );
-            }
+            Reason::OtherUuid => events.extend(other_history_event(history, node)),
             // What keeps the node waiting is the present fault. The report still says that its data is at risk.
             _ if log.is_some_and(|log| is_stuck_waiting(&model.logs()[log])) => {}
             _ => {
@@ -73,11 +69,20 @@ fn events_of_cluster(model: &ClusterModel<'_>, cluster: ClusterId, history: &Dat
             }
         }
     }
+
     for point in forks {
         events.extend(fork_events(history, point).into_iter().map(|event| (point.line, event)));
     }
     events.extend(history.losses.iter().filter_map(|loss| Some((loss.line, overwrite_event(loss)?))));
     events
+}
+
+/// Returns the event for a node whose data has another UUID than the cluster, with the line at which it is reported.
+fn other_history_event(history: &DataHistory, node: &NodeData) -> Option<(Moment, Event)> {
+    let line = node.line.or_else(|| history.nodes.iter().find_map(|other| other.line))?;
+    let own = node.position.clone()?;
+    let group = history.position.clone()?;
+    Some((line, Event::OtherHistory { member: node.name.as_str().into(), own, group }))
 }
 
 /// Returns whether a server has been waiting for a primary component for longer than a healthy start does.
@@ -113,8 +118,38 @@ fn fork_events(history: &DataHistory, point: &BootstrapPoint) -> Vec<Event> {
     let past = history.losses.iter().map(|loss| (loss.node.as_str(), &loss.divergence));
     let diverged: Vec<(&str, &Divergence)> =
         current.chain(past).filter(|(_, divergence)| divergence.point.as_ref() == Some(point)).collect();
-    let (mut peers, mut reached): (Vec<&str>, _) = (Vec::new(), None);
-    for (name, divergence) in &diverged {
+
+    let (mut peers, reached) = side_without_bootstrap(history, &diverged);
+    peers.retain(|name| *name != point.node);
+    peers.sort_unstable();
+    peers.dedup();
+
+    let has_writes =
+        |peer: &&str| diverged.iter().any(|(name, divergence)| name == peer && last_write(divergence).is_some());
+    let proven = Vec::from_iter(peers.iter().copied().filter(has_writes));
+    let names: CompactString = if proven.is_empty() { &peers } else { &proven }.join(", ").into();
+
+    let mut events = Vec::new();
+    for peer in peers {
+        events.push(Event::HistoryForked {
+            peer: peer.into(),
+            peers: names.clone(),
+            seqno: point.seqno.or(Some(-1)),
+            reached,
+            how: method(point).into(),
+        });
+    }
+    events
+}
+
+/// Returns the nodes on the side of a fork that did not bootstrap, and the highest seqno that they have reached.
+fn side_without_bootstrap<'a>(
+    history: &'a DataHistory,
+    diverged: &[(&'a str, &Divergence)],
+) -> (Vec<&'a str>, Option<i64>) {
+    let mut peers = Vec::new();
+    let mut reached: Option<i64> = None;
+    for &(name, divergence) in diverged {
         if divergence.reason == Reason::AheadOfBootstrap {
             peers.push(name);
             // A node that is known only by its position has no range of write-sets.
@@ -122,27 +157,13 @@ fn fork_events(history: &DataHistory, point: &BootstrapPoint) -> Vec<Event> {
             reached = reached.max(last_write(divergence).or(position));
         }
     }
+
     if peers.is_empty() {
         // The bootstrapped node is the one outside the main component.
         peers.extend(history.nodes.iter().filter(|node| node.divergence().is_none()).map(|node| node.name.as_str()));
         reached = history.position.as_ref().map(|position| position.seqno);
     }
-    peers.retain(|name| *name != point.node);
-    peers.sort_unstable();
-    peers.dedup();
-    let has_writes =
-        |name: &&str| diverged.iter().any(|(own, divergence)| own == name && last_write(divergence).is_some());
-    let proven = Vec::from_iter(peers.iter().copied().filter(has_writes));
-    let names: CompactString = if proven.is_empty() { &peers } else { &proven }.join(", ").into();
-    let (seqno, how) = (point.seqno.or(Some(-1)), method(point));
-    let event = move |peer: &str| Event::HistoryForked {
-        peer: peer.into(),
-        peers: names.clone(),
-        seqno,
-        reached,
-        how: how.into(),
-    };
-    peers.into_iter().map(event).collect()
+    (peers, reached)
 }
 
 /// Returns the event for an SST over data that had probably diverged within one history.

@@ -1,5 +1,7 @@
 //! Compares the data of a node with other data, and finds the reason for a difference.
 
+use galera_rca_log::parse::event::Gtid;
+
 use super::data::{Data, Difference, SeqnoRange};
 use super::replay::{Branch, NodeState, Replay};
 use super::{Divergence, Fork, Formation, Reason, Standing, Writes};
@@ -12,6 +14,7 @@ impl Replay<'_, '_> {
         if matches!(&by_position, Standing::Unique(divergence) if divergence.is_likely) {
             return by_position;
         }
+
         let may_be_right = node.outvoted_at.is_some();
         let (reason, is_likely) = match &by_position {
             _ if node.has_lost_vote => (Reason::LostVote { is_disputed: may_be_right }, may_be_right),
@@ -24,41 +27,49 @@ impl Replay<'_, '_> {
         Standing::Unique(Divergence { is_likely, ..Divergence::new(reason, Writes::Possible) })
     }
 
+    /// Returns how the data of a node relates to `other`, judging only by state UUIDs and seqnos.
     fn compare_positions(&self, node: &NodeState<'_>, other: &Data) -> Standing {
         let data = &node.data;
-        if let Some(unverified) = data.unverified.filter(|_| data.unverified != other.unverified) {
+        if let Some(unverified) = data.unverified
+            && data.unverified != other.unverified
+        {
             return Standing::Unique(self.unverified(unverified.branch));
         }
-        let Some(own) = data.position() else {
+
+        let Some(position) = data.position() else {
             return if node.is_empty { Standing::Empty } else { Standing::Unknown };
         };
         if other.position().is_none() {
             return Standing::Unknown;
         }
+
         let Difference { ranges, is_presumed } = data.missing_from(other);
-        if !other.has_uuid(own.uuid) {
-            // Without a common branch, one history may have been bootstrapped from the data of the other.
-            let is_related = data.pieces.iter().any(|piece| other.has_branch(piece.branch));
-            let writes = if is_related { self.count_writes(&ranges) } else { Writes::Possible };
-            let point = other.branch().and_then(|branch| self.branches[branch].point.clone());
-            // The first view of a new history has the seqno 1.
-            let is_likely = !(0..=1).contains(&own.seqno);
-            let ranges = if is_related { ranges } else { Vec::new() };
-            return Standing::Unique(Divergence {
-                is_likely,
-                point,
-                ranges,
-                ..Divergence::new(Reason::OtherUuid, writes)
-            });
+        if !other.has_uuid(position.uuid) {
+            return Standing::Unique(self.describe_other_uuid(data, &position, other, ranges));
         }
         if data.pieces.is_empty() {
             return self.compare_bare_position(node, other);
         }
+
         let skips_writes = self.skips_writes(data, other);
         if ranges.is_empty() && !skips_writes {
             return if is_presumed { Standing::Unknown } else { Standing::Contained };
         }
         Standing::Unique(Divergence { skips_writes, ..self.describe_fork(node, other, ranges) })
+    }
+
+    /// Describes data whose `position` has a state UUID that `other` never had. `ranges` are the seqnos that `other`
+    /// lacks.
+    fn describe_other_uuid(&self, data: &Data, position: &Gtid, other: &Data, ranges: Vec<SeqnoRange>) -> Divergence {
+        // Without a common branch, one history may have been bootstrapped from the data of the other.
+        let is_related = data.pieces.iter().any(|piece| other.has_branch(piece.branch));
+        let writes = if is_related { self.count_writes(&ranges) } else { Writes::Possible };
+        let ranges = if is_related { ranges } else { Vec::new() };
+
+        let point = other.branch().and_then(|branch| self.branches[branch].point.clone());
+        // The first view of a new history has the seqno 1.
+        let is_likely = !(0..=1).contains(&position.seqno);
+        Divergence { is_likely, point, ranges, ..Divergence::new(Reason::OtherUuid, writes) }
     }
 
     /// Returns where the data of the nodes with these indexes diverged: each is known to have seqnos that the other lacks,
@@ -75,6 +86,7 @@ impl Replay<'_, '_> {
             }
             unique.push(ranges);
         }
+
         let ranges = unique.concat();
         if self.count_writes(&ranges) == Writes::None {
             return None;
@@ -130,22 +142,20 @@ impl Replay<'_, '_> {
         let writes = self.count_writes(&ranges);
         let is_shared =
             |branch, after| node.data.pieces.iter().any(|piece| (piece.branch, piece.after) == (branch, after));
-        let theirs = other.pieces.iter().find(|piece| !is_shared(piece.branch, piece.after)).map(|piece| piece.branch);
-        let own = ranges.first().map(|range| range.branch).filter(|branch| !other.has_branch(*branch));
-        let start = |branch: Option<usize>| self.branches[branch?].point.as_ref()?.seqno;
-        // The fork is the branch that began at the earlier position, or else the one that began last.
-        let fork = match start(own).zip(start(theirs)) {
-            Some((own_start, their_start)) if own_start < their_start => own,
-            Some((own_start, their_start)) if own_start > their_start => theirs,
-            _ => theirs.max(own),
-        };
+        let other_branch =
+            other.pieces.iter().find(|piece| !is_shared(piece.branch, piece.after)).map(|piece| piece.branch);
+        let own_branch = ranges.first().map(|range| range.branch).filter(|branch| !other.has_branch(*branch));
+
+        let fork = self.forking_branch(own_branch, other_branch);
         let Some((branch, point)) = fork.and_then(|index| Some((index, self.branches[index].point.clone()?))) else {
             let is_likely = node.was_rejected;
             let writes = if is_likely || writes == Writes::None { writes } else { Writes::Possible };
             return Divergence { is_likely, ranges, ..Divergence::new(Reason::AheadOfCluster, writes) };
         };
-        let is_separate = Some(branch) == own || point.formation == Formation::Split;
+
+        let is_separate = Some(branch) == own_branch || point.formation == Formation::Split;
         let reason = if is_separate { Reason::OtherComponent } else { Reason::AheadOfBootstrap };
+
         let source_reached = self.branches[branch].source_reached;
         let outlived_source = ranges.iter().any(|range| range.is_proven && range.until > source_reached);
         let is_likely = match writes {
@@ -158,6 +168,17 @@ impl Replay<'_, '_> {
         Divergence { is_likely, point: Some(point), ranges, ..Divergence::new(reason, writes) }
     }
 
+    /// Returns which of two branches is the fork: the one that began at the earlier position, or else the one that
+    /// began last.
+    fn forking_branch(&self, first: Option<usize>, second: Option<usize>) -> Option<usize> {
+        let start = |branch: Option<usize>| self.branches[branch?].point.as_ref()?.seqno;
+        match start(first).zip(start(second)) {
+            Some((first_start, second_start)) if first_start < second_start => first,
+            Some((first_start, second_start)) if first_start > second_start => second,
+            _ => second.max(first),
+        }
+    }
+
     /// Counts the write-sets in `ranges`, without the seqnos of view changes.
     pub(super) fn count_writes(&self, ranges: &[SeqnoRange]) -> Writes {
         let mut writes = Writes::None;
@@ -165,6 +186,7 @@ impl Replay<'_, '_> {
             let Branch { view_seqnos, omitted_views, .. } = &self.branches[range.branch];
             let seqnos = range.after + 1..=range.until;
             let mut count = range.until.abs_diff(range.after) - view_seqnos.range(seqnos.clone()).count() as u64;
+
             let mut may_have_more = false;
             for views in omitted_views {
                 let (after, until) = (views.after.max(range.after), views.until.min(range.until));
@@ -176,6 +198,7 @@ impl Replay<'_, '_> {
             if count == 0 && !may_have_more {
                 continue;
             }
+
             let mut written = seqnos.filter(|seqno| !view_seqnos.contains(seqno));
             let Some(first) = written.next() else { continue };
             let last = written.next_back().unwrap_or(first);

@@ -123,6 +123,12 @@ impl TotalCrash {
     }
 }
 
+/// Returns whether `pc.recovery` restored the component directly after the death of a member.
+fn is_recovered_at_once(restart: &BootstrapPoint, death: Moment) -> bool {
+    let Some((restarted_at, died_at)) = restart.line.at.zip(death.at) else { return false };
+    restart.formation == Formation::Recovery && restarted_at - died_at <= CLOCK_SKEW
+}
+
 impl<'a> Replay<'_, 'a> {
     /// Records what an event shows about the end of the node's last run. It must not have been applied yet.
     pub(super) fn observe_end(
@@ -134,15 +140,14 @@ impl<'a> Replay<'_, 'a> {
     ) {
         let previous = std::mem::replace(&mut self.nodes[index].process, process);
         let node = &self.nodes[index];
+
         match *event {
             Event::ServerStart { .. } | Event::SavedState { .. } | Event::RecoveredPosition { .. }
                 if !node.is_unlogged =>
             {
                 let was_shut_down = previous.is_some_and(|previous| previous.ending == ProcessEnding::Shutdown);
-                self.end_membership(
-                    index,
-                    if was_shut_down { MemberEnd::Left } else { MemberEnd::death(line, previous) },
-                );
+                let end = if was_shut_down { MemberEnd::Left } else { MemberEnd::death(line, previous) };
+                self.end_membership(index, end);
             }
             Event::Shift { to: MemberState::Open | MemberState::Closed, seqno, .. } => {
                 let request = process.and_then(|process| process.shutdown_requested);
@@ -193,6 +198,7 @@ impl<'a> Replay<'_, 'a> {
                 matches!(current.state, Aborted | Crashed | Down | Killed)
                     || (current.state == Joining && current.basis == Basis::Live)
             };
+
             // The log may end before a departure that the peers have seen.
             let has_left = history.departure() == Some(OperationalState::Disconnected)
                 && self.model.saved_positions().iter().any(|saved| saved.node == history.name && saved.gtid.seqno >= 0);
@@ -206,6 +212,7 @@ impl<'a> Replay<'_, 'a> {
         (0..self.branches.len()).filter_map(|branch| self.crash_of(branch)).collect()
     }
 
+    /// Returns the crash that ended the branch with this index, unless a member has or may have survived it.
     fn crash_of(&self, index: usize) -> Option<TotalCrash> {
         let branch = &self.branches[index];
         let view = &self.views[branch.last_view];
@@ -213,7 +220,9 @@ impl<'a> Replay<'_, 'a> {
         let ends = self.member_ends.range((branch.last_view, 0)..(branch.last_view + 1, 0));
         let are_all_ends_known = ends.clone().count() >= branch.last_members.len();
         let is_recovered = restart.as_ref().is_some_and(|point| point.formation == Formation::Recovery);
-        let (mut members, mut deaths) = (Vec::new(), Vec::new());
+
+        let mut members = Vec::new();
+        let mut deaths = Vec::new();
         for (&(_, node), end) in ends {
             match *end {
                 MemberEnd::LostQuorum(seqno) if seqno >= branch.until => return None,
@@ -222,8 +231,7 @@ impl<'a> Replay<'_, 'a> {
                     let settings = self.history_of(node).map(|history| history.live.durability).unwrap_or_default();
                     // A member whose end no log shows may have lost power, and with it commits that only it had applied.
                     // It has not if it was back sooner than a host boots.
-                    let downtime = restart.as_ref().and_then(|point| Some(point.line.at? - line.at?));
-                    let is_back_at_once = is_recovered && downtime.is_some_and(|time| time <= CLOCK_SKEW);
+                    let is_back_at_once = restart.as_ref().is_some_and(|point| is_recovered_at_once(point, line));
                     let is_kept = has_host_survived && (are_all_ends_known || is_back_at_once);
                     let durability = if is_kept { settings.on_surviving_host() } else { settings };
                     members.push((self.nodes[node].name.clone(), durability));
@@ -232,6 +240,7 @@ impl<'a> Replay<'_, 'a> {
             }
         }
         let noticed = deaths.into_iter().min_by_key(|line| line.at)?;
+
         // A member whose end no log shows may have survived, unless pc.recovery has found all members restarted.
         // If the cluster has continued from a member that died, it lacks what that member has lost.
         let is_continued = restart.as_ref().is_some_and(|point| {
@@ -240,6 +249,7 @@ impl<'a> Replay<'_, 'a> {
         if !are_all_ends_known && !is_recovered && !is_continued {
             return None;
         }
+
         members.sort();
         let has_other_members = members.len() < branch.last_members.len() && !is_recovered;
         let mut crash = TotalCrash {
@@ -261,10 +271,12 @@ impl<'a> Replay<'_, 'a> {
         let traces =
             branch.traces.iter().filter(|(trace, _)| **trace == Trace::Prepared || durability <= Durability::Unknown);
         let (&trace, &(until, line)) = traces.max_by_key(|(_, (seqno, _))| *seqno)?;
+
         let pieces = self.nodes.iter().flat_map(|node| &node.data.pieces).filter(|piece| piece.branch == index);
         let after = pieces.map(|piece| piece.at_most).max().unwrap_or(branch.until);
         let range = SeqnoRange { branch: index, uuid: branch.uuid, after, until, is_proven: true };
         let Writes::Proven { count, first, last } = self.count_writes(&[range]) else { return None };
+
         // With durable settings too, the gcache can have one write-set that was never committed.
         let is_usual = count == 1 && trace == Trace::Gcache && !durability.is_relaxed();
         (!is_usual).then_some(LostCommits { count, first, last, trace, line })

@@ -14,6 +14,7 @@ use crate::cluster::lost_tails::LostTail;
 use crate::cluster::{ClusterModel, Moment, NodeHistory};
 use crate::identity::id::is_nil_uuid;
 use crate::ids::{ClusterId, LogId, logs_with_ids};
+use crate::log::Log;
 use crate::process::{ServerProcess, SetupRun};
 use crate::thresholds::CLOCK_SKEW;
 
@@ -128,58 +129,79 @@ pub(super) struct Replay<'m, 'a> {
 impl<'m, 'a> Replay<'m, 'a> {
     /// Applies all events in the logs of a cluster.
     pub(super) fn run(model: &'m ClusterModel<'a>, cluster: ClusterId) -> Self {
-        let (nodes, node_by_name, views, branches, branch_of_view, losses, doubts) = Default::default();
-        let arbitrators = BTreeSet::from([crate::cluster::arbitrator::DEFAULT_NAME]);
-        let (first_view, last_view) = (None, None);
-        let mut replay = Self {
-            model,
-            cluster,
-            nodes,
-            node_by_name,
-            arbitrators,
-            views,
-            branches,
-            branch_of_view,
-            first_view,
-            last_view,
-            losses,
-            doubts,
-            doubt_lines: Vec::new(),
-            member_ends: BTreeMap::new(),
-        };
-        for (id, log) in logs_with_ids(model.logs).filter(|(_, log)| log.cluster == cluster && log.is_member()) {
-            if log.is_arbitrator() {
-                replay.arbitrators.insert(log.name());
-            } else if !log.event_log.events.is_empty() {
-                let node = replay.node_named(log.name());
-                replay.nodes[node].logs.push(id);
-            }
-        }
-        let mut views = PrimaryViews::default();
-        for (index, node) in replay.nodes.iter_mut().enumerate() {
-            node.events = node_events(model.logs, &node.logs);
-            views.add_node(index, &node.events);
-            node.add_lost_tails(model);
-        }
-        let order = views.link_and_order(model.logs);
-        if order.len() < views.list.len() {
-            replay.doubts.insert(Doubt::UnloggedPeriod);
-        }
-        replay.branch_of_view = vec![0; views.list.len()];
-        (replay.views, replay.first_view) = (views.list, order.first().copied());
-        for view in order {
+        let mut replay = Self::new(model, cluster);
+        replay.add_logged_nodes();
+
+        for view in replay.collect_views() {
             replay.apply_view(view);
         }
         for node in 0..replay.nodes.len() {
             replay.apply_events_across_gaps(node);
             replay.apply_stored_position(node);
         }
+
         // The log of the run that created these databases may be gone.
         for node in model.nodes_of(cluster).filter(|node| model.has_data_of_its_own(node)) {
             let index = replay.node_named(node.name);
             replay.nodes[index].ran_standalone = true;
         }
         replay
+    }
+
+    /// Creates a replay without any node or view.
+    fn new(model: &'m ClusterModel<'a>, cluster: ClusterId) -> Self {
+        Self {
+            model,
+            cluster,
+            nodes: Vec::new(),
+            node_by_name: BTreeMap::new(),
+            arbitrators: BTreeSet::from([crate::cluster::arbitrator::DEFAULT_NAME]),
+            views: Vec::new(),
+            branches: Vec::new(),
+            branch_of_view: Vec::new(),
+            first_view: None,
+            last_view: None,
+            losses: Vec::new(),
+            member_ends: BTreeMap::new(),
+            doubts: BTreeSet::new(),
+            doubt_lines: Vec::new(),
+        }
+    }
+
+    /// Adds the data nodes and the arbitrators that have a log.
+    fn add_logged_nodes(&mut self) {
+        let cluster = self.cluster;
+        let logs: &'a [Log] = self.model.logs;
+        for (id, log) in logs_with_ids(logs).filter(|(_, log)| log.cluster == cluster && log.is_member()) {
+            if log.is_arbitrator() {
+                self.arbitrators.insert(log.name());
+            } else if !log.event_log.events.is_empty() {
+                let node = self.node_named(log.name());
+                self.nodes[node].logs.push(id);
+            }
+        }
+    }
+
+    /// Loads the events of each node and merges their views. Returns the indexes of the views in the order of the
+    /// replay.
+    fn collect_views(&mut self) -> Vec<usize> {
+        let model = self.model;
+        let mut views = PrimaryViews::default();
+        for (index, node) in self.nodes.iter_mut().enumerate() {
+            node.events = node_events(model.logs, &node.logs);
+            views.add_node(index, &node.events);
+            node.add_lost_tails(model);
+        }
+
+        let order = views.link_and_order(model.logs);
+        if order.len() < views.list.len() {
+            self.doubts.insert(Doubt::UnloggedPeriod);
+        }
+
+        self.branch_of_view = vec![0; views.list.len()];
+        self.views = views.list;
+        self.first_view = order.first().copied();
+        order
     }
 
     /// Returns the index of the node with this name, which is added if it is new.
@@ -213,11 +235,13 @@ impl<'m, 'a> Replay<'m, 'a> {
             self.apply_events_across_gaps(entry.node);
             self.apply_stored_position(entry.node);
         }
+
         let (branch, is_new) = self.find_branch(index, &entries);
         self.branch_of_view[index] = branch;
         if !(is_new && self.is_kept_up_by_arbitrators(index)) {
             self.last_view = Some(index);
         }
+
         let (view, current) = (&self.views[index], &mut self.branches[branch]);
         let previous = &self.views[current.last_view];
         if view.follows_omission && view.takes_seqno && previous.number < view.number {
@@ -231,6 +255,7 @@ impl<'m, 'a> Replay<'m, 'a> {
             self.enter_view(index, entry, is_new);
         }
         self.add_unlogged_members(index, is_new);
+
         // A joiner can be the donor of a later joiner.
         entries.sort_by_key(|entry| entry.joined_at);
         for entry in &entries {
@@ -255,12 +280,15 @@ impl<'m, 'a> Replay<'m, 'a> {
         let is_running = entries.iter().any(|entry| entry.formation.is_none());
         let sources = entries.iter().filter(|entry| entry.has_state && !is_running);
         let source = sources.max_by_key(|entry| (self.nodes[entry.node].branch, std::cmp::Reverse(entry.node)));
+
         let (base, source) = match (view.parent, source) {
             (Some(parent), _) => {
                 let branch = self.branch_of_view[parent];
                 let last_view = self.branches[branch].last_view;
-                if last_view == parent || view.follows_omission || !self.views[last_view].is_disjoint_from(view.members)
-                {
+                let continues_branch = last_view == parent
+                    || view.follows_omission
+                    || !self.views[last_view].is_disjoint_from(view.members);
+                if continues_branch {
                     return (branch, false);
                 }
                 (self.branch_data(branch, view.seqno), entries.first())
@@ -268,21 +296,8 @@ impl<'m, 'a> Replay<'m, 'a> {
             (None, Some(source)) => (self.data_at_bootstrap(source.node, &gtid, source.line), Some(source)),
             (None, None) => (Data::at(gtid.clone(), true), None),
         };
-        let mut founders = Vec::from_iter(
-            entries.iter().filter(|entry| entry.has_state).map(|entry| self.nodes[entry.node].name.clone()),
-        );
-        founders.extend(source.map(|entry| self.nodes[entry.node].name.clone()));
-        founders.sort();
-        founders.dedup();
-        let point = source.map(|entry| BootstrapPoint {
-            node: self.nodes[entry.node].name.clone(),
-            founders: founders.into(),
-            component: self.branches.len(),
-            formation: entry.formation.unwrap_or(Formation::Split),
-            seqno: base.position().filter(|_| base.is_exact()).map(|position| position.seqno),
-            was_paused: self.nodes[entry.node].is_paused,
-            line: entry.line,
-        });
+
+        let point = source.map(|entry| self.bootstrap_point(entry, entries, &base));
         if point.is_none() && !self.branches.is_empty() {
             self.doubts.insert(Doubt::UnloggedPeriod);
         }
@@ -300,6 +315,27 @@ impl<'m, 'a> Replay<'m, 'a> {
             traces: BTreeMap::new(),
         });
         (self.branches.len() - 1, true)
+    }
+
+    /// Describes the start of the next branch from `base`, the data of `source`. `entries` are those of its first view.
+    fn bootstrap_point(&self, source: &ViewEntry, entries: &[ViewEntry], base: &Data) -> BootstrapPoint {
+        let node = &self.nodes[source.node];
+
+        let with_state = entries.iter().filter(|entry| entry.has_state);
+        let mut founders = Vec::from_iter(with_state.map(|entry| self.nodes[entry.node].name.clone()));
+        founders.push(node.name.clone());
+        founders.sort();
+        founders.dedup();
+
+        BootstrapPoint {
+            node: node.name.clone(),
+            founders: founders.into(),
+            component: self.branches.len(),
+            formation: source.formation.unwrap_or(Formation::Split),
+            seqno: base.position().filter(|_| base.is_exact()).map(|position| position.seqno),
+            was_paused: node.is_paused,
+            line: source.line,
+        }
     }
 
     /// Returns the data with which a node starts a primary component at `gtid`.
@@ -364,6 +400,7 @@ impl<'m, 'a> Replay<'m, 'a> {
             self.nodes[index].data.reach(seqno);
             return self.mark_member(index, line);
         }
+
         let group = self.branch_data(branch, seqno);
         if let Standing::Unique(divergence) = self.compare(index, &group)
             && self.nodes[index].data.pieces.is_empty()
@@ -371,6 +408,7 @@ impl<'m, 'a> Replay<'m, 'a> {
         {
             self.doubt_position(index, Some(line));
         }
+
         let data = &mut self.nodes[index].data;
         let difference = data.missing_from(&group);
         if difference.is_presumed {
@@ -400,6 +438,7 @@ impl<'m, 'a> Replay<'m, 'a> {
         if node.branch != Some(branch) {
             node.components.push((line, branch));
         }
+
         (node.has_state, node.branch, node.line) = (true, Some(branch), Some(line));
         (node.is_empty, node.is_unexplained, node.is_restored, node.has_lost_vote) = (false, false, false, false);
         node.ist_branch = None;
@@ -412,7 +451,9 @@ impl<'m, 'a> Replay<'m, 'a> {
         if view.entries.len() >= view.size {
             return;
         }
-        let (line, log) = (view.line, &self.model.logs[view.line.log]);
+
+        let line = view.line;
+        let log = &self.model.logs[line.log];
         let names: Vec<&'a str> =
             view.members.iter().filter_map(|member| self.model.name_of_id(log, &member.uuid)).collect();
         // A member whose name is that of another one cannot be told from it. The cycles around an omission
@@ -420,6 +461,7 @@ impl<'m, 'a> Replay<'m, 'a> {
         if BTreeSet::from_iter(&names).len() < view.size && !view.follows_omission {
             self.doubts.insert(Doubt::UnknownMembers);
         }
+
         for name in names {
             if self.arbitrators.contains(name) {
                 continue;
@@ -428,39 +470,57 @@ impl<'m, 'a> Replay<'m, 'a> {
             if self.nodes[member].view == Some(index) {
                 continue;
             }
-            if !self.is_outside_log(member, line) {
-                self.postpone_death(member, index);
-                continue;
-            }
-            // A join in a lost tail can have discarded only what the node had of its own.
-            let is_harmless = line.at.is_some_and(|at| self.nodes[member].tails.iter().any(|tail| tail.contains(at)))
-                && matches!(
-                    self.compare(member, &self.branch_data(self.branch_of_view[index], UNBOUNDED)),
-                    Standing::Contained | Standing::Empty
-                );
-            let (view, branch) = (&self.views[index], self.branch_of_view[index]);
-            let node = &mut self.nodes[member];
-            let continues = node.has_state && view.parent.is_some() && node.view == view.parent && !is_new_branch;
-            let has_state = continues || view.is_complete() || view.synced.contains(&name);
-            if !continues && !is_harmless && (branch > 0 || !is_new_branch || self.branches[branch].point.is_some()) {
-                self.doubts.insert(Doubt::MissingLog(node.name.clone()));
-            }
-            node.enter_view(index);
-            node.is_unlogged = true;
-            if !has_state {
-                continue;
-            }
-            if continues {
-                node.data.reach(view.first_seqno());
+
+            if self.is_outside_log(member, line) {
+                self.enter_view_unlogged(index, member, name, is_new_branch);
             } else {
-                (node.was_rejected, node.ran_standalone) = (false, false);
-                self.nodes[member].data = self.data_of_donor(index, None);
-            }
-            self.mark_member(member, line);
-            if is_new_branch && self.views[index].is_complete() {
-                self.mark_if_unverified(member, index);
+                self.postpone_death(member, index);
             }
         }
+    }
+
+    /// Lets `member` enter the view with this index, which only the logs of its peers show. They call it `name`.
+    fn enter_view_unlogged(&mut self, index: usize, member: usize, name: &'a str, is_new_branch: bool) {
+        let view = &self.views[index];
+        let line = view.line;
+        let branch = self.branch_of_view[index];
+        let is_harmless = self.is_harmless_join(member, branch, line);
+        let begins_logs = branch == 0 && is_new_branch && self.branches[branch].point.is_none();
+
+        let node = &mut self.nodes[member];
+        let continues = node.has_state && view.parent.is_some() && node.view == view.parent && !is_new_branch;
+        if !continues && !is_harmless && !begins_logs {
+            self.doubts.insert(Doubt::MissingLog(node.name.clone()));
+        }
+
+        node.enter_view(index);
+        node.is_unlogged = true;
+        let has_state = continues || view.is_complete() || view.synced.contains(&name);
+        if !has_state {
+            return;
+        }
+
+        if continues {
+            node.data.reach(view.first_seqno());
+        } else {
+            (node.was_rejected, node.ran_standalone) = (false, false);
+            self.nodes[member].data = self.data_of_donor(index, None);
+        }
+        self.mark_member(member, line);
+        if is_new_branch && self.views[index].is_complete() {
+            self.mark_if_unverified(member, index);
+        }
+    }
+
+    /// Returns whether a node joins `branch` within a lost tail of its log, and has no data that the branch lacks.
+    fn is_harmless_join(&self, index: usize, branch: usize, line: Moment) -> bool {
+        // A join in a lost tail can have discarded only what the node had of its own.
+        let is_in_lost_tail = line.at.is_some_and(|at| self.nodes[index].tails.iter().any(|tail| tail.contains(at)));
+        is_in_lost_tail
+            && matches!(
+                self.compare(index, &self.branch_data(branch, UNBOUNDED)),
+                Standing::Contained | Standing::Empty
+            )
     }
 
     /// Lets a node whose log ends with its death in the previous view die in `view` instead, because a peer lists it
@@ -570,18 +630,24 @@ impl<'m, 'a> Replay<'m, 'a> {
         (node.is_in_view, node.has_state, node.is_unlogged) = (false, false, false);
     }
 
+    /// Applies one event of a node, other than a view.
     fn apply_event(&mut self, index: usize, NodeEvent { event, line, process, omitted, .. }: NodeEvent<'a>) {
         let node = &mut self.nodes[index];
         // A node that follows the branch of its view has gone on doing so in the views that were left out.
-        if omitted.is_some_and(|omission| omission.view_numbers.0 != omission.view_numbers.1)
-            && node.data.branch() == node.view.map(|view| self.branch_of_view[view])
-        {
+        let has_omitted_views = omitted.is_some_and(|omission| omission.view_numbers.0 != omission.view_numbers.1);
+        if has_omitted_views && node.data.branch() == node.view.map(|view| self.branch_of_view[view]) {
             node.data.limit(UNBOUNDED);
         }
+
         if node.sst_detector.observe(event) {
             self.receive_sst(index, line);
         }
         self.observe_end(index, event, line, process);
+        self.update_node(index, event, line, process);
+    }
+
+    /// Updates the position and the membership of a node from an event that `process` has logged.
+    fn update_node(&mut self, index: usize, event: &'a Event, line: Moment, process: Option<&ServerProcess>) {
         let node = &mut self.nodes[index];
         match event {
             Event::ServerStart { .. } => {
@@ -592,28 +658,14 @@ impl<'m, 'a> Replay<'m, 'a> {
                 }
             }
             Event::ServerReady { .. } => {
-                node.ran_standalone |= process.is_some_and(|process| {
-                    let has_provider = process.provider_loaded.is_some() || process.availability.in_group;
-                    process.start_seen
-                        && !has_provider
-                        && !process.is_auxiliary()
-                        && self.model.may_have_left_data(line.log, process)
-                });
+                node.ran_standalone |= process.is_some_and(|process| is_standalone_run(self.model, line.log, process));
             }
             Event::SavedState { uuid, seqno, .. } => {
                 node.has_no_saved_state = is_nil_uuid(uuid);
                 node.store(Gtid { uuid: *uuid, seqno: *seqno }, line);
             }
             Event::RecoveredPosition { uuid, seqno } => {
-                // Data that advances between two starts is a backup of a member, if the cluster has got that far.
-                let has_advanced = |(earlier, _): &(Gtid, Moment)| earlier.uuid == *uuid && earlier.seqno < *seqno;
-                if node.has_recovered_position
-                    && node.stored.as_ref().is_some_and(has_advanced)
-                    && self.views.iter().any(|view| view.uuid == *uuid && view.seqno >= *seqno)
-                {
-                    self.apply_stored_position(index);
-                }
-                self.nodes[index].store(Gtid { uuid: *uuid, seqno: *seqno }, line);
+                self.store_recovered_position(index, Gtid { uuid: *uuid, seqno: *seqno }, line);
             }
             Event::ProviderLoad { position: Some(gtid), .. } => {
                 node.has_recovered_position = gtid.seqno >= 0;
@@ -651,10 +703,24 @@ impl<'m, 'a> Replay<'m, 'a> {
                 node.error_won_at = winner.contains(|digit| digit != '0').then_some(gtid.seqno);
             }
             Event::Inconsistent { .. } => {
-                (node.has_lost_vote, node.outvoted_at) = (true, node.error_won_at.or(node.outvoted_at));
+                node.has_lost_vote = true;
+                node.outvoted_at = node.error_won_at.or(node.outvoted_at);
             }
             _ => {}
         }
+    }
+
+    /// Keeps the position that a recovery has read from the data of a node.
+    fn store_recovered_position(&mut self, index: usize, gtid: Gtid, line: Moment) {
+        let node = &self.nodes[index];
+        // Data that advances between two starts is a backup of a member, if the cluster has got that far.
+        let is_behind = |(earlier, _): &(Gtid, Moment)| earlier.uuid == gtid.uuid && earlier.seqno < gtid.seqno;
+        let has_advanced = node.has_recovered_position && node.stored.as_ref().is_some_and(is_behind);
+        if has_advanced && self.views.iter().any(|view| view.uuid == gtid.uuid && view.seqno >= gtid.seqno) {
+            self.apply_stored_position(index);
+        }
+
+        self.nodes[index].store(gtid, line);
     }
 
     /// Records a seqno that a member logged, and whether it left the primary component with it.
@@ -685,11 +751,13 @@ impl<'m, 'a> Replay<'m, 'a> {
         self.move_to(index, gtid, Some(line));
         let node = &mut self.nodes[index];
         node.line = Some(line);
+
         let mut ranges = before.missing_from(&node.data).ranges;
         ranges.retain(|range| range.is_proven);
         if ranges.is_empty() {
             return;
         }
+
         // The storage engine does not record the seqno of a write-set that changed nothing.
         ranges.iter_mut().for_each(|range| range.is_proven = false);
         let divergence = Divergence { ranges, ..Divergence::new(Reason::AheadOfCluster, Writes::Possible) };
@@ -716,6 +784,7 @@ impl<'m, 'a> Replay<'m, 'a> {
             }
             return;
         }
+
         let is_older = |first: &Piece| first.uuid == gtid.uuid && gtid.seqno < first.after;
         node.is_unexplained |= node.data.pieces.first().is_some_and(|first| !is_older(first));
         node.is_restored |= line.is_some() && node.data.is_exact() && node.data.position().is_some_and(is_further);
@@ -745,6 +814,7 @@ impl<'m, 'a> Replay<'m, 'a> {
         {
             self.doubts.insert(Doubt::MissingLog(node.name.clone()));
         }
+
         let donor = node.donor.map(|name| self.node_named(name));
         let data = self.data_of_donor(view, donor);
         let cause = LossCause::Sst { donor: donor.map(|donor| self.nodes[donor].name.clone()) };
@@ -799,6 +869,12 @@ impl<'m, 'a> Replay<'m, 'a> {
         (node.ran_standalone, node.was_rejected, node.is_paused) = (false, false, false);
         (node.has_lost_vote, node.outvoted_at, node.error_won_at, node.is_unexplained) = (false, None, None, false);
     }
+}
+
+/// Returns whether a server that is ready for connections runs without Galera, and may have left data of its own.
+fn is_standalone_run(model: &ClusterModel<'_>, log: LogId, process: &ServerProcess) -> bool {
+    let has_provider = process.provider_loaded.is_some() || process.availability.in_group;
+    process.start_seen && !has_provider && !process.is_auxiliary() && model.may_have_left_data(log, process)
 }
 
 impl NodeState<'_> {

@@ -65,11 +65,13 @@ pub fn split_sides(candidates: &[StoppedNode<'_>], model: &ClusterModel<'_>, exc
             record_fork(&mut separations, model, (peer, candidate), fork);
         }
     }
+
     let mut last_sst: BTreeMap<&str, Option<NaiveDateTime>> = BTreeMap::new();
     for candidate in candidates {
         let lineages = model.current_lineages(candidate.logs);
         last_sst.insert(candidate.name, lineages.iter().filter_map(|lineage| lineage.last_sst).max());
     }
+
     for candidate in candidates {
         let name = candidate.name;
         for conflict in history_conflicts(candidate, model).into_iter().filter(|conflict| last_sst[name] <= conflict.at)
@@ -93,14 +95,35 @@ pub fn unexplained_lead<'a>(
     last_seen: Option<NaiveDateTime>,
 ) -> Option<(i64, &'a str)> {
     let position = node.position.as_ref()?;
+    let (after, peer) = first_continuation_without(node.name, position, all, model, last_seen)?;
+
+    let explains_position = |lineage: &DataLineage<'_>| {
+        let mut first_seqnos = lineage.spans.iter().filter_map(|span| span.first_seqno);
+        lineage.last_sst.is_some() || first_seqnos.any(|first| first <= after)
+    };
+    let is_explained = node.data.is_none_or(|data| !data.is_unexplained)
+        && model.current_lineages(node.logs).into_iter().any(explains_position);
+    (position.seqno > after && !is_explained).then_some((after, peer))
+}
+
+/// Returns the lowest seqno after which a peer continued the history of `position` without the node `name`, and the
+/// name of that peer. Only components that began at `last_seen` or later count.
+fn first_continuation_without<'a>(
+    name: &str,
+    position: &Gtid,
+    all: &[StoppedNode<'_>],
+    model: &ClusterModel<'a>,
+    last_seen: Option<NaiveDateTime>,
+) -> Option<(i64, &'a str)> {
     let mut continuations = Vec::new();
     for &id in all.iter().flat_map(|other| other.logs) {
         let log = &model.logs()[id];
-        if log.name() == node.name {
+        if log.name() == name {
             continue;
         }
+
         for span in model.lineage(id).spans.iter().rev() {
-            if span.members.iter().any(|member| model.name_of_id(log, &member.uuid) == Some(node.name)) {
+            if span.members.iter().any(|member| model.name_of_id(log, &member.uuid) == Some(name)) {
                 break;
             }
             if Some(span.from) >= last_seen
@@ -111,14 +134,7 @@ pub fn unexplained_lead<'a>(
             }
         }
     }
-    let (after, peer) = continuations.into_iter().min()?;
-    let explains_position = |lineage: &DataLineage<'_>| {
-        let mut first_seqnos = lineage.spans.iter().filter_map(|span| span.first_seqno);
-        lineage.last_sst.is_some() || first_seqnos.any(|first| first <= after)
-    };
-    let is_explained = node.data.is_none_or(|data| !data.is_unexplained)
-        && model.current_lineages(node.logs).into_iter().any(explains_position);
-    (position.seqno > after && !is_explained).then_some((after, peer))
+    continuations.into_iter().min()
 }
 
 /// Records that the data of `candidate` diverged from that of `peer` at `fork`.
@@ -191,6 +207,7 @@ impl HistoryConflict {
     }
 }
 
+/// Returns the conflicts that the logs of a node report, each with the members of the primary view before it.
 fn history_conflicts(candidate: &StoppedNode<'_>, model: &ClusterModel<'_>) -> Vec<HistoryConflict> {
     let mut conflicts = Vec::new();
     for log in candidate.logs.iter().map(|&log| &model.logs()[log]) {
@@ -199,10 +216,8 @@ fn history_conflicts(candidate: &StoppedNode<'_>, model: &ClusterModel<'_>) -> V
             let at = log.cluster_time(timed.time);
             match &timed.event {
                 Event::GcommView { status: ViewStatus::Primary, members, .. } => {
-                    view = members
-                        .iter()
-                        .filter_map(|member| model.name_of_id(log, &member.uuid).map(str::to_owned))
-                        .collect();
+                    let names = members.iter().filter_map(|member| model.name_of_id(log, &member.uuid));
+                    view = names.map(str::to_owned).collect();
                 }
                 Event::HistoryReversed { own_seqno, group_seqno, .. } => conflicts.push(HistoryConflict {
                     at,

@@ -51,17 +51,20 @@ impl ClusterModel<'_> {
     /// more than a missing log.
     fn is_data_covered(&self, node: &NodeHistory<'_>, data: Option<&NodeData>) -> bool {
         let Some(log) = self.log_of(node).filter(|log| log.is_member()) else { return true };
+
         // The log ends between the decision to bootstrap and the view that shows with which data.
         let is_starting =
             log.last_process().is_some_and(|last| last.is_running() && last.availability.awaits_first_primary);
         if is_starting && log.last_process_events().any(|timed| matches!(timed.event, Event::Bootstrapping { .. })) {
             return false;
         }
+
         let first_run =
             log.processes.iter().find(|process| !process.is_auxiliary() && process.availability.last().is_some());
         if first_run.is_some_and(|process| process.start_seen) {
             return true;
         }
+
         // A log that begins during a join lacks the position that the join has replaced.
         let changes = first_run.iter().flat_map(|process| &process.availability.changes);
         // A joiner is a member of the primary view before it logs that it needs a transfer.
@@ -108,6 +111,7 @@ impl ClusterModel<'_> {
             members.extend(status.map(|status| (node.name, status)));
         }
         members.sort_by_key(|(_, status)| Reverse((status.cluster_size, status.seqno)));
+
         let mut sides: Vec<(&StatusReport, Vec<String>)> = Vec::new();
         for (name, status) in members {
             match sides.iter_mut().find(|(known, _)| !are_separate(known, status)) {
@@ -115,6 +119,7 @@ impl ClusterModel<'_> {
                 None => sides.push((status, vec![name.to_owned()])),
             }
         }
+
         let has_one_history = sides.windows(2).all(|pair| pair[0].0.state_uuid == pair[1].0.state_uuid);
         if sides.len() < 2 || !has_one_history {
             return Vec::new();
@@ -156,7 +161,15 @@ impl ClusterModel<'_> {
     /// Corrects the standings in the replayed `history` of a cluster. `saved` holds the positions in its state files.
     pub(super) fn add_unlogged_evidence(&self, cluster: ClusterId, saved: &[SavedPosition], history: &mut DataHistory) {
         let ballots = if self.nodes().all(NodeHistory::is_serving) { Vec::new() } else { self.votes() };
+        self.correct_replayed_nodes(cluster, &ballots, history);
+        self.doubt_uncovered_nodes(cluster, history);
+        self.mark_nodes_out_of_service(cluster, saved, &ballots, history);
+    }
+
+    /// Adds to each node of `history` what its present state, its state file and the votes show.
+    fn correct_replayed_nodes(&self, cluster: ClusterId, ballots: &[Ballot<'_>], history: &mut DataHistory) {
         let changes = if ballots.iter().any(Ballot::is_tied) { self.local_changes() } else { Vec::new() };
+
         let mut replaced = Vec::new();
         for data in &mut history.nodes {
             let node = self.node(cluster, &data.name);
@@ -164,28 +177,45 @@ impl ClusterModel<'_> {
             let is_replaced = node.is_some_and(|node| {
                 self.has_lost_state_file(node) && !self.ends_with_recovery(node) && !self.is_new(node)
             });
+
             data.is_serving = node.is_some_and(NodeHistory::is_serving);
-            data.apply_own_vote(&ballots, &changes);
+            data.apply_own_vote(ballots, &changes);
             if is_replaced {
                 data.is_exact = false;
                 replaced.push(data.name.clone());
             }
+
             // The replay loses track of a member whose log begins after its last view.
             let has_views = log.is_some_and(|log| log.membership.views().next().is_some());
             if data.is_serving && !has_views && data.divergence().is_some_and(may_only_be_ahead) {
                 data.standing = Standing::Unknown;
             }
         }
+
         // A running cluster has the data of a member that has left, whatever has happened to its files since.
         replaced.retain(|name| !history.is_contained(name));
         for name in replaced {
             history.add_doubt(Doubt::UnknownPosition(name));
         }
+    }
+
+    /// Records a doubt about each node whose logs do not show what happened to its data.
+    fn doubt_uncovered_nodes(&self, cluster: ClusterId, history: &mut DataHistory) {
         let is_uncovered = |node: &&NodeHistory<'_>| !self.is_data_covered(node, history.node(node.name));
         let uncovered = Vec::from_iter(self.data_nodes_of(cluster).filter(is_uncovered));
         for node in uncovered.into_iter().chain(self.unseen_split_sides(cluster)) {
             history.add_doubt(Doubt::MissingLog(node.name.to_owned()));
         }
+    }
+
+    /// Marks the nodes out of service that may have writes of their own, although the replay has found none.
+    fn mark_nodes_out_of_service(
+        &self,
+        cluster: ClusterId,
+        saved: &[SavedPosition],
+        ballots: &[Ballot<'_>],
+        history: &mut DataHistory,
+    ) {
         let (members, others): (Vec<_>, Vec<_>) = self.data_nodes_of(cluster).partition(|node| node.is_serving());
         // Anybody can set `safe_to_bootstrap`, so without more evidence the flag casts doubt only on its own node.
         let is_corroborated = members.iter().any(|member| member.log.is_some() || member.live.status().is_some())
@@ -193,12 +223,15 @@ impl ClusterModel<'_> {
         // A primary component ends with its last member, so one that runs without that node has been bootstrapped since.
         let lacks_last_member =
             others.iter().any(|other| self.was_last_member(other) && !history.is_contained(other.name));
-        let has_other_component = history.nodes.iter().filter_map(NodeData::divergence).any(|known| known.is_likely);
+        let has_other_component =
+            history.nodes.iter().filter_map(NodeData::divergence).any(|divergence| divergence.is_likely);
+
         for node in others {
             if history.node(node.name).is_some_and(|data| data.divergence().is_some()) {
                 continue;
             }
-            if let Some(ballot) = vote_lost_according_to_peers(node, &ballots) {
+
+            if let Some(ballot) = vote_lost_according_to_peers(node, ballots) {
                 let may_be_right = ballot.has_success_won == Some(false);
                 let reason = Reason::LostVote { is_disputed: may_be_right || ballot.is_tied() };
                 let data = history.mark_unique(node.name, reason, may_be_right);

@@ -10,6 +10,7 @@ use galera_rca_log::parse::vocabulary::{ComponentStatus, MemberState, ViewStatus
 
 use super::Formation;
 use crate::cluster::Moment;
+use crate::event_log::TimedEvent;
 use crate::hash::HashMap;
 use crate::identity::id::is_same_id;
 use crate::ids::LogId;
@@ -109,36 +110,45 @@ pub(super) fn node_events<'a>(logs: &'a [Log], own_logs: &[LogId]) -> Vec<NodeEv
         let events = &logs[id].event_log;
         (events.of_kinds(&["quorum", "shift"]).is_empty(), events.events.iter().find_map(|timed| timed.at))
     });
+
     let mut events: Vec<NodeEvent<'a>> = Vec::new();
     for id in ordered {
-        let log = &logs[id];
         // The printed times are compared, because the logs of one node share its clock.
-        let covered = events.iter().rev().find_map(|known| known.line.position.time).map(|time| time.utc_or_local());
-        let mut is_new = covered.is_none();
-        for timed in log.event_log.events.iter() {
-            is_new |= timed.time.map(|time| time.utc_or_local()) > covered;
+        let last_time = events.iter().rev().find_map(|event| event.line.position.time);
+        let covered_until = last_time.map(|time| time.utc_or_local());
+
+        let mut is_new = covered_until.is_none();
+        for timed in logs[id].event_log.events.iter() {
+            is_new |= timed.time.map(|time| time.utc_or_local()) > covered_until;
             if is_new {
-                let previous = events.last().filter(|last| (last.line.log, last.process_index) == (id, timed.process));
-                let follows_gap = previous.is_some_and(|last| has_gap(log, last.line.position.file, timed.file));
-                events.push(NodeEvent {
-                    follows_gap,
-                    omitted: log
-                        .omissions
-                        .before(timed.step)
-                        .filter(|omission| omission.kind != OmissionKind::Gap && !events.is_empty()),
-                    event: &timed.event,
-                    line: Moment::new(logs, id, timed.position()),
-                    process_index: timed.process,
-                    process: log.process(timed.process),
-                    is_view: matches!(
-                        timed.event,
-                        Event::Quorum { component: ComponentStatus::Primary, act_id: Some(_), .. }
-                    ),
-                });
+                let event = node_event(logs, id, timed, events.last());
+                events.push(event);
             }
         }
     }
     events
+}
+
+/// Describes an event of the log `id`. `previous` is the node's event before it, which may be from another log.
+fn node_event<'a>(
+    logs: &'a [Log],
+    id: LogId,
+    timed: &'a TimedEvent,
+    previous: Option<&NodeEvent<'a>>,
+) -> NodeEvent<'a> {
+    let log = &logs[id];
+    let previous_of_process = previous.filter(|last| (last.line.log, last.process_index) == (id, timed.process));
+    let omission = log.omissions.before(timed.step);
+
+    NodeEvent {
+        event: &timed.event,
+        line: Moment::new(logs, id, timed.position()),
+        process_index: timed.process,
+        process: log.process(timed.process),
+        is_view: matches!(timed.event, Event::Quorum { component: ComponentStatus::Primary, act_id: Some(_), .. }),
+        follows_gap: previous_of_process.is_some_and(|last| has_gap(log, last.line.position.file, timed.file)),
+        omitted: omission.filter(|omission| omission.kind != OmissionKind::Gap && previous.is_some()),
+    }
 }
 
 /// Returns whether lines are missing between two files of a log, if the later one does not begin with a server start.
@@ -149,6 +159,47 @@ fn has_gap(log: &Log, earlier: usize, later: usize) -> bool {
         let name = older.path.rsplit('/').next().unwrap_or_default();
         is_of_previous_container(name) || older.rotation > newer.rotation + 1
     })
+}
+
+/// What the events so far show about the membership of one node.
+#[derive(Default)]
+struct MemberTracker<'a> {
+    /// The log and the index of the server process that logged the latest event.
+    process: Option<(LogId, usize)>,
+    /// The node's latest primary view.
+    view: Option<usize>,
+    is_primary: bool,
+    /// The current server process has been, or may have been, in a primary component.
+    was_primary: bool,
+    /// The members of the view whose quorum result is still to come.
+    members: &'a [ViewMember],
+    /// How the next primary component comes about, with the line that shows it.
+    formation: Option<(Formation, Moment)>,
+    /// Cycles have been left out since `view`.
+    follows_omission: bool,
+}
+
+impl MemberTracker<'_> {
+    /// Forgets the state that does not survive a restart or a gap before `event`.
+    fn reset_if_interrupted(&mut self, event: &NodeEvent<'_>) {
+        let process = Some((event.line.log, event.process_index));
+        let is_other_process = std::mem::replace(&mut self.process, process) != process;
+        // Omitted cycles end in the state in which they began, even if the server was restarted in them.
+        let is_same_state = event.omitted.is_some() && !matches!(event.event, Event::ServerStart { .. });
+
+        if event.follows_gap {
+            self.is_primary = false;
+            self.was_primary = true;
+        } else if is_other_process && !is_same_state {
+            // A log may begin while its server is a member.
+            self.is_primary = event.process.is_none_or(|process| !process.start_seen);
+            self.was_primary = self.is_primary;
+        } else {
+            return;
+        }
+        self.members = &[];
+        self.formation = None;
+    }
 }
 
 /// The primary views of a cluster.
@@ -164,61 +215,61 @@ pub(super) struct PrimaryViews<'a> {
 impl<'a> PrimaryViews<'a> {
     /// Adds the views in the events of the node with this index.
     pub(super) fn add_node(&mut self, node: usize, events: &[NodeEvent<'a>]) {
-        let (mut process, mut current) = (None, None::<usize>);
-        let (mut is_primary, mut was_primary) = (false, false);
-        let mut members: &[ViewMember] = &[];
-        let (mut formation, mut follows_omission) = (None, false);
+        let mut tracker = MemberTracker::default();
         for event in events {
-            let event_process = Some((event.line.log, event.process_index));
-            // Omitted cycles end in the state in which they began, even if the server was restarted in them.
-            let is_same_state = event.omitted.is_some() && !matches!(event.event, Event::ServerStart { .. });
-            if let Some((view, omission)) = current.zip(event.omitted) {
+            if let Some((view, omission)) = tracker.view.zip(event.omitted) {
                 self.omissions.push((event.line.log, view, omission));
-                follows_omission = true;
+                tracker.follows_omission = true;
             }
-            if std::mem::replace(&mut process, event_process) != event_process && !is_same_state {
-                // A log may begin while its server is a member.
-                is_primary = event.process.is_none_or(|process| !process.start_seen);
-                (was_primary, members, formation) = (is_primary, &[], None);
-            }
-            if event.follows_gap {
-                (is_primary, was_primary, members, formation) = (false, true, &[], None);
-            }
+            tracker.reset_if_interrupted(event);
+
             match event.event {
-                Event::GcommView { status: ViewStatus::Primary, members: listed, .. } => members = listed,
+                Event::GcommView { status: ViewStatus::Primary, members, .. } => tracker.members = members,
                 // A log may begin after the start line of its server.
-                Event::SavedState { .. } => (is_primary, was_primary) = (false, false),
-                Event::Bootstrapping { .. } => formation = Some((Formation::Bootstrap, event.line)),
-                Event::Component { primary: true, bootstrap: true, .. } if formation.is_none() => {
-                    formation = Some((if was_primary { Formation::Forced } else { Formation::Recovery }, event.line));
+                Event::SavedState { .. } => (tracker.is_primary, tracker.was_primary) = (false, false),
+                Event::Bootstrapping { .. } => tracker.formation = Some((Formation::Bootstrap, event.line)),
+                Event::Component { primary: true, bootstrap: true, .. } if tracker.formation.is_none() => {
+                    let formation = if tracker.was_primary { Formation::Forced } else { Formation::Recovery };
+                    tracker.formation = Some((formation, event.line));
                 }
                 Event::NonPrimary
                 | Event::Component { primary: false, .. }
-                | Event::Shift { to: MemberState::Open | MemberState::Closed, .. } => is_primary = false,
-                Event::Quorum { conf_id, joined, total, .. } if event.is_view => {
-                    let Some(view) = self.find_or_add(node, event, std::mem::take(&mut members)) else { continue };
-                    let default = if (*conf_id, *total) == (0, 1) { Formation::Bootstrap } else { Formation::Merge };
-                    let started = formation.take();
-                    let continues = is_primary && started.is_none();
-                    let (kind, line) = started.unwrap_or((default, event.line));
-                    self.list[view].follows_omission |= std::mem::take(&mut follows_omission);
-                    self.list[view].entries.push(ViewEntry {
-                        node,
-                        previous: current,
-                        formation: (!continues).then_some(kind),
-                        line,
-                        has_state: joined == total || (continues && current.is_none()),
-                        joined_at: None,
-                    });
-                    (current, is_primary, was_primary) = (Some(view), true, true);
-                }
+                | Event::Shift { to: MemberState::Open | MemberState::Closed, .. } => tracker.is_primary = false,
+                Event::Quorum { .. } if event.is_view => self.add_entry(node, event, &mut tracker),
                 _ => {
-                    if let Some(view) = current.filter(|_| is_primary) {
+                    if tracker.is_primary
+                        && let Some(view) = tracker.view
+                    {
                         self.observe_in_view(view, event);
                     }
                 }
             }
         }
+    }
+
+    /// Records that a node has entered the view whose quorum result is `event`.
+    fn add_entry(&mut self, node: usize, event: &NodeEvent<'a>, tracker: &mut MemberTracker<'a>) {
+        let Event::Quorum { conf_id, joined, total, .. } = event.event else { return };
+        let Some(view) = self.find_or_add(node, event, std::mem::take(&mut tracker.members)) else { return };
+
+        let logged_formation = tracker.formation.take();
+        let continues = tracker.is_primary && logged_formation.is_none();
+        let default = if (*conf_id, *total) == (0, 1) { Formation::Bootstrap } else { Formation::Merge };
+        let (formation, line) = logged_formation.unwrap_or((default, event.line));
+
+        self.list[view].follows_omission |= std::mem::take(&mut tracker.follows_omission);
+        self.list[view].entries.push(ViewEntry {
+            node,
+            previous: tracker.view,
+            formation: (!continues).then_some(formation),
+            line,
+            has_state: joined == total || (continues && tracker.view.is_none()),
+            joined_at: None,
+        });
+
+        tracker.view = Some(view);
+        tracker.is_primary = true;
+        tracker.was_primary = true;
     }
 
     /// Records what a line after a quorum result shows about the node that was added to the view last.
@@ -241,20 +292,24 @@ impl<'a> PrimaryViews<'a> {
         let Event::Quorum { conf_id, joined, total, act_id, protocols, group_uuid, .. } = event.event else {
             return None;
         };
-        let (seqno, size) = (act_id.unwrap_or(-1), *total as usize);
+        let seqno = act_id.unwrap_or(-1);
+        let size = *total as usize;
         // Another thread logs the list of members, and may already be at the next view.
         let members = if members.len() == size { members } else { &[] };
+
         let candidates = self.by_quorum.entry((*group_uuid, seqno, *conf_id, *total)).or_default();
         for &index in candidates.iter() {
             let view = &mut self.list[index];
             let has_room = view.entries.len() < size || !(members.is_empty() || view.members.is_empty());
-            if has_room && !view.is_disjoint_from(members) && view.entries.last().is_none_or(|last| last.node != node) {
+            let is_new_to_node = view.entries.last().is_none_or(|last| last.node != node);
+            if has_room && !view.is_disjoint_from(members) && is_new_to_node {
                 if view.members.is_empty() {
                     (view.members, view.line) = (members, event.line);
                 }
                 return Some(index);
             }
         }
+
         let protocol = protocols.as_ref().and_then(|versions| versions.split('/').nth(1)?.parse::<u32>().ok());
         candidates.push(self.list.len());
         self.list.push(PrimaryView {
@@ -293,6 +348,7 @@ impl<'a> PrimaryViews<'a> {
                 *waiting += 1;
             }
         }
+
         let key = |index: usize| Reverse((self.list[index].line.at, self.list[index].seqno, index));
         let mut ready: BinaryHeap<_> = (0..self.list.len()).filter(|&index| waiting_for[index] == 0).map(key).collect();
         let mut order = Vec::new();
@@ -316,6 +372,7 @@ impl<'a> PrimaryViews<'a> {
         if view.entries.len() >= view.size || !view.entries.iter().all(is_continued) {
             return None;
         }
+
         let mut candidates = Vec::new();
         for &(log, earlier, omission) in &self.omissions {
             let (before, (after, last)) = (&self.list[earlier], omission.view_numbers);
@@ -326,6 +383,7 @@ impl<'a> PrimaryViews<'a> {
                 candidates.push(earlier);
             }
         }
+
         // Both sides of a split brain can have views with these numbers.
         candidates.into_iter().max_by_key(|&earlier| !self.list[earlier].is_disjoint_from(view.members))
     }

@@ -74,10 +74,12 @@ fn look_up_variable(table: &RuleTable, line: &str) -> Option<LineLookup> {
             (?: [;?] | (?<separator> \s*[=:|] | \s ) (?<value> .* ) )? $"#,
         )
     });
+
     let captures = VARIABLE.captures(line)?;
     let name = captures.name("name")?.as_str();
     let separator = captures.name("separator").map_or("", |separator| separator.as_str());
     let value = unquote(captures.name("value").map_or("", |value| value.as_str()));
+
     let is_assignment = separator.ends_with(['=', '|', '\t']);
     let has_several_words = value.contains(' ');
     // A sentence can start with a name too, as in "signal 11" or "wsrep_desync is already OFF".
@@ -87,8 +89,7 @@ fn look_up_variable(table: &RuleTable, line: &str) -> Option<LineLookup> {
     }
 
     let mut lookup = LineLookup::default();
-    let variable = find_variables(name).next();
-    match variable {
+    match find_variables(name).next() {
         Some(variable) if variable.name == "wsrep_provider_options" => {
             lookup.add_variable(table, name, "");
             lookup.add_provider_options(table, value);
@@ -100,22 +101,37 @@ fn look_up_variable(table: &RuleTable, line: &str) -> Option<LineLookup> {
             lookup.add_variable(table, name, value);
             lookup.is_ambiguous = has_several_words && separator.ends_with(['=', ':']);
         }
-        None => {
-            let suggestions = suggest_names(table, name);
-            if suggestions.is_empty() && !name.contains(['_', '.', '-']) {
-                return None;
-            }
-            lookup.not_found.push(unknown_name_message(name, &suggestions));
-            lookup.is_ambiguous = true;
-            if name.contains('.') {
-                lookup.add_provider_options(table, value.split_once(';').map_or("", |(_, rest)| rest));
-            }
-        }
+        None => return look_up_unknown_name(table, name, value),
+    }
+    Some(lookup)
+}
+
+/// Reports a name that is not a variable, with suggestions. Returns `None` if it seems to be an ordinary word.
+fn look_up_unknown_name(table: &RuleTable, name: &str, value: &str) -> Option<LineLookup> {
+    let suggestions = suggest_names(table, name);
+    if suggestions.is_empty() && !name.contains(['_', '.', '-']) {
+        return None;
+    }
+
+    let mut lookup = LineLookup::unknown(unknown_name_message(name, &suggestions));
+    if name.contains('.') {
+        let further_options = value.split_once(';').map_or("", |(_, rest)| rest);
+        lookup.add_provider_options(table, further_options);
     }
     Some(lookup)
 }
 
 impl LineLookup {
+    /// Returns the result for a line that names `error`.
+    fn of_error(table: &RuleTable, error: &ErrorDescription, line: &str) -> Self {
+        Self { entries: vec![error.to_entry(table, line)], ..Self::default() }
+    }
+
+    /// Returns the result for a name or number that is not in the reference, which `message` says.
+    fn unknown(message: String) -> Self {
+        Self { entries: Vec::new(), not_found: vec![message], is_ambiguous: true }
+    }
+
     /// Adds the entries for `name`. There are two if it is both a status variable and a system variable.
     fn add_variable(&mut self, table: &RuleTable, name: &str, value: &str) {
         let count = self.entries.len();
@@ -194,6 +210,38 @@ fn unknown_name_message(name: &str, suggestions: &[&str]) -> String {
 
 /// Looks up a client error by its number, symbol, message text or SQLSTATE, in that order.
 fn look_up_error(table: &RuleTable, line: &str) -> Option<LineLookup> {
+    static SYMBOL: LazyLock<Regex> = LazyLock::new(|| regex(r"(?i)\b[EC]R_[A-Z0-9_]+\b"));
+    static LABELED_NUMBER: LazyLock<Regex> =
+        LazyLock::new(|| regex(r#"(?i)(?:error|errno|\bno|code)["']?[\s:=\[]+(\d{4})(?:$|[\s,.:;)}\]])"#));
+
+    if let Some(lookup) = look_up_client_format(table, line) {
+        return Some(lookup);
+    }
+
+    let symbol = SYMBOL.find(line);
+    if let Some(symbol) = symbol
+        && let Some(error) = error_with_symbol(symbol.as_str())
+    {
+        return Some(LineLookup { is_ambiguous: symbol.start() > 0, ..LineLookup::of_error(table, error, line) });
+    }
+
+    if let Some(lookup) = look_up_error_text(table, line) {
+        return Some(lookup);
+    }
+
+    if let Some(number) = first_group(&LABELED_NUMBER, line) {
+        let error = error_with_number(number)?;
+        return Some(LineLookup { is_ambiguous: true, ..LineLookup::of_error(table, error, line) });
+    }
+
+    match symbol {
+        Some(symbol) if symbol.start() == 0 => Some(LineLookup::unknown(unknown_symbol_message(symbol.as_str()))),
+        _ => look_up_sqlstate(table, line),
+    }
+}
+
+/// Looks up an error number that begins the line or is in the format of a client. Returns `None` if there is none.
+fn look_up_client_format(table: &RuleTable, line: &str) -> Option<LineLookup> {
     static CLIENT_FORMAT: LazyLock<Regex> = LazyLock::new(|| {
         regex(
             r#"(?ix)
@@ -204,61 +252,62 @@ fn look_up_error(table: &RuleTable, line: &str) -> Option<LineLookup> {
             "#,
         )
     });
+
+    let number = first_group(&CLIENT_FORMAT, line)?;
+    Some(match error_with_number(number) {
+        Some(error) => LineLookup::of_error(table, error, line),
+        None => LineLookup::unknown(format!(
+            "error {number} has no known Galera-specific meaning; run 'perror {number}' for its description"
+        )),
+    })
+}
+
+/// Looks up an error by a phrase of its message, or by the start of its title.
+fn look_up_error_text(table: &RuleTable, line: &str) -> Option<LineLookup> {
     // The class name with which Java, Ruby and other drivers start a message.
     static EXCEPTION: LazyLock<Regex> = LazyLock::new(|| regex(r"^\(?[\w.:]+(?:Error|Exception)\b"));
-    static SYMBOL: LazyLock<Regex> = LazyLock::new(|| regex(r"(?i)\b[EC]R_[A-Z0-9_]+\b"));
-    static LABELED_NUMBER: LazyLock<Regex> =
-        LazyLock::new(|| regex(r#"(?i)(?:error|errno|\bno|code)["']?[\s:=\[]+(\d{4})(?:$|[\s,.:;)}\]])"#));
-    static SQLSTATE: LazyLock<Regex> = LazyLock::new(|| regex(r"(?i)^(\w{5})$|sql ?state\W{1,3}(\w{5})\b"));
 
-    let found = |errors: &[&ErrorDescription], is_ambiguous: bool| LineLookup {
-        entries: errors.iter().map(|error| error.to_entry(table, line)).collect(),
-        not_found: Vec::new(),
-        is_ambiguous,
-    };
-    let not_found = |message: String| LineLookup { entries: Vec::new(), not_found: vec![message], is_ambiguous: true };
-    let by_number = |number: &str| ERRORS.error.iter().find(|error| number.parse() == Ok(error.code));
-
-    if let Some(number) = first_group(&CLIENT_FORMAT, line) {
-        return Some(match by_number(number) {
-            Some(error) => found(&[error], false),
-            None => not_found(format!(
-                "error {number} has no known Galera-specific meaning; run 'perror {number}' for its description"
-            )),
-        });
-    }
-    let symbol = SYMBOL.find(line);
-    if let Some(symbol) = symbol {
-        let uppercase = symbol.as_str().to_ascii_uppercase();
-        if let Some(error) = ERRORS.error.iter().find(|error| error.symbol.as_ref() == Some(&uppercase)) {
-            return Some(found(&[error], symbol.start() > 0));
-        }
-    }
     let lowercase = line.to_lowercase();
     for error in &ERRORS.error {
         if let Some(position) = error.phrases.iter().filter_map(|phrase| lowercase.find(&phrase.to_lowercase())).min() {
-            return Some(found(&[error], position > 0 && !EXCEPTION.is_match(line)));
+            let is_ambiguous = position > 0 && !EXCEPTION.is_match(line);
+            return Some(LineLookup { is_ambiguous, ..LineLookup::of_error(table, error, line) });
         }
     }
-    let starts_with_line = |error: &&ErrorDescription| error.title.to_lowercase().starts_with(&lowercase);
-    if let Some(error) = ERRORS.error.iter().find(starts_with_line).filter(|_| line.len() >= MIN_TITLE_PREFIX_BYTES) {
-        return Some(found(&[error], false));
+
+    if line.len() < MIN_TITLE_PREFIX_BYTES {
+        return None;
     }
-    if let Some(number) = first_group(&LABELED_NUMBER, line) {
-        return by_number(number).map(|error| found(&[error], true));
-    }
-    if let Some(symbol) = symbol.filter(|symbol| symbol.start() == 0) {
-        return Some(not_found(unknown_symbol_message(symbol.as_str())));
-    }
+    let error = ERRORS.error.iter().find(|error| error.title.to_lowercase().starts_with(&lowercase))?;
+    Some(LineLookup::of_error(table, error, line))
+}
+
+/// Looks up all errors that have the SQLSTATE in a line.
+fn look_up_sqlstate(table: &RuleTable, line: &str) -> Option<LineLookup> {
+    static SQLSTATE: LazyLock<Regex> = LazyLock::new(|| regex(r"(?i)^(\w{5})$|sql ?state\W{1,3}(\w{5})\b"));
+
     let sqlstate = first_group(&SQLSTATE, line)?.to_ascii_uppercase();
     // These classes are shared by hundreds of errors that have nothing to do with Galera.
     if ["HY000", "42000", "23000"].contains(&sqlstate.as_str()) {
-        return Some(not_found(format!(
-            "many errors have SQLSTATE {sqlstate}; pass the error number or the whole message"
-        )));
+        let message = format!("many errors have SQLSTATE {sqlstate}; pass the error number or the whole message");
+        return Some(LineLookup::unknown(message));
     }
-    let errors = Vec::from_iter(ERRORS.error.iter().filter(|error| error.sqlstate == sqlstate));
-    (!errors.is_empty()).then(|| found(&errors, true))
+
+    let errors = ERRORS.error.iter().filter(|error| error.sqlstate == sqlstate);
+    let entries = Vec::from_iter(errors.map(|error| error.to_entry(table, line)));
+    if entries.is_empty() {
+        return None;
+    }
+    Some(LineLookup { entries, not_found: Vec::new(), is_ambiguous: true })
+}
+
+fn error_with_number(number: &str) -> Option<&'static ErrorDescription> {
+    ERRORS.error.iter().find(|error| number.parse() == Ok(error.code))
+}
+
+fn error_with_symbol(symbol: &str) -> Option<&'static ErrorDescription> {
+    let uppercase = symbol.to_ascii_uppercase();
+    ERRORS.error.iter().find(|error| error.symbol.as_ref() == Some(&uppercase))
 }
 
 /// Returns the text of the first capture group that took part in the match.

@@ -269,18 +269,8 @@ fn add_option_spec(entry: &mut ReferenceEntry, spec: &ProviderOptionSpec, value:
     if let Some(default) = &spec.default {
         entry.default.clone_from(default);
     }
-    entry.dynamic = if !spec.dynamic {
-        REQUIRES_RESTART.to_owned()
-    } else if spec.is_in_standard_provider() && spec.state != Some(OptionRestriction::Internal) {
-        format!(
-            "Yes, with SET GLOBAL wsrep_provider_options='{}=VALUE'. If the wsrep-provider plugin is loaded, set \
-             wsrep_provider_{} instead.",
-            entry.name,
-            entry.name.replace('.', "_")
-        )
-    } else {
-        "Yes.".to_owned()
-    };
+    entry.dynamic = describe_runtime_change(&entry.name, spec);
+
     let range = spec.describe_range();
     entry.allowed = if range.is_empty() {
         spec.kind.description().to_owned()
@@ -290,11 +280,27 @@ fn add_option_spec(entry: &mut ReferenceEntry, spec: &ProviderOptionSpec, value:
     if !value.is_empty() && (spec.kind.parse(value).is_err() || !spec.allows(value)) {
         entry.value_meaning = format!("This value is not valid. Expected {}.", entry.allowed);
     }
+
     entry.notes.extend(spec.state.map(|restriction| describe_restriction(restriction).to_owned()));
     entry.notes.extend(spec.same.map(|uniformity| match uniformity {
         Uniformity::Must => "The value must be the same on all nodes.".to_owned(),
         Uniformity::Should => "The value should be the same on all nodes.".to_owned(),
     }));
+}
+
+/// Says whether and how the provider option `name` can be changed at runtime.
+fn describe_runtime_change(name: &str, spec: &ProviderOptionSpec) -> String {
+    if !spec.dynamic {
+        REQUIRES_RESTART.to_owned()
+    } else if spec.is_in_standard_provider() && spec.state != Some(OptionRestriction::Internal) {
+        format!(
+            "Yes, with SET GLOBAL wsrep_provider_options='{name}=VALUE'. If the wsrep-provider plugin is loaded, set \
+             wsrep_provider_{} instead.",
+            name.replace('.', "_")
+        )
+    } else {
+        "Yes.".to_owned()
+    }
 }
 
 fn describe_restriction(restriction: OptionRestriction) -> &'static str {

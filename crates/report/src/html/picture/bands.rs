@@ -38,12 +38,14 @@ pub(super) fn bands_of(nodes: &[NodeHistory], axis: TimeAxis) -> Vec<Vec<Band>> 
         let changes = changes.chain(node.components.iter().map(|entry| entry.at));
         times.extend(changes.filter_map(to_millis).filter(|at| axis.contains(*at)));
     }
+
     let mut lanes: Vec<Vec<Band>> = nodes.iter().map(|_| Vec::new()).collect();
     for (&from, &to) in times.iter().zip(times.iter().skip(1)) {
         let states = Vec::from_iter(nodes.iter().map(|node| state_at(node, from)));
         let serving = states.iter().flatten().filter(|(state, _)| state.is_available());
         let running: BTreeMap<usize, bool> =
             serving.filter_map(|(_, entry)| entry.map(|entry| (entry.component, entry.is_second))).collect();
+
         for (bands, known) in lanes.iter_mut().zip(&states) {
             let Some((state, entry)) = *known else { continue };
             let is_separate = |entry: &&ComponentEntry| entry.is_second;
@@ -89,49 +91,100 @@ pub(super) fn draw(
     column_width: f64,
     labels: &mut LabelLayout,
 ) -> Markup {
-    let is_narrow = |band: &Band| axis.x(band.to) - axis.x(band.from) < MIN_BAND_COLUMNS * column_width;
-    let mut columns: BTreeMap<i64, BTreeMap<&str, f64>> = BTreeMap::new();
-    for band in bands.iter().filter(|band| is_narrow(band)) {
-        let (left, right) = (axis.x(band.from), axis.x(band.to));
-        for column in (left / column_width) as i64..=(right / column_width) as i64 {
-            let start = column as f64 * column_width;
-            let covered = right.min(start + column_width) - left.max(start);
-            *columns.entry(column).or_default().entry(band.class).or_default() += covered / column_width;
-        }
-    }
-    // Each class takes the share of a column's height that it has of its time. Synced is the background.
-    let mut paths: BTreeMap<&str, String> = BTreeMap::new();
-    for (column, shares) in columns {
-        let mut bottom = top + BAND_HEIGHT;
-        for (class, share) in shares.into_iter().filter(|(class, share)| *class != "synced" && *share > 0.0) {
-            let height = (share * BAND_HEIGHT).max(MIN_PART_HEIGHT).min(bottom - top);
-            let (left, width) = (px(column as f64 * column_width), px(column_width));
-            let _ = write!(paths.entry(class).or_default(), "M{left} {}h{width}v-{}h-{width}z", px(bottom), px(height));
-            bottom -= height;
-        }
-    }
-    let mut background = String::new();
-    for run in bands.chunk_by(|left, right| is_narrow(left) && is_narrow(right) && left.to == right.from) {
-        let (Some(first), Some(last)) = (run.first(), run.last()) else { continue };
-        if is_narrow(first) && run.iter().any(|band| band.class == "synced") {
-            let width = px(axis.x(last.to) - axis.x(first.from));
-            let _ = write!(background, "M{} {top}h{width}v{BAND_HEIGHT}h-{width}z", px(axis.x(first.from)));
-        }
-    }
+    let lane = Lane { axis, top, column_width };
+    let background = lane.background_path(bands);
+    let paths = lane.column_paths(bands);
+
     html! {
-        @for band in bands.iter().filter(|band| !is_narrow(band)) {
-            @let (left, width) = (axis.x(band.from), axis.x(band.to) - axis.x(band.from));
-            @let label = label_of(band);
+        @for band in bands.iter().filter(|band| !lane.is_narrow(band)) { (lane.draw_wide_band(name, band, labels)) }
+        @if !background.is_empty() { path.synced d=(background) {} }
+        @for (class, path) in paths { path class=(class) d=(path) {} }
+    }
+}
+
+/// The position and the resolution of the bands of one node.
+#[derive(Clone, Copy)]
+struct Lane {
+    axis: TimeAxis,
+    top: f64,
+    column_width: f64,
+}
+
+impl Lane {
+    /// Returns whether a band is drawn column by column.
+    fn is_narrow(self, band: &Band) -> bool {
+        self.axis.x(band.to) - self.axis.x(band.from) < MIN_BAND_COLUMNS * self.column_width
+    }
+
+    /// Draws a band of the node `name` as a rectangle with a tooltip, and with a label if there is room.
+    fn draw_wide_band(self, name: &str, band: &Band, labels: &mut LabelLayout) -> Markup {
+        let Self { axis, top, .. } = self;
+        let left = axis.x(band.from);
+        let width = axis.x(band.to) - left;
+
+        let label = label_of(band);
+        let fits_band = text_width(label, LABEL_FONT_SIZE) + 8.0 < width;
+        let has_label = fits_band && labels.try_place(label, left + 4.0, top + 13.0);
+
+        html! {
             g class=(band.class) data-at=(band.from) {
                 title { (name) ": " (label) " from " (format_millis(band.from)) }
                 rect x=(px(left)) y=(px(top)) width=(px(width)) height=(px(BAND_HEIGHT)) {}
-                @if text_width(label, LABEL_FONT_SIZE) + 8.0 < width && labels.try_place(label, left + 4.0, top + 13.0) {
-                    text x=(px(left + 4.0)) y=(px(top + 13.0)) { (label) }
-                }
+                @if has_label { text x=(px(left + 4.0)) y=(px(top + 13.0)) { (label) } }
             }
         }
-        @if !background.is_empty() { path.synced d=(background) {} }
-        @for (class, path) in paths { path class=(class) d=(path) {} }
+    }
+
+    /// Returns, for each column, the share of its time that the narrow bands of each class cover.
+    fn column_shares(self, bands: &[Band]) -> BTreeMap<i64, BTreeMap<&'static str, f64>> {
+        let Self { axis, column_width, .. } = self;
+        let mut columns: BTreeMap<i64, BTreeMap<&'static str, f64>> = BTreeMap::new();
+
+        for band in bands.iter().filter(|band| self.is_narrow(band)) {
+            let (left, right) = (axis.x(band.from), axis.x(band.to));
+            for column in (left / column_width) as i64..=(right / column_width) as i64 {
+                let start = column as f64 * column_width;
+                let covered = right.min(start + column_width) - left.max(start);
+                *columns.entry(column).or_default().entry(band.class).or_default() += covered / column_width;
+            }
+        }
+        columns
+    }
+
+    /// Returns the SVG path of the narrow bands of each class.
+    ///
+    /// Each class takes the share of a column's height that it has of its time. Synced is the background.
+    fn column_paths(self, bands: &[Band]) -> BTreeMap<&'static str, String> {
+        let Self { top, column_width, .. } = self;
+        let mut paths: BTreeMap<&'static str, String> = BTreeMap::new();
+
+        for (column, shares) in self.column_shares(bands) {
+            let mut bottom = top + BAND_HEIGHT;
+            for (class, share) in shares.into_iter().filter(|(class, share)| *class != "synced" && *share > 0.0) {
+                let height = (share * BAND_HEIGHT).max(MIN_PART_HEIGHT).min(bottom - top);
+                let (left, width) = (px(column as f64 * column_width), px(column_width));
+                let path = paths.entry(class).or_default();
+                let _ = write!(path, "M{left} {}h{width}v-{}h-{width}z", px(bottom), px(height));
+                bottom -= height;
+            }
+        }
+        paths
+    }
+
+    /// Returns the SVG path behind each run of adjacent narrow bands in which the node was Synced at some time.
+    fn background_path(self, bands: &[Band]) -> String {
+        let Self { axis, top, .. } = self;
+        let mut path = String::new();
+
+        for run in bands.chunk_by(|left, right| self.is_narrow(left) && self.is_narrow(right) && left.to == right.from)
+        {
+            let (Some(first), Some(last)) = (run.first(), run.last()) else { continue };
+            if self.is_narrow(first) && run.iter().any(|band| band.class == "synced") {
+                let width = px(axis.x(last.to) - axis.x(first.from));
+                let _ = write!(path, "M{} {top}h{width}v{BAND_HEIGHT}h-{width}z", px(axis.x(first.from)));
+            }
+        }
+        path
     }
 }
 

@@ -21,42 +21,64 @@ const LABEL_ROWS: [f64; 2] = [3.0, 16.0];
 
 /// Draws a bar for the duration of each incident, and its number as a link to its write-up.
 pub(super) fn draw_incidents(writer: &HtmlWriter<'_>, axis: TimeAxis, labels: &mut LabelLayout) -> Markup {
-    let mut incidents = Vec::from_iter(&writer.ticket.document.incidents);
-    let span = |incident: &Incident| {
-        let from = to_millis(incident.from)?;
-        let to = to_millis(incident.to).filter(|_| !incident.is_open).unwrap_or(axis.to);
-        Some((axis.x(from), axis.x(to)))
-    };
-    let (mut bars, mut drawn_until) = (String::new(), 0.0);
-    for (left, right) in incidents.iter().filter_map(|incident| span(incident)) {
+    let incidents = &writer.ticket.document.incidents;
+    let bars = duration_bars(incidents, axis);
+
+    let mut worst_first = Vec::from_iter(incidents);
+    worst_first.sort_by_key(|incident| Reverse(incident.gravity()));
+
+    html! {
+        @if !bars.is_empty() { path.durations d=(bars) {} }
+        @for incident in worst_first {
+            @if let Some((left, _)) = span_of(incident, axis) { (draw_incident_number(writer, incident, left, labels)) }
+        }
+    }
+}
+
+/// Returns the left and the right edge of an incident, or `None` if its start has no time.
+fn span_of(incident: &Incident, axis: TimeAxis) -> Option<(f64, f64)> {
+    let from = to_millis(incident.from)?;
+    let to = to_millis(incident.to).filter(|_| !incident.is_open).unwrap_or(axis.to);
+    Some((axis.x(from), axis.x(to)))
+}
+
+/// Returns the SVG path with a bar for each incident that ends to the right of the bars before it.
+fn duration_bars(incidents: &[Incident], axis: TimeAxis) -> String {
+    let mut bars = String::new();
+    let mut drawn_until = 0.0;
+    for (left, right) in incidents.iter().filter_map(|incident| span_of(incident, axis)) {
         if right > drawn_until {
             drawn_until = right.max(left + 1.0);
             let _ = write!(bars, "M{} {}H{}", px(left), INCIDENT_ROW_TOP + 21.0, px(drawn_until));
         }
     }
-    incidents.sort_by_key(|incident| Reverse(incident.gravity()));
+    bars
+}
+
+/// Draws the number of an incident that begins at `left`, or nothing if there is no room.
+fn draw_incident_number(writer: &HtmlWriter<'_>, incident: &Incident, left: f64, labels: &mut LabelLayout) -> Markup {
+    let width = (text_width(&incident.number.to_string(), 11.0) + 6.0).max(16.0);
+    let left = left.min(RIGHT - width);
+    let area = BoundingBox { left, right: left + width, top: INCIDENT_ROW_TOP, bottom: INCIDENT_ROW_TOP + 16.0 };
+    if !labels.try_reserve(area) {
+        return Markup::default();
+    }
+
+    let class = match incident.kind {
+        IncidentKind::Failure => "error",
+        IncidentKind::Warning => "warning",
+        IncidentKind::Planned => "info",
+    };
+    let content = html! {
+        title { "Incident " (incident.number) ": " (incident.title) }
+        rect x=(px(left)) y=(INCIDENT_ROW_TOP) width=(px(width)) height="16" rx="8" {}
+        text x=(px(left + width / 2.0)) y=(INCIDENT_ROW_TOP + 12.0) { (incident.number) }
+    };
+
     html! {
-        @if !bars.is_empty() { path.durations d=(bars) {} }
-        @for (incident, (left, _)) in incidents.iter().filter_map(|incident| Some((incident, span(incident)?))) {
-            @let width = (text_width(&incident.number.to_string(), 11.0) + 6.0).max(16.0);
-            @let left = left.min(RIGHT - width);
-            @let area = BoundingBox { left, right: left + width, top: INCIDENT_ROW_TOP, bottom: INCIDENT_ROW_TOP + 16.0 };
-            @if labels.try_reserve(area) {
-                @let class = match incident.kind {
-                    IncidentKind::Failure => "error",
-                    IncidentKind::Warning => "warning",
-                    IncidentKind::Planned => "info",
-                };
-                @let content = html! {
-                    title { "Incident " (incident.number) ": " (incident.title) }
-                    rect x=(px(left)) y=(INCIDENT_ROW_TOP) width=(px(width)) height="16" rx="8" {}
-                    text x=(px(left + width / 2.0)) y=(INCIDENT_ROW_TOP + 12.0) { (incident.number) }
-                };
-                @match writer.incident_link(incident.number) {
-                    Some(link) => a.marker.(class) href=(link) { (content) },
-                    None => g.marker.(class) { (content) },
-                }
-            }
+        @match writer.incident_link(incident.number) {
+            Some(link) => a.marker.(class) href=(link) { (content) },
+            None => g.marker.(class) { (content) },
         }
     }
 }
@@ -78,6 +100,7 @@ pub(super) fn draw_lane(document: &Document, name: &str, axis: TimeAxis, top: f6
     markers.sort_by_key(|marker| marker.class != "danger");
     let transfers = document.history.transfers.iter().filter(|transfer| transfer.joiner == name);
     markers.extend(transfers.filter_map(transfer_marker));
+
     let mut columns: Vec<f64> = Vec::new();
     html! {
         @for marker in markers.iter().filter(|marker| axis.contains(marker.at)) {

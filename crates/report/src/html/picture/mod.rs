@@ -7,6 +7,9 @@ mod markers;
 pub(crate) mod time;
 
 use axis::TimeAxis;
+use bands::Band;
+use galera_rca_document::Document;
+use galera_rca_document::history::NodeHistory;
 use layout::{
     BAND_HEIGHT, BAND_OFFSET, FIRST_LANE_TOP, INCIDENT_ROW_TOP, LANE_HEIGHT, LEFT, LabelLayout, NAMES_WIDTH, RIGHT,
     WIDTH, px, text_width, truncate_start,
@@ -25,27 +28,22 @@ const NAME_FONT_SIZE: f64 = 12.0;
 pub(super) fn render(writer: &HtmlWriter<'_>) -> Option<Markup> {
     let document = &writer.ticket.document;
     let axis = TimeAxis::of(document)?;
+
     // A node has one entry for each of its logs, all with the same states.
     let mut nodes = document.history.nodes.clone();
     nodes.dedup_by(|later, earlier| later.node == earlier.node && later.intervals.len() == earlier.intervals.len());
     let node_count = nodes.len();
     nodes.truncate(MAX_LANES);
+
     let cluster_top = FIRST_LANE_TOP + LANE_HEIGHT * nodes.len() as f64 + BAND_HEIGHT;
     let height = cluster_top + BAND_HEIGHT + 4.0;
-    let band_top = |lane: usize| FIRST_LANE_TOP + LANE_HEIGHT * lane as f64 + BAND_OFFSET;
-    let max_columns = (NAMES_WIDTH / text_width("n", NAME_FONT_SIZE)) as usize;
     // The size of the page grows with the number of columns in all lanes.
     let column_width = (nodes.len() as f64 / 2.0).max(2.0).floor();
     let mut labels = LabelLayout::default();
+
     Some(html! {
         div.scroll tabindex="0" role="region" aria-label="Timeline" {
-            svg.names width=(NAMES_WIDTH) height=(height) viewBox=(format!("0 0 {NAMES_WIDTH} {height}")) aria-hidden="true" {
-                @if !document.incidents.is_empty() { text x="0" y=(INCIDENT_ROW_TOP + 12.0) { "incidents" } }
-                @for (lane, node) in nodes.iter().enumerate() {
-                    text x="0" y=(px(band_top(lane) + 13.0)) { title { (node.node) } (truncate_start(&node.node, max_columns)) }
-                }
-                text x="0" y=(px(cluster_top + 13.0)) { "cluster" }
-            }
+            (draw_names(document, &nodes, cluster_top, height))
             svg.picture data-axis=(axis.to_json()) width=(WIDTH - NAMES_WIDTH) height=(height)
                 viewBox=(format!("{NAMES_WIDTH} 0 {} {height}", WIDTH - NAMES_WIDTH))
                 role="group" aria-labelledby="picture-title" {
@@ -56,16 +54,63 @@ pub(super) fn render(writer: &HtmlWriter<'_>) -> Option<Markup> {
                 (axis.draw(&mut labels, height))
                 (markers::draw_incidents(writer, axis, &mut labels))
                 @for (lane, (node, bands)) in nodes.iter().zip(bands::bands_of(&nodes, axis)).enumerate() {
-                    @let (top, mut labels) = (band_top(lane), LabelLayout::default());
-                    g.lane data-node=(node.node) {
-                        line.rail x1=(LEFT) x2=(RIGHT) y1=(px(top + BAND_HEIGHT / 2.0)) y2=(px(top + BAND_HEIGHT / 2.0)) {}
-                        (bands::draw(&node.node, &bands, axis, top, column_width, &mut labels))
-                        (markers::draw_lane(document, &node.node, axis, top, &mut labels))
-                    }
+                    (draw_node(document, node, &bands, axis, band_top(lane), column_width))
                 }
                 (bands::draw_cluster_outages(document, axis, cluster_top))
             }
         }
+        (render_legend())
+        @if node_count > MAX_LANES { p.hint { "The chart shows " (MAX_LANES) " of " (node_count) " nodes." } }
+    })
+}
+
+/// Returns the upper edge of the bands in the lane with this index.
+fn band_top(lane: usize) -> f64 {
+    FIRST_LANE_TOP + LANE_HEIGHT * lane as f64 + BAND_OFFSET
+}
+
+/// Draws the column with the names of the lanes. `cluster_top` is the upper edge of the cluster's lane.
+fn draw_names(document: &Document, nodes: &[NodeHistory], cluster_top: f64, height: f64) -> Markup {
+    let max_columns = (NAMES_WIDTH / text_width("n", NAME_FONT_SIZE)) as usize;
+    let view_box = format!("0 0 {NAMES_WIDTH} {height}");
+
+    html! {
+        svg.names width=(NAMES_WIDTH) height=(height) viewBox=(view_box) aria-hidden="true" {
+            @if !document.incidents.is_empty() { text x="0" y=(INCIDENT_ROW_TOP + 12.0) { "incidents" } }
+            @for (lane, node) in nodes.iter().enumerate() {
+                text x="0" y=(px(band_top(lane) + 13.0)) {
+                    title { (node.node) }
+                    (truncate_start(&node.node, max_columns))
+                }
+            }
+            text x="0" y=(px(cluster_top + 13.0)) { "cluster" }
+        }
+    }
+}
+
+/// Draws the lane of one node, whose bands have their upper edge at `top`.
+fn draw_node(
+    document: &Document,
+    node: &NodeHistory,
+    bands: &[Band],
+    axis: TimeAxis,
+    top: f64,
+    column_width: f64,
+) -> Markup {
+    let mut labels = LabelLayout::default();
+    let middle = px(top + BAND_HEIGHT / 2.0);
+    html! {
+        g.lane data-node=(node.node) {
+            line.rail x1=(LEFT) x2=(RIGHT) y1=(middle) y2=(middle) {}
+            (bands::draw(&node.node, bands, axis, top, column_width, &mut labels))
+            (markers::draw_lane(document, &node.node, axis, top, &mut labels))
+        }
+    }
+}
+
+/// Renders the meaning of the colors.
+fn render_legend() -> Markup {
+    html! {
         ul.legend {
             li { i.synced {} "in the primary component" }
             li { i.second {} "in a second one (split brain)" }
@@ -76,6 +121,5 @@ pub(super) fn render(writer: &HtmlWriter<'_>) -> Option<Markup> {
             li { i.outage {} "no node serves" }
             li { "line: unknown" }
         }
-        @if node_count > MAX_LANES { p.hint { "The chart shows " (MAX_LANES) " of " (node_count) " nodes." } }
-    })
+    }
 }

@@ -8,6 +8,7 @@ pub(crate) mod sentences;
 
 use std::collections::BTreeSet;
 
+use chrono::NaiveDateTime;
 use galera_rca_document::{Diagnosis, RemedyStep};
 use galera_rca_model::cluster::quorum::QuorumLoss;
 use galera_rca_model::cluster::votes::Ballot;
@@ -29,6 +30,12 @@ pub(crate) struct RuleLines<'a> {
     pub span: Span,
     /// The number of the server process that logged the lines.
     pub process: usize,
+}
+
+/// Returns the spans of those `lines` whose rule has one of the `tags`, and that do not end before `start`.
+fn tagged_spans(lines: &[RuleLines<'_>], tags: &[Tag], start: Option<NaiveDateTime>) -> Vec<Span> {
+    let has_tag = |lines: &&RuleLines<'_>| lines.rule.known_tags().any(|tag| tags.contains(&tag));
+    lines.iter().filter(has_tag).map(|lines| lines.span).filter(|span| span.last.at >= start).collect()
 }
 
 /// The answers of the cluster model about quorum, for all diagnoses of one analysis.
@@ -56,68 +63,101 @@ impl<'a> QuorumAnswers<'a> {
     /// root cause, and `lines` holds the matches of its latest occurrence with their consequences.
     pub(crate) fn explain(&self, diagnosis: &mut Diagnosis, rule: &Rule, lines: &[RuleLines<'_>]) {
         let start = diagnosis.latest.map(|(start, _)| start - EvsTimeouts::DEFAULT.inactive);
-        let tagged = |tags: &[Tag]| -> Vec<Span> {
-            let has_tag = |lines: &&RuleLines<'_>| lines.rule.known_tags().any(|tag| tags.contains(&tag));
-            lines.iter().filter(has_tag).map(|lines| lines.span).filter(|span| span.last.at >= start).collect()
-        };
+        let tagged = |tags: &[Tag]| tagged_spans(lines, tags, start);
+
         if diagnosis.in_service_since.is_none() {
-            let dead: BTreeSet<_> = tagged(&[Tag::SilentDeath]).iter().map(|span| span.last.log).collect();
-            for sentence in
-                dead.into_iter().filter_map(|log| describe_lost_tail(self.model, self.model.node_of_log(log)?))
-            {
+            for sentence in self.describe_lost_tails(&tagged(&[Tag::SilentDeath])) {
                 append(diagnosis, &sentence);
             }
         }
         if let Some(sentence) = self.describe_unlogged_deaths(diagnosis, lines) {
             append(diagnosis, &sentence);
         }
-        let votes = tagged(&[Tag::ApplyError, Tag::VoteError]);
-        if let Some(ballot) = self.tied_votes.iter().rfind(|ballot| votes.iter().any(|span| is_about(*span, ballot))) {
-            let cluster = self.model.logs()[votes[0].first.log].cluster;
-            let has_arbitrator = self.model.nodes_of(cluster).any(|node| node.is_arbitrator);
-            append(diagnosis, &sentences::tied_vote(ballot, has_arbitrator));
+        if let Some(sentence) = self.describe_tied_vote(&tagged(&[Tag::ApplyError, Tag::VoteError])) {
+            append(diagnosis, &sentence);
         }
+
         let non_primary = tagged(&[Tag::NonPrimary, Tag::QuorumLost]);
+        if let Some(loss) = self.related_loss(diagnosis, rule, lines, &non_primary) {
+            append_loss(diagnosis, loss);
+        }
+
+        let recovery = self.describe_recovery_wait(&tagged(&[Tag::WaitsForSavedView]));
+        let donor = self.describe_donor_wait(diagnosis, &tagged(&[Tag::NoDonor]));
+        let arbitrators = self.describe_reached_arbitrators(&tagged(&[Tag::WaitsForPrimary]));
+        for sentence in recovery.iter().chain(&donor).chain(&arbitrators) {
+            append(diagnosis, sentence);
+        }
+    }
+
+    /// Returns a sentence for each log with one of the silent `deaths` that has lost its last lines.
+    fn describe_lost_tails(&self, deaths: &[Span]) -> Vec<String> {
+        let logs: BTreeSet<_> = deaths.iter().map(|span| span.last.log).collect();
+        logs.into_iter().filter_map(|log| describe_lost_tail(self.model, self.model.node_of_log(log)?)).collect()
+    }
+
+    /// Describes the latest tied vote that is about one of the `errors`.
+    fn describe_tied_vote(&self, errors: &[Span]) -> Option<String> {
+        let ballot = self.tied_votes.iter().rfind(|ballot| errors.iter().any(|span| is_about(*span, ballot)))?;
+        let cluster = self.model.logs()[errors.first()?.first.log].cluster;
+        let has_arbitrator = self.model.nodes_of(cluster).any(|node| node.is_arbitrator);
+        Some(sentences::tied_vote(ballot, has_arbitrator))
+    }
+
+    /// Returns the latest loss of quorum that the `non_primary` lines of `diagnosis` show, or that its fault caused.
+    fn related_loss(
+        &self,
+        diagnosis: &Diagnosis,
+        rule: &Rule,
+        lines: &[RuleLines<'_>],
+        non_primary: &[Span],
+    ) -> Option<&QuorumLoss<'a>> {
         let is_related = |loss: &&QuorumLoss<'_>| {
             let mut moments = loss.observations.iter().map(|observation| observation.moment);
             moments.any(|moment| non_primary.iter().any(|span| contains(*span, moment)))
                 || (rule.severity >= Severity::Error && self.has_removed_member(diagnosis, lines, loss))
         };
+
         // A member that had died before the last primary view has no part in the arithmetic.
         let is_death = diagnosis.node_known && diagnosis.tags.contains(&Tag::ServerDeath);
         let counts_node = |loss: &&QuorumLoss<'_>| {
             !is_death || loss.members.iter().any(|member| diagnosis.node.contains(&sanitize(member.voter.name)))
         };
-        if let Some(loss) = self.losses_near(diagnosis, &non_primary).iter().filter(is_related).rfind(counts_node) {
-            append_loss(diagnosis, loss);
-        }
-        let waiting = tagged(&[Tag::WaitsForSavedView]);
+
+        self.losses_near(diagnosis, non_primary).iter().filter(is_related).rfind(counts_node)
+    }
+
+    /// Names the members of the saved view that a node with `waiting` lines still needs. Among several such nodes, it
+    /// prefers a running one, and then the one that lacks the fewest members.
+    fn describe_recovery_wait(&self, waiting: &[Span]) -> Option<String> {
         let is_waiting = |wait: &&RecoveryWait<'_>| {
             let start = Moment::new(self.model.logs(), wait.log, wait.start.line.position);
             !wait.missing.is_empty() && waiting.iter().any(|span| start.is_above(span.last))
         };
         let waits = Vec::from_iter(self.recovery_waits.iter().filter(is_waiting));
+
         let has_ended = |wait: &RecoveryWait<'_>| {
             self.model.node_of_log(wait.log).and_then(NodeHistory::present_state).is_some_and(|state| state.has_ended())
         };
-        let recovery = waits.iter().min_by_key(|wait| (has_ended(wait), wait.missing.len())).map(|wait| {
-            let is_shared = waits
-                .iter()
-                .all(|other| other.missing.iter().map(|own| own.name).eq(wait.missing.iter().map(|own| own.name)));
-            sentences::recovery_wait(wait, (!is_shared).then(|| self.model.logs()[wait.log].name()))
-        });
-        let refused = tagged(&[Tag::NoDonor]);
-        let is_refused = |wait: &&DonorWait<'_>| refused.iter().any(|span| overlaps(*span, wait.span));
-        let donor = self
-            .donor_waits
-            .iter()
-            .rfind(is_refused)
-            .and_then(|wait| sentences::donor_wait(wait, diagnosis.is_resolved()));
-        let reached = tagged(&[Tag::WaitsForPrimary]).last().map(|span| self.model.only_arbitrators_reached(span.last));
-        let arbitrators = reached.filter(|names| !names.is_empty()).map(|names| sentences::only_arbitrators(&names));
-        for sentence in recovery.iter().chain(&donor).chain(&arbitrators) {
-            append(diagnosis, sentence);
-        }
+        let wait = waits.iter().min_by_key(|wait| (has_ended(wait), wait.missing.len()))?;
+
+        let missing_names = || wait.missing.iter().map(|member| member.name);
+        let is_shared = waits.iter().all(|other| other.missing.iter().map(|member| member.name).eq(missing_names()));
+        let node = (!is_shared).then(|| self.model.logs()[wait.log].name());
+        Some(sentences::recovery_wait(wait, node))
+    }
+
+    /// Says why no donor was chosen in the latest wait that overlaps one of the `refusals`.
+    fn describe_donor_wait(&self, diagnosis: &Diagnosis, refusals: &[Span]) -> Option<String> {
+        let is_refused = |wait: &&DonorWait<'_>| refusals.iter().any(|span| overlaps(*span, wait.span));
+        let wait = self.donor_waits.iter().rfind(is_refused)?;
+        sentences::donor_wait(wait, diagnosis.is_resolved())
+    }
+
+    /// Says that the node had reached only arbitrators at the last of its `waiting` lines, if that is so.
+    fn describe_reached_arbitrators(&self, waiting: &[Span]) -> Option<String> {
+        let names = self.model.only_arbitrators_reached(waiting.last()?.last);
+        (!names.is_empty()).then(|| sentences::only_arbitrators(&names))
     }
 
     /// Names the members that have died along with the nodes of `diagnosis`, although no log of theirs shows it.

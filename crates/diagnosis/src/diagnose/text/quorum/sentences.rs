@@ -11,56 +11,85 @@ use galera_rca_model::quorum_log::MemberActivity;
 use galera_rca_text::printable::sanitize;
 use galera_rca_text::prose::format_name_list;
 
+/// The fate of the members from whose side a loss is described.
+const REMAINING: Fate = Fate::NonPrimary(0);
+
 /// Describes the arithmetic of a loss, as in `db2 and db3 had a weight of 2 out of 7, too little for quorum. db1, with
 /// weight 5, died.`
 pub(crate) fn quorum_loss(loss: &QuorumLoss<'_>) -> String {
-    let remaining = Fate::NonPrimary(0);
-    let (names, weight, total) = (group_name(loss, remaining), loss.weight_of(remaining), loss.total_weight);
-    let primary_weight = loss.weight_of(Fate::StayedPrimary);
-    // The default weights cannot be right if they would have given quorum to the other side.
-    let are_weights_wrong = loss.kind == LossKind::DecisiveWeight { is_logged: false }
-        || (loss.has_surviving_primary() && !is_majority(primary_weight, total));
-    let voters = || loss.members.iter().map(|member| member.voter);
-    let are_defaults = voters().all(|voter| voter.weight() == 1)
-        && voters().any(|voter| voter.known_weight.is_none() && !voter.is_arbitrator);
-    // The logs do not show a weight that an option file sets, but they do show the number of members.
-    let share = match are_defaults {
-        true => format!("{names} {} {weight} of {total} members", by_number(weight as usize, "was", "were")),
-        false => format!("{names} had a weight of {weight} out of {total}"),
-    };
-    let mut sentences = vec![match &loss.kind {
-        _ if are_weights_wrong => {
-            format!("Of the {} members, {names} remained.", loss.members.len())
-        }
-        LossKind::EvenSplit => format!("{share}, but quorum requires more than half."),
-        LossKind::Disagreement(_) => format!("{share}, which is a majority."),
-        _ if are_defaults => format!("{share}, too few for quorum."),
-        _ => format!("{share}, too little for quorum."),
-    }];
+    let mut sentences = vec![describe_remaining_members(loss)];
+
+    let shows_weights = !are_weights_wrong(loss) && !are_weights_assumed_equal(loss);
     let fates: BTreeSet<Fate> =
-        loss.members.iter().map(|member| member.fate).filter(|fate| *fate != remaining).collect();
+        loss.members.iter().map(|member| member.fate).filter(|fate| *fate != REMAINING).collect();
     for fate in fates {
-        let (names, outcome) = (group_name(loss, fate), describe_fate(fate, loss.members_with(fate).count()));
-        sentences.push(if are_weights_wrong || are_defaults || fate == Fate::LeftGracefully {
-            format!("{names} {outcome}.")
-        } else {
+        let names = group_name(loss, fate);
+        let outcome = describe_fate(fate, loss.members_with(fate).count());
+        sentences.push(if shows_weights && fate != Fate::LeftGracefully {
             format!("{names}, with weight {}, {outcome}.", loss.weight_of(fate))
+        } else {
+            format!("{names} {outcome}.")
         });
     }
-    let remark = if !are_weights_wrong {
+
+    sentences.extend(remark_on_weights(loss).map(str::to_owned));
+    sentences.extend(describe_kind(loss));
+    sanitize(&sentences.join(" "))
+}
+
+/// Returns whether the outcome of a loss contradicts the weights. The default weights cannot be right if they would
+/// have given quorum to the other side.
+fn are_weights_wrong(loss: &QuorumLoss<'_>) -> bool {
+    let primary_weight = loss.weight_of(Fate::StayedPrimary);
+    loss.kind == LossKind::DecisiveWeight { is_logged: false }
+        || (loss.has_surviving_primary() && !is_majority(primary_weight, loss.total_weight))
+}
+
+/// Returns whether all members count with a weight of 1, and that is only the default for some data node.
+fn are_weights_assumed_equal(loss: &QuorumLoss<'_>) -> bool {
+    let voters = || loss.members.iter().map(|member| member.voter);
+    voters().all(|voter| voter.weight() == 1)
+        && voters().any(|voter| voter.known_weight.is_none() && !voter.is_arbitrator)
+}
+
+/// Returns a sentence on the share that the remaining members had.
+fn describe_remaining_members(loss: &QuorumLoss<'_>) -> String {
+    let names = group_name(loss, REMAINING);
+    if are_weights_wrong(loss) {
+        return format!("Of the {} members, {names} remained.", loss.members.len());
+    }
+
+    // The logs do not show a weight that an option file sets, but they do show the number of members.
+    let counts_members = are_weights_assumed_equal(loss);
+    let weight = loss.weight_of(REMAINING);
+    let total = loss.total_weight;
+    let share = if counts_members {
+        format!("{names} {} {weight} of {total} members", by_number(weight as usize, "was", "were"))
+    } else {
+        format!("{names} had a weight of {weight} out of {total}")
+    };
+
+    match &loss.kind {
+        LossKind::EvenSplit => format!("{share}, but quorum requires more than half."),
+        LossKind::Disagreement(_) => format!("{share}, which is a majority."),
+        _ if counts_members => format!("{share}, too few for quorum."),
+        _ => format!("{share}, too little for quorum."),
+    }
+}
+
+/// Returns a sentence on the weights that the logs do not show, if they matter.
+fn remark_on_weights(loss: &QuorumLoss<'_>) -> Option<&'static str> {
+    if !are_weights_wrong(loss) {
         // With a higher weight, such a member would still be Primary.
         let is_assumed = loss.members_with(Fate::Unreachable).any(|member| member.voter.known_weight.is_none());
-        (is_assumed && !are_defaults).then_some("This assumes the default pc.weight.")
+        (is_assumed && !are_weights_assumed_equal(loss)).then_some("This assumes the default pc.weight.")
     } else if loss.has_surviving_primary() {
         Some("That is possible only with pc.ignore_sb, pc.ignore_quorum or a higher pc.weight than the logs show.")
     } else {
         Some(
             "With equal weights, quorum would not have been lost, so some node has a pc.weight that the logs do not show.",
         )
-    };
-    sentences.extend(remark.map(str::to_owned));
-    sentences.extend(describe_kind(loss));
-    sanitize(&sentences.join(" "))
+    }
 }
 
 /// Returns a sentence on why the arithmetic came out as it did, for the kinds of loss that need one.
@@ -206,6 +235,7 @@ pub(super) fn donor_wait(wait: &DonorWait<'_>, is_over: bool) -> Option<String> 
             clauses.push(format!("{} {} {state}", format_name_list(&names), by_number(names.len(), is, are)));
         }
     }
+
     let (states, others) = (clauses.join(", and "), format_name_list(&wait.passed_over));
     Some(sanitize(&match wait.restriction {
         _ if clauses.is_empty() => return None,
