@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Looks up the signatures that no example contains in the message strings of real packages.
 
-Writes those that it finds to tests/signatures/packaged.tsv, and lists the others. The test suite::signatures accepts a
+Writes those that it finds to tests/signatures/packaged.tsv, and lists the others. The test suite::rule_table::signatures accepts a
 signature only if an example matches it, that file lists it, or its match has a `source`.
 
 A signature is found if one package contains all the literal parts of at least one of its alternatives. Downloads about

@@ -1,4 +1,4 @@
-//! What must hold for the steps and commands of every plan. `suite::incident_table` applies it to all labeled incidents.
+//! What must hold for the steps and commands of every plan. `suite::diagnoses::incident_table` applies it to all labeled incidents.
 
 use std::process::Command;
 use std::sync::LazyLock;

@@ -1,4 +1,4 @@
-//! What must hold for the first screen at 80 columns. `suite::incident_table` applies it to all labeled incidents.
+//! What must hold for the first screen at 80 columns. `suite::diagnoses::incident_table` applies it to all labeled incidents.
 
 use std::fs;
 use std::io::Read;

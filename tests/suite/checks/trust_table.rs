@@ -99,7 +99,7 @@ fn the_table_never_disagrees_with_openssl() {
     for hierarchy in 0..HIERARCHIES {
         create_hierarchy(&pki, &mut choices);
         let (mut openssl, mut predictions) = (Command::new("python3"), Vec::new());
-        openssl.arg(repo_root().join("tests/suite/trust_table/handshakes.py")).current_dir(pki.path(""));
+        openssl.arg(repo_root().join("tests/suite/checks/trust_table/handshakes.py")).current_dir(pki.path(""));
         for index in 0..COMBINATIONS_PER_HIERARCHY {
             let leaf = *choices.pick(&["direct", "direct", "first", "first", "second", "second", "alone"]);
             let mut draw = |name: &str, first: &str, chances| {

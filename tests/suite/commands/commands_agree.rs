@@ -1,4 +1,4 @@
-//! Tests that `check`, a bundle and the list of incidents give the answer of the first screen. `suite::incident_table`
+//! Tests that `check`, a bundle and the list of incidents give the answer of the first screen. `suite::diagnoses::incident_table`
 //! compares the commands that need no run of their own, on every labeled incident.
 
 use serde_json::{Value, json};

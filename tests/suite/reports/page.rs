@@ -158,7 +158,7 @@ fn report_loads_no_external_resources() {
 }
 
 /// Browser script that lists the texts whose computed colors have a contrast ratio below 4.5.
-const CONTRAST_SCRIPT: &str = include_str!("../page/contrast.js");
+const CONTRAST_SCRIPT: &str = include_str!("../../page/contrast.js");
 
 #[test]
 #[ignore = "needs chromium"]
@@ -237,7 +237,7 @@ fn browser_does_not_interpret_markup_in_log_text() {
 }
 
 /// The snapshot holds the page without styles and scripts, one element per line. Update it with
-/// `INSTA_UPDATE=always cargo test --test integration suite::page::`.
+/// `INSTA_UPDATE=always cargo test --test integration suite::reports::page::`.
 #[test]
 fn html_report_matches_snapshot() {
     let page = sample_report("bootstrap-wrong-node");

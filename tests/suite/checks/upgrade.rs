@@ -6,7 +6,7 @@ use crate::support::Sandbox;
 
 /// The option file of a node that is ready for every known upgrade.
 const READY_OPTIONS: &str = concat!(
-    include_str!("../check/node3.cnf"),
+    include_str!("../../check/node3.cnf"),
     "[mariadb-11.8]\ncharacter_set_collations = ''\ncollation_server = utf8mb4_general_ci\n[mariadbd]\n"
 );
 
@@ -77,7 +77,7 @@ fn each_obstacle_is_reported_only_for_affected_upgrades() {
 
 #[test]
 fn worst_problem_ranks_first_and_suggested_lines_fix_all() {
-    let old = include_str!("../check/node3.cnf");
+    let old = include_str!("../../check/node3.cnf");
     let document = check_upgrade(&format!("{old}[mariadbd]\nwsrep_strict_ddl = ON\n"), "10.5", "11.8");
     assert_eq!(
         problem_rules(&document),

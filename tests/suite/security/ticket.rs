@@ -72,7 +72,7 @@ fn collected_cluster() -> Sandbox {
     sandbox
 }
 
-pub(super) fn unpack(path: &Path) -> BTreeMap<String, String> {
+pub(crate) fn unpack(path: &Path) -> BTreeMap<String, String> {
     let mut archive = tar::Archive::new(fs::File::open(path).expect("a bundle"));
     let mut files = BTreeMap::new();
     for entry in archive.entries().expect("a tar archive") {

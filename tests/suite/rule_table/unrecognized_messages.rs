@@ -13,7 +13,7 @@ use galera_rca_scan::scanner::Scanner;
 use crate::support::{Sandbox, read_sample};
 
 /// Tab-separated rule ids and their decisive log lines, for the rules that were reproduced on real clusters.
-const DECISIVE_LINES: &str = include_str!("../wordings/decisive.tsv");
+const DECISIVE_LINES: &str = include_str!("../../wordings/decisive.tsv");
 
 static SCANNER: LazyLock<Scanner> = LazyLock::new(|| {
     Scanner::new(galera_rca_builtin::rule_table(&[]).expect("the built-in rules load")).expect("a search")

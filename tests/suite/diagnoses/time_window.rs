@@ -47,7 +47,7 @@ fn split_at_time(text: &str, at: NaiveDateTime) -> (&str, &str) {
 }
 
 /// Returns a log in which the server starts days before the rest of `incident`, which happens on [`SAMPLE_DAY`].
-pub(super) fn long_log(incident: &str, node: u8, split_time: NaiveDateTime) -> String {
+pub(crate) fn long_log(incident: &str, node: u8, split_time: NaiveDateTime) -> String {
     let text = sample(incident, node);
     let (startup, rest) = split_at_time(&text, split_time);
     quiet_lines("2026-11-02T00:00:00", 4000) + &on_day(startup, 10) + &quiet_lines("2026-11-12T00:00:00", 4000) + rest

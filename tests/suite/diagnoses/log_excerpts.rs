@@ -94,7 +94,7 @@ fn values_in_the_log_are_not_requested() {
 
 #[test]
 fn explain_draws_no_conclusion_that_needs_several_lines() {
-    let text = Sandbox::new().run(&["explain", "--full", include_str!("../explain/single-lines.txt")]).text();
+    let text = Sandbox::new().run(&["explain", "--full", include_str!("../../explain/single-lines.txt")]).text();
     let concludes = |line: &str| ["CRITICAL", "ERROR", "HARMLESS"].iter().any(|mark| line.starts_with(mark));
     assert!(!text.lines().any(concludes) && text.contains("NEEDS"), "{text}");
     let crash = Sandbox::new().run(&["explain", "--full", "261008  5:32:35 [ERROR] mariadbd got signal 11 ;"]).text();
@@ -103,7 +103,7 @@ fn explain_draws_no_conclusion_that_needs_several_lines() {
 
 #[test]
 fn each_suggested_line_contains_all_corrections() {
-    let (sandbox, file) = (Sandbox::new(), include_str!("../check/several-fixes.cnf"));
+    let (sandbox, file) = (Sandbox::new(), include_str!("../../check/several-fixes.cnf"));
     let suggested_lines = |text: &str| -> Vec<String> {
         sandbox.write("my.cnf", text);
         let answer = sandbox.run(&["check", "my.cnf"]).text();

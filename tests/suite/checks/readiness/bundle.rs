@@ -15,7 +15,7 @@ use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, Issuer, KeyPair, 
 use serde_json::{Value, json};
 
 use super::Collection;
-use crate::suite::ticket::unpack;
+use crate::suite::security::ticket::unpack;
 use crate::support::pki::valid_tls_files;
 use crate::support::wait::{TIME_LIMIT, TimedChild as _, within};
 use crate::support::{Sandbox, assert_phrases, repo_root};

@@ -21,7 +21,7 @@ use crate::support::wait::TimedCommand as _;
 use crate::support::{Sandbox, assert_phrases};
 
 /// The option file of one node of a healthy cluster.
-const HEALTHY_CONFIG: &str = include_str!("../check/node3.cnf");
+const HEALTHY_CONFIG: &str = include_str!("../../check/node3.cnf");
 
 fn check(arguments: &[&str]) -> Output {
     Command::new(env!("CARGO_BIN_EXE_galera-rca"))

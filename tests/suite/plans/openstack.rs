@@ -1,5 +1,5 @@
 //! Tests the commands for Kolla-Ansible and OpenStack-Ansible, and the edits of generated option files. The answers for
-//! the unchanged incidents are in `suite::incident_table`.
+//! the unchanged incidents are in `suite::diagnoses::incident_table`.
 #![cfg(target_os = "linux")]
 
 use assert_cmd::Command;

@@ -47,7 +47,7 @@ fn texts(edits: &[Edit<'_>]) -> Vec<String> {
     texts
 }
 
-pub(super) fn catalogs_without_a_column_on_node3() -> Vec<String> {
+pub(crate) fn catalogs_without_a_column_on_node3() -> Vec<String> {
     texts(&[("3", PRICE, "")])
 }
 

@@ -1,6 +1,6 @@
 //! Compares the reports for the sample incidents with their snapshots. `incident_table` compares the answers with the truth.
 //!
-//! Update the snapshots with `INSTA_UPDATE=always cargo test --test integration suite::samples::`, and review the diff before
+//! Update the snapshots with `INSTA_UPDATE=always cargo test --test integration suite::reports::samples::`, and review the diff before
 //! committing.
 
 use serde_json::Value;

@@ -304,7 +304,7 @@ fn sandbox_with_fixtures() -> Sandbox {
         "timeless.txt",
         [0, 5].map(|paused| format!("wsrep_ready\tON\nwsrep_flow_control_paused_ns\t{paused}e9\n")).concat(),
     );
-    for (catalog, number) in super::compare::catalogs_without_a_column_on_node3().iter().zip(1..) {
+    for (catalog, number) in crate::suite::diagnoses::compare::catalogs_without_a_column_on_node3().iter().zip(1..) {
         sandbox.write(&format!("db{number}.tsv"), catalog);
     }
     sandbox.write("calm/stalls.toml", "disabled = ['stall-table-lock']");

@@ -302,7 +302,7 @@ fn every_printed_start_of_a_server_names_its_user() {
     }
     assert!(files.len() > 900, "the rules are found");
     let starts = ["mariadbd --", "mysqld --", "{server} --", "mariadb-install-db --", "mysql_install_db --"];
-    let programs = include_str!("../../rules/tables/platforms/programs.toml");
+    let programs = include_str!("../../../rules/tables/platforms/programs.toml");
     let recover_options = programs.lines().find_map(|line| line.strip_prefix("recover_options = \"")).expect("options");
     let mut starts_in_plans = 0;
     let harmless = ["--version", "--help", "--verbose", "--user="];

@@ -1,7 +1,7 @@
 //! Tests `galera-rca report`: Markdown for issue trackers, the bundle, and usage errors. The HTML report and redaction
 //! have their own test modules.
 //!
-//! Update the snapshots with `INSTA_UPDATE=always cargo test --test integration suite::report::`, and review the diff before
+//! Update the snapshots with `INSTA_UPDATE=always cargo test --test integration suite::reports::report::`, and review the diff before
 //! committing.
 
 use std::collections::BTreeMap;

@@ -1,0 +1,13 @@
+//! Tests the checks of option files, certificates, status output and facts about hosts.
+
+mod certificate;
+mod check;
+mod check_agreement;
+mod check_status;
+mod check_tls;
+mod conditions;
+mod handshake;
+mod readiness;
+mod trust_table;
+mod upgrade;
+mod verify;

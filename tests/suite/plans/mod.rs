@@ -1,0 +1,13 @@
+//! Tests the recovery plans and the commands that a report suggests.
+
+mod bootstrap;
+mod container_plans;
+mod next_commands;
+mod openstack;
+mod plan;
+mod plan_partial_evidence;
+mod plan_safety;
+mod plan_saving;
+mod runbook_steps;
+mod simulated_plans;
+mod suggested_commands;

@@ -1,0 +1,9 @@
+//! Tests that untrusted text stays harmless, and that redaction leaks nothing.
+
+mod injection;
+mod invisible_characters;
+mod redact;
+mod redact_large;
+mod redact_limits;
+pub(crate) mod ticket;
+mod ticket_safety;
