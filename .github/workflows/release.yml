@@ -40,14 +40,14 @@ jobs:
         run: apt-get update -qq && apt-get install -y -qq libc6-dev
       - run: packaging/build
       - name: It gives the README's answer
-        run: scripts/first-answer target/stage/galera-rca | cmp - docs/first-answer.svg
+        run: scripts/docs/first-answer target/stage/galera-rca | cmp - docs/first-answer.svg
       - name: Static, small, and the same when built again elsewhere
         if: runner.os == 'Linux'
         run: |
           packaging/checks/program
           packaging/checks/size
           packaging/checks/image
-          scripts/reproducible --whole
+          scripts/build/reproducible --whole
       - name: The page for a browser
         if: matrix.target == 'x86_64-unknown-linux-gnu'
         run: .ci/run page-build && cp target/galera-rca.html target/dist/

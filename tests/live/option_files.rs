@@ -13,7 +13,7 @@ use crate::support::{Sandbox, repo_root};
 fn start_servers(suite: &str, texts: &[&str]) -> Vec<String> {
     let sandbox = Sandbox::new();
     let files = texts.iter().enumerate().map(|(number, text)| sandbox.write(&format!("{number}.cnf"), text));
-    let script = repo_root().join("scripts/server_sandbox.py");
+    let script = repo_root().join("scripts/servers/server_sandbox.py");
     let output = Command::new(script).arg(suite).args(files).output_within(3 * TIME_LIMIT).expect("the script runs");
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     let results: Vec<String> = String::from_utf8_lossy(&output.stdout).lines().map(str::to_owned).collect();
@@ -68,13 +68,13 @@ fn assert_server_agrees(server: usize) {
 }
 
 #[test]
-#[ignore = "needs root and scripts/debian-root, and takes about ten minutes"]
+#[ignore = "needs root and scripts/servers/debian-root, and takes about ten minutes"]
 fn long_running_option_files_on_mariadb_10_11() {
     assert_server_agrees(0);
 }
 
 #[test]
-#[ignore = "needs root and scripts/debian-root, and takes about ten minutes"]
+#[ignore = "needs root and scripts/servers/debian-root, and takes about ten minutes"]
 fn long_running_option_files_on_mariadb_11_8() {
     assert_server_agrees(1);
 }

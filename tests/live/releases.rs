@@ -85,25 +85,25 @@ fn assert_common_faults_are_diagnosed(suite: &str) {
 }
 
 #[test]
-#[ignore = "needs root, MariaDB and scripts/debian-root"]
+#[ignore = "needs root, MariaDB and scripts/servers/debian-root"]
 fn faults_are_diagnosed_on_debian_11() {
     assert_common_faults_are_diagnosed("bullseye");
 }
 
 #[test]
-#[ignore = "needs root, MariaDB and scripts/debian-root"]
+#[ignore = "needs root, MariaDB and scripts/servers/debian-root"]
 fn faults_are_diagnosed_on_debian_12() {
     assert_common_faults_are_diagnosed("bookworm");
 }
 
 #[test]
-#[ignore = "needs root, MariaDB and scripts/debian-root"]
+#[ignore = "needs root, MariaDB and scripts/servers/debian-root"]
 fn faults_are_diagnosed_on_debian_13() {
     assert_common_faults_are_diagnosed("trixie");
 }
 
 #[test]
-#[ignore = "needs root, MariaDB and scripts/debian-root"]
+#[ignore = "needs root, MariaDB and scripts/servers/debian-root"]
 fn faults_are_diagnosed_on_moving_suite_debian_testing() {
     assert_common_faults_are_diagnosed("testing");
 }
@@ -139,7 +139,7 @@ fn run_step(runbook: &str, program: &str, node: &TestNode) {
 }
 
 #[test]
-#[ignore = "needs root, MariaDB and scripts/debian-root"]
+#[ignore = "needs root, MariaDB and scripts/servers/debian-root"]
 fn a_rolling_upgrade_by_the_runbook_loses_nothing() {
     let (mut cluster, new) = start_cluster_for_upgrade();
     let runbook = String::from_utf8(Sandbox::new().run(&["runbook", "rolling-upgrade"]).stdout).expect("text");
@@ -181,7 +181,7 @@ fn a_rolling_upgrade_by_the_runbook_loses_nothing() {
 }
 
 #[test]
-#[ignore = "needs root, MariaDB and scripts/debian-root"]
+#[ignore = "needs root, MariaDB and scripts/servers/debian-root"]
 fn new_schema_feature_in_mixed_cluster_is_diagnosed() {
     let (mut cluster, new) = start_cluster_for_upgrade();
     let node = &mut cluster.nodes[2];

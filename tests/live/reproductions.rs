@@ -1,7 +1,7 @@
 //! Reproduces causes on real servers, to check rules that were written from source code.
 //!
 //! The recipes are in `tests/live/reproductions`, whose README describes their steps. The logs of each run are kept in
-//! `target/tmp/reproductions/RULE`, from where `scripts/lab_examples.py` takes examples.
+//! `target/tmp/reproductions/RULE`, from where `scripts/rules/lab_examples.py` takes examples.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File, OpenOptions};

@@ -340,25 +340,25 @@ fn assert_stalls_are_diagnosed(suite: &str) {
 }
 
 #[test]
-#[ignore = "needs root, MariaDB and scripts/debian-root"]
+#[ignore = "needs root, MariaDB and scripts/servers/debian-root"]
 fn stalls_are_diagnosed_on_10_11() {
     assert_stalls_are_diagnosed("bookworm");
 }
 
 #[test]
-#[ignore = "needs root, MariaDB and scripts/debian-root"]
+#[ignore = "needs root, MariaDB and scripts/servers/debian-root"]
 fn stalls_are_diagnosed_on_11_8() {
     assert_stalls_are_diagnosed("trixie");
 }
 
 #[test]
-#[ignore = "needs root, MariaDB, scripts/debian-root and a writable cgroup"]
+#[ignore = "needs root, MariaDB, scripts/servers/debian-root and a writable cgroup"]
 fn cpu_starvation_is_diagnosed_on_10_11() {
     assert_cpu_starvation_is_diagnosed("bookworm");
 }
 
 #[test]
-#[ignore = "needs root, MariaDB, scripts/debian-root and a writable cgroup"]
+#[ignore = "needs root, MariaDB, scripts/servers/debian-root and a writable cgroup"]
 fn cpu_starvation_is_diagnosed_on_11_8() {
     assert_cpu_starvation_is_diagnosed("trixie");
 }

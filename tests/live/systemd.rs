@@ -1,4 +1,4 @@
-//! Tests on one Debian host with a real systemd, booted from the root that `scripts/systemd-root` builds.
+//! Tests on one Debian host with a real systemd, booted from the root that `scripts/servers/systemd-root` builds.
 
 use std::fs::{self, File};
 use std::os::unix::fs::PermissionsExt;
@@ -56,7 +56,7 @@ impl Host {
     fn boot() -> Self {
         let roots = PathBuf::from(env::var_os("GALERA_RCA_ROOTS").unwrap_or("/var/cache/galera-rca".into()));
         let root = roots.join("systemd-bookworm");
-        assert!(root.join("ready").exists(), "run scripts/systemd-root first");
+        assert!(root.join("ready").exists(), "run scripts/servers/systemd-root first");
         // The writable layer cannot be on an overlay, which the temporary directory of a container often is.
         let directory = TempDir::new_in("/dev/shm").expect("a directory");
         // `collect` gets its shell on the same host.

@@ -1,5 +1,5 @@
 //! Option files in memory, and the cases in `tests/check/agreement` with what real servers do with them.
-//! `scripts/option_file_cases.py` describes their format and records them.
+//! `scripts/servers/option_file_cases.py` describes their format and records them.
 
 use std::collections::BTreeMap;
 use std::fs;

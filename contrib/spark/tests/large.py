@@ -1,4 +1,4 @@
-"""The large test, on a local-cluster of two executors: `scripts/spark large [CLUSTERS]`.
+"""The large test, on a local-cluster of two executors: `scripts/integrations/spark large [CLUSTERS]`.
 
 Prints the CPU time of all processes for each run. Fails if a document differs from that of a run without Spark.
 """

@@ -9,7 +9,7 @@ function element(name, properties, ...children) {
   return created;
 }
 
-/** Decodes the base64 data that scripts/page has embedded in the element with this id. */
+/** Decodes the base64 data that scripts/build/page has embedded in the element with this id. */
 function embedded(id) {
   const binary = atob(byId(id).text);
   const bytes = new Uint8Array(binary.length);

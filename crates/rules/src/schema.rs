@@ -327,7 +327,7 @@ pub struct Match {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub level: Vec<String>,
     /// The program or source file that prints this wording. Built-in rules give it for a wording that no example
-    /// contains and that is in none of the packages that `scripts/signatures.py` searches.
+    /// contains and that is in none of the packages that `scripts/rules/signatures.py` searches.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub source: Option<String>,
 }

@@ -67,15 +67,15 @@ impl Site {
                 require_programs(&["systemd-nspawn", "openssl", "ssh-keygen"]);
                 let root = PathBuf::from(env::var_os("GALERA_RCA_ROOTS").unwrap_or("/var/cache/galera-rca".into()))
                     .join(format!("systemd-{release}"));
-                assert!(root.join("ready").exists(), "run `scripts/systemd-root {release}` first");
+                assert!(root.join("ready").exists(), "run `scripts/servers/systemd-root {release}` first");
                 (root.to_string_lossy().into_owned(), String::new())
             }
             Self::LargeHosts => Self::Hosts("trixie").prepare(),
-            Self::Pacemaker(release) => (install("scripts/pacemaker-root", release), String::new()),
+            Self::Pacemaker(release) => (install("scripts/servers/pacemaker-root", release), String::new()),
             Self::Containers(platform) => {
                 let tools =
-                    install("scripts/container-tools", if platform == "kubernetes" { platform } else { "compose" });
-                (install("scripts/systemd-root", "bookworm"), tools)
+                    install("scripts/servers/container-tools", if platform == "kubernetes" { platform } else { "compose" });
+                (install("scripts/servers/systemd-root", "bookworm"), tools)
             }
         }
     }

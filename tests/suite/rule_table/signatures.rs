@@ -38,7 +38,7 @@ fn every_signature_is_in_an_example_a_package_or_a_cited_source() {
     }
     assert!(
         unproven.is_empty(),
-        "add an example, run `scripts/signatures.py`, or give the match a `source`:\n{}",
+        "add an example, run `scripts/rules/signatures.py`, or give the match a `source`:\n{}",
         unproven.join("\n")
     );
 }

@@ -77,7 +77,7 @@ cut_power() {
 
 option_file() { echo "$lab/$1/root/etc/mysql/mariadb.conf.d/60-galera.cnf"; }
 
-# The result of scripts/screen-settings, and the statements with which it was found.
+# The result of scripts/servers/screen-settings, and the statements with which it was found.
 screened_settings=$(dirname "${BASH_SOURCE[0]}")/settings.tsv
 workload=$(dirname "${BASH_SOURCE[0]}")/workload.sql
 
@@ -163,7 +163,7 @@ prepare_host() {
     local root=$lab/$1/root
     [ "$1" != db2 ] || ln -sf "/usr/share/zoneinfo/$second_time_zone" "$root/etc/localtime"
     [ "$1" = garb ] || return 0
-    [ -e "$root/usr/bin/garbd" ] || { echo 'The Debian root has no garbd. Delete it, and run scripts/systemd-root.'; return 1; }
+    [ -e "$root/usr/bin/garbd" ] || { echo 'The Debian root has no garbd. Delete it, and run scripts/servers/systemd-root.'; return 1; }
     issue garb
     chmod a+r "$root/etc/mysql/tls/key.pem"
     cat >"$root/etc/default/garb" <<END
