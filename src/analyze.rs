@@ -7,8 +7,8 @@ use galera_rca_report::nagios::PluginState;
 use super::incidents::IncidentArgs;
 use super::logs::{Analysis, AnalysisArgs};
 use super::options::{DetailArgs, FailOnArgs, OutputArgs, OutputFormat};
+use super::redaction::{self, RedactionArgs};
 use super::report::bundle;
-use super::secrets::{self, RedactionArgs};
 use super::terminal;
 
 /// The end of `analyze --help` and of the program's man page.
@@ -69,12 +69,15 @@ pub(crate) fn run(options: &AnalyzeArgs) -> Result<u8> {
         // A plugin has one result, which is that of the worst cluster.
         analyses = Vec::from_iter(analyses.into_iter().max_by_key(|analysis| PluginState::of(&analysis.document)));
     }
-    let mut secrets =
-        options.redaction.is_requested().then(|| secrets::build_redactor(&analyses, &options.redaction)).transpose()?;
+    let mut secrets = options
+        .redaction
+        .is_requested()
+        .then(|| redaction::build_redactor(&analyses, &options.redaction))
+        .transpose()?;
     let mut output = Vec::new();
     for (Analysis { document, .. }, number) in analyses.iter().zip(1..) {
         let redacted =
-            secrets.as_mut().map(|secrets| secrets::redact_document(&mut secrets.redactor, document)).transpose()?;
+            secrets.as_mut().map(|secrets| redaction::redact_document(&mut secrets.redactor, document)).transpose()?;
         let document = redacted.as_ref().unwrap_or(document);
         // Stream the JSON, which takes megabytes for a long log. Only the leak check and the pager need the whole
         // output in memory.

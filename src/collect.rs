@@ -19,7 +19,7 @@ use clap::{Args, Command, FromArgMatches};
 use flate2::Compression;
 use flate2::write::GzEncoder;
 use galera_rca_bundle::redact::Redactor;
-use galera_rca_diagnosis::settings::may_have_different_definitions;
+use galera_rca_diagnosis::check::setting_differences::may_have_different_definitions;
 use galera_rca_host::collect::containers::SelectedContainer;
 use galera_rca_host::collect::pods::ClusterPods;
 use galera_rca_host::collect::ssh::SshTarget;
@@ -35,7 +35,7 @@ use super::logs::{AnalysisArgs, InputArgs};
 use super::options::{DetailArgs, ExportSplitArgs, FailOnArgs, IgnoreArgs, OutputArgs, RuleDirArgs};
 use super::output::{FileVisibility, OutputFile};
 use super::progress::Progress;
-use super::secrets::{RedactionArgs, collection, read_pseudonym_map};
+use super::redaction::{RedactionArgs, collection, read_pseudonym_map};
 use super::{terminal, time_spec};
 
 /// Executable name under which kubectl runs this program as `kubectl galera-rca`.

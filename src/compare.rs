@@ -10,8 +10,8 @@ use std::time::Duration;
 use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
 use galera_rca_bundle::redact::Redactor;
-use galera_rca_diagnosis::compare::table::TableSelector;
-use galera_rca_diagnosis::compare::{Collection, CompareOptions, Comparison, Disclosure};
+use galera_rca_diagnosis::check::compare::table::TableSelector;
+use galera_rca_diagnosis::check::compare::{Collection, CompareOptions, Comparison, Disclosure};
 use galera_rca_document::Document;
 use galera_rca_document::printable::printable;
 use galera_rca_host::probe::live::{CatalogText, ServerAddress};
@@ -33,8 +33,8 @@ use super::options::{DetailArgs, FailOnArgs, IgnoreArgs, OutputArgs, OutputForma
 use super::output::{FileVisibility, create_directory, write_atomically};
 use super::polling::{self, ClientArgs, DEFAULT_QUERY_TIMEOUT};
 use super::progress::Progress;
-use super::secrets::collection::read_container;
-use super::secrets::{RedactionArgs, redact_document};
+use super::redaction::collection::read_container;
+use super::redaction::{RedactionArgs, redact_document};
 use super::terminal::{self, EXIT_ERROR, EXIT_OK};
 use super::time_spec::parse_wait;
 

@@ -8,10 +8,10 @@ use anyhow::Result;
 use clap::Command;
 use galera_rca_document::printable::printable;
 
-use super::settings::command_line::PartialCommandLine;
-use super::settings::file::{NodeLogSource, UserSettings, find_option};
-use super::settings::find::{self, SettingsFileStatus};
-use super::settings::{cluster, command_line};
+use super::settings_file::command_line::PartialCommandLine;
+use super::settings_file::file::{NodeLogSource, UserSettings, find_option};
+use super::settings_file::find::{self, SettingsFileStatus};
+use super::settings_file::{cluster, command_line};
 use super::terminal::{EXIT_ERROR, EXIT_OK, print_message};
 
 /// The end of `config --help`.

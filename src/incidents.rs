@@ -10,7 +10,7 @@ use galera_rca_report::incidents;
 
 use super::logs::AnalysisArgs;
 use super::options::{Format, FormatArgs};
-use super::secrets::{self, Redaction, RedactionArgs};
+use super::redaction::{self, Redaction, RedactionArgs};
 use super::terminal::{self, TerminalArgs};
 use super::{help, pager};
 
@@ -71,11 +71,11 @@ impl IncidentArgs {
 /// Prints the list. Returns exit status 2 if an input could not be read, and 0 otherwise.
 pub(crate) fn run(options: &IncidentsArgs) -> Result<u8> {
     let analysis = options.analysis.analyze_long_history()?;
-    let build_redactor = || secrets::build_redactor(std::slice::from_ref(&analysis), &options.redaction);
+    let build_redactor = || redaction::build_redactor(std::slice::from_ref(&analysis), &options.redaction);
     let mut redaction = options.redaction.is_requested().then(build_redactor).transpose()?;
     let redacted = redaction
         .as_mut()
-        .map(|Redaction { redactor, .. }| secrets::redact_document(redactor, &analysis.document))
+        .map(|Redaction { redactor, .. }| redaction::redact_document(redactor, &analysis.document))
         .transpose()?;
     let (document, format) = (redacted.as_ref().unwrap_or(&analysis.document), options.format.selected());
     let mut output = Vec::new();

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use anyhow::Result;
 use chrono::Utc;
 use clap::{Args, ValueEnum};
-use galera_rca_diagnosis::pipeline::AnalysisOptions;
+use galera_rca_diagnosis::inputs::AnalysisOptions;
 use galera_rca_document::{ClusterInfo, Document};
 use galera_rca_log::decode::DecodeOptions;
 use galera_rca_log::format::Calendar;
@@ -24,7 +24,7 @@ use galera_rca_rules::tables::compare_rules;
 use galera_rca_rules::tables::{config_checks, stall::StallRuleSet, stalls};
 use galera_rca_rules::{directory, lint};
 
-use super::settings::find;
+use super::settings_file::find;
 use super::terminal::{self, TerminalArgs};
 use super::{help, pager};
 

@@ -17,7 +17,7 @@ use galera_rca_node::kind::{InputKind, detect_kind};
 
 use super::options::ExportSplitArgs;
 use super::output::{FileVisibility, OutputFile, create_directory};
-use super::secrets::{LockedMap, RedactableLog, collection, read_pseudonym_map, scan_log, write_redacted_log};
+use super::redaction::{LockedMap, RedactableLog, collection, read_pseudonym_map, scan_log, write_redacted_log};
 use super::terminal::{self, EXIT_ERROR, EXIT_OK};
 
 const AFTER_HELP: &str = "\

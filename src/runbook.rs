@@ -14,7 +14,7 @@ use galera_rca_rules::tables::{Procedure, procedures};
 
 use super::logs::{AnalysisArgs, NoInputError};
 use super::options::{Format, FormatArgs};
-use super::secrets::{Redaction, RedactionArgs, build_redactor};
+use super::redaction::{Redaction, RedactionArgs, build_redactor};
 use super::terminal::{self, EXIT_OK, TerminalArgs};
 
 const INPUTS_HELP: &str = "Logs and state files to analyze, or the name of a procedure";

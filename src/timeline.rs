@@ -15,7 +15,7 @@ use super::help;
 use super::incidents::IncidentArgs;
 use super::logs::{Analysis, AnalysisArgs, InputArgs};
 use super::options::{FormatArgs, RowsFormat};
-use super::secrets::{Redaction, RedactionArgs, build_redactor};
+use super::redaction::{Redaction, RedactionArgs, build_redactor};
 use super::terminal::{self, TerminalArgs};
 
 const AFTER_HELP: &str = "\

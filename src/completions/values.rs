@@ -13,8 +13,8 @@ use galera_rca_rules::tables::procedures;
 
 use crate::logs::InputArgs;
 use crate::options::{RuleDirArgs, load_rule_sources, load_stall_rules};
-use crate::settings::file::{NodeLogSource, UserSettings};
-use crate::settings::find;
+use crate::settings_file::file::{NodeLogSource, UserSettings};
+use crate::settings_file::find;
 
 /// Limits the total size of the logs on the command line that are analyzed for node names, so that completion stays
 /// fast.

@@ -24,7 +24,7 @@ use galera_rca_host::probe::trust;
 use self::server::{McpPolicy, McpServer};
 use self::worker::McpScope;
 use crate::options::{self, RuleDirArgs};
-use crate::secrets::RedactionArgs;
+use crate::redaction::RedactionArgs;
 use crate::terminal::{self, EXIT_OK};
 
 /// Minimum length of a bearer token, so that it cannot be guessed by brute force.

@@ -11,7 +11,7 @@ use galera_rca_document::printable::{printable, truncate_chars};
 use regex::bytes::{Regex, RegexBuilder};
 use serde_json::{Value, json};
 
-use crate::secrets::collection::{NodeFiles, assign_output_paths};
+use crate::redaction::collection::{NodeFiles, assign_output_paths};
 
 /// The most lines that one search returns, including those of the context.
 const MAX_LINES: usize = 100;

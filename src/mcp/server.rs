@@ -13,7 +13,7 @@ use anyhow::{Context, Result, anyhow, bail, ensure};
 use galera_rca_report::brief::{budget, untrusted};
 use serde_json::Value;
 
-use super::super::secrets::LockedMap;
+use super::super::redaction::LockedMap;
 use super::tools::{Tool, ToolArguments};
 use super::worker::{McpScope, WorkerReply, WorkerRequest};
 

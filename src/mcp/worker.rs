@@ -23,9 +23,9 @@ use serde_json::{Value, json};
 
 use super::super::arguments::summarize_usage_error;
 use super::super::logs::{Analysis, AnalysisArgs};
+use super::super::redaction::{RedactionArgs, build_redactor, verify_output};
 use super::super::report::bundle::find_node_files;
 use super::super::runbook::RunbookArgs;
-use super::super::secrets::{RedactionArgs, build_redactor, verify_output};
 use super::super::{bootstrap, check, explain, timeline};
 use super::search::Search;
 use super::tools::{self, Tool, ToolArguments};

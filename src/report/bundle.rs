@@ -26,7 +26,7 @@ use super::{ensure_is_new, ensure_no_leaks};
 use crate::logs::{Analysis, AnalysisArgs, InputArgs};
 use crate::output::{FileVisibility, OutputFile};
 use crate::progress::Progress;
-use crate::secrets::collection::{NodeFile, NodeFiles, assign_output_paths};
+use crate::redaction::collection::{NodeFile, NodeFiles, assign_output_paths};
 
 /// Identifier and version of the manifest format.
 const MANIFEST_SCHEMA: &str = "galera-rca/bundle/1";

@@ -26,8 +26,8 @@ use super::incidents::IncidentArgs;
 use super::logs::{Analysis, AnalysisArgs};
 use super::options::{FailOn, FailOnArgs};
 use super::output::{FileVisibility, write_atomically};
-use super::secrets::collection::{NodeFile, NodeFiles};
-use super::secrets::{self, RedactionArgs};
+use super::redaction::collection::{NodeFile, NodeFiles};
+use super::redaction::{self, RedactionArgs};
 use super::terminal::{self, EXIT_OK};
 
 const AFTER_HELP: &str = "\
@@ -247,7 +247,7 @@ impl ReportArgs {
             used_paths.push(file);
         }
         output.into_iter().chain(&self.bundle).try_for_each(|path| ensure_is_new(path))?;
-        secrets::read_pseudonym_map(self.redaction.redact_map.as_deref()).map(drop)
+        redaction::read_pseudonym_map(self.redaction.redact_map.as_deref()).map(drop)
     }
 }
 
@@ -276,7 +276,7 @@ fn build_ticket(
     redactor.add_discovered_files(&reading);
     node_files.scan(&options.analysis.logs.export_split, &mut redactor)?;
     let scanned_logs = Vec::from_iter(node_files.files.iter().filter_map(NodeFile::scanned_log));
-    secrets::scan_document_logs(&mut redactor, &ticket.document, &scanned_logs)?;
+    redaction::scan_document_logs(&mut redactor, &ticket.document, &scanned_logs)?;
     index::learn_paths(&node_files.problems, &node_files.withheld, &mut redactor);
     let mut redaction = redaction.continue_map(redactor)?;
     let ticket = gather::redact_ticket(ticket, &mut redaction.redactor).context("cannot redact the report")?;

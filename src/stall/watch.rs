@@ -9,8 +9,8 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 use galera_rca_diagnosis::check::node_files::NodeFiles;
+use galera_rca_diagnosis::check::stall::sample::NodeSample;
 use galera_rca_diagnosis::pipeline::analyze_node_files;
-use galera_rca_diagnosis::stall::sample::NodeSample;
 use galera_rca_document::Document;
 use galera_rca_document::printable::printable;
 use galera_rca_host::host::LocalHost;

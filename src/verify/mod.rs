@@ -11,7 +11,7 @@ use std::time::Duration;
 use anyhow::{Result, bail};
 use chrono::Utc;
 use clap::Args;
-use galera_rca_diagnosis::pipeline::Verification;
+use galera_rca_diagnosis::verify::Verification;
 use galera_rca_diagnosis::verify::{CheckMethod, NodeLocations, PlannedCheck, plan};
 use galera_rca_document::{CheckResult, DiagnosisCheck, Document};
 use galera_rca_host::host::LocalHost;

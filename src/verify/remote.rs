@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use anyhow::{Context, Result};
-use galera_rca_diagnosis::pipeline::Verification;
+use galera_rca_diagnosis::verify::Verification;
 use galera_rca_diagnosis::verify::{NodeLocations, plan};
 use galera_rca_host::collect::ssh::SshTarget;
 use galera_rca_model::event_log::DIAGNOSIS_LIMITS;
@@ -16,7 +16,7 @@ use super::{VerifyArgs, ask_for_consent, print_report, subjects_of};
 use crate::collect::{CollectArgs, Examination, parse_target};
 use crate::logs::{AnalysisArgs, InputArgs};
 use crate::output::create_directory;
-use crate::settings::find::cache_path;
+use crate::settings_file::find::cache_path;
 use crate::terminal::EXIT_ERROR;
 
 /// The archive in the cache directory. It stays there until the next run, because the report cites it.

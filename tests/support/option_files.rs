@@ -6,7 +6,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use galera_rca_diagnosis::check::node_files::{CheckOptions, NodeFiles, NodeOptionFiles, UnknownHost};
-use galera_rca_diagnosis::pipeline::{AnalysisOptions, analyze_node_files};
+use galera_rca_diagnosis::inputs::AnalysisOptions;
+use galera_rca_diagnosis::pipeline::analyze_node_files;
 use galera_rca_document::Document;
 use galera_rca_node::configuration::load;
 use galera_rca_node::configuration::load::{FileAccessError, OptionFileSource};

@@ -1,14 +1,13 @@
-//! The analysis engine: turns collected logs and facts about nodes into a [`galera_rca_document::Document`] of ranked
-//! diagnoses.
+//! The analysis engine: turns the model of a cluster and the facts about its nodes into a
+//! [`galera_rca_document::Document`] of ranked diagnoses. [`pipeline::analyze`] runs the stages of `ARCHITECTURE.md`:
 //!
-//! - [`pipeline`] takes the findings of the next four modules, and folds, ranks and writes them.
-//! - [`diagnose`] evaluates the rules against the logs, and fills in the text of rules.
-//! - [`check`] finds mistakes in option files, certificates and status snapshots.
-//! - [`stall`] finds what blocks commits, from snapshots of running nodes.
-//! - [`compare`] finds differences between the definitions, accounts and rows of nodes.
-//! - [`recovery`] hands the open faults to the planner, and adds its steps to the document.
-//! - [`verify`] plans the confirming commands of a diagnosis and evaluates their results.
-//! - [`follow`] turns successive documents into alerts.
+//! - [`matching`] evaluates the rules against the logs (stage 6).
+//! - [`check`] examines option files, certificates, status snapshots and catalogs (stage 7).
+//! - `diagnose` decides which faults are failures, and ranks them (stage 8). `group` has its passes that combine
+//!   findings, and [`mod@write`] has its sentences and commands.
+//! - `planning` hands the open faults to the planner (stage 9).
+//!
+//! [`verify`] plans the confirming commands of a diagnosis, and [`follow`] turns successive documents into alerts.
 //!
 //! The caller reads the inputs and runs the commands. Incomplete input is not an error: the document lists the missing
 //! evidence, and its verdict is `unknown` if health is not proven.
@@ -23,17 +22,14 @@
 //! assert_eq!(document.verdict, Verdict::Unknown);
 //! ```
 
-mod causes;
 pub mod check;
-pub mod compare;
-mod data_report;
-pub mod diagnose;
+mod diagnose;
+mod finding;
 pub mod follow;
-mod inconsistency;
+mod group;
+pub mod inputs;
+pub mod matching;
 pub mod pipeline;
-pub mod recovery;
-pub mod settings;
-pub mod stall;
+mod planning;
 pub mod verify;
-
-pub use diagnose::text::crash;
+pub mod write;

@@ -1,20 +1,30 @@
 //! Plans what `galera-rca verify` does for each check of a diagnosis: gather the facts for its condition, run its command,
 //! or leave it to a person. It performs no IO.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use galera_rca_document::check::CheckSpec;
 use galera_rca_document::printable::printable;
-use galera_rca_document::{DiagnosisCheck, Document, run_on_label};
+use galera_rca_document::{CheckOutcome, DiagnosisCheck, Document, run_on_label};
 use galera_rca_model::facts::LogFact;
 use galera_rca_model::log::Log;
 use galera_rca_node::configuration::address::parse_cluster_address;
+use galera_rca_readiness::conditions::ExaminedNode;
 use galera_rca_rules::command::{CommandError, ReadOnlyCommand, parse_read_only};
 use galera_rca_rules::schema::RunOn;
 use galera_rca_text::printable::sanitize;
 
 /// Stands for the members that the cluster address lists, but no log names.
 const UNNAMED_MEMBER: &str = "a node without a log";
+
+/// What `galera-rca verify` has gathered.
+#[derive(Clone, Debug, Default)]
+pub struct Verification {
+    /// The nodes that it has examined. They replace the collected facts about the same nodes.
+    pub nodes: Vec<ExaminedNode>,
+    /// The results of the commands that name no condition, keyed by the id of their diagnosis.
+    pub commands: BTreeMap<String, Vec<(CheckSpec, CheckOutcome)>>,
+}
 
 /// The escaped names of the nodes that `verify` can reach.
 #[derive(Clone, Debug, Default)]

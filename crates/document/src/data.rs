@@ -1,6 +1,6 @@
 //! The answer to the question whether transactions were lost, with the positions that it is based on.
 
-pub use galera_rca_model::cluster::history::DataAnswer;
+pub use galera_rca_model::cluster::data_history::DataAnswer;
 use galera_rca_rules::schema::Severity;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -6,7 +6,7 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use crate::retention::{Place, RetentionFactor};
+use crate::retain::compaction::{Place, RetentionFactor};
 use crate::thresholds::INCIDENT_GAP;
 use chrono::NaiveDateTime;
 use compact_str::CompactString;

@@ -15,13 +15,13 @@ use super::clock::ClockAnchor;
 use super::copy_on_write::{CopyOnWrite, PagedQueue};
 use super::hash::{HashMap, HashSet, fingerprint};
 use super::process::LinePosition;
-use crate::retention::{OmissionKind, Omissions, RetentionFactor, StepNumber};
+use crate::retain::compaction::{OmissionKind, Omissions, RetentionFactor, StepNumber};
 use crate::thresholds::MAX_DEDUP_GAP_SECONDS;
 
 /// How many events an [`EventLog`] keeps. Each event takes about 400 bytes.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct EventLimits {
-    /// Number of events other than connection events above which old incidents are left out; see [`crate::retention`].
+    /// Number of events other than connection events above which old incidents are left out; see [`crate::retain::compaction`].
     pub events: usize,
     /// Maximum number of events about connections between two nodes.
     pub connection_events: usize,
@@ -371,7 +371,7 @@ fn anchor_id(event: &Event) -> Option<u64> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::retention::Omission;
+    use crate::retain::compaction::Omission;
 
     fn timestamp(second: i64) -> Option<Timestamp> {
         let time = NaiveDateTime::default() + chrono::TimeDelta::seconds(second);

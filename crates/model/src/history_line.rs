@@ -4,7 +4,7 @@ use galera_rca_log::parse::event::Event;
 use galera_rca_log::parse::vocabulary::{ScriptStep, TransferRole};
 
 use crate::process::EvidenceLine;
-use crate::retention::StepNumber;
+use crate::retain::compaction::StepNumber;
 
 /// A line that a derived event can cite. The event log keeps no text.
 #[derive(Clone, Debug)]

@@ -12,7 +12,6 @@ use galera_rca_rules::table::MatchId;
 use super::availability::StateChange;
 use super::burst::{Burst, Bursts, Phase};
 use super::clock::ClockCorrection;
-use super::collect::TimeWindow;
 use super::copy_on_write::{CopyOnWrite, PagedQueue};
 use super::event_log::{EventLog, TimedEvent};
 use super::facts::{LogFact, LogFacts};
@@ -23,9 +22,10 @@ use super::membership::Membership;
 use super::process::{EvidenceLine, LinePosition, ServerProcess};
 use super::quorum_log::QuorumLog;
 use super::recent::RecentLines;
+use super::retain::TimeWindow;
 use super::time_zone::ReportZone;
 use crate::ids::ClusterId;
-use crate::retention::{Omissions, RetentionFactor};
+use crate::retain::compaction::{Omissions, RetentionFactor};
 use crate::unexplained::UnexplainedMessages;
 
 /// The display name of a node whose input is a pipe and does not name it. It is not valid as a host name.

@@ -15,7 +15,7 @@ use super::identity::id::{is_known_name, is_nil_uuid, is_same_id};
 use super::process::{LinePosition, ServerProcess};
 use crate::log::Log;
 use crate::platform::detect_platform;
-use crate::retention::{Omissions, StepNumber};
+use crate::retain::compaction::{Omissions, StepNumber};
 use crate::unanswered_links::UnansweredLinks;
 
 /// Number of the latest members whose departure is kept, however old it is.

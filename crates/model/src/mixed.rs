@@ -3,7 +3,7 @@
 use std::cell::LazyCell;
 use std::collections::BTreeSet;
 
-use super::identity::history::IdentityFact;
+use super::identity::past_values::IdentityFact;
 use super::log::Log;
 use crate::thresholds::CLOCK_SKEW;
 

@@ -9,7 +9,7 @@ use galera_rca_log::parse::vocabulary::{MemberState, ProcessEnding, ProgramKind}
 use super::availability::Availability;
 use crate::crash::{self, Crash};
 use crate::identity::id::is_nil_uuid;
-use crate::retention::StepNumber;
+use crate::retain::compaction::StepNumber;
 use crate::thresholds::DUPLICATE_SHUTDOWN_SECONDS;
 
 /// The location and time of a line in a log.

@@ -15,7 +15,7 @@ use super::burst::Phase;
 use super::copy_on_write::PagedQueue;
 use super::identity::id::is_same_id;
 use super::process::{EvidenceLine, LinePosition, ServerProcess};
-use crate::retention::RetentionFactor;
+use crate::retain::compaction::RetentionFactor;
 use crate::thresholds::{EvsTimeouts, SAME_REQUEST_WINDOW, SAME_VIEW_CHANGE_WINDOW};
 
 /// Number of the latest records of each kind that are kept per log.

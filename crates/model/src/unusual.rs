@@ -12,9 +12,9 @@ use galera_rca_rules::schema::{Role, Rule, Severity};
 use galera_rca_rules::table::{RuleTable, Signature};
 use memchr::memmem;
 
-use crate::collect::matches_text;
 use crate::log::Log;
 use crate::process::{EvidenceLine, LinePosition};
+use crate::retain::matches_text;
 use crate::template::template;
 
 /// The parts of words with which programs report a failure, in lower case.

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use galera_rca_bundle::gather;
 use galera_rca_bundle::redact::{self, Redactor, normalize::NormalizingReader};
-use galera_rca_diagnosis::diagnose::text::history::node_name;
+use galera_rca_diagnosis::write::history::node_name;
 use galera_rca_document::printable::printable;
 use galera_rca_document::{Document, Evidence, EvidenceRole};
 use galera_rca_input::open;

@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use galera_rca_document::printable::printable;
-use galera_rca_model::compare::resolve::{NodeResolver, name_of_host};
+use galera_rca_model::cluster::correlate::resolve::{NodeResolver, name_of_host};
 use galera_rca_model::identity::id::is_specific_host;
 use galera_rca_model::ids::LogId;
 use galera_rca_model::log::Log;

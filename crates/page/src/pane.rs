@@ -7,7 +7,7 @@ use chrono::DateTime;
 use galera_rca_document::Evidence;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_log::parse::line_prefix::{Level, parse_line_prefix};
-use galera_rca_model::compare::resolve::NodeResolver;
+use galera_rca_model::cluster::correlate::resolve::NodeResolver;
 use galera_rca_report::html::labels::{evidence_label, highlight_range};
 use galera_rca_report::line_reader::{DisplayLine, IndexedLineReader};
 use maud::{Markup, html};

@@ -2,7 +2,7 @@
 //!
 //! The outline decides nothing. It lists the steps of the plan in order, each as its [`Outline`] says.
 
-use galera_rca_model::cluster::history::Reason;
+use galera_rca_model::cluster::data_history::Reason;
 use galera_rca_readiness::Obstacle;
 use galera_rca_readiness::repair::Change;
 use galera_rca_rules::schema::{RemedyKind, Risk};

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use chrono::NaiveDateTime;
 use galera_rca_log::parse::vocabulary::TransferOutcome;
-use galera_rca_model::cluster::history::{DataHistory, NodeData, Reason};
+use galera_rca_model::cluster::data_history::{DataHistory, NodeData, Reason};
 use galera_rca_model::cluster::last_view::LastView;
 use galera_rca_model::cluster::present::PresentState;
 use galera_rca_model::cluster::runs::LastRun;

@@ -16,7 +16,7 @@ mod tls;
 
 use std::ops::ControlFlow::{self, Break, Continue};
 
-use galera_rca_model::cluster::history::Reason;
+use galera_rca_model::cluster::data_history::Reason;
 use galera_rca_model::cluster::runs::LastRun;
 use galera_rca_readiness::Obstacle;
 use galera_rca_rules::schema::{RemedyKind, Risk};

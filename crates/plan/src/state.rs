@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use chrono::NaiveDateTime;
 use galera_rca_log::parse::event::Gtid;
-use galera_rca_model::cluster::history::{Reason, SideId};
+use galera_rca_model::cluster::data_history::{Reason, SideId};
 use galera_rca_model::cluster::last_view::LastView;
 use galera_rca_model::cluster::live::UnitState;
 use galera_rca_model::cluster::replaced_data::has_transactions_of_last_member;

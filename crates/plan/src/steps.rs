@@ -8,7 +8,7 @@ mod saving;
 mod tables;
 
 use galera_rca_log::parse::event::Gtid;
-use galera_rca_model::cluster::history::Reason;
+use galera_rca_model::cluster::data_history::Reason;
 use galera_rca_model::cluster::runs::LastRun;
 use galera_rca_model::log::UNNAMED_NODE;
 use galera_rca_readiness::repair::Change;

@@ -2,8 +2,8 @@
 
 use anstyle::{AnsiColor, Style};
 use comfy_table::{CellAlignment, ColumnConstraint, Table, Width, presets};
-use galera_rca_diagnosis::stall::metric::{flow_control_paused_percent, replication_latency_ms};
-use galera_rca_diagnosis::stall::sample::{NodeSample, SampledConnection, WaitKind};
+use galera_rca_diagnosis::check::stall::metric::{flow_control_paused_percent, replication_latency_ms};
+use galera_rca_diagnosis::check::stall::sample::{NodeSample, SampledConnection, WaitKind};
 use galera_rca_document::printable::printable;
 use galera_rca_rules::duration::format_seconds;
 

@@ -46,10 +46,10 @@ use galera_rca_log::decode::{BLOCK_BYTES, DecodeOptions, decode_to_text};
 use galera_rca_log::index::BlockStore;
 use galera_rca_log::parse::event::Event;
 use galera_rca_log::parse::line_prefix::{Level, parse_line_prefix};
-use galera_rca_model::collect::{Collector, TimeWindow};
 use galera_rca_model::event_log::{self, EventLimits};
 use galera_rca_model::log::Log;
 use galera_rca_model::recent::MAX_LOGS;
+use galera_rca_model::retain::{Summarizer, TimeWindow};
 use galera_rca_node::kind::{InputKind, SNIFF_BYTES, detect_kind};
 use galera_rca_rules::schema::{Role, Severity};
 use galera_rca_scan::scanner::Scanner;
@@ -279,11 +279,11 @@ impl<'a> Session<'a> {
         for (input, reason) in texts.parse_into(&mut node_files, &node_by_source) {
             problems.push(SessionProblem::unreadable(&input, reason));
         }
-        let mut collectors = Vec::new();
+        let mut summarizers = Vec::new();
         for log in logs {
-            collectors.extend(log.finish(&mut problems));
+            summarizers.extend(log.finish(&mut problems));
         }
-        ScannedInputs::new(collectors, settings.window, node_files, texts, problems, identified)
+        ScannedInputs::new(summarizers, settings.window, node_files, texts, problems, identified)
             .with_discovered(discovered)
             .with_platforms(&scanner.table)
     }
@@ -298,11 +298,11 @@ impl<'a> Session<'a> {
 
     /// Creates the stream of the log that will have this index among all logs.
     fn new_stream(&self, log: Log, source: &str, index: usize) -> LogStream<'a> {
-        let mut collector = Collector::new(&self.scanner.table, self.settings.window, log);
-        collector.log.index.store.clone_from(&self.block_store);
-        collector.set_limits(self.settings.limits);
-        collector.log.recent.is_enabled = index < MAX_LOGS;
-        LogStream::new(self.scanner, collector, source, self.settings.decode_options.clone())
+        let mut summarizer = Summarizer::new(&self.scanner.table, self.settings.window, log);
+        summarizer.log.index.store.clone_from(&self.block_store);
+        summarizer.set_limits(self.settings.limits);
+        summarizer.log.recent.is_enabled = index < MAX_LOGS;
+        LogStream::new(self.scanner, summarizer, source, self.settings.decode_options.clone())
     }
 
     /// Turns a buffered source into a log if its content looks like one, and returns whether it did.

@@ -7,9 +7,9 @@ use std::collections::BTreeMap;
 
 use galera_rca_log::decode::{BLOCK_BYTES, Block, DecodeOptions, LogDecoder};
 use galera_rca_log::format::SourceServer;
-use galera_rca_model::collect::{Collector, extract_captures};
 use galera_rca_model::log::{Log, LogFileStats};
 use galera_rca_model::recent::MAX_LOGS;
+use galera_rca_model::retain::{Summarizer, extract_captures};
 use galera_rca_scan::block::{ScanScratch, ScannedBlock};
 use galera_rca_scan::scanner::Scanner;
 
@@ -23,11 +23,11 @@ pub(crate) struct LogStream<'a> {
     /// The path under which fed lines are cited. Empty for a log read from whole files, until it is resumed.
     source: String,
     options: DecodeOptions,
-    /// One collector per server. There is always at least one.
-    servers: Vec<Collector<'a>>,
+    /// One summarizer per server. There is always at least one.
+    servers: Vec<Summarizer<'a>>,
     /// Maps a file index and a server index within that file to an index into `servers`.
-    collector_indexes: BTreeMap<(usize, usize), usize>,
-    /// Whether a file has already named the server of the first collector.
+    summarizer_indexes: BTreeMap<(usize, usize), usize>,
+    /// Whether a file has already named the server of the first summarizer.
     is_first_named: bool,
     /// The indexes of the servers whose lines another input has too.
     excluded_servers: Vec<usize>,
@@ -46,13 +46,13 @@ struct OpenFile {
 
 impl<'a> LogStream<'a> {
     /// Creates a stream whose first server is collected by `first`.
-    pub(crate) fn new(scanner: &'a Scanner, first: Collector<'a>, source: &str, options: DecodeOptions) -> Self {
+    pub(crate) fn new(scanner: &'a Scanner, first: Summarizer<'a>, source: &str, options: DecodeOptions) -> Self {
         Self {
             scanner,
             source: source.to_owned(),
             options,
             servers: vec![first],
-            collector_indexes: BTreeMap::new(),
+            summarizer_indexes: BTreeMap::new(),
             is_first_named: false,
             excluded_servers: Vec::new(),
             problems: Vec::new(),
@@ -113,36 +113,36 @@ impl<'a> LogStream<'a> {
         self.open = Some(open);
     }
 
-    /// Passes a scanned block of the file with index `file` to the collector of its server.
+    /// Passes a scanned block of the file with index `file` to the summarizer of its server.
     pub(crate) fn collect_block(&mut self, file: usize, scanned: &mut ScannedBlock) {
         let server = scanned.block.server.take();
         let key = (file, server.as_ref().map_or(0, |server| server.index));
-        let index = match (self.collector_indexes.get(&key).copied(), &server) {
+        let index = match (self.summarizer_indexes.get(&key).copied(), &server) {
             (Some(known), _) => known,
-            (None, Some(server)) => self.assign_collector(file, server),
+            (None, Some(server)) => self.assign_summarizer(file, server),
             (None, None) => 0,
         };
-        self.collector_indexes.insert(key, index);
-        let collector = &mut self.servers[index];
+        self.summarizer_indexes.insert(key, index);
+        let summarizer = &mut self.servers[index];
         if let Some(SourceServer { name, cluster, is_certain, .. }) = server {
-            (collector.shares_files, collector.log.cluster_label) = (!is_certain, cluster);
+            (summarizer.shares_files, summarizer.log.cluster_label) = (!is_certain, cluster);
             if !name.is_empty() {
-                collector.log.stem = name;
+                summarizer.log.stem = name;
                 self.is_first_named |= index == 0;
             }
         }
-        let segment = collector.log.file_entry_for(file);
-        if let Some(entry) = collector.log.files.get(segment) {
-            collector.log.index.push(segment, &entry.path, &scanned.block, scanned.last_timestamp);
+        let segment = summarizer.log.file_entry_for(file);
+        if let Some(entry) = summarizer.log.files.get(segment) {
+            summarizer.log.index.push(segment, &entry.path, &scanned.block, scanned.last_timestamp);
         }
-        collector.add_block(segment, scanned);
+        summarizer.add_block(segment, scanned);
     }
 
-    /// Returns the collector index for a server that is new in this file: that of the same server in an earlier file,
-    /// else the first collector if it is unnamed, else a new one.
-    fn assign_collector(&mut self, file: usize, server: &SourceServer) -> usize {
+    /// Returns the summarizer index for a server that is new in this file: that of the same server in an earlier file,
+    /// else the first summarizer if it is unnamed, else a new one.
+    fn assign_summarizer(&mut self, file: usize, server: &SourceServer) -> usize {
         let is_free =
-            |index: &usize| self.collector_indexes.range((file, 0)..(file + 1, 0)).all(|(_, taken)| taken != index);
+            |index: &usize| self.summarizer_indexes.range((file, 0)..(file + 1, 0)).all(|(_, taken)| taken != index);
         let is_same = |log: &Log| log.stem == server.name && log.cluster_label == server.cluster;
         let same = (0..self.servers.len()).filter(|index| is_same(&self.servers[*index].log));
         let unnamed = (!self.is_first_named).then_some(0);
@@ -190,7 +190,7 @@ impl<'a> LogStream<'a> {
 
     /// Returns what has been collected for each server.
     pub(crate) fn summaries(&self) -> Vec<&Log> {
-        self.servers.iter().map(|collector| &collector.log).collect()
+        self.servers.iter().map(|summarizer| &summarizer.log).collect()
     }
 
     /// Sets [`Log::known_cluster`] for all servers.
@@ -209,8 +209,8 @@ impl<'a> LogStream<'a> {
         self.logs().for_each(Log::share);
     }
 
-    /// Ends the input, appends its problems to `problems`, and returns one collector per server.
-    pub(crate) fn finish(mut self, problems: &mut Vec<SessionProblem>) -> Vec<Collector<'a>> {
+    /// Ends the input, appends its problems to `problems`, and returns one summarizer per server.
+    pub(crate) fn finish(mut self, problems: &mut Vec<SessionProblem>) -> Vec<Summarizer<'a>> {
         self.logs().for_each(|log| log.index.switch_to_memory());
         self.close_file();
         problems.append(&mut self.problems);
@@ -236,6 +236,6 @@ impl<'a> LogStream<'a> {
     }
 
     fn logs(&mut self) -> impl Iterator<Item = &mut Log> {
-        self.servers.iter_mut().map(|collector| &mut collector.log)
+        self.servers.iter_mut().map(|summarizer| &mut summarizer.log)
     }
 }

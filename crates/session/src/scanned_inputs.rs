@@ -7,11 +7,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use chrono::NaiveDateTime;
+use galera_rca_diagnosis::check::NodeEvidence;
 use galera_rca_diagnosis::check::node_files::{HostEnv, NodeFiles};
 use galera_rca_diagnosis::follow::observed::{ObservedIncident, observe};
 use galera_rca_diagnosis::follow::state::{FollowedNodes, followed_nodes};
-use galera_rca_diagnosis::pipeline::{self, AnalysisInputs, AnalysisOptions, Detail, NodeEvidence, ReadSummary};
-use galera_rca_diagnosis::recovery::{OpenFaults, add_plan};
+use galera_rca_diagnosis::inputs::{AnalysisInputs, AnalysisOptions, Detail, ReadSummary};
+use galera_rca_diagnosis::pipeline::{self, PlanInputs};
 use galera_rca_document::left_out::LeftOutInput;
 use galera_rca_document::printable::printable;
 use galera_rca_document::{Diagnosis, Document, InputSummary, Verdict};
@@ -19,18 +20,18 @@ use galera_rca_input::rotation_number;
 use galera_rca_log::block::file_line_number;
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::cluster::NodeHistory;
-use galera_rca_model::cluster::history::SavedPosition;
+use galera_rca_model::cluster::correlate::correlate;
+use galera_rca_model::cluster::correlate::grouping::{disambiguate_names, has_unrelated_clusters};
+use galera_rca_model::cluster::data_history::SavedPosition;
 use galera_rca_model::cluster::live::host_evidence;
 use galera_rca_model::cluster::present::PresentState;
-use galera_rca_model::collect::{Collector, TimeWindow};
-use galera_rca_model::compare::compare;
-use galera_rca_model::compare::grouping::{disambiguate_names, has_unrelated_clusters};
 use galera_rca_model::facts::LogFact;
 use galera_rca_model::ids::ClusterId;
 use galera_rca_model::log::{Log, LogFileStats};
 use galera_rca_model::mixed::find_conflicting_identities;
 use galera_rca_model::platform::assign_platforms;
 use galera_rca_model::recent::MAX_LOGS;
+use galera_rca_model::retain::{Summarizer, TimeWindow};
 use galera_rca_plan::bootstrap::answer::BootstrapAnswer;
 use galera_rca_plan::bootstrap::decision::{BootstrapDecision, decide};
 use galera_rca_plan::bootstrap::evidence::{self, FileId, NodeStateFile, gather_evidence};
@@ -125,7 +126,7 @@ pub struct ScannedInputs {
 impl ScannedInputs {
     /// Drops the inputs that cannot be analyzed as the log of one server, and correlates the remaining logs.
     pub(super) fn new(
-        mut logs: Vec<Collector<'_>>,
+        mut logs: Vec<Summarizer<'_>>,
         window: TimeWindow,
         node_files: NodeFiles,
         texts: TextFiles,
@@ -135,16 +136,16 @@ impl ScannedInputs {
         let short_text = short_text(&logs).filter(|_| problems.is_empty());
         problems.extend(non_database_file_problems(&logs, &problems));
         // An input that is not a database log must not appear as a node.
-        logs.retain(|collector| {
-            collector.log.files.iter().any(has_database_lines)
-                || collector.log.files.iter().all(|file| file.lines == 0 && !file.is_optional)
+        logs.retain(|summarizer| {
+            summarizer.log.files.iter().any(has_database_lines)
+                || summarizer.log.files.iter().all(|file| file.lines == 0 && !file.is_optional)
         });
-        logs.retain(|collector| {
-            let Some(problem) = interleaved_servers_problem(&collector.log) else { return true };
+        logs.retain(|summarizer| {
+            let Some(problem) = interleaved_servers_problem(&summarizer.log) else { return true };
             problems.push(problem);
             false
         });
-        let mut logs = compare(logs);
+        let mut logs = correlate(logs);
         name_backup_logs(&mut logs);
         note_non_members(&mut logs);
         for log in &logs {
@@ -266,20 +267,11 @@ impl ScannedInputs {
 
     /// Runs the analysis of `follow`, which leaves out the incidents that ended before the cluster time `since`.
     pub fn follow_analysis(&self, table: &RuleTable, since: NaiveDateTime) -> FollowAnalysis {
-        let query = |document: &mut Document,
-                     open: OpenFaults,
-                     model: &ClusterModel<'_>,
-                     configurations: &[NodeConfig]| {
-            let is_open = |diagnosis: &Diagnosis| diagnosis.severity >= Severity::Warning && !diagnosis.is_resolved();
-            let mut step = None;
-            if document.incidents.iter().any(|incident| incident.is_open) || document.diagnoses.iter().any(is_open) {
-                let state = self.cluster_state(model, configurations);
-                add_plan(document, open, &state);
-                step = document.plan.as_ref().and_then(FixOutline::of_plan);
-            }
-            (followed_nodes(document, model), observe(table, model, document, step.as_ref()))
-        };
-        let (document, (states, incidents)) = self.run_pipeline(table, &self.texts, Detail::Recent(since), query);
+        let (document, (states, incidents)) =
+            self.analyze(table, &self.texts, Detail::Recent(since), |document, model| {
+                let step = document.plan.as_ref().and_then(FixOutline::of_plan);
+                (followed_nodes(document, model), observe(table, model, document, step.as_ref()))
+            });
         FollowAnalysis { document, states, incidents }
     }
 
@@ -292,27 +284,21 @@ impl ScannedInputs {
         detail: Detail,
         query: impl FnOnce(&Document, &ClusterModel<'_>) -> T,
     ) -> (Document, T) {
-        self.run_pipeline(table, env, detail, |document, open, model, configurations| {
-            if detail == Detail::Full {
-                add_plan(document, open, &self.cluster_state(model, configurations));
-            }
-            query(document, model)
-        })
+        self.run_pipeline(table, env, detail, |document, model, _| query(document, model))
     }
 
     /// Builds the model from all evidence, and returns the state of the cluster from which a plan would start.
     pub fn analyze_cluster_state(&self, table: &RuleTable, env: &dyn HostEnv) -> ClusterState {
-        self.run_pipeline(table, env, Detail::Full, |_, _, model, nodes| self.cluster_state(model, nodes)).1
+        self.run_pipeline(table, env, Detail::Brief, |_, model, nodes| self.cluster_state(model, nodes)).1
     }
 
-    /// Builds the document without its plan, and passes it to `finish` with the open faults, the model and the option
-    /// files of the nodes.
+    /// Builds the document, and passes it to `query` with the model and the option files of the nodes.
     fn run_pipeline<T>(
         &self,
         table: &RuleTable,
         env: &dyn HostEnv,
         detail: Detail,
-        finish: impl FnOnce(&mut Document, OpenFaults, &ClusterModel<'_>, &[NodeConfig]) -> T,
+        query: impl FnOnce(&Document, &ClusterModel<'_>, &[NodeConfig]) -> T,
     ) -> (Document, T) {
         let env = DiscoveredFilesEnv { discovered: &self.discovered, fallback: env };
         let saved_positions = self.saved_positions();
@@ -337,16 +323,18 @@ impl ScannedInputs {
             keep: self.choices.keep.as_deref(),
             detail,
         };
-        let (mut document, open) = pipeline::analyze(table, &mut model, &inputs);
+
+        let mut document = pipeline::analyze(table, &mut model, &inputs, |document, model| PlanInputs {
+            bootstrap: if document.describes_past() { None } else { self.bootstrap_advice(model, document.verdict) },
+            state: needs_plan(document, detail).then(|| self.cluster_state(model, &configurations)),
+        });
         document.left_out.clone_from(&self.identified.left_out);
         if !self.discovered.is_empty() {
             // A patch must apply to the original files, but collected copies may lack their comments and passwords.
             document.corrections = Default::default();
         }
-        if !document.describes_past() {
-            document.bootstrap = self.bootstrap_advice(&model, document.verdict);
-        }
-        let result = finish(&mut document, open, &model, &configurations);
+
+        let result = query(&document, &model, &configurations);
         (document, result)
     }
 
@@ -473,6 +461,19 @@ impl ScannedInputs {
     }
 }
 
+/// Returns whether an analysis with this `detail` plans the recovery. That of `follow` does only if something is open.
+fn needs_plan(document: &Document, detail: Detail) -> bool {
+    let is_open = |diagnosis: &Diagnosis| diagnosis.severity >= Severity::Warning && !diagnosis.is_resolved();
+
+    match detail {
+        Detail::Full => true,
+        Detail::Brief => false,
+        Detail::Recent(_) => {
+            document.incidents.iter().any(|incident| incident.is_open) || document.diagnoses.iter().any(is_open)
+        }
+    }
+}
+
 fn has_database_lines(file: &LogFileStats) -> bool {
     file.prefixed_lines + file.hits > 0
 }
@@ -493,9 +494,9 @@ fn interleaved_servers_problem(log: &Log) -> Option<SessionProblem> {
     Some(SessionProblem::unreadable(&log.files.get(second.first_line.position.file)?.path, &reason))
 }
 
-fn short_text(logs: &[Collector<'_>]) -> Option<(String, Vec<u8>)> {
+fn short_text(logs: &[Summarizer<'_>]) -> Option<(String, Vec<u8>)> {
     const MAX_PASTED_LINES: u64 = 20;
-    let [Collector { log, .. }] = logs else { return None };
+    let [Summarizer { log, .. }] = logs else { return None };
     let [file] = &log.files[..] else { return None };
     let is_short = file.lines <= MAX_PASTED_LINES && log.recent.has_entire_log();
     let text = || log.recent.lines().flat_map(|(_, _, line)| line).copied().collect();
@@ -504,10 +505,10 @@ fn short_text(logs: &[Collector<'_>]) -> Option<(String, Vec<u8>)> {
 
 /// Reports text files without any line of a known form, unless they already have a fatal problem. Optional files are
 /// reported only if there is no database log at all.
-fn non_database_file_problems(logs: &[Collector<'_>], known: &[SessionProblem]) -> Vec<SessionProblem> {
+fn non_database_file_problems(logs: &[Summarizer<'_>], known: &[SessionProblem]) -> Vec<SessionProblem> {
     const REASON: &str = "this does not look like a database log; pass the server's error log (the log_error file, or the \
          output of journalctl -u mariadb or kubectl logs --previous)";
-    let all_files = logs.iter().flat_map(|collector| &collector.log.files);
+    let all_files = logs.iter().flat_map(|summarizer| &summarizer.log.files);
     let has_no_database_log = !all_files.clone().any(has_database_lines);
     let candidates: Vec<&LogFileStats> =
         all_files.filter(|file| if file.is_optional { has_no_database_log } else { file.lines > 0 }).collect();

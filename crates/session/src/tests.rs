@@ -2,7 +2,7 @@
 
 use std::sync::LazyLock;
 
-use galera_rca_diagnosis::pipeline::Detail;
+use galera_rca_diagnosis::inputs::Detail;
 use galera_rca_document::Verdict;
 use galera_rca_model::cluster::ClusterModel;
 

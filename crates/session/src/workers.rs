@@ -1,6 +1,6 @@
 //! Reads and scans blocks on several threads and collects the results in their original order.
 //!
-//! There is no dedicated reader or collector thread: a thread that needs a block reads the next one, which keeps all
+//! There is no dedicated reader or summarizer thread: a thread that needs a block reads the next one, which keeps all
 //! processors busy with few blocks in flight. Only the calling thread collects, so the data of a log stays in one
 //! processor's cache and is allocated by the thread that later analyzes it. If a thread panics, the others stop and the
 //! panic propagates.

@@ -73,8 +73,10 @@ impl Site {
             Self::LargeHosts => Self::Hosts("trixie").prepare(),
             Self::Pacemaker(release) => (install("scripts/servers/pacemaker-root", release), String::new()),
             Self::Containers(platform) => {
-                let tools =
-                    install("scripts/servers/container-tools", if platform == "kubernetes" { platform } else { "compose" });
+                let tools = install(
+                    "scripts/servers/container-tools",
+                    if platform == "kubernetes" { platform } else { "compose" },
+                );
                 (install("scripts/servers/systemd-root", "bookworm"), tools)
             }
         }

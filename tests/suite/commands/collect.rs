@@ -98,7 +98,11 @@ fn discovered_hosts_are_validated_and_need_confirmation() {
 #[test]
 fn large_log_is_cut_on_the_node_and_keeps_its_line_numbers() {
     let sandbox = fake_hosts("kill9-one-restart");
-    let log = crate::suite::diagnoses::time_window::long_log("kill9-one-restart", 3, "2026-11-24T08:03:43".parse().expect("a time"));
+    let log = crate::suite::diagnoses::time_window::long_log(
+        "kill9-one-restart",
+        3,
+        "2026-11-24T08:03:43".parse().expect("a time"),
+    );
     sandbox.write("db3/it's $(touch pwned)/error.log", &log);
     let ran = run_collect(&sandbox, "db1 db2 db3 --since 2026-11-24");
     let archive = open_archive(&sandbox);

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use galera_rca_diagnosis::compare::{CompareOptions, Comparison};
+use galera_rca_diagnosis::check::compare::{CompareOptions, Comparison};
 use galera_rca_document::{Document, Verdict};
 use galera_rca_node::catalog::Catalog;
 use galera_rca_node::table_rows::{Checksum, RowDigest, RowError, RowSource};

@@ -391,7 +391,8 @@ proptest! {
 
     #[test]
     fn corrupted_snapshots_do_not_panic(case in 0..FAULTS.len(), insertions in prop::collection::vec((0..6000usize, "[\t\n|é0-9e-]{0,9}"), 0..40)) {
-        use galera_rca_diagnosis::pipeline::{AnalysisOptions, analyze_node_files};
+        use galera_rca_diagnosis::inputs::AnalysisOptions;
+        use galera_rca_diagnosis::pipeline::analyze_node_files;
         use galera_rca_diagnosis::check::node_files::{NodeFiles, StatusInput};
         let corrupt = |(input, mut text): (String, String)| {
             insertions.iter().for_each(|(offset, junk)| text.insert_str(text.floor_char_boundary(*offset), junk));

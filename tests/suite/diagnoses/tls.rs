@@ -119,7 +119,10 @@ fn node_at_fault_is_found_in_the_wording_of_every_release() {
     require_programs(&["python3"]);
     let sandbox = Sandbox::new();
     let mut respell = Command::new("python3");
-    respell.current_dir(repo_root()).args(["scripts/rules/respell_tls.py", "tests/incidents/tls"]).arg(sandbox.path("as"));
+    respell
+        .current_dir(repo_root())
+        .args(["scripts/rules/respell_tls.py", "tests/incidents/tls"])
+        .arg(sandbox.path("as"));
     assert!(respell.timed_output().expect("python3 runs").status.success());
     let newest = fs::read_to_string(sandbox.path("as/debian-sid/not-yet-valid/node1.log")).expect("a log");
     assert!(newest.contains("failed (SSL routines): certificate is not yet valid or the system clock"));

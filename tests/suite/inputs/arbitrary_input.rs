@@ -12,8 +12,8 @@ use galera_rca_input::{ChunkLimits, ChunkReader};
 use galera_rca_log::decode::Block;
 use galera_rca_log::format::{Calendar, DecodedLines, EnvelopeDecoder, LogFormat, detect};
 use galera_rca_log::parse::record::records;
-use galera_rca_model::collect::{Collector, TimeWindow};
 use galera_rca_model::log::{Log, LogFileStats};
+use galera_rca_model::retain::{Summarizer, TimeWindow};
 use galera_rca_report::{json, markdown, text};
 use galera_rca_scan::block::{ScanScratch, ScannedBlock};
 use galera_rca_scan::naive;
@@ -183,16 +183,16 @@ fn collect_log(text: &[u8], name: &str, records_per_block: usize) -> Log {
         files: vec![LogFileStats { path: name.to_owned(), ..LogFileStats::default() }],
         ..Log::default()
     };
-    let mut collector = Collector::new(&scanner().table, TimeWindow::default(), log);
+    let mut summarizer = Summarizer::new(&scanner().table, TimeWindow::default(), log);
     let starts = record_starts(text);
     let (mut start, mut line, mut scratch) = (0, 1, ScanScratch::default());
     for end in starts.iter().copied().skip(records_per_block).step_by(records_per_block).chain([text.len()]) {
         let block = Block { text: text[start..end].to_vec(), first_line: line, ..Block::default() };
         line += block.text.iter().filter(|byte| **byte == b'\n').count() as u64;
-        collector.add_block(0, &mut scanner().scan(block, &mut scratch));
+        summarizer.add_block(0, &mut scanner().scan(block, &mut scratch));
         start = end;
     }
-    collector.log
+    summarizer.log
 }
 
 #[test]

@@ -6,7 +6,7 @@ mod logged_positions;
 
 use std::collections::BTreeSet;
 
-use galera_rca_diagnosis::pipeline::Detail;
+use galera_rca_diagnosis::inputs::Detail;
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_node::state_file::SavedState;
 use galera_rca_plan::bootstrap::decision::{BootstrapDecision, decide};

@@ -3,7 +3,7 @@
 
 use std::process::Command;
 
-use galera_rca_model::cluster::history::Reason;
+use galera_rca_model::cluster::data_history::Reason;
 use galera_rca_plan::host::Host;
 use galera_rca_plan::layout::{DataLayout, FileKind, FileSet};
 use galera_rca_plan::state::{Condition, Node, Origin, Side, Suspicion, UniqueData};

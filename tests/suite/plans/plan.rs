@@ -4,9 +4,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 
-use galera_rca_diagnosis::pipeline::Detail;
+use galera_rca_diagnosis::inputs::Detail;
 use galera_rca_log::parse::event::Gtid;
-use galera_rca_model::cluster::history::Reason;
+use galera_rca_model::cluster::data_history::Reason;
 use galera_rca_model::cluster::last_view::LastView;
 use galera_rca_model::cluster::live::UnitState;
 use galera_rca_model::cluster::runs::{LastRun, ServerRuns};

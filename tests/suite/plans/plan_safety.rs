@@ -1,7 +1,7 @@
 //! Tests that a plan cannot lose data: on the evidence of incidents in which an earlier version's plan did, and by
 //! giving the safety check plans that break each of its rules.
 
-use galera_rca_model::cluster::history::Reason;
+use galera_rca_model::cluster::data_history::Reason;
 use galera_rca_model::cluster::live::UnitState;
 use galera_rca_model::cluster::runs::{LastRun, ServerRuns};
 use galera_rca_plan::host::Host;

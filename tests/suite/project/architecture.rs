@@ -271,7 +271,7 @@ fn inputs_are_opened_only_through_the_roots_module() {
         "crates/diagnosis",
         "crates/session",
         "crates/host/src/probe/file",
-        "src/secrets",
+        "src/redaction",
         "src/logs",
         "src/check",
         "src/bootstrap",
@@ -348,7 +348,7 @@ fn layers_of_the_model_import_only_downward() {
             continue;
         }
         let forbidden =
-            if file.is_in(&["crates/model/src/compare"]) { &imports_cluster } else { &imports_higher_layer };
+            if file.is_in(&["crates/model/src/cluster/correlate"]) { &imports_cluster } else { &imports_higher_layer };
         assert!(!forbidden.is_match(&file.code), "{} imports a higher layer", file.path.display());
     }
 }

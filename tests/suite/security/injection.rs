@@ -4,7 +4,7 @@
 use std::fs;
 use std::sync::LazyLock;
 
-use galera_rca_diagnosis::pipeline::Detail;
+use galera_rca_diagnosis::inputs::Detail;
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_scan::scanner::Scanner;
 use galera_rca_session::Session;

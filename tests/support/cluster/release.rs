@@ -18,7 +18,10 @@ impl ServerRelease {
     /// if they are missing, because a test must not download 500 MB on its own.
     pub(crate) fn for_suite(suite: &str) -> Self {
         let root = PathBuf::from(env::var_os("GALERA_RCA_ROOTS").unwrap_or("/var/cache/galera-rca".into())).join(suite);
-        assert!(root.join("ready").exists(), "this test needs Debian {suite}: run `scripts/servers/debian-root {suite}`");
+        assert!(
+            root.join("ready").exists(),
+            "this test needs Debian {suite}: run `scripts/servers/debian-root {suite}`"
+        );
         Self::Unpacked(root)
     }
 

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use galera_rca_diagnosis::crash::describe_place;
+use galera_rca_diagnosis::write::crash::describe_place;
 use galera_rca_document::printable::{printable, truncate_chars};
 use galera_rca_input::is_stream;
 use galera_rca_log::decode::decode_to_text;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use galera_rca_diagnosis::settings::differing_values;
+use galera_rca_diagnosis::check::setting_differences::differing_values;
 use galera_rca_document::Document;
 use galera_rca_document::printable::{printable, truncate_chars};
 use galera_rca_input::read_small_file;

@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
-use galera_rca_diagnosis::compare::Comparison;
-use galera_rca_diagnosis::stall::sample::NodeSample;
+use galera_rca_diagnosis::check::compare::Comparison;
+use galera_rca_diagnosis::check::stall::sample::NodeSample;
 use galera_rca_document::Document;
 use galera_rca_document::printable::printable;
 use galera_rca_log::parse::event::Event;

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use galera_rca_model::cluster::history::crashes::Durability;
+use galera_rca_model::cluster::data_history::crashes::Durability;
 use galera_rca_model::cluster::live::{LiveFact, LiveObservation};
 use galera_rca_node::configuration::ServerSettings;
 use galera_rca_node::configuration::getopt::parse_number;

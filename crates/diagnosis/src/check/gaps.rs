@@ -11,7 +11,7 @@ use galera_rca_node::gaps::{
 use galera_rca_readiness::NodeConfig;
 
 use super::CheckFinding;
-use crate::diagnose::text::history::log_position;
+use crate::write::history::log_position;
 
 /// The start of the client's message if nothing listens on the socket (`CR_CONNECTION_ERROR`).
 const CONNECTION_ERROR: &str = "ERROR 2002 ";

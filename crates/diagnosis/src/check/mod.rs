@@ -1,24 +1,98 @@
-//! Configuration checks: runs those of `galera_rca_readiness`, and finds problems in status snapshots, containers and
-//! planned upgrades without needing a log.
+//! Stage 7: examines the evidence other than logs. [`NodeChecks`] produces all findings of this stage.
 //!
-//! The checks take parsed inputs, perform no I/O, and return `CheckFinding` values. They become findings of the
-//! pipeline, so that they have the same output formats as the results of `analyze`.
+//! It runs the checks of `galera_rca_readiness` on the files of each node, and finds problems in status snapshots,
+//! containers and planned upgrades. [`stall`] finds what blocks commits, and [`compare`] finds what differs between the
+//! catalogs. All of them take parsed inputs, and perform no IO.
 
+pub mod compare;
 mod container;
 mod divergence;
 pub(crate) mod durability;
+mod evidence;
 pub mod gaps;
+mod inconsistency;
 mod layout;
 pub mod live;
-
 pub mod node_files;
 mod pacemaker;
 mod release;
+pub mod setting_differences;
 pub(crate) mod settings;
+pub mod stall;
 mod startup;
 pub mod status;
 mod text;
 pub mod upgrade;
 
+use std::collections::BTreeMap;
+
+use compare::Comparison;
+pub use evidence::NodeEvidence;
+use galera_rca_document::Document;
+use galera_rca_model::cluster::ClusterModel;
+use galera_rca_model::cluster::failed_operation::FailedOperation;
+use galera_rca_readiness::Readiness;
 pub(crate) use galera_rca_readiness::{CheckFinding, NodeConfig};
+use galera_rca_rules::command::platform::Platform;
+use stall::StallAnalysis;
 pub(crate) use text::to_finding;
+
+use crate::finding::Finding;
+
+/// The checks of all nodes. It owns the data that their findings borrow.
+pub(crate) struct NodeChecks<'a> {
+    nodes: &'a NodeEvidence<'a>,
+    /// The platform of each node by its name, if any node is a container or pod.
+    platforms: BTreeMap<String, Platform>,
+    stalls: StallAnalysis<'a>,
+    comparison: Comparison,
+}
+
+/// The findings of all sources, and what the files show about the next start of each node.
+pub(crate) struct CheckedFindings<'a> {
+    /// Those of the logs come first.
+    pub findings: Vec<Finding<'a>>,
+    pub readiness: Readiness,
+}
+
+impl<'a> NodeChecks<'a> {
+    /// Evaluates the stall rules, and compares the catalogs. `keep` is the node whose data the user has chosen.
+    pub(crate) fn new(nodes: &'a NodeEvidence<'a>, model: &ClusterModel<'_>, keep: Option<&str>) -> Self {
+        let platforms = nodes.files.container_platforms(model.logs(), &nodes.statuses.snapshots);
+        let stalls = StallAnalysis::new(nodes.files, &nodes.samples, platforms.clone());
+
+        let data_nodes = model.nodes().filter(|node| !node.is_arbitrator).count();
+        let comparison = Comparison::of_members(nodes.files, keep, data_nodes);
+        Self { nodes, platforms, stalls, comparison }
+    }
+
+    /// Traces the inconsistencies among the `findings` of the logs to their origin, and adds the findings of all checks.
+    /// The first errors of the failed `operations` are joined with the files. `document` receives the description of the
+    /// checked inputs, and the forecasts and corrections.
+    pub(crate) fn add_findings(
+        &'a self,
+        mut findings: Vec<Finding<'a>>,
+        operations: &[FailedOperation<'_>],
+        model: &ClusterModel<'_>,
+        document: &mut Document,
+    ) -> CheckedFindings<'a> {
+        let nodes = self.nodes;
+        let catalogs = nodes.files.catalogs.iter().map(|(name, catalog)| (name.as_str(), &**catalog));
+        let settings = setting_differences::of_nodes(&nodes.configurations, catalogs);
+        let mut differences = setting_differences::compare(&settings);
+
+        let sources = inconsistency::Sources { model, nodes: &settings, platforms: self.platforms.clone() };
+        inconsistency::trace(&mut findings, &mut differences, &sources);
+
+        let (of_files, readiness) = nodes.files.check(nodes, &differences, operations, model, document);
+        findings.extend(of_files);
+        findings.extend(self.stalls.findings(document));
+        findings.extend(self.comparison.to_findings(&self.platforms));
+        CheckedFindings { findings, readiness }
+    }
+
+    /// Adds the snapshots that would decide a stall to the missing evidence of a document that has its diagnoses.
+    pub(crate) fn request_snapshots(&self, document: &mut Document) {
+        self.stalls.request_snapshots(document);
+    }
+}

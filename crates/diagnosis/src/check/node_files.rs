@@ -37,9 +37,9 @@ use super::{
     CheckFinding, NodeConfig, container, divergence, durability, layout, live, pacemaker, release, settings, startup,
     to_finding, upgrade,
 };
-use crate::diagnose::matching::finding::Finding;
-use crate::diagnose::text::history::node_name;
-use crate::settings::Difference;
+use crate::check::setting_differences::Difference;
+use crate::finding::Finding;
+use crate::write::history::node_name;
 use galera_rca_model::platform::container_platforms;
 use galera_rca_plan::bootstrap::Refusal;
 use galera_rca_plan::bootstrap::evidence::NodeStateFile;
@@ -121,13 +121,13 @@ impl NodeFiles {
     /// `differences` are the settings that differ and explain no fault. `operations` are those that have failed.
     pub(crate) fn check(
         &self,
-        nodes: &[NodeConfig],
-        (differences, operations): (&[Difference], &[FailedOperation<'_>]),
-        by_node: &StatusByNode,
+        evidence: &super::NodeEvidence<'_>,
+        differences: &[Difference],
+        operations: &[FailedOperation<'_>],
         model: &ClusterModel<'_>,
-        host_env: &dyn HostEnv,
         document: &mut Document,
     ) -> (Vec<Finding<'static>>, Readiness) {
+        let (nodes, by_node, host_env) = (evidence.configurations(), &evidence.statuses, evidence.host_env);
         let (logs, snapshots) = (model.logs(), &by_node.snapshots);
         let write_rate = status::write_rate(snapshots, self.options.interval);
         let targets = GcacheTargets { downtime: self.options.downtime, write_rate };

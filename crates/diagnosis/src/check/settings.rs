@@ -4,7 +4,7 @@ use galera_rca_rules::tables::SettingEffect;
 use galera_rca_text::prose::format_name_list;
 
 use super::CheckFinding;
-use crate::settings::Difference;
+use crate::check::setting_differences::Difference;
 
 /// Returns one finding for each setting that the table knows, and one note for all others.
 pub(crate) fn findings(differences: &[Difference]) -> Vec<CheckFinding> {

@@ -11,7 +11,7 @@ use galera_rca_readiness::joining::unchecked_facts;
 use galera_rca_rules::tables::{ConfigCheck, StartupOutcome, config_check};
 
 use super::{CheckFinding, NodeConfig};
-use crate::diagnose::commands::checks::Placeholders;
+use crate::write::commands::checks::Placeholders;
 use galera_rca_readiness::configuration::options::join_series;
 
 /// The forecast for one node, before it is put into words. Nothing in it is escaped.

@@ -10,9 +10,9 @@ use galera_rca_rules::tables::{ConfigCheck, config_check};
 use galera_rca_rules::tag::Tag;
 
 use super::CheckFinding;
-use crate::diagnose::commands::checks::{CommandTarget, Placeholders, TargetNode};
-use crate::diagnose::matching::finding::{Finding, FindingText, ObservedFault, Scope};
-use crate::diagnose::text::diagnosis::{DiagnosisTemplate, MAX_EVIDENCE_LINES, build_diagnosis};
+use crate::finding::{Finding, FindingText, ObservedFault, Scope};
+use crate::write::commands::checks::{CommandTarget, Placeholders, TargetNode};
+use crate::write::diagnosis::{DiagnosisTemplate, MAX_EVIDENCE_LINES, build_diagnosis};
 use galera_rca_readiness::CitedFileLine;
 use galera_rca_readiness::finding::fix_text;
 

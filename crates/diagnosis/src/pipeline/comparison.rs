@@ -6,8 +6,10 @@ use galera_rca_document::Document;
 use galera_rca_model::platform::container_platforms;
 use galera_rca_node::container::Container;
 
-use super::{AnalysisOptions, conclude};
-use crate::compare::Comparison;
+use crate::check::compare::Comparison;
+use crate::diagnose::diagnose_without_model;
+use crate::inputs::AnalysisOptions;
+use crate::planning::add_plan;
 
 impl Comparison {
     /// Returns the result as a document. Its verdict is `unknown` if nothing differs but something was not compared.
@@ -22,6 +24,8 @@ impl Comparison {
         let platforms = container_platforms(&[], &described, false);
 
         let (document, state) = self.describe(&platforms);
-        conclude(document, self.to_findings(&platforms), options, &state)
+        let (mut document, open) = diagnose_without_model(document, self.to_findings(&platforms), options);
+        add_plan(&mut document, open, &state);
+        document
     }
 }

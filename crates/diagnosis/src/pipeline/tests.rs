@@ -4,9 +4,9 @@ use std::sync::LazyLock;
 
 use galera_rca_document::{Document, Verdict};
 use galera_rca_log::decode::Block;
-use galera_rca_model::collect::{Collector, TimeWindow};
-use galera_rca_model::compare::compare;
+use galera_rca_model::cluster::correlate::correlate;
 use galera_rca_model::log::{Log, LogFileStats};
+use galera_rca_model::retain::{Summarizer, TimeWindow};
 use galera_rca_scan::block::ScanScratch;
 use galera_rca_scan::scanner::Scanner;
 
@@ -16,15 +16,15 @@ static SCANNER: LazyLock<Scanner> =
 /// Diagnoses one log, scanning each chunk as a separate block.
 fn diagnose_chunks<'t>(chunks: impl IntoIterator<Item = &'t str>) -> Document {
     let log = Log { stem: "db1".to_owned(), files: vec![LogFileStats::default()], ..Log::default() };
-    let mut collector = Collector::new(&SCANNER.table, TimeWindow::default(), log);
+    let mut summarizer = Summarizer::new(&SCANNER.table, TimeWindow::default(), log);
     let mut first_line = 1;
     for chunk in chunks {
         let block = Block { text: chunk.as_bytes().to_vec(), first_line, ..Block::default() };
         let mut scanned = SCANNER.scan(block, &mut ScanScratch::default());
-        collector.add_block(0, &mut scanned);
+        summarizer.add_block(0, &mut scanned);
         first_line += scanned.lines;
     }
-    let logs = compare(vec![collector]);
+    let logs = correlate(vec![summarizer]);
     super::analyze_logs(&SCANNER.table, &logs)
 }
 

@@ -8,7 +8,7 @@ use chrono::NaiveDateTime;
 use galera_rca_log::parse::event::Event;
 use galera_rca_log::parse::vocabulary::{MemberState, TransferKind, TransferOutcome};
 
-use super::history::{BootstrapPoint, DataHistory, Divergence, Formation, Loss, Reason, Writes};
+use super::data_history::{BootstrapPoint, DataHistory, Divergence, Formation, Loss, Reason, Writes};
 use super::quorum::{Fate, QuorumLoss};
 use super::service::Answer;
 use super::transfers::{StateTransfer, TransferFacts};

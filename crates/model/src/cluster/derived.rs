@@ -17,10 +17,10 @@ use galera_rca_scan::line::event_matches;
 
 use super::ClusterModel;
 use crate::burst::{BorrowedHit, Burst, Bursts, CaptureSource, Phase};
-use crate::collect::{empty_bursts, event_captures};
 use crate::hash::HashMap;
 use crate::ids::{BurstId, BurstRef, LogId, logs_with_ids};
 use crate::process::EvidenceLine;
+use crate::retain::{empty_bursts, event_captures};
 use crate::thresholds::MAX_BURST_GAP_SECONDS;
 
 /// An event that the model has derived, with the line to cite for it.

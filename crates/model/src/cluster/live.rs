@@ -13,7 +13,7 @@ use galera_rca_node::supervision::{Hold, PacemakerNode, Supervision};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::history::crashes::Durability;
+use super::data_history::crashes::Durability;
 use super::{Basis, ClusterModel, Moment, NodeHistory, StateInterval};
 use crate::facts::LogFact;
 use crate::ids::ClusterId;

@@ -11,20 +11,21 @@
 //! [`ClusterModel::observe`] then adds the [`live`] evidence from hosts and servers.
 //!
 //! The [`incidents`], [`operations`], [`views`], state [`transfers`], [`votes`], losses of [`quorum`], [`waiting`]
-//! nodes, the [`coverage`] of the evidence, the [`history`] of the data, its [`local_changes`] and the events of each [`chain`] are
+//! nodes, the [`coverage`] of the evidence, the [`data_history`] of the data, its [`local_changes`] and the events of each [`chain`] are
 //! reconstructed on demand.
 //!
 //! All durations are in [`thresholds`]. The model borrows the logs, whose size is bounded.
 
 pub mod arbitrator;
 pub mod chain;
+pub mod correlate;
 pub mod coverage;
 mod current;
+pub mod data_history;
 mod derived;
 mod events;
 pub mod failed_operation;
 mod failures;
-pub mod history;
 pub mod incidents;
 mod installation;
 pub mod last_view;
@@ -60,18 +61,18 @@ pub mod waiting;
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::compare::lineage::{DataLineage, OngoingSplit, ongoing_splits};
+use crate::cluster::correlate::lineage::{DataLineage, OngoingSplit, ongoing_splits};
 use crate::thresholds::{self, EvsTimeouts};
 use chrono::NaiveDateTime;
+use data_history::{DataHistory, SavedPosition};
 pub use events::LoggedEvent;
 use galera_rca_log::parse::event::GaleraId;
 use galera_rca_rules::table::RuleTable;
-use history::{DataHistory, SavedPosition};
 pub use moment::{Moment, Span};
 pub use node::{Basis, NodeHistory, Outage, StateInterval};
 use silence::SilentEnd;
 
-use crate::compare::resolve::NodeResolver;
+use crate::cluster::correlate::resolve::NodeResolver;
 use crate::hash::HashMap;
 use crate::identity::id::first_group;
 use crate::ids::{ClusterId, LogId, logs_with_ids};
@@ -150,7 +151,7 @@ pub struct ClusterOutage {
 }
 
 impl<'a> ClusterModel<'a> {
-    /// Builds the model from logs whose clusters and clocks [`crate::compare::compare`] has determined, and from
+    /// Builds the model from logs whose clusters and clocks [`crate::cluster::correlate::correlate`] has determined, and from
     /// the positions in the `grastate.dat` files. `table` must be the one with which the logs were collected.
     pub fn new(table: &RuleTable, logs: &'a [Log], saved_positions: &'a [SavedPosition]) -> Self {
         tracing::debug!("building the cluster model from {} logs", logs.len());

@@ -4,7 +4,7 @@ use chrono::NaiveDateTime;
 use galera_rca_log::parse::event::Event;
 
 use super::{ClusterModel, NodeHistory};
-use crate::compare::resolve::host_of_node;
+use crate::cluster::correlate::resolve::host_of_node;
 use crate::identity::id::host_of;
 use crate::log::Log;
 use crate::state::OperationalState;

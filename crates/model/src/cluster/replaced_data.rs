@@ -7,7 +7,7 @@
 use chrono::{DateTime, TimeDelta};
 use galera_rca_log::parse::event::Gtid;
 
-use super::history::DataHistory;
+use super::data_history::DataHistory;
 use super::positions::LoggedPosition;
 use super::{Basis, ClusterModel, Moment, NodeHistory};
 use crate::ids::logs_with_ids;

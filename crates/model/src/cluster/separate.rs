@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use galera_rca_node::state_file::NIL_STATE_UUID;
 
 use super::{ClusterModel, NodeHistory};
-use crate::compare::grouping::lists_only;
+use crate::cluster::correlate::grouping::lists_only;
 use crate::facts::LogFact;
 use crate::ids::ClusterId;
 use crate::log::Log;

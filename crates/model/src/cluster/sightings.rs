@@ -9,7 +9,7 @@ use chrono::NaiveDateTime;
 use super::Basis;
 use super::ClusterModel;
 use super::live::ProcessProbe;
-use crate::compare::lineage::PrimarySpan;
+use crate::cluster::correlate::lineage::PrimarySpan;
 use crate::identity::id::is_same_id;
 use crate::ids::{ClusterId, LogId, logs_with_ids};
 use crate::log::Log;

@@ -3,16 +3,16 @@
 //! None of them is stable: addresses are reused, a UUID lasts for one server process, a member index for one view, and
 //! two nodes can have the same name. Each fact therefore records when it began to apply and the line that reported it.
 
-pub mod history;
 pub mod id;
 mod observe;
+pub mod past_values;
 
 use std::collections::BTreeSet;
 
 use chrono::NaiveDateTime;
 use galera_rca_log::parse::timestamp::Timestamp;
-use history::{FactHistory, IdentityFact};
 pub use observe::EventLine;
+use past_values::{FactHistory, IdentityFact};
 
 use super::clock::ClockCorrection;
 

@@ -6,8 +6,8 @@ use galera_rca_log::parse::find_short;
 use galera_rca_log::parse::timestamp::Timestamp;
 use galera_rca_log::parse::vocabulary::{ClusterViewStatus, MemberState, ServerViewStatus, TransferRole};
 
-use super::history::MAX_EVIDENCE_BYTES;
 use super::id::{host_of, is_known_name, is_nil_uuid, is_specific_host};
+use super::past_values::MAX_EVIDENCE_BYTES;
 use super::{LOCAL_NODE_KEY, LogIdentities, address_source, is_full_uuid};
 use crate::process::{EvidenceLine, LinePosition};
 

@@ -14,7 +14,7 @@ mod split_brain;
 use std::collections::BTreeSet;
 
 use galera_rca_log::parse::event::Gtid;
-use galera_rca_model::cluster::history::splits::Side;
+use galera_rca_model::cluster::data_history::splits::Side;
 use galera_rca_node::state_file::SavedState;
 use galera_rca_rules::command::platform::{Platform, Supervisor};
 use galera_rca_text::timestamp::ReportTimestamp;

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use galera_rca_model::cluster::ClusterModel;
-use galera_rca_model::cluster::history::splits::{StoppedNode, unexplained_lead};
-use galera_rca_model::cluster::history::{NodeData, Reason, Standing};
+use galera_rca_model::cluster::data_history::splits::{StoppedNode, unexplained_lead};
+use galera_rca_model::cluster::data_history::{NodeData, Reason, Standing};
 use galera_rca_model::cluster::positions::FinalPosition;
 use galera_rca_model::cluster::sightings::PeerSighting;
 use galera_rca_text::quote::node_argument;

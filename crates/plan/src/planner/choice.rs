@@ -2,7 +2,7 @@
 
 use std::ops::ControlFlow::{self, Break};
 
-use galera_rca_model::cluster::history::Reason;
+use galera_rca_model::cluster::data_history::Reason;
 use galera_rca_rules::tables::RunbookStage;
 
 use super::{Planner, is_trusted, names, was_bootstrapped_beside};

@@ -3,7 +3,7 @@
 //! A new plan from new evidence checks more, and stays the first choice. These steps are for a reader who cannot get one, as
 //! with a plan in a ticket, and they let FIX show the whole way to a running cluster.
 
-use galera_rca_model::cluster::history::Reason;
+use galera_rca_model::cluster::data_history::Reason;
 use galera_rca_model::cluster::last_view::LastView;
 use galera_rca_rules::tables::RunbookStage::Rejoin;
 use galera_rca_rules::tables::platform::Operation;

@@ -1,6 +1,6 @@
 //! Builds the steps that only containers, StatefulSets and cluster managers need.
 
-use galera_rca_model::cluster::history::Reason;
+use galera_rca_model::cluster::data_history::Reason;
 use galera_rca_node::supervision::Hold;
 use galera_rca_rules::command::platform::{Platform, Supervisor};
 use galera_rca_rules::schema::{CaptureType, Risk};

@@ -15,7 +15,7 @@ use galera_rca_log::decode::decode_to_text;
 use galera_rca_log::parse::event::Event;
 use galera_rca_log::parse::line_prefix::{Level, LinePrefix, Producer, parse_line_prefix};
 use galera_rca_log::parse::record::records;
-use galera_rca_model::collect::{event_captures, line_captures};
+use galera_rca_model::retain::{event_captures, line_captures};
 use galera_rca_rules::schema::Role;
 use galera_rca_rules::table::{MatchId, RuleTable};
 use galera_rca_rules::tables::{GlossaryEntry, Normality, event_description, glossary_entry};

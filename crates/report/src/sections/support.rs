@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use galera_rca_diagnosis::crash::describe_maintenance;
+use galera_rca_diagnosis::write::crash::describe_maintenance;
 use galera_rca_rules::tables::maintenance::ProductRelease;
 
 use super::{Block, Cell, CellKind, Item, Section, SectionKind, Table, field};

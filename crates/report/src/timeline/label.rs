@@ -3,7 +3,7 @@
 use galera_rca_log::parse::event::{Event, ViewMember};
 use galera_rca_log::parse::vocabulary::ViewStatus;
 use galera_rca_log::parse::vocabulary::{TransferOutcome, TransferRole};
-use galera_rca_model::compare::resolve::NodeResolver;
+use galera_rca_model::cluster::correlate::resolve::NodeResolver;
 use galera_rca_model::log::Log;
 
 use super::row::RowKind;

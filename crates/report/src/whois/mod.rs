@@ -9,13 +9,13 @@
 mod lookup;
 pub mod print;
 
-use galera_rca_diagnosis::diagnose::text::history::{log_position, node_name};
+use galera_rca_diagnosis::write::history::{log_position, node_name};
 use galera_rca_document::history::LogPosition;
 use galera_rca_document::printable::printable;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_log::keyword_enum;
 use galera_rca_model::cluster::ClusterModel;
-use galera_rca_model::identity::history::IdentityFact;
+use galera_rca_model::identity::past_values::IdentityFact;
 use galera_rca_model::ids::LogId;
 use galera_rca_model::log::Log;
 use galera_rca_model::process::LinePosition;

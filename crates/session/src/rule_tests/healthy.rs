@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use galera_rca_diagnosis::diagnose::matching::rule_match::{LogTopology, RuleMatch, evaluate_rules};
+use galera_rca_diagnosis::matching::rule_match::{LogTopology, RuleMatch, evaluate_rules};
 use galera_rca_diagnosis::pipeline::analyze_logs;
 use galera_rca_log::block::file_line_number;
 use galera_rca_model::cluster::ClusterModel;

@@ -1,13 +1,13 @@
-//! Runs example log text through the real scanner and collector to find out which rules match it.
+//! Runs example log text through the real scanner and summarizer to find out which rules match it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use galera_rca_model::burst::Hit;
 use galera_rca_model::cluster::ClusterModel;
-use galera_rca_model::collect::{Collector, TimeWindow, event_captures, line_captures};
-use galera_rca_model::compare::compare;
+use galera_rca_model::cluster::correlate::correlate;
 use galera_rca_model::ids::logs_with_ids;
 use galera_rca_model::log::{Log, LogFileStats};
+use galera_rca_model::retain::{Summarizer, TimeWindow, event_captures, line_captures};
 use galera_rca_rules::error::RuleError;
 use galera_rca_rules::grams::LiteralError;
 use galera_rca_rules::read::LoadedRule;
@@ -50,7 +50,7 @@ impl RuleTestRunner {
 
     /// Analyzes `text` as one log, or as several if it has `==> name <==` headers as printed by `tail`.
     pub(crate) fn run(&self, text: &str) -> ExampleOutcome {
-        let logs = compare(split_logs(text).into_iter().map(|(name, part)| self.collect_log(name, &part)).collect());
+        let logs = correlate(split_logs(text).into_iter().map(|(name, part)| self.collect_log(name, &part)).collect());
         let model = ClusterModel::new(self.table(), &logs, &[]);
         let mut outcome = ExampleOutcome::default();
         for (id, log) in logs_with_ids(&logs) {
@@ -62,11 +62,11 @@ impl RuleTestRunner {
         outcome
     }
 
-    fn collect_log(&self, name: &str, text: &str) -> Collector<'_> {
+    fn collect_log(&self, name: &str, text: &str) -> Summarizer<'_> {
         let log = Log { stem: name.to_owned(), files: vec![LogFileStats::default()], ..Log::default() };
-        let mut collector = Collector::new(self.table(), TimeWindow::default(), log);
-        collector.add_block(0, &mut self.scanner.scan_text(text.as_bytes().to_vec()));
-        collector
+        let mut summarizer = Summarizer::new(self.table(), TimeWindow::default(), log);
+        summarizer.add_block(0, &mut self.scanner.scan_text(text.as_bytes().to_vec()));
+        summarizer
     }
 
     /// Returns whether a single line or event of `text` yields all `expected` captures for `rule`.
@@ -83,7 +83,7 @@ impl RuleTestRunner {
 
     /// Returns the captures of each line or event of `text` that matches a signature of `rule`.
     ///
-    /// The text is matched again here because the collector keeps only some hits of a burst, and none for rules that
+    /// The text is matched again here because the summarizer keeps only some hits of a burst, and none for rules that
     /// are only counted.
     pub(crate) fn captures_by_line(&self, rule: MatchId, text: &str) -> Vec<Vec<(String, String)>> {
         let signatures = self.table().signatures.iter().filter(|signature| signature.match_id == rule);

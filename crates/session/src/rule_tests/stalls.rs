@@ -4,7 +4,8 @@
 use std::sync::Arc;
 
 use galera_rca_diagnosis::check::node_files::{NodeFiles, StatusInput, UnknownHost};
-use galera_rca_diagnosis::pipeline::{AnalysisOptions, analyze_node_files};
+use galera_rca_diagnosis::inputs::AnalysisOptions;
+use galera_rca_diagnosis::pipeline::analyze_node_files;
 use galera_rca_document::Source;
 use galera_rca_rules::lint::LintDiagnostic;
 use galera_rca_rules::tables::stall::{StallRule, StallRuleSet};

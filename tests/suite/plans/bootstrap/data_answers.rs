@@ -4,12 +4,14 @@ use std::collections::BTreeSet;
 
 use galera_rca_log::parse::event::Gtid;
 use galera_rca_model::cluster::ClusterModel;
-use galera_rca_model::cluster::history::crashes::Durability;
-use galera_rca_model::cluster::history::{DataAnswer, DataHistory, NodeData, Reason, SavedPosition, Standing, Writes};
+use galera_rca_model::cluster::correlate::correlate;
+use galera_rca_model::cluster::data_history::crashes::Durability;
+use galera_rca_model::cluster::data_history::{
+    DataAnswer, DataHistory, NodeData, Reason, SavedPosition, Standing, Writes,
+};
 use galera_rca_model::cluster::live::{LiveFact, LiveObservation};
-use galera_rca_model::collect::{Collector, TimeWindow};
-use galera_rca_model::compare::compare;
 use galera_rca_model::log::{Log, LogFileStats};
+use galera_rca_model::retain::{Summarizer, TimeWindow};
 use proptest::prelude::*;
 
 use super::timed_action_strategy;
@@ -295,10 +297,10 @@ fn scan_logs(texts: &[(String, Option<String>, String)]) -> Vec<Log> {
         let file = LogFileStats { path: path.clone(), ..LogFileStats::default() };
         let stem = path.trim_end_matches(".log").to_owned();
         let log = Log { stem, assigned_name: node_name.clone(), files: vec![file], ..Log::default() };
-        let mut collector = Collector::new(&scanner().table, TimeWindow::default(), log);
-        collector.add_block(0, &mut scanner().scan_text(text.clone().into_bytes()));
-        collector
+        let mut summarizer = Summarizer::new(&scanner().table, TimeWindow::default(), log);
+        summarizer.add_block(0, &mut scanner().scan_text(text.clone().into_bytes()));
+        summarizer
     };
-    let collectors: Vec<_> = texts.iter().map(read).collect();
-    compare(collectors)
+    let summarizers: Vec<_> = texts.iter().map(read).collect();
+    correlate(summarizers)
 }

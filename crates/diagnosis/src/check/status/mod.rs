@@ -1,6 +1,6 @@
 //! Checks status snapshots, the output of `SHOW GLOBAL STATUS` and `SHOW VARIABLES`, without needing a log.
 //!
-//! This module covers cluster membership and node state. Blocked commits are diagnosed by [`crate::stall`].
+//! This module covers cluster membership and node state. Blocked commits are diagnosed by [`crate::check::stall`].
 
 pub(crate) mod attribution;
 pub mod cluster;

@@ -9,7 +9,7 @@ use galera_rca_log::parse::vocabulary::ComponentStatus;
 
 use super::{DerivedEvent, Occurrence};
 use crate::burst::Phase;
-use crate::cluster::history::{
+use crate::cluster::data_history::{
     BootstrapPoint, DataAnswer, DataHistory, Divergence, Formation, Loss, LossCause, NodeData, Reason, Writes,
 };
 use crate::cluster::{ClusterModel, Moment};

@@ -1,0 +1,343 @@
+//! Turns the result of a comparison into findings of the pipeline, and describes what was compared.
+
+use std::collections::BTreeMap;
+
+use galera_rca_document::comparison::{ComparisonScope, Difference, DifferingObject};
+use galera_rca_document::data::{DataAnswer, DataScope, DataStatement};
+use galera_rca_document::node_names::NodeNames;
+use galera_rca_document::node_status::{Liveness, NodeStatus};
+use galera_rca_document::recovery::InconsistencyOrigin;
+use galera_rca_document::{
+    Diagnosis, Document, Effect, Evidence, EvidenceRole, InputSummary, MissingEvidence, RemedyStep, Source, ToolInfo,
+};
+use galera_rca_model::ids::LogId;
+use galera_rca_model::state::OperationalState;
+use galera_rca_plan::ClusterState;
+use galera_rca_plan::fault::DataDifference;
+use galera_rca_plan::host::Host;
+use galera_rca_plan::layout::DataLayout;
+use galera_rca_plan::state::Node as PlannedNode;
+use galera_rca_rules::command::platform::Platform;
+use galera_rca_rules::schema::{CaptureType, RemedyKind, Role, RunOn, Severity, StepTarget};
+use galera_rca_rules::tables::{CompareRule, compare_rules};
+use galera_rca_rules::tag::Tag;
+
+use super::accounts::EMPTIED_RULE;
+use super::observation::{Blame, Citation, Finding, Node};
+use super::sql::in_container;
+use super::{CompareOptions, Comparison, Disclosure, distinct_nodes};
+use crate::finding::{self, FindingText, ObservedFault, Scope};
+use crate::write::commands::checks::{CommandTarget, Placeholders};
+use crate::write::diagnosis::{DiagnosisTemplate, MAX_EVIDENCE_LINES, build_diagnosis};
+use galera_rca_text::fill::fill_text;
+use galera_rca_text::printable::sanitize;
+use galera_rca_text::prose::format_name_list;
+
+/// Limits the commands of one diagnosis. The next comparison lists those for the remaining objects.
+const MAX_COMMANDS: usize = 20;
+
+/// Caps the confidence in a difference that only one reading shows, because a schema change may have been under way.
+const MAX_UNCONFIRMED_CONFIDENCE: f64 = 0.85;
+
+impl Comparison {
+    /// Returns a document that says what was compared but has no diagnoses yet, and the nodes for the planner.
+    /// `platforms` has the platform of each node that runs in a container or pod.
+    pub(crate) fn describe(&self, platforms: &BTreeMap<String, Platform>) -> (Document, ClusterState) {
+        let nodes = distinct_nodes(&self.catalogs);
+        let mut document = Document::empty(ToolInfo::with_rules(compare_rules().len()));
+        for node in &nodes {
+            add_node(&mut document, node);
+        }
+
+        // The plan must know the nodes that are at fault because they refused the login.
+        for name in self.findings.iter().flat_map(|finding| &finding.blame.nodes).map(|name| sanitize(name)) {
+            if document.now.iter().all(|status| status.node != name) {
+                let status = NodeStatus::new(name, OperationalState::Running, None);
+                document.now.push(NodeStatus { alive: Some(Liveness::Status), ..status });
+            }
+        }
+        document.now.sort_by(|left, right| left.node.cmp(&right.node));
+
+        for gap in &self.gaps {
+            let what = sanitize(&format!("what is needed to compare {}", gap.what));
+            document.missing_evidence.push(MissingEvidence { what, why: sanitize(&gap.why) });
+        }
+
+        document.cluster.name = nodes.first().map(|node| sanitize(node.catalog.value("wsrep_cluster_name")));
+        document.coverage.has_server_data = !nodes.is_empty();
+        document.coverage.is_inconclusive = self.gaps.iter().any(|gap| gap.is_essential);
+        document.comparison = Some(self.scope(&nodes));
+
+        let state = self.cluster_state(&nodes, &document.now, platforms.clone());
+        (document, state)
+    }
+
+    /// Returns what was compared on `nodes`, what was not, and what differs.
+    fn scope(&self, nodes: &[Node<'_>]) -> ComparisonScope {
+        ComparisonScope {
+            nodes: nodes.iter().map(|node| sanitize(&node.name)).collect(),
+            compared: self.topics.iter().map(|topic| (*topic).to_owned()).collect(),
+            tables: self.table_count,
+            rows: self.row_count,
+            not_compared: self.gaps.iter().map(|gap| sanitize(&gap.what)).collect(),
+            differences: list_differences(&self.findings),
+        }
+    }
+
+    /// Returns one finding of the pipeline for each rule and each assignment of roles to the nodes. `platforms` has the
+    /// platform of each node that runs in a container or pod.
+    pub(crate) fn to_findings<'a>(&'a self, platforms: &'a BTreeMap<String, Platform>) -> Vec<finding::Finding<'a>> {
+        let mut groups: BTreeMap<(&str, &Blame), Vec<&Finding>> = BTreeMap::new();
+        for finding in &self.findings {
+            groups.entry((finding.rule, &finding.blame)).or_default().push(finding);
+        }
+
+        let names = Vec::from_iter(self.node_names().iter().map(|name| sanitize(name)));
+        let is_collected = self.catalogs.iter().any(|catalog| self.options.collection.has(catalog));
+        let is_unconfirmed = self.reading_count == 1 && self.row_count == 0 && !is_collected;
+        let mut results = Vec::new();
+        for ((id, blame), findings) in groups {
+            let Some(rule) = compare_rules().iter().find(|rule| rule.id == id) else { continue };
+            let confidence =
+                if is_unconfirmed { rule.confidence.min(MAX_UNCONFIRMED_CONFIDENCE) } else { rule.confidence };
+            let group = FindingGroup { rule, blame, findings, platforms, options: &self.options };
+            results.push(group.into_finding(confidence, &names));
+        }
+        results
+    }
+
+    /// Describes the nodes for the planner. A comparison reads no log, so only `platforms` shows where they run.
+    fn cluster_state(
+        &self,
+        compared: &[Node<'_>],
+        statuses: &[NodeStatus],
+        platforms: BTreeMap<String, Platform>,
+    ) -> ClusterState {
+        let mut nodes = Vec::new();
+        for status in statuses {
+            let platform = platforms.get(&status.node);
+            let host = compared.iter().find(|node| sanitize(&node.name) == status.node).map(|node| Host {
+                platform: platform.cloned().unwrap_or_default(),
+                layout: DataLayout::from_catalog(node.catalog),
+                ..Host::default()
+            });
+            let supervisor = platform.map(|platform| platform.supervisor);
+            nodes.push(PlannedNode { supervisor, ..PlannedNode::from_status(status.node.clone(), status.state, host) });
+        }
+        let mut state = ClusterState { nodes, platforms, is_comparison: true, ..ClusterState::default() };
+        state.choices.keep = self.options.keep.as_deref().map(sanitize);
+        state
+    }
+}
+
+/// Groups all findings by rule and object.
+fn list_differences(findings: &[Finding]) -> Vec<DifferingObject> {
+    let mut groups: BTreeMap<(&str, &str), Vec<Difference>> = BTreeMap::new();
+    for finding in findings {
+        let difference = Difference { key: finding.key.as_deref().map(sanitize), detail: sanitize(&finding.detail) };
+        groups.entry((finding.rule, &finding.object)).or_default().push(difference);
+    }
+    let mut objects = Vec::new();
+    for ((rule, object), items) in groups {
+        objects.push(DifferingObject {
+            rule: rule.to_owned(),
+            object: sanitize(object),
+            count: items.len() as u64,
+            items,
+        });
+    }
+    objects
+}
+
+/// Adds a node's input and state.
+fn add_node(document: &mut Document, node: &Node<'_>) {
+    let (catalog, name) = (node.catalog, sanitize(&node.name));
+    let state = OperationalState::from_status(|name| Some(catalog.value(name)).filter(|value| !value.is_empty()));
+    document.now.push(NodeStatus { alive: Some(Liveness::Status), ..NodeStatus::new(name.clone(), state, None) });
+    document.inputs.push(InputSummary {
+        name: sanitize(&catalog.input),
+        node: name,
+        format: "catalog".to_owned(),
+        lines: catalog.facts.last().map_or(0, |fact| fact.line),
+        ..InputSummary::default()
+    });
+}
+
+fn to_evidence(citation: &Citation) -> Evidence {
+    Evidence {
+        input: sanitize(&citation.input),
+        line: citation.line,
+        node: sanitize(&citation.node),
+        time: None,
+        text: sanitize(&citation.text),
+        role: EvidenceRole::Decisive,
+        note: String::new(),
+        deciding: String::new(),
+    }
+}
+
+/// The findings of one rule in which the nodes have the same roles. They become one diagnosis.
+struct FindingGroup<'a> {
+    rule: &'a CompareRule,
+    blame: &'a Blame,
+    findings: Vec<&'a Finding>,
+    /// The platform of each node that runs in a container or pod.
+    platforms: &'a BTreeMap<String, Platform>,
+    options: &'a CompareOptions,
+}
+
+impl<'a> FindingGroup<'a> {
+    /// Returns the finding for the pipeline. `nodes` are the names of all compared nodes.
+    fn into_finding(self, confidence: f64, nodes: &[String]) -> finding::Finding<'a> {
+        let observed = ObservedFault {
+            confidence,
+            node: (!self.blame.nodes.is_empty()).then(|| NodeNames::from_iter(self.blame.nodes.clone()).escaped()),
+            observed_by: nodes.to_vec(),
+            count: self.findings.len() as u64,
+            evidence: self.evidence(),
+            ..ObservedFault::default()
+        };
+
+        let severity = self.rule.severity;
+        let scope = Scope {
+            effect: (severity >= Severity::Error).then_some(Effect::DataAtRisk),
+            is_standing: true,
+            tags: if self.rule.is_result_of_ddl { vec![Tag::Inconsistency] } else { Vec::new() },
+            explains: &self.rule.explains,
+            difference: self.known_difference(),
+            ..Scope::default()
+        };
+
+        finding::Finding {
+            source: Source::Compare,
+            rule: &self.rule.id,
+            role: Some(Role::Cause),
+            severity,
+            precedence: confidence,
+            observed,
+            scope,
+            text: Box::new(self),
+        }
+    }
+
+    /// Returns the first lines of evidence. Within each finding, those of the blamed nodes come first.
+    fn evidence(&self) -> Vec<Evidence> {
+        let mut evidence = Vec::new();
+        for finding in &self.findings {
+            let mut lines: Vec<_> = finding.evidence.iter().collect();
+            lines.sort_by_key(|line| !self.blame.nodes.contains(&line.node));
+            evidence.extend(lines.into_iter().map(to_evidence));
+        }
+        evidence.truncate(MAX_EVIDENCE_LINES);
+        evidence
+    }
+
+    /// Returns the distinct commands of the findings, wrapped for each container or pod in which `fix` is applied.
+    fn commands(&self, fix: &RemedyStep) -> Vec<String> {
+        let mut commands: Vec<String> = Vec::new();
+        for command in self.findings.iter().filter_map(|finding| finding.command.clone()) {
+            if commands.len() < MAX_COMMANDS && !commands.contains(&command) {
+                commands.push(command);
+            }
+        }
+
+        let mut nodes = fix.nodes.clone();
+        if fix.targets.contains(&StepTarget::Node) {
+            nodes.extend(self.command_target(RunOn::This).nodes);
+        }
+
+        let mut in_containers = Vec::new();
+        for platform in nodes.iter().filter_map(|node| self.platforms.get(node)) {
+            in_containers.extend(commands.iter().map(|command| in_container(command, platform)));
+        }
+        if in_containers.is_empty() { commands } else { in_containers }
+    }
+
+    /// Returns which node has the complete data, if the kind of the difference shows that.
+    fn known_difference(&self) -> Option<DataDifference> {
+        let complete = vec![sanitize(&self.blame.source)];
+        (self.rule.id == EMPTIED_RULE).then(|| DataDifference { complete, ..DataDifference::default() })
+    }
+
+    /// Returns the answer about the data if the nodes differ, which their equal positions do not show.
+    fn data_statement(&self) -> Option<DataStatement> {
+        let is_difference = self.findings.iter().any(|finding| finding.is_difference);
+        (is_difference && self.rule.severity >= Severity::Error).then(|| DataStatement {
+            answer: DataAnswer::MayDiffer,
+            nodes: self.blame.nodes.iter().map(|node| sanitize(node)).collect(),
+            text: "Data differs between Synced nodes, and an SST would discard the joiner's version.".to_owned(),
+            evidence: Vec::new(),
+            is_current: true,
+            scope: DataScope::LocalChanges,
+        })
+    }
+
+    fn decision(&self) -> &'static str {
+        match (self.options.keep.is_some(), self.blame.nodes.is_empty()) {
+            (true, _) => "The node specified with --keep is treated as authoritative.",
+            (false, true) => "There is no majority, so the comparison cannot determine which node is correct.",
+            (false, false) => "The other nodes agree, but the majority is not necessarily correct.",
+        }
+    }
+}
+
+impl FindingText for FindingGroup<'_> {
+    fn write(&self, observed: ObservedFault) -> Diagnosis {
+        let CompareRule { id, title, cause, why, impact, remedy, .. } = self.rule;
+        let (category, alternatives, verify, sources) = ("consistency", &[], &[], &[]);
+        let tags = &[Tag::Inconsistency];
+        let template =
+            DiagnosisTemplate { id, title, category, tags, cause, why, impact, alternatives, verify, remedy, sources };
+        let mut diagnosis = build_diagnosis(&template, observed, self);
+        diagnosis.origin =
+            self.data_statement().map(|data| Box::new(InconsistencyOrigin { data: Some(data), events: Vec::new() }));
+
+        if let Some(fix) = diagnosis.remedy.iter_mut().find(|step| step.kind == RemedyKind::Fix) {
+            let commands = self.commands(fix);
+            // The names in the commands have been checked for invisible characters.
+            fix.paste = commands.join("\n");
+        }
+        diagnosis
+    }
+}
+
+impl Placeholders for FindingGroup<'_> {
+    fn get(&self, name: &str, _: Option<LogId>) -> Option<(String, CaptureType)> {
+        let list = |names: &[String]| format_name_list(&Vec::from_iter(names.iter().map(String::as_str)));
+        let text = match name {
+            "node" => list(&self.blame.nodes),
+            "source" => self.blame.source.clone(),
+            "others" => list(&self.blame.others),
+            "joiner" => list(self.blame.to_rebuild()),
+            "donor" => self.blame.donor.clone(),
+            "where" => list(&self.blame.run_on),
+            "objects" => {
+                let mut objects: Vec<String> = self.findings.iter().map(|finding| finding.object.clone()).collect();
+                objects.dedup();
+                list(&objects)
+            }
+            "detail" => self.findings.first()?.detail.clone(),
+            "count" => self.findings.len().to_string(),
+            "statements" if self.options.disclosure == Disclosure::Names => {
+                "`galera-rca compare` prints the definitions.".to_owned()
+            }
+            "decision" => self.decision().to_owned(),
+            _ => return None,
+        };
+        Some((text, CaptureType::Text))
+    }
+
+    fn render_text(&self, text: &str) -> String {
+        sanitize(&fill_text(text, &|name| self.get(name, None)))
+    }
+
+    fn command_target(&self, on: RunOn) -> CommandTarget {
+        let nodes = match on {
+            RunOn::Peer => &self.blame.run_on[..],
+            RunOn::Joiner => self.blame.to_rebuild(),
+            _ => &self.blame.nodes[..],
+        };
+        let nodes: Vec<String> = nodes.iter().map(|node| sanitize(node)).collect();
+        CommandTarget { description: nodes.join(", "), nodes, ..CommandTarget::default() }
+    }
+}

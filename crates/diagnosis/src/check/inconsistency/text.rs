@@ -1,0 +1,409 @@
+//! Writes the origin of an inconsistency into its diagnosis: the cause, the events of the chain, and the corrections.
+
+use galera_rca_document::data::{DataAnswer, DataStatement};
+use galera_rca_document::incident::{EventKind, KeyEvent};
+use galera_rca_document::recovery::InconsistencyOrigin;
+use galera_rca_document::timestamp::ReportTimestamp;
+use galera_rca_document::{Diagnosis, DiagnosisCheck, EvidenceRole, RemedyStep, Source};
+use galera_rca_model::cluster::local_changes::{LocalChange, LocalChangeKind};
+use galera_rca_model::cluster::votes::Ballot;
+use galera_rca_model::cluster::{ClusterModel, Moment};
+use galera_rca_model::statement::Subject;
+use galera_rca_plan::fault::DataDifference;
+use galera_rca_plan::fault::Start;
+use galera_rca_rules::schema::{CommandClass, FollowUp, RemedyKind, Risk, Role, RunOn, StepTarget, Verify};
+use galera_rca_rules::tables::{SettingEffect, settings};
+use galera_rca_text::printable::sanitize;
+use galera_rca_text::prose::format_name_list;
+
+use super::{Proof, SETTING_CHECK, Sources, Trace, is_follow_up};
+use crate::check::compare::CatalogDifferences;
+use crate::check::setting_differences::Difference;
+use crate::check::{self, CheckFinding};
+use crate::finding::{Finding, FindingText, ObservedFault};
+use crate::write::commands::checks::build_checks;
+use crate::write::diagnosis::MAX_EVIDENCE_LINES;
+use crate::write::history::log_position;
+
+/// The text of a rule or check, and what the origin adds to it. Everything is escaped.
+struct TracedText<'a> {
+    base: Box<dyn FindingText + 'a>,
+    /// The sentences that follow the cause of `base`.
+    sentences: Vec<String>,
+    /// The checks that precede those of `base`.
+    checks: Vec<DiagnosisCheck>,
+    /// The remedies that replace those of `base` if a setting is blamed, and else precede them.
+    remedies: Vec<RemedyStep>,
+    is_setting_blamed: bool,
+    origin: Option<InconsistencyOrigin>,
+}
+
+impl FindingText for TracedText<'_> {
+    fn write(&self, observed: ObservedFault) -> Diagnosis {
+        let mut diagnosis = self.base.write(observed);
+        diagnosis.cause = [std::slice::from_ref(&diagnosis.cause), &self.sentences].concat().join(" ");
+        diagnosis.verify.splice(0..0, self.checks.iter().cloned());
+        if self.is_setting_blamed {
+            diagnosis.remedy.clear();
+        }
+        diagnosis.remedy.splice(0..0, self.remedies.iter().cloned());
+        Diagnosis { origin: self.origin.clone().map(Box::new), ..diagnosis }
+    }
+}
+
+/// Returns `root` with the origin that `trace` has found. A setting or a proven difference replaces its text, and makes a
+/// finding even without a `root`.
+pub(super) fn explain<'a>(trace: &Trace<'_>, root: Option<Finding<'a>>, sources: &Sources<'_>) -> Option<Finding<'a>> {
+    let check = choose_check(trace).map(|check| CheckFinding { containers: sources.platforms.clone(), ..check });
+    let replaces_text = check.is_some();
+    let mut finding = match (check.and_then(|check| check::to_finding(check, Source::Check)), root) {
+        (Some(check), Some(root)) => replace_text(trace, root, check),
+        (check, root) => check.or(root)?,
+    };
+
+    let events = events(trace, sources.model);
+    let mut sentences = describe_origin(trace, &events, replaces_text, sources.model);
+    let (mut checks, mut remedies) = (Vec::new(), Vec::new());
+    let blamed = trace.blamed();
+    remedies.extend(blamed.iter().map(correction));
+    if blamed.is_empty() && !matches!(trace.change, Some(LocalChange { kind: LocalChangeKind::Imported { .. }, .. })) {
+        let suspects = if trace.are_settings_known { Vec::new() } else { suspects(trace) };
+        sentences.extend(describe_candidates(trace, &suspects));
+        checks = compare_command(&suspects, sources);
+        remedies.extend(warn_of_return(trace, &suspects));
+    }
+    remedies.extend(local_rows(trace).map(|(nodes, rows)| {
+        let step = format!("Keep the saved data of {}: no other node has the {rows}.", format_name_list(&nodes));
+        remedy(RemedyKind::Prevention, step)
+    }));
+
+    let has_origin = trace.change.is_some() || !blamed.is_empty();
+    let origin = has_origin.then(|| InconsistencyOrigin { events, data: data_statement(trace) });
+    finding.scope.difference = has_origin.then(|| difference(trace));
+
+    let sentences = sentences.iter().map(|sentence| sanitize(sentence)).collect();
+    let text =
+        TracedText { base: finding.text, sentences, checks, remedies, is_setting_blamed: !blamed.is_empty(), origin };
+    Some(Finding { text: Box::new(text), ..finding })
+}
+
+/// Returns the check whose text replaces that of the rule, if the origin says more than the rule can.
+fn choose_check(trace: &Trace<'_>) -> Option<CheckFinding> {
+    let blamed = trace.blamed();
+    let Some(first) = blamed.first() else {
+        let change = trace.change.as_ref().filter(|_| trace.proof == Proof::Differs && trace.vote.is_none())?;
+        return Some(CheckFinding::for_nodes("skipped-statement-left-difference", &change.affected_now));
+    };
+    let (check_id, names) = if trace.causes.is_empty() {
+        ("setting-probably-caused-inconsistency", first.label())
+    } else {
+        (SETTING_CHECK, if blamed.len() == 1 { first.label() } else { list_names(blamed) })
+    };
+    let mut finding = check::settings::describe(check_id, first).with_text("variable", names);
+    finding.evidence.extend(blamed[1..].iter().filter_map(|other| other.evidence().into_iter().next()));
+    Some(finding)
+}
+
+/// Gives the finding of a rule the text, the nodes at fault and the first evidence of `check`.
+fn replace_text<'a>(trace: &Trace<'_>, mut root: Finding<'a>, check: Finding<'a>) -> Finding<'a> {
+    let mut lines = check.observed.evidence;
+    // A node that lacks a setting has no line for it, and that of another node says little.
+    let has_own_line =
+        trace.blamed().first().is_some_and(|setting| setting.wrong().iter().any(|value| value.line().is_some()));
+    lines.iter_mut().skip(usize::from(has_own_line)).for_each(|line| line.role = EvidenceRole::Supports);
+    root.observed.count = if has_own_line { 1 } else { root.observed.count };
+    let observed = &mut root.observed;
+    observed.evidence.splice(0..0, lines);
+    observed.evidence.sort_by_key(|line| line.role);
+    observed.evidence.truncate(MAX_EVIDENCE_LINES);
+    (observed.node, observed.confidence) = (check.observed.node, check.observed.confidence);
+    observed.follows_error = false;
+    root.scope.is_unproven = false;
+    let precedence = root.precedence.max(check.precedence);
+    Finding { rule: check.rule, role: Some(Role::Cause), precedence, text: check.text, ..root }
+}
+
+/// Returns the events from the setting to the last SST that has passed the difference on.
+fn events(trace: &Trace<'_>, model: &ClusterModel<'_>) -> Vec<KeyEvent> {
+    let mut events = Vec::from_iter(trace.causes.first().and_then(setting_event));
+    let Some(change) = &trace.change else { return events };
+
+    let names = format_name_list(&change.logged_by);
+    let (description, result) = match (&change.kind, trace.further_changes.len()) {
+        (LocalChangeKind::Imported { table }, _) => {
+            (format!("{names} imported a tablespace of {table}, which is not replicated"), "the imported rows")
+        }
+        (LocalChangeKind::Skipped { statement, .. }, 0) => (format!("{names} skipped {statement}"), "that gap"),
+        (LocalChangeKind::Skipped { statement, .. }, more) => {
+            (format!("{names} skipped {statement} and {more} more"), "that gap")
+        }
+    };
+    events.push(logged_event(EventKind::LocalChange, &change.logged_by, &description, change.line, model));
+
+    for sst in &change.copies {
+        let description = format!("An SST from {} passed {result} on to {}", sst.donor, sst.joiner);
+        events.push(logged_event(EventKind::Copy, &[sst.joiner], &description, sst.line, model));
+    }
+    events
+}
+
+/// Returns the event for the setting that is the cause, or `None` if no line shows its value.
+fn setting_event(cause: &Difference) -> Option<KeyEvent> {
+    let line = cause.evidence().into_iter().next()?;
+    let event =
+        new_event(EventKind::Setting, &cause.wrong_nodes(), &cause.describe(), sanitize(&line.input), line.line);
+    Some(KeyEvent { quote: Some(sanitize(&line.text)), ..event })
+}
+
+/// Creates an event with the time and the position of a log line.
+fn logged_event(
+    kind: EventKind,
+    nodes: &[&str],
+    description: &str,
+    line: Moment,
+    model: &ClusterModel<'_>,
+) -> KeyEvent {
+    let place = log_position(&model.logs()[line.log], line.position);
+    KeyEvent { at: line.at.map(Into::into), ..new_event(kind, nodes, description, place.input, place.line) }
+}
+
+/// Creates an event without a time. `input` must already be escaped.
+fn new_event(kind: EventKind, nodes: &[&str], description: &str, input: String, line: u64) -> KeyEvent {
+    KeyEvent {
+        kind,
+        at: None,
+        until: None,
+        nodes: nodes.iter().copied().map(sanitize).collect(),
+        seqno: None,
+        lost_seqnos: None,
+        count: 1,
+        description: sanitize(description),
+        caused_by: None,
+        diagnosis: None,
+        reason: None,
+        endangers_data: false,
+        is_noticed_death: false,
+        is_host_failure: false,
+        input,
+        line,
+        quote: None,
+    }
+}
+
+/// Returns the sentences that lead from the setting to the present state.
+fn describe_origin(
+    trace: &Trace<'_>,
+    events: &[KeyEvent],
+    replaces_text: bool,
+    model: &ClusterModel<'_>,
+) -> Vec<String> {
+    let end = model.end_time().map(ReportTimestamp::from);
+    let mut sentences = Vec::new();
+    // Without a vote, the text of the rule is about the skipped statement itself.
+    let is_new = |event: &&KeyEvent| {
+        event.at.is_some() && (replaces_text || trace.vote.is_some() || event.kind == EventKind::Copy)
+    };
+    sentences.extend(events.iter().filter(is_new).map(|event| event.sentence(end)));
+    sentences.extend(trace.silent_differences.as_ref().map(describe_silent_differences));
+
+    if replaces_text {
+        if let Some(table) = trace.vote.as_ref().and_then(Ballot::affected_table) {
+            sentences.push(format!("A write to {table} then caused a vote."));
+        } else if trace.has_skipped_rows {
+            sentences.push("An applier has skipped such a change.".to_owned());
+        }
+    }
+
+    if trace.proof == Proof::Equal && trace.vote.is_none() {
+        sentences.push("The collected definitions and accounts are equal now.".to_owned());
+    }
+
+    if let [_, others @ ..] = trace.blamed()
+        && trace.causes.is_empty()
+        && !others.is_empty()
+    {
+        sentences.push(format!("The cause could also be {}.", list_names(others)));
+    }
+    if let Some(sst) = trace.earlier_rebuild.filter(|_| trace.blamed().is_empty()) {
+        sentences.push(format!("{} was rebuilt after a similar vote, and the fault has returned.", sst.joiner));
+    }
+    sentences
+}
+
+/// Returns the sentence about catalogs that differ although no statement failed.
+fn describe_silent_differences(differences: &CatalogDifferences) -> String {
+    match &differences.objects[..] {
+        [] => "The collected accounts differ.".to_owned(),
+        [only] => format!("The definition of {only} differs."),
+        [first, others @ ..] => format!("The definitions of {first} and {} more differ.", others.len()),
+    }
+}
+
+fn list_names(differences: &[Difference]) -> String {
+    format_name_list(&Vec::from_iter(differences.iter().map(|difference| difference.name.as_str())))
+}
+
+/// Returns the settings that are known to cause the errors of `trace`, for an input that does not show their values.
+fn suspects(trace: &Trace<'_>) -> Vec<&'static str> {
+    let mut names = Vec::new();
+    let is_follow_up = trace.change.as_ref().is_some_and(is_follow_up);
+    for entry in settings().equal.iter().filter(|_| !is_follow_up) {
+        let name = entry.names.first().map_or("", String::as_str);
+        let is_named = |message: &str| message.to_lowercase().replace('-', "_").contains(name);
+        let is_suspect = if trace.has_skipped_rows {
+            entry.effect == SettingEffect::SkipsRows
+        } else {
+            trace.errors.iter().any(|(code, message)| entry.explains(*code, message) || is_named(message))
+        };
+        let name = if name.starts_with("plugin ") { "plugin_load_add" } else { name };
+        if is_suspect && !names.contains(&name) {
+            names.push(name);
+        }
+    }
+    names
+}
+
+/// Names the differences that could matter, or else the `suspects`.
+fn describe_candidates(trace: &Trace<'_>, suspects: &[&str]) -> Option<String> {
+    if !trace.candidates.is_empty() {
+        return Some(format!("These settings differ and could matter: {}.", list_names(&trace.candidates)));
+    }
+    (!suspects.is_empty()).then(|| format!("Compare {} between the nodes.", format_name_list(suspects)))
+}
+
+/// Returns the check that shows the `suspects` on every node. It works whether or not the server runs.
+fn compare_command(suspects: &[&str], sources: &Sources<'_>) -> Vec<DiagnosisCheck> {
+    if suspects.is_empty() {
+        return Vec::new();
+    }
+    let verify = Verify {
+        // An option can be spelled with hyphens. With dots instead, redaction would take the pattern for a host name.
+        run: format!("my_print_defaults --mysqld | grep -iE '{}'", suspects.join("|").replace('_', "[-_]")),
+        on: RunOn::Every,
+        class: CommandClass::default(),
+        confirms: "a node prints a line that the others do not".to_owned(),
+        if_confirmed: "that setting is the likely origin".to_owned(),
+        refutes: "all print the same".to_owned(),
+        if_refuted: "the data has diverged for another reason".to_owned(),
+        first_if_together: false,
+        reads: None,
+        condition: None,
+        confirmed_by: None,
+        refuted_by: None,
+    };
+    build_checks(&[verify], &CheckFinding { containers: sources.platforms.clone(), ..CheckFinding::default() })
+}
+
+/// Returns the step that says that a rebuild may not last, and how to find out.
+fn warn_of_return(trace: &Trace<'_>, suspects: &[&str]) -> Option<RemedyStep> {
+    trace.vote.as_ref()?;
+    // A full volume (ENOSPC) or quota (EDQUOT) is the cause, and has a diagnosis of its own.
+    if trace.errors.iter().any(|(_, text)| ["(Errcode: 28 ", "(Errcode: 122 "].iter().any(|code| text.contains(code))) {
+        return None;
+    }
+    let advice = match (&trace.candidates[..], suspects) {
+        ([], []) if trace.are_settings_known => "No setting explains it. Find out who writes with wsrep_on=OFF or \
+                                                  changes tables with RSU, and run galera-rca compare --rows afterward."
+            .to_owned(),
+        ([], []) => "Run galera-rca collect, which also compares the settings of all nodes.".to_owned(),
+        ([], suspects) => format!("Make {} equal on all nodes first.", format_name_list(suspects)),
+        (candidates, _) => {
+            let values =
+                candidates.iter().map(|candidate| format!("{} ({})", candidate.name, candidate.describe_values()));
+            format!("Unless they are intended, remove these differences first: {}.", Vec::from_iter(values).join(", "))
+        }
+    };
+    let step = format!("The cause of the difference is not known, so the fault can return after a rebuild. {advice}");
+    Some(remedy(RemedyKind::Investigate, step))
+}
+
+fn remedy(kind: RemedyKind, step: String) -> RemedyStep {
+    RemedyStep::new(kind, Risk::None, sanitize(&step))
+}
+
+/// Returns the step that corrects a setting. Appliers keep the values with which they were started, so it needs a restart.
+fn correction(difference: &Difference) -> RemedyStep {
+    let mut step = RemedyStep {
+        then: Some(Start { action: FollowUp::Restart, fix_text: String::new(), joiners: Vec::new() }),
+        targets: vec![StepTarget::Observer],
+        ..RemedyStep::new(RemedyKind::Fix, Risk::Restart, String::new())
+    };
+    step.set_repair(difference.repair());
+    step
+}
+
+/// Returns the nodes on which a filter has kept rows, and a noun phrase for those rows.
+fn local_rows<'t>(trace: &'t Trace<'_>) -> Option<(Vec<&'t str>, String)> {
+    let filter = trace.causes.iter().find(|cause| cause.effect().is_some_and(SettingEffect::keeps_rows_local))?;
+    let databases = match &filter.excluded_databases()[..] {
+        [] => format!("a database that {} omits", filter.name),
+        names => format_name_list(names),
+    };
+    Some((filter.wrong_nodes(), format!("rows that its clients wrote to any table of {databases}")))
+}
+
+/// Returns what is at risk although the positions of the nodes are equal.
+fn data_statement(trace: &Trace<'_>) -> Option<DataStatement> {
+    let (answer, nodes, text) = if let Some((nodes, rows)) = local_rows(trace) {
+        let text = format!(
+            "Data is about to be lost: only {} has the {rows}. Save them before an SST.",
+            format_name_list(&nodes)
+        );
+        (DataAnswer::AboutToBeLost, nodes, text)
+    } else if trace.is_failure() && trace.vote.is_none() {
+        let failing = || trace.failing.iter().map(String::as_str).collect();
+        let nodes: Vec<&str> = trace.change.as_ref().map_or_else(failing, |change| change.affected_now.clone());
+        let names = format_name_list(&nodes);
+        let text = if may_have_wrong_rows(trace) {
+            format!("Data may differ: the rows on {names} may be missing or wrong, even on a Synced node.")
+        } else {
+            format!("Data may differ: the definitions or accounts on {names} differ, even on a Synced node.")
+        };
+        (DataAnswer::MayDiffer, nodes, text)
+    } else {
+        return None;
+    };
+    let nodes = nodes.into_iter().map(sanitize).collect();
+    Some(DataStatement {
+        answer,
+        scope: Default::default(),
+        nodes,
+        text: sanitize(&text),
+        evidence: Vec::new(),
+        is_current: true,
+    })
+}
+
+/// Returns whether the failing nodes may have stored other rows, so that repeating a statement would not repair them.
+fn may_have_wrong_rows(trace: &Trace<'_>) -> bool {
+    let changes_rows = |change: &LocalChange<'_>| match &change.kind {
+        LocalChangeKind::Skipped { statement, .. } => matches!(statement.subject(), Subject::Columns | Subject::Rows),
+        LocalChangeKind::Imported { .. } => false,
+    };
+    trace.has_skipped_rows || trace.change.iter().chain(&trace.further_changes).any(changes_rows)
+}
+
+/// Tells the planner which nodes have every change, and which must be rebuilt although they are members.
+fn difference(trace: &Trace<'_>) -> DataDifference {
+    let escape = |names: &[&str]| Vec::from_iter(names.iter().copied().map(sanitize));
+    let escape_owned = |names: &[String]| Vec::from_iter(names.iter().map(|name| sanitize(name)));
+    let (complete, lacking) = match &trace.change {
+        Some(LocalChange { kind: LocalChangeKind::Imported { .. }, affected_now, .. }) => {
+            (escape(affected_now), Vec::new())
+        }
+        Some(change) => (escape(&change.unaffected_now), escape(&change.affected_now)),
+        None if trace.has_skipped_rows => (escape_owned(&trace.succeeding), escape_owned(&trace.failing)),
+        None => Default::default(),
+    };
+    let filtered = trace.causes.iter().find_map(|cause| cause.excluded_databases().first().copied());
+    let altered =
+        trace.statement().filter(|_| may_have_wrong_rows(trace)).and_then(|statement| statement.object.as_deref());
+    let table = trace.vote.as_ref().and_then(Ballot::affected_table).or(altered);
+    DataDifference {
+        complete,
+        outdated: if may_have_wrong_rows(trace) && trace.is_failure() { lacking } else { Vec::new() },
+        incomplete: Vec::new(),
+        with_local_rows: local_rows(trace).map(|(nodes, _)| escape(&nodes)).unwrap_or_default(),
+        rows_to_compare: filtered.or(table).map(sanitize),
+    }
+}

@@ -1,0 +1,675 @@
+//! Builds the chain of each incident: the events of the model, each with the diagnosis that explains it.
+//!
+//! The chain then decides the root cause. It is what explains the worst effect: an event that endangered data, or else
+//! the failure that stopped the whole cluster, or else the diagnosis with the highest rank.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use chrono::{NaiveDateTime, TimeDelta};
+use galera_rca_document::incident::{EventKind, Incident, IncidentKind, KeyEvent, select_events};
+use galera_rca_document::timestamp::ReportTimestamp;
+use galera_rca_document::{Diagnosis, Evidence, EvidenceRole, Source};
+use galera_rca_log::parse::line_prefix::parse_line_prefix;
+use galera_rca_model::cluster::chain::{ChainEvent, Change, ClusterEvents, Death, Mechanism, Transfer};
+use galera_rca_model::cluster::data_history::{Formation, Reason, Writes};
+use galera_rca_model::cluster::{ClusterModel, Moment};
+use galera_rca_model::ids::ClusterId;
+use galera_rca_model::state::OperationalState;
+use galera_rca_model::thresholds::{CLOCK_SKEW, EvsTimeouts, SAME_EVENT_WINDOW};
+use galera_rca_rules::schema::Severity;
+use galera_rca_rules::tag::Tag;
+use galera_rca_text::printable::sanitize;
+
+use super::{prevention, sentences};
+use crate::write::history::log_position;
+
+/// Limits a chain to what fits on a page of a post-mortem. The least important events are left out.
+const MAX_EVENTS: usize = 20;
+
+/// The same thing happened to several nodes at once if it happened to them within this time.
+const SIMULTANEOUS: TimeDelta = TimeDelta::seconds(5);
+
+const NO_BOOTSTRAP: &str = "no primary component was found, and a start without a bootstrap creates none";
+
+/// An event of a chain before it is written.
+#[derive(Clone)]
+struct Link<'a> {
+    event: ChainEvent<'a>,
+    diagnosis: Option<&'a Diagnosis>,
+    count: usize,
+}
+
+/// Adds the chain, the root cause, the trigger and the prevention to each of `incidents`, which are in the order of their
+/// start and have their answer about the data.
+pub(in crate::diagnose) fn add_chains<'a>(
+    model: &'a ClusterModel<'a>,
+    incidents: &mut [Incident],
+    diagnoses: &'a [Diagnosis],
+) {
+    let mut by_cluster: BTreeMap<ClusterId, ClusterEvents<'a>> = BTreeMap::new();
+    for incident in incidents.iter() {
+        by_cluster.entry(incident.cluster).or_insert_with(|| ClusterEvents::new(model, incident.cluster));
+    }
+
+    let mut events: Vec<Vec<ChainEvent<'a>>> = vec![Vec::new(); incidents.len()];
+    for (cluster, known) in &by_cluster {
+        for (index, incident) in incidents.iter().enumerate().filter(|(_, incident)| incident.cluster == *cluster) {
+            events[index] = outage_events(model, known, incident);
+        }
+        for event in known.shared() {
+            if let Some(index) = find_incident(incidents, *cluster, event) {
+                events[index].push(event.clone());
+            }
+        }
+    }
+
+    for (incident, events) in incidents.iter_mut().zip(events) {
+        let own = Vec::from_iter(incident.diagnoses.iter().filter_map(|rank| diagnoses.get(rank - 1)));
+        add_chain(model, incident, events, &own);
+    }
+}
+
+/// Returns the events of the nodes during their outages in an incident.
+fn outage_events<'a>(
+    model: &'a ClusterModel<'a>,
+    known: &ClusterEvents<'a>,
+    incident: &Incident,
+) -> Vec<ChainEvent<'a>> {
+    let mut events = Vec::new();
+    for node in model.nodes_of(incident.cluster) {
+        let name = sanitize(node.name);
+        let own = incident.outages.iter().filter(|outage| outage.node == name);
+        for outage in own.filter_map(|outage| node.outages.get(outage.index)) {
+            events.extend(known.of_outage(node, outage));
+        }
+    }
+    events
+}
+
+/// Returns the index of the incident during which a shared event happened, preferably one in which its node was out.
+fn find_incident(incidents: &[Incident], cluster: ClusterId, event: &ChainEvent<'_>) -> Option<usize> {
+    let at = event.line.at;
+    let instant = |time: Option<ReportTimestamp>| time.map(ReportTimestamp::instant);
+    let has_begun = |from| instant(from) <= at.map(|at| at + CLOCK_SKEW);
+    let has_not_ended = |to| at <= instant(to).map(|to| to + TimeDelta::seconds(1));
+
+    // A failure that no log shows comes last, and has neither a start nor events.
+    let incidents = match incidents.split_last() {
+        Some((last, logged)) if last.is_open && last.from.is_none() && last.outages.is_empty() => logged,
+        _ => incidents,
+    };
+    let begun = &incidents[..incidents.partition_point(|incident| has_begun(incident.from))];
+    let candidates = begun.iter().enumerate();
+    let candidates =
+        candidates.filter(|(_, known)| known.cluster == cluster && (known.is_open || has_not_ended(known.to)));
+
+    let has_node_out = |incident: &Incident| {
+        incident.outages.iter().any(|outage| {
+            let is_own = event.nodes.iter().any(|node| sanitize(node) == outage.node);
+            is_own && has_begun(outage.from) && (outage.to.is_none() || has_not_ended(outage.to))
+        })
+    };
+    candidates.max_by_key(|(index, incident)| (has_node_out(incident), *index)).map(|(index, _)| index)
+}
+
+/// Writes the `events` of an incident as its chain, and derives its root cause, recovery and prevention from that.
+fn add_chain<'a>(
+    model: &ClusterModel<'_>,
+    incident: &mut Incident,
+    mut events: Vec<ChainEvent<'a>>,
+    diagnoses: &[&'a Diagnosis],
+) {
+    // Within one second, the lines of the logs have no order, but a shutdown precedes the bootstrap that follows it.
+    events.sort_by_key(|event| {
+        (event.line.at.map(|at| at.and_utc().timestamp()), stage_of(&event.change), event.last_view, event.seqno)
+    });
+    let mut links = explain(events, diagnoses);
+    let explaining = Vec::from_iter(links.iter().filter_map(|link| Some(link.diagnosis?.rank)));
+    links = fold_repetitions(drop_implied_starts(links));
+    links = merge_simultaneous(links);
+
+    let mut chain: Vec<(KeyEvent, Option<&Link<'_>>)> = Vec::new();
+    chain.extend(links.iter().map(|link| (write(model, link), Some(link))));
+    for diagnosis in diagnoses {
+        if !explaining.contains(&diagnosis.rank)
+            && needs_fault_event(diagnosis, incident)
+            && let Some(event) = fault_event(diagnosis, incident)
+        {
+            let index = chain.partition_point(|(other, _)| precedes_fault(other, &event));
+            chain.insert(index, (event, None));
+        }
+    }
+
+    let written = Vec::from_iter(chain.iter().map(|(event, _)| event.clone()));
+    let kept = select_events(&written, MAX_EVENTS);
+    let links = Vec::from_iter(kept.iter().map(|&index| chain[index].1));
+    incident.events = kept.iter().map(|&index| written[index].clone()).collect();
+    for (event, link) in incident.events.iter_mut().zip(&links) {
+        event.caused_by = link.and_then(|link| find_cause(link, &links));
+    }
+
+    incident.split_brain |= links.iter().flatten().any(|link| is_split_brain(&link.event));
+    choose_root_cause(incident, &links, diagnoses);
+    for diagnosis in diagnoses {
+        add_origin(incident, diagnosis);
+    }
+
+    let recoveries = incident.events.iter().filter(|event| event.is_recovery());
+    incident.recovery = recoveries.map(|event| event.sentence(incident.from)).collect();
+    incident.prevention = prevention::measures(incident, diagnoses);
+}
+
+/// Returns whether a diagnosis that explains no event is important enough to appear in the chain by itself.
+fn needs_fault_event(diagnosis: &Diagnosis, incident: &Incident) -> bool {
+    let is_cause = diagnosis.severity >= Severity::Error && !diagnosis.is_symptom() && !diagnosis.follows_error;
+    let is_notable = is_cause || Some(diagnosis.rank) == incident.root;
+    let has_own_events =
+        diagnosis.origin.as_ref().is_some_and(|origin| origin.events.iter().any(|event| event.at.is_some()));
+    is_notable && diagnosis.source != Source::Model && !has_own_events
+}
+
+/// Returns whether `event` comes before the start of a `fault` in a chain.
+fn precedes_fault(event: &KeyEvent, fault: &KeyEvent) -> bool {
+    let second = |event: &KeyEvent| event.at.map(ReportTimestamp::truncated_to_second);
+    // Within one second, a fault follows what people did and precedes the recovery.
+    (second(event), event.is_recovery()) <= (second(fault), false)
+}
+
+/// Begins the chain with the events that made the nodes differ, and makes the last of them the cause of the vote.
+fn add_origin(incident: &mut Incident, diagnosis: &Diagnosis) {
+    let Some(origin) = diagnosis.origin.as_ref().filter(|origin| !origin.events.is_empty()) else { return };
+    let count = origin.events.len();
+    for event in &mut incident.events {
+        let is_effect =
+            matches!(event.kind, EventKind::Vote | EventKind::Fault) && event.diagnosis == Some(diagnosis.rank);
+        event.caused_by = if is_effect { Some(count - 1) } else { event.caused_by.map(|cause| cause + count) };
+    }
+    incident.trigger = incident.trigger.map(|trigger| trigger + count);
+    let events = origin.events.iter().enumerate().map(|(index, event)| KeyEvent {
+        caused_by: index.checked_sub(1),
+        diagnosis: Some(diagnosis.rank),
+        ..event.clone()
+    });
+    incident.events.splice(0..0, events);
+}
+
+/// Orders the events of one second: failures first, then starts, and then what follows from a start.
+fn stage_of(change: &Change<'_>) -> u8 {
+    match change {
+        Change::Returned(_) => 4,
+        Change::Formed(_) | Change::TransferFailed(_) | Change::Discarded(_) => 3,
+        Change::Started | Change::StartFailed | Change::Standalone => 2,
+        Change::QuorumLost => 1,
+        _ => 0,
+    }
+}
+
+/// Gives each event the diagnosis that explains it. A diagnosis that explains why a start failed does not also explain
+/// the failure before that start.
+fn explain<'a>(events: Vec<ChainEvent<'a>>, diagnoses: &[&'a Diagnosis]) -> Vec<Link<'a>> {
+    let mut links = Vec::from_iter(events.into_iter().map(|event| Link { count: event.count, event, diagnosis: None }));
+    let is_operation = |link: &Link<'_>| matches!(link.event.change, Change::StartFailed | Change::TransferFailed(_));
+    let (deaths, others): (Vec<_>, Vec<_>) = diagnoses.iter().copied().partition(|found| is_about_death(found));
+    for link in links.iter_mut().filter(|link| is_operation(link)) {
+        link.diagnosis = find_explanation(&link.event, &others);
+    }
+
+    let used = Vec::from_iter(links.iter().filter_map(|link| Some(link.diagnosis?.rank)));
+    let unused = Vec::from_iter(others.iter().copied().filter(|found| !used.contains(&found.rank)));
+    for link in links.iter_mut().filter(|link| !is_operation(link)) {
+        link.diagnosis = match link.event.change {
+            Change::Killed { .. } => find_explanation(&link.event, &deaths),
+            Change::Unreachable { .. } => find_explanation(&link.event, &[&deaths[..], &unused[..]].concat()),
+            Change::Stopped | Change::Started | Change::Returned(_) => None,
+            _ => find_explanation(&link.event, &unused),
+        };
+    }
+    links
+}
+
+/// Returns whether a diagnosis says that a server process was killed or died.
+fn is_about_death(diagnosis: &Diagnosis) -> bool {
+    diagnosis.tags.contains(&Tag::ServerDeath)
+}
+
+/// Returns the diagnosis that blames a node of the event at its time. One that began during the event is preferred.
+fn find_explanation<'a>(event: &ChainEvent<'_>, diagnoses: &[&'a Diagnosis]) -> Option<&'a Diagnosis> {
+    let at = event.line.at?;
+    let (lead, lag) = match event.change {
+        Change::StartFailed | Change::TransferFailed(_) | Change::Standalone => (TimeDelta::zero(), CLOCK_SKEW),
+        Change::Formed(_) | Change::Discarded(_) => (CLOCK_SKEW, SAME_EVENT_WINDOW),
+        // What fails after an orderly departure belongs to the next start.
+        Change::Left => (EvsTimeouts::DEFAULT.impact_window(), CLOCK_SKEW),
+        _ => (EvsTimeouts::DEFAULT.impact_window(), EvsTimeouts::DEFAULT.inactive),
+    };
+    let (from, to) = (at - lead, event.until.unwrap_or(at) + lag);
+
+    let mut best = None;
+    for &diagnosis in diagnoses {
+        let Some((first, last)) = diagnosis.latest.filter(|_| may_explain(diagnosis, event)) else { continue };
+        let began = diagnosis.began.unwrap_or(first).min(first);
+        let began_during = [began, first].iter().any(|time| (from..=to).contains(time));
+        let is_continued =
+            matches!(event.change, Change::StartFailed | Change::TransferFailed(_) | Change::Killed { .. });
+        if began_during || (is_continued && began <= to && from <= last) {
+            best = best.max(Some((diagnosis.severity >= Severity::Error, began_during, Reverse(diagnosis.rank))));
+        }
+    }
+
+    let (.., Reverse(rank)) = best?;
+    diagnoses.iter().copied().find(|diagnosis| diagnosis.rank == rank)
+}
+
+/// Returns whether a diagnosis is about a node of the event, and about the kind of thing that happened to it.
+fn may_explain(diagnosis: &Diagnosis, event: &ChainEvent<'_>) -> bool {
+    let is_at_fault = |name: &str| diagnosis.node.contains(&sanitize(name));
+    let is_about_node = event.nodes.iter().any(|name| is_at_fault(name));
+    let is_involved = |name: &&str| diagnosis.observed_by.iter().chain(&diagnosis.peers).any(|known| known == name);
+    let has_tag = |tag| diagnosis.tags.contains(&tag);
+    let is_about_component = has_tag(Tag::Membership) || has_tag(Tag::Bootstrap);
+    let is_error = diagnosis.severity >= Severity::Error;
+    match &event.change {
+        Change::StartFailed => is_error && (is_about_node || event.nodes.iter().any(is_involved)),
+        Change::TransferFailed(transfer) => {
+            !is_about_component && (is_about_node || transfer.donor.is_some_and(is_at_fault))
+        }
+        Change::Formed(component) => {
+            endangers_data(event)
+                && is_about_component
+                && is_error
+                && { is_about_node || component.beside.iter().chain(&component.behind).any(|name| is_at_fault(name)) }
+                && !is_about_departure(diagnosis)
+        }
+        Change::Discarded(_) => is_about_node && has_tag(Tag::Bootstrap),
+        Change::Outvoted { .. } => {
+            is_error && (has_tag(Tag::Inconsistency) || (is_about_node && !diagnosis.is_obstacle()))
+        }
+        Change::QuorumLost | Change::Unreachable { .. } => is_about_node && is_error && !has_tag(Tag::KeepsContact),
+        Change::Left if diagnosis.source == Source::Model => false,
+        _ => is_about_node && is_error,
+    }
+}
+
+/// Returns whether a diagnosis says why a node lost its place in the primary component.
+fn is_about_departure(diagnosis: &Diagnosis) -> bool {
+    diagnosis.tags.contains(&Tag::Departure)
+}
+
+/// Removes the starts that the bootstrap of the same server already implies.
+fn drop_implied_starts(mut links: Vec<Link<'_>>) -> Vec<Link<'_>> {
+    for index in (0..links.len()).rev() {
+        let start = &links[index].event;
+        let mut later = links[index + 1..].iter().map(|link| &link.event);
+        let next = later.find(|event| event.nodes.contains(&start.nodes[0])).map(|event| &event.change);
+        let is_bootstrap = matches!(next, Some(Change::Formed(new)) if new.point.formation == Formation::Bootstrap);
+        if is_bootstrap && matches!(start.change, Change::Started) {
+            links.remove(index);
+        }
+    }
+    links
+}
+
+/// Counts an event under its first occurrence if the node has only repeated the same failures in between.
+fn fold_repetitions(links: Vec<Link<'_>>) -> Vec<Link<'_>> {
+    // A node that keeps failing and returning would crowd out everything else.
+    let is_crowded = links.len() > MAX_EVENTS;
+    let mut last_of_node: BTreeMap<Vec<&str>, usize> = BTreeMap::new();
+    last_of_node.extend(links.iter().enumerate().map(|(index, link)| (link.event.nodes.clone(), index)));
+
+    let mut folded: Vec<Link<'_>> = Vec::new();
+    for (index, link) in links.into_iter().enumerate() {
+        let is_last = last_of_node.get(&link.event.nodes) == Some(&index);
+        let may_skip_others = is_crowded && !is_last && !endangers_data(&link.event);
+
+        match find_first_occurrence(&mut folded, &link, may_skip_others) {
+            Some(first) => {
+                first.count += link.count;
+                first.event.until = link.event.until.or(link.event.line.at);
+            }
+            None => folded.push(link),
+        }
+    }
+    folded
+}
+
+/// Returns the one of `folded` that `link` repeats. Unless it `may_skip_others`, only a retry is a repetition, and the
+/// search ends at a new primary component or at another kind of event of the same nodes.
+fn find_first_occurrence<'f, 'a>(
+    folded: &'f mut [Link<'a>],
+    link: &Link<'_>,
+    may_skip_others: bool,
+) -> Option<&'f mut Link<'a>> {
+    let is_retry = |link: &Link<'_>| matches!(link.event.change, Change::StartFailed | Change::TransferFailed(_));
+    if !is_retry(link) && !may_skip_others {
+        return None;
+    }
+
+    for earlier in folded.iter_mut().rev() {
+        let has_same_nodes = earlier.event.nodes == link.event.nodes;
+        if has_same_nodes && is_alike(earlier, link) {
+            return Some(earlier);
+        }
+
+        let is_interruption =
+            matches!(earlier.event.change, Change::Formed(_)) || (has_same_nodes && !is_retry(earlier));
+        if is_interruption && !may_skip_others {
+            break;
+        }
+    }
+    None
+}
+
+/// Combines the same event on several nodes. Nodes that were shut down at different positions stay apart, because their
+/// order decides which one to bootstrap.
+fn merge_simultaneous(links: Vec<Link<'_>>) -> Vec<Link<'_>> {
+    let mut merged: Vec<Link<'_>> = Vec::new();
+    for link in links {
+        let is_recent = |earlier: &&mut Link<'_>| {
+            earlier.event.line.at.zip(link.event.line.at).is_none_or(|(first, at)| at - first <= SIMULTANEOUS)
+        };
+        let is_mergeable =
+            !matches!(link.event.change, Change::Formed(_) | Change::Discarded(_) | Change::Outvoted { .. });
+
+        let mut same = None;
+        for earlier in merged.iter_mut().rev().take_while(is_recent).filter(|_| is_mergeable) {
+            if earlier.event.nodes.contains(&link.event.nodes[0]) || matches!(earlier.event.change, Change::Formed(_)) {
+                break;
+            }
+            if is_alike(earlier, &link) && earlier.count == link.count && earlier.event.seqno == link.event.seqno {
+                same = Some(earlier);
+                break;
+            }
+        }
+
+        let Some(earlier) = same else {
+            merged.push(link);
+            continue;
+        };
+        earlier.event.nodes.extend(link.event.nodes);
+        earlier.event.nodes.sort_unstable();
+        earlier.event.until = earlier.event.until.max(link.event.until.or(link.event.line.at));
+    }
+    merged
+}
+
+/// Returns whether two events differ only in their nodes, times and positions.
+fn is_alike(left: &Link<'_>, right: &Link<'_>) -> bool {
+    let rank = |link: &Link<'_>| link.diagnosis.map(|diagnosis| diagnosis.rank);
+    left.event.change.is_like(&right.event.change) && rank(left) == rank(right)
+}
+
+fn is_split_brain(event: &ChainEvent<'_>) -> bool {
+    match &event.change {
+        Change::Formed(component) => !component.beside.is_empty(),
+        Change::Discarded(loss) => loss.divergence.reason == Reason::OtherComponent,
+        _ => false,
+    }
+}
+
+fn endangers_data(event: &ChainEvent<'_>) -> bool {
+    match &event.change {
+        Change::Formed(component) => !component.beside.is_empty() || !component.behind.is_empty(),
+        Change::Discarded(_) => true,
+        _ => false,
+    }
+}
+
+/// Writes a link as an event without its cause. It cites the decisive line of the diagnosis that gives its reason, or
+/// else its own line.
+fn write(model: &ClusterModel<'_>, link: &Link<'_>) -> KeyEvent {
+    let Link { event, diagnosis, count } = link;
+
+    let lacks_bootstrap = diagnosis.is_some_and(|fault| has_only_met_fault(model, event, fault));
+    let explanation = diagnosis.filter(|diagnosis| !only_restates(diagnosis, event) && !lacks_bootstrap);
+    let reason = match explanation {
+        Some(diagnosis) => Some(diagnosis.title.clone()),
+        None => lacks_bootstrap.then(|| NO_BOOTSTRAP.to_owned()),
+    };
+
+    let place = log_position(&model.logs()[event.line.log], event.line.position);
+    let decisive = explanation.and_then(decisive_line);
+    let (input, line) = decisive.map_or((place.input, place.line), |line| (line.input.clone(), line.line));
+
+    let times = describe_repetitions(event, *count);
+    KeyEvent {
+        kind: sentences::kind_of(&event.change),
+        at: event.line.at.map(Into::into),
+        until: event.until.map(Into::into),
+        nodes: event.nodes.iter().copied().map(sanitize).collect(),
+        seqno: event.seqno,
+        lost_seqnos: lost_seqnos(&event.change),
+        count: *count,
+        description: sanitize(&format!("{}{times}", sentences::describe(event))),
+        caused_by: None,
+        diagnosis: diagnosis.map(|diagnosis| diagnosis.rank),
+        reason,
+        endangers_data: endangers_data(event),
+        is_noticed_death: matches!(event.change, Change::Killed { is_time_unknown: false, .. }),
+        is_host_failure: matches!(event.change, Change::Killed { manner: Death::WithHost, .. }),
+        input,
+        line,
+        quote: decisive.map(message_of).or_else(|| quote_formation(model, event)),
+    }
+}
+
+/// Returns the end of the description of an event that has happened `count` times. It is empty for a single one.
+fn describe_repetitions(event: &ChainEvent<'_>, count: usize) -> String {
+    match (count, &event.change) {
+        (0 | 1, _) => String::new(),
+        // A repetition can have another donor or position, and the last one may be an event of its own.
+        (_, Change::TransferFailed(Transfer { donor: Some(_), .. })) => {
+            format!(" (the first of {count}+ failed transfers)")
+        }
+        _ if event.seqno.is_some() => format!(" (the first of {count}+ times)"),
+        // The departures of a node without a log are only estimated from its transfers.
+        (_, Change::Left) => " (repeatedly)".to_owned(),
+        // Further ones may be told as failed starts.
+        (_, Change::Crashed | Change::Unreachable { .. }) => format!(" ({count}+ times)"),
+        _ => format!(" ({count} times)"),
+    }
+}
+
+/// Returns the first and the last seqno that a change is proven to have discarded.
+fn lost_seqnos(change: &Change<'_>) -> Option<(i64, i64)> {
+    let Change::Discarded(loss) = change else { return None };
+    let Writes::Proven { first, last, .. } = loss.divergence.writes else { return None };
+    Some((first, last))
+}
+
+/// Returns whether a diagnosis only restates its event, and gives no reason for it.
+fn only_restates(diagnosis: &Diagnosis, event: &ChainEvent<'_>) -> bool {
+    let explains_failed_start =
+        matches!(event.change, Change::StartFailed) && diagnosis.tags.contains(&Tag::FoundNoPrimary);
+    diagnosis.tags.contains(&Tag::Membership)
+        || (diagnosis.is_symptom() && !explains_failed_start)
+        || diagnosis.source == Source::Model
+        || endangers_data(event)
+}
+
+/// Returns whether a start has waited in vain while no node with a log served, and `fault` is that of other such nodes.
+fn has_only_met_fault(model: &ClusterModel<'_>, event: &ChainEvent<'_>, fault: &Diagnosis) -> bool {
+    let (Change::StartFailed, Some(at)) = (&event.change, event.until) else { return false };
+    let process =
+        model.node_of_log(event.line.log).and_then(|node| model.process_of(node.interval_at(event.line.at?)?));
+    let logged = || model.nodes().filter(|node| node.log.is_some());
+    let is_other_node =
+        |name: &str| logged().any(|node| sanitize(node.name) == name && !event.nodes.contains(&node.name));
+    process.is_some_and(|own| own.availability.awaits_first_primary && own.availability.has_non_primary_view)
+        && fault.nodes().all(is_other_node)
+        && logged().all(|node| {
+            node.interval_at(at).is_some_and(|own| own.state.has_ended() || own.state == OperationalState::Joining)
+        })
+}
+
+/// Returns the words of the line with which a person started a primary component.
+fn quote_formation(model: &ClusterModel<'_>, event: &ChainEvent<'_>) -> Option<String> {
+    let Change::Formed(component) = &event.change else { return None };
+    let is_cited = |line: Moment| {
+        let announcements = model.logs()[line.log].event_log.of_kinds(&["bootstrapping"]);
+        announcements.iter().any(|(_, timed)| timed.position() == line.position)
+    };
+    match component.point.formation {
+        Formation::Forced => Some("New COMPONENT: primary = yes, bootstrap = yes".to_owned()),
+        Formation::Bootstrap if is_cited(event.line) => Some("gcomm: bootstrapping new group".to_owned()),
+        _ => None,
+    }
+}
+
+fn decisive_line(diagnosis: &Diagnosis) -> Option<&Evidence> {
+    diagnosis.evidence.iter().find(|line| line.role == EvidenceRole::Decisive)
+}
+
+/// Returns a line without its timestamp, thread and level.
+fn message_of(line: &Evidence) -> String {
+    let message = parse_line_prefix(line.text.as_bytes()).map(|prefix| prefix.message);
+    message.map_or_else(|| line.text.clone(), |message| String::from_utf8_lossy(message).into_owned())
+}
+
+/// Returns the event for the start of a fault that explains no other event. Returns `None` if it has no line with a time.
+fn fault_event(diagnosis: &Diagnosis, incident: &Incident) -> Option<KeyEvent> {
+    let line = decisive_line(diagnosis).filter(|_| diagnosis.source == Source::Log)?;
+    let at: Option<NaiveDateTime> =
+        diagnosis.latest.map(|(first, _)| first).max(incident.from.map(ReportTimestamp::instant));
+    Some(KeyEvent {
+        kind: EventKind::Fault,
+        at: at.map(Into::into),
+        until: None,
+        nodes: diagnosis.nodes().map(str::to_owned).collect(),
+        seqno: None,
+        lost_seqnos: None,
+        count: 1,
+        description: diagnosis.title.clone(),
+        caused_by: None,
+        diagnosis: Some(diagnosis.rank),
+        reason: None,
+        endangers_data: false,
+        is_noticed_death: false,
+        is_host_failure: false,
+        input: line.input.clone(),
+        line: line.line,
+        quote: Some(message_of(line)),
+    })
+}
+
+/// Returns the index of the event that brought `link` about, if its mechanism is known and the chain has that event.
+fn find_cause(link: &Link<'_>, chain: &[Option<&Link<'_>>]) -> Option<usize> {
+    let is_cause = |other: &ChainEvent<'_>| match &link.event.mechanism {
+        Some(Mechanism::Formation(line)) => matches!(other.change, Change::Formed(_)) && other.line == *line,
+        Some(Mechanism::LossOf(names)) => {
+            use Change::{Aborted, Crashed, Killed, Stopped, Unreachable};
+            matches!(other.change, Killed { .. } | Crashed | Aborted | Unreachable { .. } | Stopped)
+                && other.nodes.iter().any(|node| names.contains(node))
+                && other.line.at <= link.event.line.at.map(|at| at + CLOCK_SKEW)
+        }
+        None => false,
+    };
+    chain.iter().rposition(|other| other.is_some_and(|other| is_cause(&other.event)))
+}
+
+/// Sets the title, the root cause and the trigger. `links` holds the source of each of the incident's events.
+fn choose_root_cause(incident: &mut Incident, links: &[Option<&Link<'_>>], diagnoses: &[&Diagnosis]) {
+    let root_event = match find_danger_to_data(incident) {
+        Some(index) => {
+            set_root_event(incident, index, links[index]);
+            Some(index)
+        }
+        None => set_cause_of_outage(incident, diagnoses),
+    };
+
+    incident.diagnoses.sort_by_key(|rank| Some(*rank) != incident.root);
+    if let Some(index) = root_event {
+        incident.trigger = find_trigger(&incident.events, index);
+    }
+}
+
+/// Returns the index of the event that is the root cause because it has endangered or discarded data.
+fn find_danger_to_data(incident: &Incident) -> Option<usize> {
+    let events = &incident.events;
+    let loss = events.iter().position(|event| event.kind == EventKind::DataLoss && event.lost_seqnos.is_some());
+
+    let cause_of_loss = loss.and_then(|loss| events[loss].caused_by).filter(|cause| events[*cause].endangers_data);
+    let first_formation = events.iter().position(|event| event.endangers_data && event.kind != EventKind::DataLoss);
+    let is_diagnosed_failure = incident.root.is_some() && incident.kind == IncidentKind::Failure;
+    cause_of_loss.or(first_formation).or(loss.filter(|_| !is_diagnosed_failure))
+}
+
+/// Makes the event at `index`, whose source is `link`, the root cause of an incident, which is then a failure.
+fn set_root_event(incident: &mut Incident, index: usize, link: Option<&Link<'_>>) {
+    let events = &incident.events;
+    let event = &events[index];
+
+    let mut request = None;
+    incident.title = match link.map(|link| &link.event) {
+        Some(source @ ChainEvent { change: Change::Formed(component), .. }) => {
+            request = sentences::request_newer_logs(component);
+            incident.is_split_unproven = request.is_some();
+            sanitize(&sentences::title_of_formation(source, component))
+        }
+        _ => event.description.clone(),
+    };
+
+    let effects = events.iter().filter(|other| other.caused_by == Some(index));
+    let sentences = [event].into_iter().chain(effects).map(|event| event.sentence(incident.from));
+    incident.cause = Some(Vec::from_iter(sentences.chain(request)).join(" "));
+    incident.kind = IncidentKind::Failure;
+    incident.root = event.diagnosis;
+}
+
+/// Makes what has stopped the whole cluster the root cause, or else keeps the diagnosis that the ranking has chosen.
+/// Returns the index of the first event that the root diagnosis explains.
+fn set_cause_of_outage(incident: &mut Incident, diagnoses: &[&Diagnosis]) -> Option<usize> {
+    // The ranking has already put the cause of an open incident's worst effect first.
+    let outage_cause = cause_of_cluster_outage(incident).filter(|_| !incident.is_open);
+    let events = &incident.events;
+
+    if let Some(last) = outage_cause
+        && incident.kind == IncidentKind::Failure
+        && is_shutdown_of_cluster(&events[..=last])
+    {
+        // A cause precedes its effect, so a start that failed during the outage did not cause it.
+        let stops = events[..=last].iter().map(|stop| stop.sentence(incident.from));
+        incident.cause = Some(Vec::from_iter(stops).join(" "));
+        incident.root = None;
+        incident.title = "All nodes were shut down".to_owned();
+        return None;
+    }
+
+    let with_rank = |rank: Option<usize>| diagnoses.iter().find(|diagnosis| Some(diagnosis.rank) == rank);
+    let root = with_rank(outage_cause.and_then(|index| events[index].diagnosis)).or(with_rank(incident.root))?;
+    incident.root = Some(root.rank);
+    incident.title = root.title.clone();
+    incident.cause = Some(root.cause.clone());
+    events.iter().position(|event| event.diagnosis == Some(root.rank))
+}
+
+/// Returns the index of the first important event that precedes the root event and is no part of the same fault.
+fn find_trigger(events: &[KeyEvent], root_index: usize) -> Option<usize> {
+    let root = events.get(root_index)?;
+    let earlier = events.get(..root_index)?;
+
+    earlier.iter().position(|event| {
+        let is_same_fault = event.diagnosis.is_some() && event.diagnosis == root.diagnosis;
+        // The shutdown with which a failed restart begins is a part of that fault.
+        let is_restart =
+            event.kind == EventKind::Stop && event.nodes == root.nodes && !root.endangers_data && earlier.len() == 1;
+        event.importance() > 1 && !is_same_fault && !is_restart
+    })
+}
+
+/// Returns whether the `events` up to the outage of the whole cluster are nothing but clean shutdowns.
+fn is_shutdown_of_cluster(events: &[KeyEvent]) -> bool {
+    events.iter().all(|event| event.kind == EventKind::Stop)
+}
+
+/// Returns the index of the failure with which the whole cluster first went down.
+fn cause_of_cluster_outage(incident: &Incident) -> Option<usize> {
+    use EventKind::{Abort, Crash, Kill, Leave, Partition, Stop, Unreachable, Vote};
+    let start = incident.cluster_outages.first()?.from.instant();
+    let is_departure = |event: &KeyEvent| {
+        matches!(event.kind, Stop | Kill | Crash | Abort | Unreachable | Partition | Leave | Vote)
+            && event.at.is_some_and(|at| at.instant() <= start)
+    };
+    let last = incident.events.iter().rposition(is_departure)?;
+    Some(incident.events[last].caused_by.unwrap_or(last))
+}

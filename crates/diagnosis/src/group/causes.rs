@@ -1,0 +1,645 @@
+//! Lists the causes of the headline's incident: one entry for each independent fault in force, or else its trigger.
+//!
+//! [`super::consequences`] has already folded the consequences of each fault. Shutdowns, restarts and past errors are only
+//! events, and the members that were lost without a known reason are one entry.
+
+use std::collections::BTreeSet;
+
+use galera_rca_document::cause::Cause;
+use galera_rca_document::incident::{EventKind, KeyEvent, select_events};
+use galera_rca_document::timestamp::ReportTimestamp;
+use galera_rca_document::{Diagnosis, Document, Effect, Source};
+use galera_rca_model::state::OperationalState;
+use galera_rca_model::thresholds::SAME_EVENT_WINDOW;
+use galera_rca_plan::state::{Condition, LastService};
+use galera_rca_rules::schema::Role;
+use galera_rca_rules::tag::Tag;
+use galera_rca_text::prose::format_name_list;
+
+/// The most events that the screen shows.
+const MAX_EVENTS: usize = 5;
+
+/// Fewer failed transfers than this are only a detail of a failed start.
+const MIN_FAILURES_IN_LOOP: usize = 10;
+
+/// Adds the causes and the other events to a document that has its diagnoses, its headline and its plan.
+pub(crate) fn add_causes(document: &mut Document) {
+    let faults = faults_in_force(document);
+    let leading_rank = faults.first().map(|first| first.rank);
+    let mut events = notable_events(document, &faults);
+    let (outcomes, faults): (Vec<&Diagnosis>, Vec<&Diagnosis>) =
+        faults.into_iter().partition(|fault| is_outcome(fault));
+
+    let mut causes = of_faults(document, &faults);
+    let losses = losses_of_members(document, &mut events, &faults);
+
+    // The outcome of a loss of members is told with that loss. Beside other causes, STATUS is enough, unless the outcome
+    // is a missing bootstrap that they do not explain.
+    match outcomes.iter().find(|outcome| Some(outcome.rank) == leading_rank) {
+        Some(outcome) if causes.is_empty() || losses.is_some() || is_needed_beside(outcome, &faults) => {
+            causes.push(of_outcome(document, outcome, losses.unwrap_or_default()));
+        }
+        _ => causes.extend(losses),
+    }
+
+    causes.extend(describe_idle_pacemaker(document).map(|statement| Cause { statement, ..Cause::default() }));
+    if causes.is_empty() {
+        causes.extend(of_trigger(document, std::mem::take(&mut events)));
+    }
+
+    causes.sort_by_cached_key(|cause| {
+        let began = start_of_cause(document, cause);
+        (began.is_none(), began.map(ReportTimestamp::instant))
+    });
+
+    document.headline.text += &summarize_causes(document, &causes).unwrap_or_default();
+    document.causes = causes;
+    document.other_events = most_important(&events);
+}
+
+/// Returns one entry for each group of diagnoses that describe the same fault.
+fn of_faults(document: &Document, faults: &[&Diagnosis]) -> Vec<Cause> {
+    let mut groups: Vec<(&Diagnosis, Vec<&Diagnosis>)> = Vec::new();
+    for &fault in faults {
+        match groups.iter_mut().find(|(first, _)| is_same_fault(first, fault)) {
+            Some((_, further)) => further.push(fault),
+            None => groups.push((fault, Vec::new())),
+        }
+    }
+
+    groups.iter().map(|(first, further)| of_same_fault(document, first, further)).collect()
+}
+
+/// Returns whether an outcome is a death, or a missing bootstrap that none of `faults` explains.
+fn is_needed_beside(outcome: &Diagnosis, faults: &[&Diagnosis]) -> bool {
+    let is_about_bootstrap = outcome.tags.contains(&Tag::Bootstrap) && outcome.source != Source::Model;
+    let is_explained =
+        faults.iter().any(|fault| fault.tags.contains(&Tag::Bootstrap) || fault.tags.contains(&Tag::Departure));
+    outcome.tags.contains(&Tag::ServerDeath) || (is_about_bootstrap && !is_explained)
+}
+
+/// Returns one entry for an outcome and the `losses` of members that have led to it, which may be empty.
+fn of_outcome(document: &Document, outcome: &Diagnosis, losses: Cause) -> Cause {
+    let mut cause = of_diagnosis(document, outcome);
+    cause.nodes = Vec::from_iter(BTreeSet::from_iter(cause.nodes.into_iter().chain(losses.nodes)));
+
+    if let Some(headline) = document.headline_diagnosis()
+        && is_told_by_event(document, headline)
+        && headline.rank != outcome.rank
+    {
+        cause.further_diagnoses.push(headline.rank);
+    }
+
+    if losses.events.is_empty() && !losses.statement.is_empty() {
+        cause.statement = format!("{} {}", losses.statement, cause.statement);
+    }
+    Cause { events: losses.events, ..cause }
+}
+
+/// Returns the entry for an incident without a fault: its `events`, or else the cause of the selected incident.
+fn of_trigger(document: &Document, events: Vec<KeyEvent>) -> Option<Cause> {
+    if !events.is_empty() {
+        return Some(of_events(events));
+    }
+
+    let statement = document.selected_incident()?.cause.clone()?;
+    (!statement.is_empty()).then(|| Cause { statement, ..Cause::default() })
+}
+
+/// Returns the time of the first event of a cause, or else the start of its diagnosis.
+fn start_of_cause(document: &Document, cause: &Cause) -> Option<ReportTimestamp> {
+    if let Some(at) = cause.events.first().and_then(|event| event.at) {
+        return Some(at);
+    }
+
+    let fault = document.diagnosis_with_rank(cause.diagnosis?)?;
+    document.start_of(fault)
+}
+
+/// Returns the most important of `events`, as many as the screen shows.
+fn most_important(events: &[KeyEvent]) -> Vec<KeyEvent> {
+    select_events(events, MAX_EVENTS).into_iter().map(|index| events[index].clone()).collect()
+}
+
+/// Returns the end of the headline of an open failure: the number of its faults, or the only one if the headline is
+/// about its effect.
+fn summarize_causes(document: &Document, causes: &[Cause]) -> Option<String> {
+    let headline = document.headline_diagnosis().filter(|_| document.is_open_failure())?;
+    match causes {
+        [] => None,
+        [only] => {
+            let fault = document.diagnosis_with_rank(only.diagnosis?)?;
+            let is_headline = fault.rank == headline.rank || only.further_diagnoses.contains(&headline.rank);
+            (!is_headline).then(|| format!(". {}", fault.title))
+        }
+        several => Some(format!(" ({} faults)", several.len())),
+    }
+}
+
+/// Returns the events of the headline's incident.
+fn chain_of(document: &Document) -> &[KeyEvent] {
+    // Advice belongs to no incident, but STATUS mentions the last outage, and so the screen must explain it.
+    let last_outage =
+        document.incidents.last().filter(|last| document.has_only_advice() && !last.cluster_outages.is_empty());
+    document.headline_incident().or(last_outage).map_or(&[][..], |incident| &incident.events)
+}
+
+/// Returns the diagnosis of the headline and, if that is an open failure, the other independent faults, by rank. The result
+/// of [`state_to_explain`] precedes them.
+fn faults_in_force(document: &Document) -> Vec<&Diagnosis> {
+    let Some(headline) = document.headline_diagnosis() else { return Vec::new() };
+    if headline.effect.is_none() {
+        return vec![headline];
+    }
+
+    let leading = state_to_explain(document, headline).unwrap_or(headline);
+    let others = [headline].into_iter().chain(document.further_faults());
+    let mut faults = vec![leading];
+    faults.extend(others.filter(|fault| fault.rank != leading.rank && !is_told_by_event(document, fault)));
+    faults.extend(document.diagnoses.iter().filter(|warning| hinders_recovery(document, warning)));
+    faults
+}
+
+/// Returns the resulting state without which the `headline` does not explain the outage: one that has a worse effect, or
+/// the wait of a server that was started after its death.
+fn state_to_explain<'d>(document: &'d Document, headline: &Diagnosis) -> Option<&'d Diagnosis> {
+    let is_death = is_told_by_event(document, headline);
+    if is_outcome(headline) && !is_death {
+        return None;
+    }
+    document
+        .further_faults()
+        .filter(|state| state.tags.contains(&Tag::MembersAbsent) && is_outcome(state))
+        .find(|state| state.effect > headline.effect || (is_death && state.tags.contains(&Tag::WaitsForSavedView)))
+}
+
+/// Returns whether a diagnosis reports a death that an event tells too, in one line.
+fn is_told_by_event(document: &Document, fault: &Diagnosis) -> bool {
+    fault.tags.contains(&Tag::ServerDeath)
+        && !fault.is_obstacle()
+        && chain_of(document).iter().any(|event| event.diagnosis == Some(fault.rank))
+}
+
+/// Returns whether a diagnosis says only that members are out of service, or what their absence does to the others.
+fn is_outcome(fault: &Diagnosis) -> bool {
+    let is_state = fault.source == Source::Model && fault.role != Some(Role::Cause);
+    is_state
+        || fault.tags.iter().any(|tag| matches!(tag, Tag::MembersAbsent | Tag::RestartLoop | Tag::ServerDeath))
+            && !fault.is_obstacle()
+}
+
+/// Returns whether two diagnoses describe one fault: one condition that several checks or nodes fail, one firewall, one
+/// copied option file, one missing bootstrap, one inconsistency, the symptoms of one failed operation, or one split of the
+/// cluster, which each pair of logs shows.
+fn is_same_fault(first: &Diagnosis, other: &Diagnosis) -> bool {
+    // The comparison has already grouped its objects, and each group needs a repair of its own.
+    if first.source == Source::Compare && other.source == Source::Compare {
+        return false;
+    }
+
+    let have_tag = |tag| first.tags.contains(&tag) && other.tags.contains(&tag);
+    let is_split = |fault: &Diagnosis| {
+        fault.tags.contains(&Tag::SplitBrain)
+            || (fault.tags.contains(&Tag::Bootstrap) && fault.effect == Some(Effect::DataAtRisk))
+    };
+    let has_same_node = first.nodes().any(|node| other.node.contains(node));
+    let has_same_subject = match (&first.fails, &other.fails) {
+        (Some(own), Some(its)) if own.condition().needs_network && its.condition().needs_network && has_same_node => {
+            true
+        }
+        // Another subject of the same condition, such as another unknown option, is another fault.
+        (Some(own), Some(its)) => own.overlaps(its) && (has_same_node || first.rule == other.rule),
+        _ => first.rule == other.rule,
+    };
+
+    let mentions = |node: &str| first.node.contains(node) || first.peers.iter().any(|peer| peer == node);
+    has_same_subject
+        || (first.is_symptom() && other.is_symptom() && other.nodes().all(mentions))
+        || have_tag(Tag::CopiedIdentity)
+        || have_tag(Tag::MissingBootstrap)
+        || (have_tag(Tag::Inconsistency) && has_same_node)
+        || (is_split(first) && is_split(other))
+}
+
+/// Returns one entry for several diagnoses of the same fault. It has the statement of `first`, and names the other nodes.
+fn of_same_fault(document: &Document, first: &Diagnosis, further: &[&Diagnosis]) -> Cause {
+    let mut cause = of_diagnosis(document, first);
+    let nodes = BTreeSet::from_iter(further.iter().flat_map(|fault| fault.nodes()));
+    let new = Vec::from_iter(nodes.into_iter().filter(|node| !cause.nodes.iter().any(|known| known == node)));
+    cause.nodes.extend(new.iter().map(|node| (*node).to_owned()));
+    cause.nodes.sort();
+    cause.further_diagnoses.extend(further.iter().map(|fault| fault.rank));
+    if new.iter().any(|node| !cause.statement.contains(node)) {
+        cause.statement += &format!(" This also concerns {}.", format_name_list(&new));
+    }
+    cause
+}
+
+fn of_diagnosis(document: &Document, fault: &Diagnosis) -> Cause {
+    let mut statement = fault.cause.clone();
+    // The weights matter only if they are the fault, or if the fault has cost a node its quorum in this incident.
+    let has_cost_quorum =
+        is_about_votes(fault) && chain_of(document).iter().any(|event| event.kind == EventKind::Partition);
+    let is_loss =
+        fault.tags.contains(&Tag::QuorumArithmetic) || (fault.is_symptom() && fault.tags.contains(&Tag::NonPrimary));
+    if !is_loss && !has_cost_quorum {
+        for loss in &document.history.quorum_losses {
+            statement = statement.replace(&format!(" {}", loss.reason), "");
+        }
+    }
+
+    let nodes = fault.nodes().map(str::to_owned).collect();
+    Cause {
+        nodes,
+        diagnosis: Some(fault.rank),
+        statement,
+        fix_step: find_fix_step(document, fault),
+        ..Cause::default()
+    }
+}
+
+/// Returns the number of the first step of FIX that makes a typed repair of `fault`.
+fn find_fix_step(document: &Document, fault: &Diagnosis) -> Option<usize> {
+    let repair = fault.remedy.iter().find_map(|remedy| remedy.repair.as_ref())?;
+    let mut items = document.fix.iter().flat_map(|fix| &fix.items);
+
+    let item = items.find(|item| {
+        item.changes.contains(&repair.change) && item.nodes.iter().any(|node| repair.nodes.contains(node))
+    })?;
+    Some(item.number).filter(|number| *number > 0)
+}
+
+fn of_events(events: Vec<KeyEvent>) -> Cause {
+    let nodes = Vec::from_iter(BTreeSet::from_iter(events.iter().flat_map(|event| event.nodes.clone())));
+    Cause { nodes, events, ..Cause::default() }
+}
+
+/// Moves the deaths and losses of contact that none of `faults` explains out of `events`, and returns them as one cause.
+/// The loss of a node that has returned since is a cause only if nothing else is.
+fn losses_of_members(document: &Document, events: &mut Vec<KeyEvent>, faults: &[&Diagnosis]) -> Option<Cause> {
+    let losses = Vec::from_iter(events.extract_if(.., |event| is_causal_loss(document, event, faults)));
+    let mut cause = of_events(most_important(&losses));
+
+    let sentences = [
+        describe_unlogged_deaths(document),
+        describe_unlogged_starts(document).filter(|_| faults.is_empty()),
+        describe_quorum_loss(document, &cause.nodes, faults),
+    ];
+    cause.statement = Vec::from_iter(sentences.into_iter().flatten()).join(" ");
+
+    (!cause.events.is_empty() || !cause.statement.is_empty()).then_some(cause)
+}
+
+/// Returns whether an event is a death or a loss of contact that counts as a cause beside `faults`.
+fn is_causal_loss(document: &Document, event: &KeyEvent, faults: &[&Diagnosis]) -> bool {
+    if !matches!(event.kind, EventKind::Kill | EventKind::Crash | EventKind::Unreachable) {
+        return false;
+    }
+
+    faults.is_empty()
+        || (document.is_open_failure()
+            && event.nodes.iter().any(|node| is_loss_in_force(document, event, node, faults)))
+}
+
+/// Returns whether `loss` has taken `node` out of service, it is still out, and none of `faults` explains that.
+fn is_loss_in_force(document: &Document, loss: &KeyEvent, node: &str, faults: &[&Diagnosis]) -> bool {
+    let has_returned = document.now.iter().any(|status| status.node == node && status.displayed_state().is_available());
+
+    // The end of a server that was already out of service is a step of its repair, or of its failing start.
+    let mut events_of_node = chain_of(document).iter().filter(|event| event.nodes.iter().any(|name| name == node));
+    let previous = events_of_node.rfind(|event| event.at < loss.at && event.kind != EventKind::Unreachable);
+    let was_out = previous.is_some_and(|event| {
+        matches!(event.kind, EventKind::FailedStart | EventKind::FailedTransfer | EventKind::Vote)
+    });
+
+    let is_explained = faults.iter().any(|fault| explains_loss(fault, loss, node));
+    !has_returned && !was_out && !is_explained
+}
+
+/// Returns whether `fault` explains the `loss` of `node`. The peers see only that a node is gone, whereas a fault of
+/// that node, or of the network, shows why.
+fn explains_loss(fault: &Diagnosis, loss: &KeyEvent, node: &str) -> bool {
+    if loss.kind != EventKind::Unreachable {
+        return loss.is_noticed_death && fault.node.contains(node) && fault.source == Source::Status;
+    }
+
+    let is_cut_off = fault.tags.contains(&Tag::Departure)
+        || fault.fails.as_ref().is_some_and(|failed| failed.condition().needs_network);
+    is_cut_off || fault.node.contains(node)
+}
+
+/// Returns the reason for the last loss of quorum, if a node is still non-Primary, one of the `lost` nodes was among
+/// those that it missed, and none of `faults` gives that reason.
+fn describe_quorum_loss(document: &Document, lost: &[String], faults: &[&Diagnosis]) -> Option<String> {
+    let loss = document.history.quorum_losses.last()?;
+
+    let is_non_primary = document.now.iter().any(|node| node.state == OperationalState::NonPrimary);
+    let is_told = faults.iter().any(|fault| is_about_votes(fault) && fault.cause.contains(&loss.reason));
+    let has_lost_node = lost.iter().any(|node| loss.lost.contains(node));
+    (is_non_primary && !is_told && has_lost_node).then(|| loss.reason.clone())
+}
+
+/// Returns the events of the headline's incident that are no routine, and that none of `faults` tells.
+fn notable_events(document: &Document, faults: &[&Diagnosis]) -> Vec<KeyEvent> {
+    let chain = chain_of(document);
+    let has_bootstrap_fault = faults.iter().any(|fault| fault.tags.contains(&Tag::Bootstrap));
+    let is_untold_restart = |event: &KeyEvent| !has_bootstrap_fault && is_restart_of_last_member(document, event);
+
+    let mut events = Vec::new();
+    for (index, event) in chain.iter().enumerate() {
+        if is_untold_restart(event) {
+            let description = format!("{} as the last member, and started without a bootstrap", event.description);
+            events.push(KeyEvent { description, ..event.clone() });
+        } else if is_notable(document, event, index, faults) {
+            events.push(with_suspected_death(document, event));
+        }
+    }
+
+    events.dedup_by(|later, earlier| later.description == earlier.description);
+    combine_shutdowns(combine_crashes(events, chain), is_untold_restart)
+}
+
+/// Returns whether `event`, which is at `index` in the chain of the headline's incident, adds something to `faults`.
+fn is_notable(document: &Document, event: &KeyEvent, index: usize, faults: &[&Diagnosis]) -> bool {
+    // A loss of data or the length of a loop is a fact of its own, even if a fault explains it.
+    let is_long_loop = event.kind == EventKind::FailedTransfer && event.count >= MIN_FAILURES_IN_LOOP;
+    if event.kind == EventKind::DataLoss || is_long_loop {
+        return true;
+    }
+
+    let chain = chain_of(document);
+    let is_routine = event.importance() < 2
+        || begins_failed_restart(chain, index)
+        || index < installation_length(chain)
+        || (document.is_open_failure() && has_passed_without_effect(chain, index));
+
+    let explanation = event.diagnosis.and_then(|rank| document.diagnosis_with_rank(rank));
+    // The start of a fault that is not in force does not explain an open failure.
+    let is_past_fault = event.kind == EventKind::Fault && document.is_open_failure();
+    // Ending a server that has already failed is a reaction.
+    let is_reaction =
+        event.kind == EventKind::Kill && !event.is_host_failure && explanation.is_some_and(|death| death.follows_error);
+
+    let is_fault = |event: &KeyEvent| faults.iter().any(|fault| event.diagnosis == Some(fault.rank));
+    let is_told = is_fault(event) || event.caused_by.and_then(|cause| chain.get(cause)).is_some_and(is_fault);
+
+    !(is_routine || is_past_fault || is_reaction || is_told || is_repeated_fault(event, explanation, faults))
+}
+
+/// Returns a copy of an event. If it is a loss of contact that a death explains, its text is adjusted to that
+/// diagnosis.
+fn with_suspected_death(document: &Document, event: &KeyEvent) -> KeyEvent {
+    let mut event = event.clone();
+    if event.kind == EventKind::Unreachable
+        && let Some(explanation) = event.diagnosis.and_then(|rank| document.diagnosis_with_rank(rank))
+        && explanation.tags.contains(&Tag::ServerDeath)
+    {
+        if explanation.tags.contains(&Tag::PeerLost) {
+            // The description has all that a peer has seen.
+            event.reason = None;
+        } else {
+            event.description += " (dead or frozen)";
+        }
+    }
+    event
+}
+
+/// Says that Pacemaker has not tried to start the servers that are down, unless a diagnosis or its own state says why.
+fn describe_idle_pacemaker(document: &Document) -> Option<String> {
+    let nodes = &document.repairs.state.nodes;
+    if document.repairs.state.may_pacemaker_recover() {
+        return None;
+    }
+
+    let is_of_agent =
+        |diagnosis: &&Diagnosis| !diagnosis.is_resolved() && diagnosis.tags.contains(&Tag::PacemakerAgent);
+    let of_agent = Vec::from_iter(document.diagnoses.iter().filter(is_of_agent));
+    let has_member = nodes.iter().any(|node| node.condition.is_member() && !node.is_in_bootstrap_loop);
+    if may_agent_wait_for_positions(document) || !(of_agent.is_empty() || has_member) {
+        return None;
+    }
+
+    let mut names = nodes_held_by_pacemaker(document);
+    names.retain(|name| of_agent.iter().all(|diagnosis| !diagnosis.node.contains(name)));
+    if document.has_every_node_left() && names.len() == nodes.len() {
+        return Some(
+            "All servers were stopped in order, and Pacemaker has started none again. If no restart is in progress, the \
+             resource was probably disabled. Bans, standby or a stop of Pacemaker look the same; pcs status shows which."
+                .to_owned(),
+        );
+    }
+    if names.is_empty() {
+        return None;
+    }
+
+    let lacks_log = nodes.iter().any(|node| node.host.is_none() && names.contains(&node.name.as_str()));
+    let retried = nodes.iter().find(|node| node.condition == Condition::Joining || node.runs.failed_starts > 1);
+    let names = format_name_list(&names);
+    Some(match retried {
+        _ if lacks_log => format!(
+            "{names} did not rejoin, although Pacemaker normally restarts a server. The starts may fail, which only the \
+             missing log shows, or a ban, standby, maintenance mode or a stop of Pacemaker may prevent them; see pcs status."
+        ),
+        Some(other) => format!(
+            "Pacemaker has not started the server on {names} again. That start may be waiting for the attempts on {}. If \
+             not, pcs status shows a ban, standby, maintenance mode or a stopped Pacemaker.",
+            other.name
+        ),
+        None => format!(
+            "Pacemaker has not started the server on {names} again. Pacemaker may be stopped or in maintenance mode, the \
+             node in standby, or the resource disabled or banned; pcs status shows which."
+        ),
+    })
+}
+
+/// Returns whether the Pacemaker agent may only be waiting. It starts no server of a stopped cluster until all nodes
+/// have reported their positions.
+fn may_agent_wait_for_positions(document: &Document) -> bool {
+    let nodes = &document.repairs.state.nodes;
+    let have_all_stopped =
+        document.is_cluster_stopped() || (nodes.len() > 1 && document.headline_diagnosis().is_none());
+    nodes.iter().all(|node| !node.condition.accepts_connections()) && !have_all_stopped
+}
+
+/// Returns the names of the nodes whose servers Pacemaker may be keeping down.
+fn nodes_held_by_pacemaker(document: &Document) -> Vec<&str> {
+    let nodes = &document.repairs.state.nodes;
+    let is_managed = nodes.iter().flat_map(|node| &node.host).any(|host| host.platform.restarts_servers());
+    let departed = if is_managed && document.has_only_logs() { document.departed_members() } else { Vec::new() };
+
+    let held = nodes.iter().filter(|node| node.may_be_held() || departed.iter().any(|status| status.node == node.name));
+    held.map(|node| node.name.as_str()).collect()
+}
+
+/// Names the nodes that have probably died although no line says so, because no event or diagnosis can cite that.
+fn describe_unlogged_deaths(document: &Document) -> Option<String> {
+    let silent =
+        document.now.iter().filter(|node| node.missed_loss().is_some() && node.available_state_at_log_end().is_some());
+    let names = Vec::from_iter(silent.map(|node| node.node.as_str()));
+    (!names.is_empty() && document.has_only_logs()).then(|| {
+        format!(
+            "{} stopped logging without a shutdown, as after a power loss, a kill or a freeze.",
+            format_name_list(&names)
+        )
+    })
+}
+
+/// Names the servers whose start only their hosts show, if no node is in service.
+fn describe_unlogged_starts(document: &Document) -> Option<String> {
+    let waiting = document.repairs.state.nodes.iter().filter(|node| node.awaits_primary);
+    let mut names = Vec::from_iter(waiting.map(|node| node.name.as_str()));
+    names.retain(|name| document.now.iter().any(|status| status.node == *name && !status.awaits_primary()));
+    (!names.is_empty()).then(|| {
+        format!(
+            "The server on {} went down and was started again, which its log does not show. It has joined no primary component.",
+            format_name_list(&names)
+        )
+    })
+}
+
+/// Returns whether a diagnosis is no failure yet, but FIX repairs it, or it is in the way of a node that has to join.
+fn hinders_recovery(document: &Document, diagnosis: &Diagnosis) -> bool {
+    if diagnosis.effect.is_some() || diagnosis.is_resolved() {
+        return false;
+    }
+    let is_rebuilt =
+        |name: &str| document.repairs.state.nodes.iter().any(|node| node.name == name && node.unique.is_some());
+    let mut obstacles =
+        document.repairs.obstacles.iter().filter(|obstacle| {
+            obstacle.check_id == diagnosis.rule && diagnosis.nodes().all(|node| obstacle.is_on(node))
+        });
+    obstacles.any(|obstacle| {
+        document.fix.as_ref().is_some_and(|fix| fix.repairs(obstacle))
+            || !obstacle.keeps_out.is_empty()
+            || diagnosis.nodes().all(is_rebuilt)
+    })
+}
+
+/// Returns the number of events up to the bootstrap that created the cluster. They are the usual steps of an installation.
+fn installation_length(chain: &[KeyEvent]) -> usize {
+    let is_first =
+        |event: &KeyEvent| event.kind == EventKind::Bootstrap && event.seqno == Some(0) && !event.endangers_data;
+    chain.iter().position(is_first).map_or(0, |index| index + 1)
+}
+
+/// Returns whether an event is the loss, shutdown or failed start of nodes that have returned since, and brought nothing
+/// else about.
+fn has_passed_without_effect(chain: &[KeyEvent], index: usize) -> bool {
+    let later = &chain[index + 1..];
+    let has_returned = |node| {
+        later
+            .iter()
+            .any(|event| matches!(event.kind, EventKind::Return | EventKind::Bootstrap) && event.nodes.contains(node))
+    };
+    let is_restart =
+        chain[index].kind == EventKind::Stop && later.iter().all(|event| event.kind != EventKind::Bootstrap);
+    (matches!(chain[index].kind, EventKind::Unreachable | EventKind::FailedStart | EventKind::Abort) || is_restart)
+        && chain[index].nodes.iter().all(has_returned)
+        && later.iter().all(|event| event.caused_by != Some(index))
+}
+
+/// Returns whether an event is only another failed start of nodes whose fault is listed. To its peers, a server that aborts
+/// during its start becomes unreachable.
+fn is_repeated_fault(event: &KeyEvent, explanation: Option<&Diagnosis>, faults: &[&Diagnosis]) -> bool {
+    let is_after =
+        |fault: &Diagnosis| fault.began.is_some_and(|began| Some(began) <= event.at.map(ReportTimestamp::instant));
+    let is_explained_by = |fault: &Diagnosis| match event.kind {
+        EventKind::FailedStart => true,
+        EventKind::Abort | EventKind::Unreachable => is_after(fault),
+        _ => false,
+    };
+    let has_fault = |node: &String| faults.iter().any(|fault| fault.node.contains(node) && is_explained_by(fault));
+    let is_outdated =
+        explanation.is_some_and(Diagnosis::is_resolved) && faults.iter().all(|fault| !fault.is_resolved());
+    (event.reason.is_none() || is_outdated) && event.nodes.iter().all(has_fault)
+}
+
+/// Tells the crash loop of a node in one event. Its `chain` has each cycle as a crash, a failed start or a loss of contact,
+/// depending on how far the server got, so none of those counts is that of the loop.
+fn combine_crashes(events: Vec<KeyEvent>, chain: &[KeyEvent]) -> Vec<KeyEvent> {
+    let loops = chain.iter().filter(|event| event.kind == EventKind::Crash && event.count > 1);
+    let looping = BTreeSet::from_iter(loops.flat_map(|event| &event.nodes));
+    let is_cycle = |event: &KeyEvent| {
+        matches!(event.kind, EventKind::Crash | EventKind::FailedStart | EventKind::Unreachable)
+            && event.nodes.iter().all(|node| looping.contains(node))
+    };
+
+    let (mut combined, mut told) = (Vec::new(), BTreeSet::new());
+    for mut event in events {
+        // The process list was taken between two cycles.
+        if event.kind == EventKind::Kill && !event.is_host_failure && event.nodes.iter().all(|node| told.contains(node))
+        {
+            continue;
+        }
+        if is_cycle(&event) {
+            event.nodes.retain(|node| event.kind == EventKind::Crash && told.insert(node.clone()));
+            let Some(node) = event.nodes.first() else { continue };
+            event.at =
+                chain.iter().find(|first| is_cycle(first) && first.nodes.contains(node)).and_then(|first| first.at);
+            let names = format_name_list(&Vec::from_iter(event.nodes.iter().map(String::as_str)));
+            (event.description, event.count) = (format!("{names} kept starting and crashing"), event.count.max(2));
+        }
+        combined.push(event);
+    }
+
+    if !told.is_empty() {
+        combined.sort_by_key(|event| event.at.map(ReportTimestamp::truncated_to_second));
+    }
+    combined
+}
+
+/// Tells shutdowns that follow each other closely in one event, which keeps their order. One that
+/// `is_separate` selects keeps its own description.
+fn combine_shutdowns(events: Vec<KeyEvent>, is_separate: impl Fn(&KeyEvent) -> bool) -> Vec<KeyEvent> {
+    let are_in_turn = |earlier: &KeyEvent, later: &KeyEvent| {
+        let gap = earlier.at.zip(later.at).map(|(earlier, later)| later.instant() - earlier.instant());
+        (earlier.kind, later.kind) == (EventKind::Stop, EventKind::Stop)
+            && gap.is_some_and(|gap| gap <= SAME_EVENT_WINDOW)
+            && earlier.nodes != later.nodes
+            && !is_separate(earlier)
+            && !is_separate(later)
+    };
+
+    let mut combined = Vec::new();
+    for run in events.chunk_by(are_in_turn) {
+        let mut event = run[0].clone();
+        if run.len() > 1 {
+            let names = Vec::from_iter(run.iter().flat_map(|stop| &stop.nodes).map(String::as_str));
+            event.description = format!("{} were shut down", format_name_list(&names));
+            let last_of = |stop: &KeyEvent| stop.until.filter(|_| stop.count == 1).or(stop.at);
+            (event.until, event.count) = (run.iter().filter_map(last_of).max(), 1);
+            event.nodes = run.iter().flat_map(|stop| stop.nodes.clone()).collect();
+        }
+        combined.push(event);
+    }
+    combined
+}
+
+/// Returns whether an event is a shutdown that a failed start or another fault of the same node follows directly.
+fn begins_failed_restart(chain: &[KeyEvent], index: usize) -> bool {
+    let is_restart = |next: &KeyEvent| {
+        matches!(next.kind, EventKind::FailedStart | EventKind::Fault) && next.nodes == chain[index].nodes
+    };
+    // The last of several shutdowns shows which node has the newest data.
+    let follows_shutdown = chain[..index].last().is_some_and(|previous| previous.kind == EventKind::Stop);
+    chain[index].kind == EventKind::Stop && !follows_shutdown && chain.get(index + 1).is_some_and(is_restart)
+}
+
+/// Returns whether a shutdown has begun the open outage of the cluster, and its node has only tried to join since.
+fn is_restart_of_last_member(document: &Document, stop: &KeyEvent) -> bool {
+    let nodes = &document.repairs.state.nodes;
+    stop.kind == EventKind::Stop
+        && document.cluster_outage.is_some_and(|outage| outage.to.is_none() && Some(outage.from) == stop.at)
+        && nodes.iter().any(|node| {
+            stop.nodes == [node.name.as_str()]
+                && node.last_service == LastService::LastMember
+                && node.runs.failed_starts > 0
+                && !node.runs.has_tried_bootstrap
+        })
+}
+
+/// Returns whether a fault is a loss of quorum, or the loss of members.
+fn is_about_votes(fault: &Diagnosis) -> bool {
+    (fault.source == Source::Model && fault.role != Some(Role::Cause))
+        || fault.tags.iter().any(|tag| matches!(tag, Tag::QuorumArithmetic | Tag::Departure | Tag::ServerDeath))
+}
