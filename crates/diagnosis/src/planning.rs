@@ -6,7 +6,7 @@ use galera_rca_document::headline::CheckRef;
 use galera_rca_document::recovery::RecoverySummary;
 use galera_rca_document::{CheckResult, CommandKind, Diagnosis, DiagnosisCheck, Document, Source};
 use galera_rca_plan::bootstrap::answer::objection_of_plan;
-use galera_rca_plan::fault::{Check, Fault, Requirement};
+use galera_rca_plan::fault::{Check, OpenFault, Requirement};
 use galera_rca_plan::state::Node;
 use galera_rca_plan::{Action, ClusterState, FixOutline, Repairs, plan, success_check};
 use galera_rca_rules::schema::{CheckSubject, RemedyKind, Risk, RunOn, Severity};
@@ -99,14 +99,14 @@ fn add_repairs(document: &mut Document, open: OpenFaults, observed: &ClusterStat
 }
 
 /// Places a fault on the `observed` cluster, and gives it the checks and the title of its diagnosis.
-fn place_fault(fault: Fault, diagnosis: Option<&Diagnosis>, observed: &ClusterState) -> Fault {
+fn place_fault(fault: OpenFault, diagnosis: Option<&Diagnosis>, observed: &ClusterState) -> OpenFault {
     // Only the diagnosis knows which of its checks the inputs have answered.
     let checks = diagnosis.into_iter().flat_map(|diagnosis| &diagnosis.verify);
     let checks = checks.filter_map(|check| to_check(check, observed)).collect();
 
     // The chain of the incident may have given it a more exact title.
     let title = diagnosis.map_or(&fault.title, |diagnosis| &diagnosis.title).clone();
-    Fault { checks, title, ..fault.placed(observed) }
+    OpenFault { checks, title, ..fault.placed(observed) }
 }
 
 /// Returns the FIX of one diagnosis. `outline` is that of the plan, if there is one.
@@ -114,7 +114,7 @@ fn fix_for(
     diagnosis: &Diagnosis,
     outline: Option<&FixOutline>,
     repairs: &Repairs,
-    open_faults: &[Fault],
+    open_faults: &[OpenFault],
     observed: &ClusterState,
 ) -> Option<FixOutline> {
     if diagnosis.is_resolved() {
@@ -224,7 +224,7 @@ fn is_subject_collected(check: &DiagnosisCheck, nodes: &[&Node], document: &Docu
 }
 
 /// Returns whether a check may work on its `nodes`, and its result may change the FIX of `fault`.
-fn is_worth_running(check: &Check, nodes: &[&Node], fault: Option<&Fault>, state: &ClusterState) -> bool {
+fn is_worth_running(check: &Check, nodes: &[&Node], fault: Option<&OpenFault>, state: &ClusterState) -> bool {
     if nodes.is_empty() {
         return true;
     }

@@ -13,7 +13,7 @@ use crate::state::{ClusterState, Condition, Node};
 
 /// An open fault, with the steps that the planner does not generate itself. All text and names are escaped.
 #[derive(Clone, Debug, Default)]
-pub struct Fault {
+pub struct OpenFault {
     /// The rank of its diagnosis, starting at 1.
     pub rank: usize,
     pub title: String,
@@ -276,7 +276,7 @@ impl RemedyStep {
     }
 }
 
-impl Fault {
+impl OpenFault {
     /// Returns the repair that the result of `check` on `node` can rule out, or `None` if that result changes nothing.
     pub fn repair_decided_by(&self, check: &Check, node: Option<&Node>) -> Option<&RemedyStep> {
         let is_known = self.remedies.iter().any(|remedy| remedy.repair.is_some())
@@ -300,7 +300,7 @@ impl Check {
     }
 }
 
-impl Fault {
+impl OpenFault {
     /// Returns the fault with each of its remedies on the nodes of `cluster`; see [`RemedyStep::placed`].
     #[must_use]
     pub fn placed(self, cluster: &ClusterState) -> Self {

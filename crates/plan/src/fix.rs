@@ -11,7 +11,7 @@ use galera_rca_text::quote::node_argument;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::fault::{Fault, RemedyStep};
+use super::fault::{OpenFault, RemedyStep};
 use super::numbering::{is_same_operation, number_steps};
 use super::placeholders::may_have_placeholder;
 use super::planner::request_for_cause;
@@ -171,7 +171,7 @@ impl FixOutline {
     }
 
     /// Outlines the repairs of a fault that no plan covers, or else its first advice that operates no server.
-    pub fn of_fault(state: &ClusterState, fault: &Fault) -> Option<Self> {
+    pub fn of_fault(state: &ClusterState, fault: &OpenFault) -> Option<Self> {
         let is_safe =
             |remedy: &&RemedyStep| remedy.risk != Risk::DataLoss && !remedy.kind.is_left_to_planner(remedy.risk);
         let mut safe = fault.remedies.iter().filter(is_safe);

@@ -25,7 +25,7 @@ use galera_rca_text::prose::capitalized;
 
 pub(crate) use self::evidence::{OpenQuestion, request_for_cause};
 use super::bootstrap::NO_NODE_TO_BOOTSTRAP;
-use super::fault::{Basis, Check, Fault, Recurrence, RemedyStep, Requirement};
+use super::fault::{Basis, Check, OpenFault, Recurrence, RemedyStep, Requirement};
 use super::safety::must_stop_arbitrator;
 use super::state::{
     ClusterState, Condition, KeepBasis, LastService, LastTransfer, Node, Origin, Position, Side, Suspicion, UniqueData,
@@ -309,7 +309,7 @@ impl Situation {
         matches!(self, Self::Running | Self::PresumedRunning)
     }
 
-    fn of(state: &ClusterState, faults: &[Fault], nodes: &[Node]) -> Self {
+    fn of(state: &ClusterState, faults: &[OpenFault], nodes: &[Node]) -> Self {
         let has = |condition| nodes.iter().any(|node| node.condition == condition);
         let has_trusted = |condition| nodes.iter().any(|node| node.condition == condition && node.unique.is_none());
         let is_in_last_view = |node: &Node| node.condition == Condition::PresumedMember && !node.has_left_earlier();
@@ -353,7 +353,7 @@ impl Situation {
 }
 
 /// Returns whether a node that is unreachable or starting suggests a primary component that the evidence does not show.
-fn may_be_running(state: &ClusterState, faults: &[Fault], nodes: &[Node]) -> bool {
+fn may_be_running(state: &ClusterState, faults: &[OpenFault], nodes: &[Node]) -> bool {
     // A node whose own log shows that it has failed is not the primary component.
     let is_out_of_sight =
         |node: &Node| node.condition == Condition::Unreachable && !(node.needs.restart && node.host.is_some());
@@ -429,7 +429,7 @@ fn can_recover(state: &ClusterState, nodes: &[Node]) -> bool {
 #[derive(Clone)]
 struct Planner<'a> {
     state: &'a ClusterState,
-    faults: &'a [Fault],
+    faults: &'a [OpenFault],
     /// What the files show to be in the way of a start. The repairs are inserted after the planner has finished.
     known_obstacles: &'a [Obstacle],
     steps: Steps<'a>,
@@ -486,7 +486,7 @@ impl<'a> Planner<'a> {
         // Service comes first, so whatever its return does not need waits until the cluster runs again.
         let first = self.node_that_restores_service();
         let open_faults = self.faults.iter().filter(|fault| !fault.is_corrected);
-        let (urgent, later): (Vec<&Fault>, Vec<&Fault>) = open_faults.partition(|fault| match &first {
+        let (urgent, later): (Vec<&OpenFault>, Vec<&OpenFault>) = open_faults.partition(|fault| match &first {
             Some(node) => self.is_needed_to_bootstrap(fault, node),
             None => !self.can_wait_for_quorum(fault),
         });
@@ -820,7 +820,7 @@ impl<'a> Planner<'a> {
     }
 
     /// Returns whether the plan restores the quorum, and a fault asks only for an investigation.
-    fn can_wait_for_quorum(&self, fault: &Fault) -> bool {
+    fn can_wait_for_quorum(&self, fault: &OpenFault) -> bool {
         let has_kind = |kind| fault.remedies.iter().any(|remedy| remedy.kind == kind);
         matches!(self.situation, Situation::QuorumLost | Situation::Recovering)
             && !self.is_left_to_manager()
@@ -829,7 +829,7 @@ impl<'a> Planner<'a> {
     }
 
     /// Returns whether a fault may keep `first` from starting, or keep another node's position from being checked.
-    fn is_needed_to_bootstrap(&self, fault: &Fault, first: &Node) -> bool {
+    fn is_needed_to_bootstrap(&self, fault: &OpenFault, first: &Node) -> bool {
         let runs_server = |name: &String| {
             let repeats_recovery =
                 |node: &Node| matches!(node.position, Position::Recovered(_)) && !node.runs.ends_with_recovery;
@@ -881,7 +881,7 @@ impl<'a> Planner<'a> {
 
     /// Returns whether the repairs precede the check of a doubtful primary component, which may well fail. They are needed
     /// whatever its result, but must not let a node join a cluster that may lack its data.
-    fn can_repair_before_check(&self, faults: &[&Fault]) -> bool {
+    fn can_repair_before_check(&self, faults: &[&OpenFault]) -> bool {
         let Some(doubtful) = self.doubtful_primary() else { return false };
         let needs_cluster =
             |fix: &RemedyStep| fix.kind == RemedyKind::Fix && (fix.is_online || fix.risk == Risk::DataLoss);
@@ -903,7 +903,7 @@ impl<'a> Planner<'a> {
         self.push(Step { stage, ..check });
     }
 
-    fn confirm(&mut self, faults: &[&Fault]) {
+    fn confirm(&mut self, faults: &[&OpenFault]) {
         let mut investigated: Vec<String> = Vec::new();
         for fault in faults {
             if !self.needs_confirmation(fault) {
@@ -919,7 +919,7 @@ impl<'a> Planner<'a> {
     }
 
     /// Returns whether the checks and investigations of a fault can show more than the files and the plan do.
-    fn needs_confirmation(&self, fault: &Fault) -> bool {
+    fn needs_confirmation(&self, fault: &OpenFault) -> bool {
         // The plan itself compares the positions or the data, which is all that the checks of such a fault ask for.
         let is_settled_by_plan = matches!(self.situation, Situation::Stopped | Situation::HostsMissing)
             && fault.has_remedy(RemedyKind::Bootstrap)
@@ -931,7 +931,7 @@ impl<'a> Planner<'a> {
     }
 
     /// Returns the steps of the first usable check of a fault. Checks that need an optional program come last.
-    fn best_confirmation(&self, fault: &Fault) -> Vec<Step> {
+    fn best_confirmation(&self, fault: &OpenFault) -> Vec<Step> {
         let mut checks: Vec<&Check> = fault.checks.iter().collect();
         checks.sort_by_key(|check| check.optional_program.is_some());
 
@@ -941,7 +941,7 @@ impl<'a> Planner<'a> {
 
     /// Plans the searches for the cause of a fault, and returns the nodes that they examine. `investigated` are the
     /// nodes that are examined for earlier faults.
-    fn investigate(&mut self, fault: &Fault, investigated: &[String]) -> Vec<String> {
+    fn investigate(&mut self, fault: &OpenFault, investigated: &[String]) -> Vec<String> {
         let steps = self.steps;
         let mut examined = Vec::new();
 
@@ -968,7 +968,7 @@ impl<'a> Planner<'a> {
 
     /// Returns whether an investigation concerns the loser of a vote. The model has read the vote already, and the plan
     /// is based on its result.
-    fn is_settled_by_vote(&self, fault: &Fault, investigation: &RemedyStep) -> bool {
+    fn is_settled_by_vote(&self, fault: &OpenFault, investigation: &RemedyStep) -> bool {
         let has_lost_vote = |node: &Node| matches!(node.reason(), Some(Reason::LostVote { .. }));
         let is_on_loser = self.nodes.iter().any(|node| investigation.nodes.contains(&node.name) && has_lost_vote(node));
 
@@ -976,7 +976,7 @@ impl<'a> Planner<'a> {
     }
 
     /// Returns whether a node of a fault is absent, and a start is all that the nodes of that fault need.
-    fn needs_only_start(&self, fault: &Fault) -> bool {
+    fn needs_only_start(&self, fault: &OpenFault) -> bool {
         if fault.has_remedy(RemedyKind::Fix) || fault.is_inconsistency {
             return false;
         }
@@ -990,7 +990,7 @@ impl<'a> Planner<'a> {
     }
 
     /// Returns the steps that run `check` on the nodes where it works as printed, and where its result can change the plan.
-    fn confirmation(&self, fault: &Fault, check: &Check) -> Vec<Step> {
+    fn confirmation(&self, fault: &OpenFault, check: &Check) -> Vec<Step> {
         // The first fault is the title of the plan.
         let other_title = (self.faults.first().map(|first| first.rank) != Some(fault.rank)).then_some(&*fault.title);
         let confirm = |name: Option<&str>| {
@@ -1015,7 +1015,7 @@ impl<'a> Planner<'a> {
     }
 
     /// Repairs `faults`, and removes what keeps the selected nodes from joining.
-    fn fix(&mut self, faults: &[&Fault], is_selected: impl Fn(&Node) -> bool) {
+    fn fix(&mut self, faults: &[&OpenFault], is_selected: impl Fn(&Node) -> bool) {
         self.remove_bootstrap_settings(&is_selected);
         // A repair could bring the two sides together, and the server would then make the choice.
         if self.situation == Situation::Undecided && !self.state.is_comparison {
@@ -1050,7 +1050,7 @@ impl<'a> Planner<'a> {
         let has_left =
             |name: &String| state.nodes.iter().any(|node| node.name == *name && node.condition == Condition::Detached);
         let is_needed =
-            |fault: &&Fault| fault.difference.is_some() || (fault.is_shortage && fault.nodes.iter().all(has_left));
+            |fault: &&OpenFault| fault.difference.is_some() || (fault.is_shortage && fault.nodes.iter().all(has_left));
 
         for fault in self.faults.iter().filter(is_needed) {
             for fix in self.fixes_of(fault) {
@@ -1080,7 +1080,7 @@ impl<'a> Planner<'a> {
     }
 
     /// Makes the running servers among `changed` load the TLS files that the fixes of `fault` have replaced.
-    fn reload_tls_files(&mut self, fault: &Fault, changed: &[String]) {
+    fn reload_tls_files(&mut self, fault: &OpenFault, changed: &[String]) {
         let keeps_running = |node: &Node| node.condition.is_member() || node.condition == Condition::NonPrimary;
         for node in self.select(|node| keeps_running(node) && changed.contains(&node.name)) {
             self.push_fix(self.steps.reload_tls(&node));
@@ -1162,7 +1162,7 @@ impl<'a> Planner<'a> {
 
     /// Returns the fixes of a fault, with their alternatives as branches. Those that need a primary component are
     /// postponed if there is none.
-    fn fixes_of(&mut self, fault: &Fault) -> Vec<Step> {
+    fn fixes_of(&mut self, fault: &OpenFault) -> Vec<Step> {
         let steps = self.steps;
         let mut fixes: Vec<Step> = Vec::new();
 
@@ -1686,7 +1686,7 @@ impl<'a> Planner<'a> {
     fn wait_for_start(&mut self, node: &Node) -> Step {
         let (steps, name) = (self.steps, &node.name);
         let fixes = Vec::from_iter(self.fixes_after_failed_transfer.extract_if(.., |fix| fix.nodes.contains(name)));
-        let asks_for_start = |fault: &Fault| {
+        let asks_for_start = |fault: &OpenFault| {
             fault.edits_options_of(name) || (fault.recurrence == Recurrence::Timeout && fault.nodes.contains(name))
         };
         if fixes.is_empty() && !node.needs.restart && !self.faults.iter().any(asks_for_start) {
@@ -1876,7 +1876,7 @@ impl<'a> Planner<'a> {
     /// Returns whether an inconsistency of unknown origin may outlast the plan, because no node is rebuilt.
     fn may_leave_differences(&self) -> bool {
         let has_rebuild = self.planned.iter().any(|step| step.action == Action::MoveDataAside);
-        let may_still_differ = |fault: &Fault| fault.is_inconsistency && fault.difference.is_none();
+        let may_still_differ = |fault: &OpenFault| fault.is_inconsistency && fault.difference.is_none();
 
         !has_rebuild && !self.state.is_comparison && self.faults.iter().any(may_still_differ)
     }

@@ -5,7 +5,7 @@ use galera_rca_readiness::Obstacle;
 use galera_rca_rules::schema::{FollowUp, RemedyKind, Risk};
 
 use crate::NodeRole;
-use crate::fault::{Basis, DataDifference, Fault, Recurrence, RemedyStep, Start};
+use crate::fault::{Basis, DataDifference, OpenFault, Recurrence, RemedyStep, Start};
 use crate::state::{ClusterState, Condition, KeepBasis, LastService, LastTransfer, Node, Suspicion};
 
 /// The input of the planner: the faults to repair, and the cluster as they qualify it.
@@ -15,7 +15,7 @@ pub struct Repairs {
     /// is out of service.
     pub state: ClusterState,
     /// Most important first.
-    pub faults: Vec<Fault>,
+    pub faults: Vec<OpenFault>,
     /// What the files show to be in the way of a start, whether or not one of the faults reports it.
     pub obstacles: Vec<Obstacle>,
     /// The members that must keep running until the TLS files are repaired.
@@ -33,9 +33,10 @@ impl Repairs {
     }
 
     /// Combines the `observed` state with the open `faults`, which must be in rank order.
-    pub fn new(observed: &ClusterState, faults: Vec<Fault>) -> Self {
+    pub fn new(observed: &ClusterState, faults: Vec<OpenFault>) -> Self {
         let mut repairs = Self::none(observed);
-        let (failures, warnings): (Vec<Fault>, Vec<Fault>) = faults.into_iter().partition(|fault| fault.is_failure);
+        let (failures, warnings): (Vec<OpenFault>, Vec<OpenFault>) =
+            faults.into_iter().partition(|fault| fault.is_failure);
         for node in &mut repairs.state.nodes {
             assess_start(node, observed, &failures);
         }
@@ -63,7 +64,7 @@ impl Repairs {
 
     /// Returns whether the fix for a failed transfer is meant for a joiner that is a member. The transfer was then that of
     /// another node with the same name, or is over.
-    fn concerns_synced_joiner(&self, fault: &Fault) -> bool {
+    fn concerns_synced_joiner(&self, fault: &OpenFault) -> bool {
         let Some(fix) = fault.remedies.iter().find(|remedy| remedy.kind == RemedyKind::Fix) else { return false };
         let is_member = |name: &String| {
             self.state.nodes.iter().any(|node| node.name == *name && node.condition == Condition::Member)
@@ -72,7 +73,7 @@ impl Repairs {
     }
 
     /// Adds a fault, together with its prevention advice and what its remedies demand of the nodes.
-    fn add(&mut self, mut fault: Fault) {
+    fn add(&mut self, mut fault: OpenFault) {
         self.drop_settled_remedies(&mut fault);
         self.schedule_starts(&mut fault);
         self.schedule_arbitrator_restarts(&fault);
@@ -93,7 +94,7 @@ impl Repairs {
     }
 
     /// Removes the remedies that are obsolete because nodes were given up, or because the data to keep is chosen.
-    fn drop_settled_remedies(&self, fault: &mut Fault) {
+    fn drop_settled_remedies(&self, fault: &mut OpenFault) {
         let state = &self.state;
         let is_lost = |name: &String| state.choices.without.contains(name);
         fault.remedies.retain(|remedy| remedy.nodes.is_empty() || !remedy.nodes.iter().all(is_lost));
@@ -120,7 +121,7 @@ impl Repairs {
 
     /// Marks the nodes that must be started after the remedies of a fault. A remedy no longer mentions a start that has
     /// a step of its own.
-    fn schedule_starts(&mut self, fault: &mut Fault) {
+    fn schedule_starts(&mut self, fault: &mut OpenFault) {
         let known_nodes = if fault.are_nodes_known { &fault.nodes[..] } else { &[] };
         for remedy in fault.remedies.iter_mut().filter(|remedy| remedy.kind != RemedyKind::Prevention) {
             if let Some(then) = &remedy.then
@@ -132,7 +133,7 @@ impl Repairs {
     }
 
     /// Marks the arbitrators that a remedy of the fault starts or restarts.
-    fn schedule_arbitrator_restarts(&mut self, fault: &Fault) {
+    fn schedule_arbitrator_restarts(&mut self, fault: &OpenFault) {
         let has_start = |remedy: &&RemedyStep| remedy.kind == RemedyKind::Restart || remedy.then.is_some();
         for remedy in fault.remedies.iter().filter(has_start) {
             for arbitrator in self.state.arbitrators.iter_mut().filter(|node| remedy.nodes.contains(&node.name)) {
@@ -223,7 +224,7 @@ impl Repairs {
     }
 
     /// Records what the remedies of a failure say about the nodes: which need a restart, and whose data must go.
-    fn apply_remedies(&mut self, fault: &Fault) {
+    fn apply_remedies(&mut self, fault: &OpenFault) {
         let nodes = &mut self.state.nodes;
         // Which node has other data follows from votes and views, and not from who logged the error.
         let is_divergence_known = nodes.iter().any(|node| node.unique.is_some());
@@ -264,7 +265,7 @@ impl Repairs {
 fn suspicion_of(
     node: &Node,
     kind: RemedyKind,
-    fault: &Fault,
+    fault: &OpenFault,
     is_divergence_known: bool,
     has_milder_remedy: bool,
 ) -> Suspicion {
@@ -284,7 +285,7 @@ fn suspicion_of(
 }
 
 /// Records whether the start of a node fails, must be repeated, or cannot succeed with the files that it has.
-fn assess_start(node: &mut Node, observed: &ClusterState, failures: &[Fault]) {
+fn assess_start(node: &mut Node, observed: &ClusterState, failures: &[OpenFault]) {
     let is_at_fault = node.unique.is_some() || failures.iter().any(|fault| fault.nodes.contains(&node.name));
     // A server may run without Galera on purpose.
     if node.last_service == LastService::Standalone && !is_at_fault {
@@ -309,7 +310,7 @@ fn presume_out_of_service(node: &mut Node) {
 }
 
 /// Returns whether the start of a node fails and may be repeated. The time that a start has taken is never a reason.
-fn is_failing_to_start(node: &Node, is_at_fault: bool, failures: &[Fault]) -> bool {
+fn is_failing_to_start(node: &Node, is_at_fault: bool, failures: &[OpenFault]) -> bool {
     let failed_starts = node.runs.failed_starts;
     match node.condition {
         // A live probe may fall into the pause before the first automatic restart. A start that is requested during
@@ -324,7 +325,7 @@ fn is_failing_to_start(node: &Node, is_at_fault: bool, failures: &[Fault]) -> bo
 }
 
 /// Returns whether the start that is in progress on a node will fail.
-fn will_current_start_fail(node: &Node, failures: &[Fault]) -> bool {
+fn will_current_start_fail(node: &Node, failures: &[OpenFault]) -> bool {
     if node.is_volume_too_small() {
         return true;
     }
@@ -343,7 +344,7 @@ fn will_current_start_fail(node: &Node, failures: &[Fault]) -> bool {
 }
 
 /// Returns whether a fault shows that the start that is in progress on `node` will fail.
-fn ends_start(fault: &Fault, node: &Node) -> bool {
+fn ends_start(fault: &OpenFault, node: &Node) -> bool {
     let is_related = fault.nodes.contains(&node.name) || fault.observed_by.contains(&node.name);
     let is_of_this_start =
         is_related && node.runs.started_at.is_some_and(|start| fault.last_seen >= Some(start.trunc_subsecs(0)));
@@ -366,7 +367,7 @@ fn ends_start(fault: &Fault, node: &Node) -> bool {
 
 /// Returns whether a fault shows that the running transfer to `joiner` will fail. That takes a line about this attempt, or
 /// an earlier failure that is certain to recur and that this attempt has not got past.
-fn ends_transfer(fault: &Fault, joiner: &Node) -> bool {
+fn ends_transfer(fault: &OpenFault, joiner: &Node) -> bool {
     let LastTransfer::Running { requested_at, has_outlasted_failures } = joiner.last_transfer else { return false };
     let is_logged_by = |name: &String, since: Option<NaiveDateTime>| {
         fault.observed_by.contains(name)

@@ -10,7 +10,7 @@ use galera_rca_model::cluster::data_history::Reason;
 use galera_rca_model::cluster::last_view::LastView;
 use galera_rca_model::cluster::live::UnitState;
 use galera_rca_model::cluster::runs::{LastRun, ServerRuns};
-use galera_rca_plan::fault::{Fault, RemedyStep};
+use galera_rca_plan::fault::{OpenFault, RemedyStep};
 use galera_rca_plan::host::Host;
 use galera_rca_plan::state::{
     Condition, LastService, LastTransfer, Needs, Node, Origin, Position, Side, Suspicion, UniqueData,
@@ -361,7 +361,7 @@ fn any_state() -> impl Strategy<Value = Repairs> {
             is_online: has_lost_node,
             ..RemedyStep::new(*kind, Risk::Low, format!("Do not skip this {kind:?}."))
         };
-        let fault = Fault { rank: 1, remedies: kinds.iter().map(to_remedy).collect(), ..Fault::default() };
+        let fault = OpenFault { rank: 1, remedies: kinds.iter().map(to_remedy).collect(), ..OpenFault::default() };
         let state = ClusterState {
             bootstrap: name(bootstrap),
             state_uuid: Some("history".to_owned()),
@@ -632,7 +632,8 @@ fn an_alternative_is_announced_once() {
         nodes: vec![Node { name: "db1".to_owned(), condition: Condition::Member, ..Node::default() }],
         ..ClusterState::default()
     };
-    let plan = plan(&state, &Repairs::new(&state, vec![Fault { remedies, ..Fault::default() }])).expect("a plan");
+    let plan =
+        plan(&state, &Repairs::new(&state, vec![OpenFault { remedies, ..OpenFault::default() }])).expect("a plan");
     let fix = plan.steps.iter().find(|step| step.action == Action::Fix).expect("a fix");
     assert_eq!(fix.branches[0].text, "Alternative:");
     assert_eq!(fix.branches[0].steps[0].text, "Use another port.");

@@ -8,7 +8,7 @@ use std::process::{Command, Stdio};
 use galera_rca_model::cluster::runs::ServerRuns;
 use galera_rca_model::cluster::sizes::TransferSizes;
 use galera_rca_node::state_file::NIL_STATE_UUID;
-use galera_rca_plan::fault::Fault;
+use galera_rca_plan::fault::OpenFault;
 use galera_rca_plan::host::{BootstrapSetting, BootstrapSettingKind, Host};
 use galera_rca_plan::procedure::without_evidence;
 use galera_rca_plan::state::{Condition, Node, Origin, Side, UniqueData};
@@ -416,7 +416,7 @@ fn a_transfer_that_makes_progress_is_stopped_only_if_it_cannot_fit() {
         let runs = ServerRuns { failed_starts: 5, ..ServerRuns::default() };
         let joiner = Node { transfer, runs, ..node("db2", Condition::Joining) };
         let state = ClusterState { nodes: vec![node("db1", Condition::Member), joiner], ..ClusterState::default() };
-        let fault = Fault { is_failure: true, nodes: vec!["db2".to_owned()], ..Fault::default() };
+        let fault = OpenFault { is_failure: true, nodes: vec!["db2".to_owned()], ..OpenFault::default() };
         let steps = plan(&state, &Repairs::new(&state, vec![fault])).expect("a plan").steps;
         !nodes_of(&steps, Action::Stop).is_empty()
     };

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use galera_rca_document::{ConfidenceLevel, Diagnosis, Source};
-use galera_rca_plan::fault::{self, Basis, Recurrence, RemedyStep};
+use galera_rca_plan::fault::{Basis, OpenFault, Recurrence, RemedyStep};
 use galera_rca_readiness::Obstacle;
 use galera_rca_rules::schema::{RemedyKind, ResolvedBy, Risk, Role, Severity};
 use galera_rca_rules::tables::{TakesEffect, procedures_against};
@@ -17,9 +17,9 @@ use crate::group::faults::Fault;
 #[derive(Debug, Default)]
 pub(crate) struct OpenFaults {
     /// Every open fault with all of its remedies, in rank order.
-    pub all: Vec<fault::Fault>,
+    pub all: Vec<OpenFault>,
     /// The faults that the plan repairs, with the remedies that it may use.
-    pub planned: Vec<fault::Fault>,
+    pub planned: Vec<OpenFault>,
     /// The failures that `--min-severity` hides. They are ranked after the last diagnosis of the document.
     pub unlisted: Vec<Diagnosis>,
     pub obstacles: Vec<Obstacle>,
@@ -118,9 +118,9 @@ fn independent_faults<'f, 'a>(faults: &'f [Fault<'a>], min_severity: Severity) -
 }
 
 /// Returns what the planner decides on, or `None` if the fault is over. [`add`] supplies the sentences.
-pub(super) fn describe(fault: &Fault<'_>, rank: usize) -> Option<fault::Fault> {
+pub(super) fn describe(fault: &Fault<'_>, rank: usize) -> Option<OpenFault> {
     let root = &fault.root;
-    root.is_open().then(|| fault::Fault {
+    root.is_open().then(|| OpenFault {
         rank,
         basis: match root.source {
             Source::Model => Basis::Effect,
@@ -137,7 +137,7 @@ pub(super) fn describe(fault: &Fault<'_>, rank: usize) -> Option<fault::Fault> {
         last_seen: root.observed.latest.map(|(_, end)| end),
         last_own_line: root.scope.last_own_line,
         difference: root.scope.difference.clone(),
-        ..fault::Fault::default()
+        ..OpenFault::default()
     })
 }
 
@@ -159,7 +159,7 @@ fn recurrence(fault: &Fault<'_>) -> Recurrence {
 /// Adds a fault to `open`, with the title and the remedies that were `written` for it. Faults must be added in rank order.
 ///
 /// Returns whether it is independent of the others: a cause, or a symptom that is all that is known of a fault.
-pub(super) fn add(open: &mut OpenFaults, mut fault: fault::Fault, part: Part, written: &Diagnosis) -> bool {
+pub(super) fn add(open: &mut OpenFaults, mut fault: OpenFault, part: Part, written: &Diagnosis) -> bool {
     complete_from_diagnosis(&mut fault, written);
     open.all.push(fault.clone());
 
@@ -190,7 +190,7 @@ pub(super) fn add(open: &mut OpenFaults, mut fault: fault::Fault, part: Part, wr
 }
 
 /// Gives a fault the title, the remedies and the properties of the diagnosis that was `written` for it.
-fn complete_from_diagnosis(fault: &mut fault::Fault, written: &Diagnosis) {
+fn complete_from_diagnosis(fault: &mut OpenFault, written: &Diagnosis) {
     fault.title.clone_from(&written.title);
     // An outage without a known cause has no remedy besides the steps that the planner derives from the states.
     if fault.basis != Basis::Effect {
@@ -206,7 +206,7 @@ fn complete_from_diagnosis(fault: &mut fault::Fault, written: &Diagnosis) {
 }
 
 /// Returns whether one of the `planned` faults has a fix for exactly the nodes of `fault`.
-fn has_fix_for_same_nodes(planned: &[fault::Fault], fault: &fault::Fault) -> bool {
+fn has_fix_for_same_nodes(planned: &[OpenFault], fault: &OpenFault) -> bool {
     let on_same_nodes = planned.iter().filter(|earlier| earlier.nodes == fault.nodes);
     on_same_nodes.flat_map(|earlier| &earlier.remedies).any(|remedy| remedy.kind == RemedyKind::Fix)
 }
@@ -232,7 +232,7 @@ fn is_proven(diagnosis: &Diagnosis) -> bool {
 }
 
 /// Returns whether `remedies` may replace a file that a running server must then load.
-fn changes_tls_files(remedies: &[fault::RemedyStep], is_about_tls: bool) -> bool {
+fn changes_tls_files(remedies: &[RemedyStep], is_about_tls: bool) -> bool {
     if let Some(repair) = remedies.iter().find_map(|remedy| remedy.repair.as_ref()) {
         return repair.takes_effect == TakesEffect::AfterTlsReload;
     }

@@ -55,7 +55,7 @@ pub(super) struct Identity {
 
 /// A cause that the user should hear of once.
 #[derive(Clone, Debug)]
-pub(super) struct Cause {
+pub(super) struct ReportedCause {
     pub key: String,
     pub title: String,
     pub is_root: bool,
@@ -78,7 +78,7 @@ pub struct ObservedIncident {
     pub(super) outages: Vec<NodeOutage>,
     pub(super) events: Vec<KeyEvent>,
     /// The root cause first, and then the other open failures.
-    pub(super) causes: Vec<Cause>,
+    pub(super) causes: Vec<ReportedCause>,
     /// The sentence for a planned operation. Empty if a node is only on its way back.
     pub(super) operation: String,
     /// The nodes that serve clients.
@@ -403,8 +403,8 @@ impl<'a> Observer<'a> {
         latest.max(incident.cluster_outages.last().map(|outage| outage.from.instant()))
     }
 
-    fn causes(&self, status: &IncidentStatus, root: Option<&Diagnosis>, open: &[&Diagnosis]) -> Vec<Cause> {
-        let cause_of = |found: &Diagnosis, is_root| Cause {
+    fn causes(&self, status: &IncidentStatus, root: Option<&Diagnosis>, open: &[&Diagnosis]) -> Vec<ReportedCause> {
+        let cause_of = |found: &Diagnosis, is_root| ReportedCause {
             key: key_of(found),
             title: found.title.clone(),
             is_root,
@@ -418,7 +418,7 @@ impl<'a> Observer<'a> {
             // The chain has found what a person did, which says more than any diagnosis.
             _ if !status.cause.is_empty() => {
                 let (key, title) = (status.title.clone(), status.title.clone());
-                causes.push(Cause { key, title, is_root: true, is_warning: false, doubtful_until: None });
+                causes.push(ReportedCause { key, title, is_root: true, is_warning: false, doubtful_until: None });
             }
             _ => {}
         }

@@ -6,7 +6,7 @@
 use galera_rca_rules::schema::RemedyKind;
 use galera_rca_rules::tables::RunbookStage;
 
-use crate::fault::{Basis, Fault};
+use crate::fault::{Basis, OpenFault};
 use crate::state::ClusterState;
 use crate::steps::Steps;
 use crate::{Action, NodeRole, Outline, Plan, Repairs, Step, Subject};
@@ -23,7 +23,7 @@ pub(crate) enum OpenQuestion {
 
 /// Returns whether a plan that joins a presumed cluster would contradict the only log. That log says that nobody has
 /// bootstrapped the cluster, or its last start has found no cluster and no repair would change the next one.
-pub(super) fn denies_running_cluster(state: &ClusterState, faults: &[Fault]) -> bool {
+pub(super) fn denies_running_cluster(state: &ClusterState, faults: &[OpenFault]) -> bool {
     if state.only_log.is_none() {
         return false;
     }
@@ -40,7 +40,7 @@ pub(super) fn denies_running_cluster(state: &ClusterState, faults: &[Fault]) -> 
 }
 
 /// Returns the step that collects what the only log cannot show about `fault`, if its cause is in doubt.
-pub(crate) fn request_for_cause(state: &ClusterState, fault: &Fault) -> Option<Step> {
+pub(crate) fn request_for_cause(state: &ClusterState, fault: &OpenFault) -> Option<Step> {
     let is_open = is_failure_in_only_log(state, fault) && !fault.is_proven;
     is_open.then(|| Steps::new(state).request_evidence(OpenQuestion::Cause))
 }
@@ -90,7 +90,7 @@ fn insert_request(plan: &mut Plan, request: Step) {
 }
 
 /// Returns what must be known before the repairs of `plan`, whose most important fault is `first`.
-fn find_open_question(plan: &Plan, state: &ClusterState, first: &Fault) -> Option<OpenQuestion> {
+fn find_open_question(plan: &Plan, state: &ClusterState, first: &OpenFault) -> Option<OpenQuestion> {
     let has = |action| plan.steps.iter().any(|step| step.action == action);
     let has_proven_fix = first.is_proven && has(Action::Fix);
     let may_need_bootstrap = has(Action::Collect) || has(Action::ForcePrimary) || plan.has_manual_bootstrap();
@@ -109,7 +109,7 @@ fn find_open_question(plan: &Plan, state: &ClusterState, first: &Fault) -> Optio
     }
 }
 
-fn is_failure_in_only_log(state: &ClusterState, fault: &Fault) -> bool {
+fn is_failure_in_only_log(state: &ClusterState, fault: &OpenFault) -> bool {
     state.only_log.is_some() && fault.is_failure && matches!(fault.basis, Basis::Finding | Basis::Effect)
 }
 

@@ -6,7 +6,7 @@ use galera_rca_rules::schema::{RemedyKind, Risk};
 use galera_rca_rules::tables::{RunbookStage, TakesEffect};
 
 use super::{Planner, Situation, append, must_rejoin};
-use crate::fault::Fault;
+use crate::fault::OpenFault;
 use crate::state::{Condition, Node};
 use crate::steps::Steps;
 use crate::{Action, Precondition, Repairs, Step};
@@ -150,7 +150,7 @@ fn is_done(repair: &Step, earlier: &[Step]) -> bool {
     !same.is_empty() && repair.nodes.iter().all(|node| same.iter().any(|step| step.nodes.contains(node)))
 }
 
-fn fixes_of(repairs: &Repairs, fault: &Fault, stage: RunbookStage) -> Vec<Step> {
+fn fixes_of(repairs: &Repairs, fault: &OpenFault, stage: RunbookStage) -> Vec<Step> {
     let fixes = fault.remedies.iter().filter(|remedy| remedy.kind == RemedyKind::Fix && remedy.risk != Risk::DataLoss);
     fixes.flat_map(|fix| Steps::new(&repairs.state).remedy(fix, stage, Action::Fix)).collect()
 }
@@ -159,7 +159,7 @@ fn fixes_of(repairs: &Repairs, fault: &Fault, stage: RunbookStage) -> Vec<Step> 
 fn with_fallback(repairs: &Repairs, step: Step) -> Step {
     let is_start = matches!(step.action, Action::Start | Action::Restart | Action::Bootstrap);
     let is_own =
-        |fault: &&Fault| is_start && fault.is_corrected && fault.nodes.iter().any(|node| step.nodes.contains(node));
+        |fault: &&OpenFault| is_start && fault.is_corrected && fault.nodes.iter().any(|node| step.nodes.contains(node));
     let fixes =
         Vec::from_iter(repairs.faults.iter().filter(is_own).flat_map(|fault| fixes_of(repairs, fault, step.stage)));
     if fixes.is_empty() {

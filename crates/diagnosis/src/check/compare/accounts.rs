@@ -5,7 +5,7 @@ use galera_rca_node::catalog::Catalog;
 
 use super::collection::Changes;
 use super::definitions::{Definition, definition, describe_difference};
-use super::observation::{Blame, Citation, Finding, Gap, Node, Reading, describe_values, objects};
+use super::observation::{Blame, Citation, Gap, Node, Observation, Reading, describe_values, objects};
 use super::sql::{client_command, identifier};
 use galera_rca_text::quote::single_quote;
 
@@ -35,7 +35,7 @@ pub(super) fn compare(reading: &mut Reading<'_>) {
             // SET PASSWORD and SET DEFAULT ROLE are replicated, but have no counter of their own.
             finding.varies_with = Some(Changes::Writes);
         }
-        reading.findings.push(Finding { rule: "compare-accounts-differ", blame, command, ..finding });
+        reading.findings.push(Observation { rule: "compare-accounts-differ", blame, command, ..finding });
     }
 }
 
@@ -79,14 +79,14 @@ pub(super) fn find_emptied_accounts(reading: &mut Reading<'_>) -> bool {
     blame.nodes.extend(reading.options.collection.refusals.iter().map(|refusal| refusal.node.clone()));
     blame.nodes.sort();
 
-    reading.findings.push(Finding {
+    reading.findings.push(Observation {
         rule: EMPTIED_RULE,
         is_difference: true,
         varies_with: Some(Changes::Ddl),
         detail: format!("accounts: {}", describe_values(&nodes, &counts)),
         evidence: nodes.iter().zip(&counts).map(cite).collect(),
         blame,
-        ..Finding::default()
+        ..Observation::default()
     });
     reading.gaps.push(Gap::new("grants, routines, triggers and events", "the account tables must be restored first"));
     true
@@ -114,12 +114,12 @@ pub(super) fn find_refused_logins(reading: &mut Reading<'_>, catalogs: &[Catalog
     let Some((source, _, detail)) = refusals.first() else { return };
     let evidence = Vec::from_iter(refusals.iter().map(|(_, refusal, _)| refusal.clone()));
     let nodes = evidence.iter().map(|refusal| refusal.node.clone()).collect();
-    let finding = Finding {
+    let finding = Observation {
         rule: "compare-login-refused-elsewhere",
         detail: (*detail).to_owned(),
         blame: Blame { nodes, source: source.name.clone(), ..Blame::default() },
         evidence,
-        ..Finding::default()
+        ..Observation::default()
     };
     reading.findings.push(finding);
 }

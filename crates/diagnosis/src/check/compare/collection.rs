@@ -12,7 +12,7 @@ use galera_rca_node::activity::Activity;
 use galera_rca_node::catalog::Catalog;
 use galera_rca_node::status::{StatusSnapshot, parse_snapshots};
 
-use super::observation::{Blame, Citation, Finding, Node, Reading};
+use super::observation::{Blame, Citation, Node, Observation, Reading};
 use crate::check::node_files::NodeFiles;
 
 /// The rule for a difference that may only be due to the moments or the releases at which the nodes were read.
@@ -157,7 +157,7 @@ pub(super) fn set_aside_unconfirmed(reading: &mut Reading<'_>) {
 }
 
 /// Returns whether no release occurs on both sides of a difference.
-fn differ_by_release(nodes: &[Node<'_>], finding: &Finding) -> bool {
+fn differ_by_release(nodes: &[Node<'_>], finding: &Observation) -> bool {
     let release = |node: &Node<'_>| Version::parse(node.catalog.value("version"));
     let (differing, others): (Vec<_>, Vec<_>) =
         nodes.iter().partition(|node| finding.blame.others.contains(&node.name));

@@ -8,7 +8,7 @@ use galera_rca_node::catalog::{Catalog, Fact};
 
 use super::Disclosure;
 use super::collection::Changes;
-use super::observation::{Blame, Finding, Gap, Node, ObjectFacts, Reading, describe_values, label_versions};
+use super::observation::{Blame, Gap, Node, ObjectFacts, Observation, Reading, describe_values, label_versions};
 use super::observation::{object_names, objects};
 use super::sql::{argument, client_command, identifier, is_plain, qualified};
 use galera_rca_text::quote::single_quote;
@@ -69,12 +69,12 @@ pub(super) fn describe_difference(
     facts: &[ObjectFacts<'_>],
     versions: &[Definition<'_>],
     object: String,
-) -> Finding {
-    let mut finding = Finding {
+) -> Observation {
+    let mut finding = Observation {
         state: format!("{versions:?}"),
         is_difference: true,
         varies_with: Some(Changes::Ddl),
-        ..Finding::default()
+        ..Observation::default()
     };
 
     if versions.iter().any(Definition::is_empty) {
@@ -84,7 +84,7 @@ pub(super) fn describe_difference(
         for ((node, facts), label) in nodes.iter().zip(facts).zip(&labels) {
             finding.evidence.push(node.cite(facts.first().copied(), format!("{object}: {label}")));
         }
-        return Finding { object, ..finding };
+        return Observation { object, ..finding };
     }
 
     let parts: BTreeSet<(&str, &str)> = versions.iter().flat_map(|version| version.keys().copied()).collect();
@@ -113,7 +113,7 @@ pub(super) fn describe_difference(
             finding.evidence.push(node.cite(fact.copied(), format!("{subject}: {shown}")));
         }
     }
-    Finding { object, varies_with_release: true, ..finding }
+    Observation { object, varies_with_release: true, ..finding }
 }
 
 /// Compares the definitions of schemas, tables, views and sequences.
@@ -138,7 +138,7 @@ pub(super) fn compare_tables(reading: &mut Reading<'_>) {
         let object = if name.is_empty() { schema.to_owned() } else { format!("{schema}.{name}") };
         let mut finding = describe_difference(reading, &nodes, &facts, &versions, object);
         finding.names.extend(object_names(schema, name));
-        reading.findings.push(Finding { rule: "compare-definitions-differ", blame, command, ..finding });
+        reading.findings.push(Observation { rule: "compare-definitions-differ", blame, command, ..finding });
     }
 }
 
@@ -289,7 +289,7 @@ pub(super) fn compare_programs(reading: &mut Reading<'_>) {
             let command = recreate_program(kind, schema, name, &facts, source);
             let mut finding = describe_difference(reading, &nodes, &facts, &versions, format!("{schema}.{name}"));
             finding.names.extend(object_names(schema, name));
-            reading.findings.push(Finding { rule: "compare-programs-differ", blame, command, ..finding });
+            reading.findings.push(Observation { rule: "compare-programs-differ", blame, command, ..finding });
         }
     }
 }
@@ -332,7 +332,7 @@ pub(super) fn find_local_rows(reading: &mut Reading<'_>) {
 }
 
 /// Describes a table from its `size` facts, unless it is empty, has no local engine, or is replicated and equal.
-fn describe_local_rows(nodes: &[Node<'_>], schema: &str, name: &str, facts: &[ObjectFacts<'_>]) -> Option<Finding> {
+fn describe_local_rows(nodes: &[Node<'_>], schema: &str, name: &str, facts: &[ObjectFacts<'_>]) -> Option<Observation> {
     // The part is the engine, and the value is the row count.
     let sizes: Vec<&Fact> = facts.iter().map(|facts| facts.first().copied()).collect::<Option<_>>()?;
     if !sizes.iter().all(|size| LOCAL_ENGINES.contains(&size.part.as_str())) {
@@ -364,7 +364,7 @@ fn describe_local_rows(nodes: &[Node<'_>], schema: &str, name: &str, facts: &[Ob
         evidence.push(node.cite(Some(*size), format!("{object}: {engine}, {} rows", size.value)));
     }
 
-    Some(Finding {
+    Some(Observation {
         key: None,
         rule: if are_equal { "compare-local-rows" } else { "compare-local-rows-differ" },
         // Writes change the counts of a replicated table on all nodes, so those must be stable to be a difference.
@@ -444,7 +444,7 @@ pub(super) fn find_unsafe_sequences(reading: &mut Reading<'_>) {
         let names = object_names(schema, name);
         if let Some(detail) = evidence.first().map(|line| line.text.clone()) {
             let statement = qualified(schema, name).map(|name| format!("ALTER SEQUENCE {name} INCREMENT BY 0"));
-            reading.findings.push(Finding {
+            reading.findings.push(Observation {
                 rule: "compare-sequence-unsafe",
                 object,
                 detail,
@@ -452,7 +452,7 @@ pub(super) fn find_unsafe_sequences(reading: &mut Reading<'_>) {
                 evidence,
                 command: statement.as_deref().map(client_command),
                 names,
-                ..Finding::default()
+                ..Observation::default()
             });
         } else if is_unread {
             reading.topics.retain(|topic| *topic != "sequences");

@@ -23,10 +23,10 @@ use galera_rca_rules::tables::{CompareRule, compare_rules};
 use galera_rca_rules::tag::Tag;
 
 use super::accounts::EMPTIED_RULE;
-use super::observation::{Blame, Citation, Finding, Node};
+use super::observation::{Blame, Citation, Node, Observation};
 use super::sql::in_container;
 use super::{CompareOptions, Comparison, Disclosure, distinct_nodes};
-use crate::finding::{self, FindingText, ObservedFault, Scope};
+use crate::finding::{Finding, FindingText, ObservedFault, Scope};
 use crate::write::commands::checks::{CommandTarget, Placeholders};
 use crate::write::diagnosis::{DiagnosisTemplate, MAX_EVIDENCE_LINES, build_diagnosis};
 use galera_rca_text::fill::fill_text;
@@ -86,8 +86,8 @@ impl Comparison {
 
     /// Returns one finding of the pipeline for each rule and each assignment of roles to the nodes. `platforms` has the
     /// platform of each node that runs in a container or pod.
-    pub(crate) fn to_findings<'a>(&'a self, platforms: &'a BTreeMap<String, Platform>) -> Vec<finding::Finding<'a>> {
-        let mut groups: BTreeMap<(&str, &Blame), Vec<&Finding>> = BTreeMap::new();
+    pub(crate) fn to_findings<'a>(&'a self, platforms: &'a BTreeMap<String, Platform>) -> Vec<Finding<'a>> {
+        let mut groups: BTreeMap<(&str, &Blame), Vec<&Observation>> = BTreeMap::new();
         for finding in &self.findings {
             groups.entry((finding.rule, &finding.blame)).or_default().push(finding);
         }
@@ -131,7 +131,7 @@ impl Comparison {
 }
 
 /// Groups all findings by rule and object.
-fn list_differences(findings: &[Finding]) -> Vec<DifferingObject> {
+fn list_differences(findings: &[Observation]) -> Vec<DifferingObject> {
     let mut groups: BTreeMap<(&str, &str), Vec<Difference>> = BTreeMap::new();
     for finding in findings {
         let difference = Difference { key: finding.key.as_deref().map(sanitize), detail: sanitize(&finding.detail) };
@@ -180,7 +180,7 @@ fn to_evidence(citation: &Citation) -> Evidence {
 struct FindingGroup<'a> {
     rule: &'a CompareRule,
     blame: &'a Blame,
-    findings: Vec<&'a Finding>,
+    findings: Vec<&'a Observation>,
     /// The platform of each node that runs in a container or pod.
     platforms: &'a BTreeMap<String, Platform>,
     options: &'a CompareOptions,
@@ -188,7 +188,7 @@ struct FindingGroup<'a> {
 
 impl<'a> FindingGroup<'a> {
     /// Returns the finding for the pipeline. `nodes` are the names of all compared nodes.
-    fn into_finding(self, confidence: f64, nodes: &[String]) -> finding::Finding<'a> {
+    fn into_finding(self, confidence: f64, nodes: &[String]) -> Finding<'a> {
         let observed = ObservedFault {
             confidence,
             node: (!self.blame.nodes.is_empty()).then(|| NodeNames::from_iter(self.blame.nodes.clone()).escaped()),
@@ -208,7 +208,7 @@ impl<'a> FindingGroup<'a> {
             ..Scope::default()
         };
 
-        finding::Finding {
+        Finding {
             source: Source::Compare,
             rule: &self.rule.id,
             role: Some(Role::Cause),

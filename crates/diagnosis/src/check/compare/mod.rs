@@ -23,7 +23,7 @@ pub use collection::Collection;
 use galera_rca_log::parse::sensitive::NameKind;
 use galera_rca_node::catalog::Catalog;
 use galera_rca_node::table_rows::RowSource;
-use observation::{Finding, Gap, Node, Reading};
+use observation::{Gap, Node, Observation, Reading};
 use table::TableSelector;
 
 use galera_rca_readiness::NodeConfig;
@@ -75,7 +75,7 @@ pub struct Comparison {
     options: CompareOptions,
     /// The latest reading of each server, including those that did not answer.
     catalogs: Vec<Catalog>,
-    findings: Vec<Finding>,
+    findings: Vec<Observation>,
     gaps: Vec<Gap>,
     /// The topics that every reading has covered on all nodes.
     topics: Vec<&'static str>,

@@ -36,7 +36,7 @@ pub(super) struct Citation {
 
 /// One object, setting or row that differs or is unsafe.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Finding {
+pub(super) struct Observation {
     /// The id of the rule in `rules/tables/compare.toml`.
     pub rule: &'static str,
     /// The name of the object, for display.
@@ -112,7 +112,7 @@ impl Gap {
 pub(super) struct Reading<'a> {
     pub nodes: Vec<Node<'a>>,
     pub options: &'a CompareOptions,
-    pub findings: Vec<Finding>,
+    pub findings: Vec<Observation>,
     pub gaps: Vec<Gap>,
     /// The topics that were compared on all `nodes`.
     pub topics: Vec<&'static str>,

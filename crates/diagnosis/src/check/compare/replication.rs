@@ -10,7 +10,7 @@ use galera_rca_rules::tables::SettingEffect;
 
 use super::collection::Changes;
 use super::observation::{
-    Blame, Citation, Finding, Gap, Node, Reading, check_access, describe_values, object_names, objects,
+    Blame, Citation, Gap, Node, Observation, Reading, check_access, describe_values, object_names, objects,
 };
 use super::sql::{client_command, identifier, qualified};
 use crate::check::setting_differences::{self, NodeSettings};
@@ -27,7 +27,7 @@ pub(super) fn find_unreplicated_nodes(reading: &mut Reading<'_>) {
         let detail = format!("{variable} is {}", node.catalog.value(variable));
         let evidence = vec![node.cite(node.catalog.variable(variable), detail.clone())];
         let (object, blame) = (node.name.clone(), Blame::each([node]));
-        reading.findings.push(Finding { rule, object, detail, blame, evidence, command, ..Finding::default() });
+        reading.findings.push(Observation { rule, object, detail, blame, evidence, command, ..Observation::default() });
     }
 }
 
@@ -46,7 +46,7 @@ pub(super) fn find_members_without_history(reading: &mut Reading<'_>) {
     let detail = format!("{variable} is {NIL_STATE_UUID}");
     let evidence = nodes.iter().map(|node| node.cite(node.catalog.variable(variable), detail.clone())).collect();
     let (rule, object, blame) = (NO_HISTORY_RULE, variable.to_owned(), Blame::each(nodes));
-    reading.findings.push(Finding { rule, object, detail, blame, evidence, ..Finding::default() });
+    reading.findings.push(Observation { rule, object, detail, blame, evidence, ..Observation::default() });
 }
 
 /// Compares the settings, and finds those that are harmful on any node. A variable that some release lacks is skipped.
@@ -80,7 +80,16 @@ pub(super) fn compare_settings(reading: &mut Reading<'_>) {
 
         let blame = Blame::each(nodes.iter().filter(|node| wrong.contains(&node.name.as_str())));
         let (object, state) = (difference.name.clone(), detail.clone());
-        reading.findings.push(Finding { rule, object, state, detail, blame, evidence, names, ..Finding::default() });
+        reading.findings.push(Observation {
+            rule,
+            object,
+            state,
+            detail,
+            blame,
+            evidence,
+            names,
+            ..Observation::default()
+        });
     }
 }
 
@@ -116,7 +125,7 @@ struct EventCheck<'a> {
 
 impl EventCheck<'_> {
     /// Reports an event that runs on several nodes or on none. `facts` has its status on each node.
-    fn finding(&self, schema: &str, name: &str, facts: &[&Fact]) -> Option<Finding> {
+    fn finding(&self, schema: &str, name: &str, facts: &[&Fact]) -> Option<Observation> {
         // The part is the definer, and the value is the status and the server_id of the creator.
         let (user, host) = facts.first()?.part.rsplit_once('@').unwrap_or_default();
         let (statuses, creators): (Vec<&str>, Vec<&str>) =
@@ -134,7 +143,7 @@ impl EventCheck<'_> {
         names.extend([(NameKind::User, user.to_owned()), (NameKind::Host, host.to_owned())]);
 
         let detail = describe_values(self.nodes, &statuses);
-        Some(Finding {
+        Some(Observation {
             rule,
             object,
             state: detail.clone(),
@@ -144,7 +153,7 @@ impl EventCheck<'_> {
             evidence,
             command: enable_event(schema, name, user, host),
             names,
-            ..Finding::default()
+            ..Observation::default()
         })
     }
 
@@ -198,7 +207,7 @@ pub(super) fn check_channels(reading: &mut Reading<'_>) {
             // Starting every stopped copy of a channel would apply its changes several times.
             let can_start = rule == "compare-replica-stopped" && channels.len() == 1;
             let is_word = fact.name.chars().all(|character| character.is_alphanumeric() || "_-.".contains(character));
-            reading.findings.push(Finding {
+            reading.findings.push(Observation {
                 rule,
                 object: source.to_owned(),
                 detail: fact.value.clone(),
@@ -206,7 +215,7 @@ pub(super) fn check_channels(reading: &mut Reading<'_>) {
                 evidence: vec![node.cite(Some(fact), format!("replica of {source}: {}", fact.value))],
                 command: (can_start && is_word).then(|| client_command(&format!("START SLAVE \"{}\"", fact.name))),
                 names: vec![(NameKind::Host, host_of(source).to_owned()), (NameKind::Host, fact.name.clone())],
-                ..Finding::default()
+                ..Observation::default()
             });
         }
     }
@@ -251,12 +260,12 @@ pub(super) fn compare_gtid_positions(reading: &mut Reading<'_>) {
         let text = format!("gtid_binlog_pos = {}", node.catalog.value("gtid_binlog_pos"));
         node.cite(node.catalog.variable("gtid_binlog_pos"), text)
     };
-    reading.findings.push(Finding {
+    reading.findings.push(Observation {
         rule: "compare-gtid-positions-differ",
         detail: describe_values(&nodes, &positions),
         evidence: nodes.iter().map(cite).collect(),
         blame,
-        ..Finding::default()
+        ..Observation::default()
     });
 }
 

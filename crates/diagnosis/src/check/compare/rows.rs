@@ -15,7 +15,7 @@ use galera_rca_node::table_rows::{Column, Key, KeyRange, RowDigest, RowError, Ro
 
 use super::Disclosure;
 use super::observation::{
-    Finding, Gap, Node, ObjectFacts, Reading, check_access, describe_values, label_versions, object_names, objects,
+    Gap, Node, ObjectFacts, Observation, Reading, check_access, describe_values, label_versions, object_names, objects,
 };
 use super::table::{TableSelector, describe_key, describe_table};
 
@@ -443,7 +443,7 @@ fn describe_row(
     table: &Table,
     row: &DifferentRow,
     values: Option<Vec<Vec<String>>>,
-) -> Option<Finding> {
+) -> Option<Observation> {
     let (blame, _) = reading.vote(nodes, &row.versions, |_| true)?;
     let object = format!("{}.{}", table.schema, table.name);
     let labels = label_versions(&row.versions);
@@ -471,5 +471,5 @@ fn describe_row(
     let rule = if is_computed { "compare-computed-values-differ" } else { "compare-rows-differ" };
     let detail = format!("{subject}: {}", describe_values(nodes, &labels));
     let key = (reading.options.disclosure != Disclosure::Names).then_some(key);
-    Some(Finding { rule, object, key, detail, blame, evidence, names, ..Finding::default() })
+    Some(Observation { rule, object, key, detail, blame, evidence, names, ..Observation::default() })
 }

@@ -44,7 +44,7 @@ const UNLOGGED_FILTER_CONFIDENCE: f64 = 0.7;
 const RENAME_OLD_FILE: &str = r#"sh -c '! test -e "$0" || mv --backup=numbered "$0" "$0.old"' {path}"#;
 
 /// Why an SST was incomplete.
-enum Cause<'a> {
+enum OmissionCause<'a> {
     FailedMove(LoggedMessage<'a>),
     /// The option is unknown without the files of the donor, or if it has been removed since.
     Filter(Option<BackupFilter<'a>>),
@@ -53,8 +53,8 @@ enum Cause<'a> {
 }
 
 /// The omissions that have the same kind of cause, oldest first. There is at least one.
-struct Fault<'f, 'a> {
-    omissions: &'f [Omission<'a, Cause<'a>>],
+struct OmissionGroup<'f, 'a> {
+    omissions: &'f [Omission<'a, OmissionCause<'a>>],
     /// The nodes that lack tables because of them, in order of their names.
     lacking: Vec<&'a str>,
     /// The nodes that have every table.
@@ -68,7 +68,7 @@ pub(super) fn trace(findings: &mut Vec<Finding<'_>>, sources: &Sources<'_>) {
     omissions.open.sort_by_key(|omission| omission.cause.check_id());
     for group in omissions.open.chunk_by(|left, right| left.cause.check_id() == right.cause.check_id()) {
         let lacking = BTreeSet::from_iter(group.iter().flat_map(|omission| &omission.lacking).copied());
-        let fault = Fault { omissions: group, lacking: Vec::from_iter(lacking), complete: &omissions.complete };
+        let fault = OmissionGroup { omissions: group, lacking: Vec::from_iter(lacking), complete: &omissions.complete };
         if let Some(finding) = fault.to_finding(findings, sources) {
             // The findings of the logs precede those of all other sources.
             findings.insert(findings.partition_point(|other| other.source == Source::Log), finding);
@@ -86,19 +86,19 @@ pub(super) fn trace(findings: &mut Vec<Finding<'_>>, sources: &Sources<'_>) {
 }
 
 /// Returns the reasons why an SST was incomplete.
-fn causes_of<'a>(received: &ReceivedSst<'a>, sources: &Sources<'a>) -> Vec<Cause<'a>> {
-    let mut causes = Vec::from_iter(received.move_error.map(Cause::FailedMove));
+fn causes_of<'a>(received: &ReceivedSst<'a>, sources: &Sources<'a>) -> Vec<OmissionCause<'a>> {
+    let mut causes = Vec::from_iter(received.move_error.map(OmissionCause::FailedMove));
     causes.extend(applied_filter(received, sources));
 
     if received.method.is_some_and(SstMethod::is_rsync) {
         let tables = outside_tables_at(received.sst.line, sources);
-        causes.extend((!tables.is_empty()).then_some(Cause::OutsideTables(tables)));
+        causes.extend((!tables.is_empty()).then_some(OmissionCause::OutsideTables(tables)));
     }
     causes
 }
 
 /// Returns the filter that has left tables out of an SST, unless the catalogs show that the joiner has all of them now.
-fn applied_filter<'a>(received: &ReceivedSst<'a>, sources: &Sources<'a>) -> Option<Cause<'a>> {
+fn applied_filter<'a>(received: &ReceivedSst<'a>, sources: &Sources<'a>) -> Option<OmissionCause<'a>> {
     let model = sources.model;
     let Sst { donor, joiner, line } = received.sst;
     let settings_of = |name: &str| sources.nodes.iter().find(|node| node.name == name);
@@ -118,10 +118,10 @@ fn applied_filter<'a>(received: &ReceivedSst<'a>, sources: &Sources<'a>) -> Opti
         // A log with the output of the backup program would show what it has skipped.
         let donor_log = model.node(ClusterId::MAIN, donor).and_then(|donor| model.log_of(donor));
         let is_logged = donor_log.is_some_and(|log| log.facts.get(LogFact::BackupVersion).is_some());
-        return (!received.skipped.is_empty() || !is_logged).then_some(Cause::Filter(filter));
+        return (!received.skipped.is_empty() || !is_logged).then_some(OmissionCause::Filter(filter));
     };
 
-    (!is_restored(received, expected, actual, model)).then_some(Cause::Filter(filter))
+    (!is_restored(received, expected, actual, model)).then_some(OmissionCause::Filter(filter))
 }
 
 /// Returns whether the catalogs of the `donor` and the `joiner` show that the joiner has the skipped tables now.
@@ -171,7 +171,7 @@ fn is_unchanged_since(entries: &FactList<FileEntry>, path: &str, line: Moment, m
     modified_before() == Some(true)
 }
 
-impl Cause<'_> {
+impl OmissionCause<'_> {
     fn check_id(&self) -> &'static str {
         match self {
             Self::FailedMove(_) => "sst-incomplete-after-failed-move",
@@ -181,8 +181,8 @@ impl Cause<'_> {
     }
 }
 
-impl<'a> Fault<'_, 'a> {
-    fn latest(&self) -> &Omission<'a, Cause<'a>> {
+impl<'a> OmissionGroup<'_, 'a> {
+    fn latest(&self) -> &Omission<'a, OmissionCause<'a>> {
         &self.omissions[self.omissions.len() - 1]
     }
 
@@ -191,12 +191,12 @@ impl<'a> Fault<'_, 'a> {
         let (mut objects, mut may_have_others) = (BTreeSet::new(), false);
         for Omission { cause, origin, .. } in self.omissions {
             match cause {
-                Cause::FailedMove(_) => may_have_others = true,
-                Cause::Filter(_) => {
+                OmissionCause::FailedMove(_) => may_have_others = true,
+                OmissionCause::Filter(_) => {
                     objects.extend(origin.skipped.keys());
                     may_have_others |= !(1..MAX_SKIPPED_OBJECTS).contains(&origin.skipped.len());
                 }
-                Cause::OutsideTables(tables) => objects.extend(tables.iter().map(|(name, _)| name.as_str())),
+                OmissionCause::OutsideTables(tables) => objects.extend(tables.iter().map(|(name, _)| name.as_str())),
             }
         }
         (Vec::from_iter(objects), may_have_others)
@@ -261,20 +261,24 @@ impl<'a> Fault<'_, 'a> {
         .with_text("tables", self.describe_tables());
 
         match (cause, origin.existing_file) {
-            (Cause::FailedMove(_), Some(file)) => {
+            (OmissionCause::FailedMove(_), Some(file)) => {
                 let correction = format!(
                     "Move {file} and any other old table files outside the data directory away, and keep them."
                 );
                 check.with_text("reason", format!("{file} already exists")).with_text("correction", correction)
             }
-            (Cause::FailedMove(error), None) => {
+            (OmissionCause::FailedMove(error), None) => {
                 let reason = format!("of the error '{}'", error.text);
                 let correction = format!("Remove the cause {reason}, so that the user of the server can write there.");
                 check.with_text("reason", reason).with_text("correction", correction)
             }
-            (Cause::Filter(Some(filter)), _) => check.with_text("option", filter.option()).with_line(filter.position),
-            (Cause::Filter(None), _) => check,
-            (Cause::OutsideTables(tables), _) => tables.iter().fold(check, |check, (_, line)| check.with_line(line)),
+            (OmissionCause::Filter(Some(filter)), _) => {
+                check.with_text("option", filter.option()).with_line(filter.position)
+            }
+            (OmissionCause::Filter(None), _) => check,
+            (OmissionCause::OutsideTables(tables), _) => {
+                tables.iter().fold(check, |check, (_, line)| check.with_line(line))
+            }
         }
     }
 
@@ -283,15 +287,15 @@ impl<'a> Fault<'_, 'a> {
         let mut lines = Vec::new();
         for Omission { cause, origin, .. } in self.omissions {
             match cause {
-                Cause::FailedMove(error) => lines.push(to_evidence(*error, model)),
-                Cause::Filter(_) => {
+                OmissionCause::FailedMove(error) => lines.push(to_evidence(*error, model)),
+                OmissionCause::Filter(_) => {
                     lines.extend(origin.skipped.values().map(|line| to_evidence(*line, model)));
                     observed.observed_by.push(sanitize(origin.sst.donor));
                 }
-                Cause::OutsideTables(_) => {}
+                OmissionCause::OutsideTables(_) => {}
             }
         }
-        if lines.is_empty() && matches!(self.latest().cause, Cause::Filter(_)) {
+        if lines.is_empty() && matches!(self.latest().cause, OmissionCause::Filter(_)) {
             observed.confidence = UNLOGGED_FILTER_CONFIDENCE;
         }
         observed.observed_by.sort();
@@ -347,10 +351,10 @@ impl<'a> Fault<'_, 'a> {
         let has_files = |name: &str| sources.nodes.iter().any(|node| node.name == name && node.files.is_some());
         let has_all_files = sources.model.data_nodes_of(ClusterId::MAIN).all(|node| has_files(node.name));
         match self.latest().cause {
-            Cause::FailedMove(_) => Fixes::On(escape(&joiners)),
-            Cause::Filter(_) if !has_all_files => Fixes::OnEveryNode,
-            Cause::OutsideTables(_) if !self.lacking.iter().all(|node| has_files(node)) => Fixes::OnEveryNode,
-            Cause::Filter(_) | Cause::OutsideTables(_) => Fixes::InObstacles,
+            OmissionCause::FailedMove(_) => Fixes::On(escape(&joiners)),
+            OmissionCause::Filter(_) if !has_all_files => Fixes::OnEveryNode,
+            OmissionCause::OutsideTables(_) if !self.lacking.iter().all(|node| has_files(node)) => Fixes::OnEveryNode,
+            OmissionCause::Filter(_) | OmissionCause::OutsideTables(_) => Fixes::InObstacles,
         }
     }
 
@@ -395,7 +399,7 @@ impl<'a> Fault<'_, 'a> {
 
     /// Returns a table whose definition is equal on all nodes, although its rows may not be.
     fn rows_to_compare(&self) -> Option<&str> {
-        let Cause::OutsideTables(tables) = &self.latest().cause else { return None };
+        let OmissionCause::OutsideTables(tables) = &self.latest().cause else { return None };
         tables.first().map(|(name, _)| name.as_str())
     }
 

@@ -10,7 +10,7 @@ use galera_rca_node::configuration::table::{OptionKind, OptionOwner, OptionSpec,
 use galera_rca_rules::nearest::nearest_few;
 use galera_rca_rules::tables::{provider_option_specs, variable_notes};
 
-use super::{Fault, LineProblem, ServerModel};
+use super::{LineProblem, Mistake, ServerModel};
 use crate::configuration::provider_options::option_for_variable;
 use crate::configuration::spelling::intended_name;
 
@@ -27,7 +27,7 @@ pub(super) fn check_line(server: &ServerModel<'_>, line: &OptionLine) -> Option<
         ParsedOption::Known(option) => check_known(server, line, &option),
         ParsedOption::Ambiguous(names) => {
             let hint = format!("It is an abbreviation of several options, such as {}.", names[..2].join(" and "));
-            Some(LineProblem::new(Fault::AmbiguousName, &line.position, &line.name, hint))
+            Some(LineProblem::new(Mistake::AmbiguousName, &line.position, &line.name, hint))
         }
         ParsedOption::Unknown { is_loose: true } => None,
         ParsedOption::Unknown { is_loose: false } => check_unknown(server, line),
@@ -41,12 +41,12 @@ fn check_known(server: &ServerModel<'_>, line: &OptionLine, option: &KnownOption
         // Some plugins exist in two libraries, such as `auth_pam` and `auth_pam_v1`.
         && !server.libraries.iter().any(|loaded| loaded == library || loaded.contains(plugin))
     {
-        return (!option.is_loose).then(|| problem(Fault::NeedsInstallation, &format!("the {plugin} plugin")));
+        return (!option.is_loose).then(|| problem(Mistake::NeedsInstallation, &format!("the {plugin} plugin")));
     }
     let value = line.value.as_deref().unwrap_or_default();
     let fault = match option.owner {
-        OptionOwner::Plugin { name: plugin, .. } if !is_required(server, plugin) => Fault::DisablesPlugin,
-        _ => Fault::InvalidValue,
+        OptionOwner::Plugin { name: plugin, .. } if !is_required(server, plugin) => Mistake::DisablesPlugin,
+        _ => Mistake::InvalidValue,
     };
     match option.error {
         Some(OptionError::MissingValue) => Some(problem(fault, "The option requires a value.")),
@@ -65,14 +65,14 @@ fn check_known(server: &ServerModel<'_>, line: &OptionLine, option: &KnownOption
             let correction = intended.map(|value| format!("{} = {value}", written_name(line)));
             Some(LineProblem { choices: describe_choices(option.spec, value), correction, ..problem(fault, &hint) })
         }
-        None if option.has_no_effect() => Some(problem(Fault::NoEffect, "")),
+        None if option.has_no_effect() => Some(problem(Mistake::NoEffect, "")),
         None if name == "version" && line.value.is_none() => {
-            Some(problem(Fault::PreventsStartup, "The server prints its version and exits."))
+            Some(problem(Mistake::PreventsStartup, "The server prints its version and exits."))
         }
         None => {
             let syntax = missing_filter_syntax(name, value)?;
             let hint = format!("The value must have the form {syntax}.");
-            Some(problem(Fault::InvalidValue, &hint))
+            Some(problem(Mistake::InvalidValue, &hint))
         }
     }
 }
@@ -95,7 +95,7 @@ fn missing_filter_syntax(name: &str, value: &str) -> Option<&'static str> {
 fn check_unknown(server: &ServerModel<'_>, line: &OptionLine) -> Option<LineProblem> {
     let (name, notes, table) = (line.name.as_str(), variable_notes(), server.table);
     let problem = |fault, hint: String| Some(LineProblem::new(fault, &line.position, name, hint));
-    let unknown = |hint: &str| problem(Fault::UnknownName, hint.to_owned());
+    let unknown = |hint: &str| problem(Mistake::UnknownName, hint.to_owned());
     // This plugin creates its variables only after the provider has been loaded.
     let has_provider_plugin = table.has_plugin("wsrep_provider");
     if has_provider_plugin && server.uses_galera() && option_for_variable(name).is_some() {
@@ -121,12 +121,12 @@ fn check_unknown(server: &ServerModel<'_>, line: &OptionLine) -> Option<LineProb
     }
     if let Some(intended) = intended_line(table, line, has_provider_plugin) {
         let hint = format!("It is a misspelling of {}.", intended.variable);
-        return Some(LineProblem::new(Fault::UnknownName, &line.position, name, hint).with_correction(intended.line));
+        return Some(LineProblem::new(Mistake::UnknownName, &line.position, name, hint).with_correction(intended.line));
     }
     match (notes.component_of(name), server.loads_library_for(name)) {
         (Some(_), true) => None,
-        (Some(component), false) => problem(Fault::NeedsInstallation, component.to_owned()),
-        (None, true) => problem(Fault::NeedsInstallation, "a plugin library that has this variable".to_owned()),
+        (Some(component), false) => problem(Mistake::NeedsInstallation, component.to_owned()),
+        (None, true) => problem(Mistake::NeedsInstallation, "a plugin library that has this variable".to_owned()),
         (None, false) => unknown(""),
     }
 }

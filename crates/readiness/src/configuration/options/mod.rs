@@ -34,7 +34,7 @@ struct ServerModel<'a> {
 
 /// What is wrong with a line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Fault {
+enum Mistake {
     UnknownName,
     AmbiguousName,
     InvalidValue,
@@ -47,7 +47,7 @@ enum Fault {
     NoEffect,
 }
 
-impl Fault {
+impl Mistake {
     fn is_refusal(self) -> bool {
         !matches!(self, Self::NeedsInstallation | Self::DisablesPlugin | Self::NoEffect)
     }
@@ -56,10 +56,10 @@ impl Fault {
 /// The problem that one release has with one line.
 #[derive(Clone, Debug)]
 struct LineProblem {
-    fault: Fault,
+    fault: Mistake,
     position: FileLine,
     variable: String,
-    /// An explanation in full sentences. For [`Fault::NeedsInstallation`], the name of what is needed.
+    /// An explanation in full sentences. For [`Mistake::NeedsInstallation`], the name of what is needed.
     hint: String,
     /// A sentence about the valid values. May be empty.
     choices: String,
@@ -68,7 +68,7 @@ struct LineProblem {
 }
 
 impl LineProblem {
-    fn new(fault: Fault, position: &FileLine, variable: &str, hint: impl ToString) -> Self {
+    fn new(fault: Mistake, position: &FileLine, variable: &str, hint: impl ToString) -> Self {
         let (position, variable, hint) = (position.clone(), variable.to_owned(), hint.to_string());
         Self { fault, position, variable, hint, choices: String::new(), correction: None }
     }
@@ -123,30 +123,30 @@ fn to_finding(node: &NodeConfig, problems: &[(Series, LineProblem)], release_cou
 
     // A series that is older or newer than all tables may have names that none of them has.
     let is_outside_tables = matches!(tables_for(node.series()), [only] if Some(only.series()) != node.series());
-    let is_about_names = problem.fault == Fault::UnknownName || !problem.choices.is_empty();
+    let is_about_names = problem.fault == Mistake::UnknownName || !problem.choices.is_empty();
     let is_certain = refusals.len() == release_count && !(is_outside_tables && is_about_names);
     let product = variable_notes().product_of(&problem.variable);
     let mut correction = problem.correction.clone();
     let check_id = match problem.fault {
-        Fault::NeedsInstallation => "server-option-needs-installation",
-        Fault::DisablesPlugin => "plugin-disabled-by-value",
-        Fault::NoEffect => "server-variable-ignored",
+        Mistake::NeedsInstallation => "server-option-needs-installation",
+        Mistake::DisablesPlugin => "plugin-disabled-by-value",
+        Mistake::NoEffect => "server-variable-ignored",
         _ if is_only_too_new => {
             correction = None;
             "server-option-needs-newer-series"
         }
         _ if !is_certain => {
             // The prefix keeps the setting in effect for the series that have the variable.
-            let can_be_loose = problem.fault == Fault::UnknownName && !position.text.contains("***");
+            let can_be_loose = problem.fault == Mistake::UnknownName && !position.text.contains("***");
             correction = can_be_loose.then(|| format!("loose_{}", position.text));
             "server-option-depends-on-series"
         }
-        Fault::UnknownName if product.is_some() => "server-variable-foreign",
-        Fault::UnknownName if variable_notes().removed.contains_key(&problem.variable) => "server-variable-removed",
-        Fault::UnknownName | Fault::AmbiguousName => "server-variable-unknown",
-        Fault::InvalidValue => "server-variable-bad-value",
-        Fault::PreventsStartup => "server-option-prevents-startup",
-        Fault::NeedsKeyPlugin => "encryption-without-key-plugin",
+        Mistake::UnknownName if product.is_some() => "server-variable-foreign",
+        Mistake::UnknownName if variable_notes().removed.contains_key(&problem.variable) => "server-variable-removed",
+        Mistake::UnknownName | Mistake::AmbiguousName => "server-variable-unknown",
+        Mistake::InvalidValue => "server-variable-bad-value",
+        Mistake::PreventsStartup => "server-option-prevents-startup",
+        Mistake::NeedsKeyPlugin => "encryption-without-key-plugin",
     };
     let caveat = match node.series() {
         None => "The node's version is unknown; specify it with --server-version.".to_owned(),

@@ -10,7 +10,7 @@ use galera_rca_node::configuration::getopt::parse_number;
 use galera_rca_node::configuration::server::parse_bool;
 use galera_rca_node::ip::Network;
 
-use super::{Fault, LineProblem, ServerModel};
+use super::{LineProblem, Mistake, ServerModel};
 
 /// The other names of built-in storage engines (`sql/handler.cc`).
 const ENGINE_ALIASES: [&str; 4] = ["innobase", "heap", "merge", "maria"];
@@ -33,18 +33,18 @@ pub(super) fn check_settings<'a>(server: &'a ServerModel<'_>) -> impl Iterator<I
     server.settings.iter().filter_map(move |setting| {
         let problem = |fault, hint: &str| LineProblem::new(fault, &setting.position, &setting.name, hint);
         if let Some(reason) = exit_reason(server, setting) {
-            return Some(problem(Fault::PreventsStartup, reason));
+            return Some(problem(Mistake::PreventsStartup, reason));
         }
         if needs_key_plugin(server, setting) {
-            return Some(problem(Fault::NeedsKeyPlugin, "No key management plugin is configured."));
+            return Some(problem(Mistake::NeedsKeyPlugin, "No key management plugin is configured."));
         }
         if let Some(requirement) = missing_installation(server, setting) {
-            return Some(problem(Fault::NeedsInstallation, &requirement));
+            return Some(problem(Mistake::NeedsInstallation, &requirement));
         }
         if let Some(reason) = invalid_name_reason(server, setting).or_else(|| invalid_size_reason(server, setting)) {
-            return Some(problem(Fault::InvalidValue, &reason));
+            return Some(problem(Mistake::InvalidValue, &reason));
         }
-        Some(problem(Fault::InvalidValue, invalid_syntax_reason(server, setting)?))
+        Some(problem(Mistake::InvalidValue, invalid_syntax_reason(server, setting)?))
     })
 }
 
