@@ -447,6 +447,9 @@ pub struct Diagnosis {
     /// which may be wrong.
     #[serde(skip)]
     pub began: Option<NaiveDateTime>,
+    /// The sentence of `cause` that gives the arithmetic of a loss of quorum, if it has one.
+    #[serde(skip)]
+    pub quorum_reason: Option<String>,
     /// The other nodes that its lines mention, such as the donor of a failed joiner.
     #[serde(skip)]
     pub peers: Vec<String>,
@@ -500,6 +503,20 @@ pub struct UndecidedCondition {
 }
 
 impl Diagnosis {
+    /// Replaces the cause, including any reason for a loss of quorum that was appended to it.
+    pub fn replace_cause(&mut self, cause: String) {
+        self.cause = cause;
+        self.quorum_reason = None;
+    }
+
+    /// Returns the cause without the arithmetic of a loss of quorum.
+    pub fn cause_without_quorum_reason(&self) -> String {
+        match &self.quorum_reason {
+            Some(reason) => self.cause.replace(&format!(" {reason}"), ""),
+            None => self.cause.clone(),
+        }
+    }
+
     /// Returns a sentence that states when and how the fault was resolved, or `None` if it is unresolved.
     pub fn recovery_note(&self) -> Option<String> {
         let time = self.in_service_since?.format_date_time();

@@ -447,7 +447,7 @@ fn write_confirmations(
         // The rule lists what may be wrong, whereas the check has seen what is.
         let mut causes = Vec::from_iter(checks.iter().map(|check| check.cause.as_str()));
         causes.dedup();
-        diagnosis.cause = causes.join(" ");
+        diagnosis.replace_cause(causes.join(" "));
     }
     checks
 }
@@ -475,7 +475,8 @@ fn adopt_cause(diagnosis: &mut Diagnosis, checks: &mut [Diagnosis], nodes: NodeN
     let Some(first) = checks.first().cloned() else { return };
     let others = Vec::from_iter(nodes.iter().filter(|node| !first.node.contains(node)));
     let also_on = if others.is_empty() { String::new() } else { format!(" (also on {})", others.join(", ")) };
-    (diagnosis.title, diagnosis.cause, diagnosis.why) = (first.title + &also_on, first.cause, first.why);
+    (diagnosis.title, diagnosis.why) = (first.title + &also_on, first.why);
+    diagnosis.replace_cause(first.cause);
     if others.iter().any(|node| !diagnosis.cause.contains(node)) {
         diagnosis.cause += &format!(" The same fault is on {}.", format_name_list(&others));
     }

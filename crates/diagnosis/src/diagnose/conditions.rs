@@ -250,7 +250,8 @@ fn adopt(diagnosis: &mut Diagnosis, condition: &BoundCondition, cause: String, o
     let definition = condition.definition();
     let nodes = diagnosis.node.to_string();
     let fill = |text: &Option<String>| text.as_deref().unwrap_or_default().replace("{node}", &nodes);
-    (diagnosis.title, diagnosis.cause) = (fill(&definition.title), cause);
+    diagnosis.title = fill(&definition.title);
+    diagnosis.replace_cause(cause);
     diagnosis.why = format!("The same message is logged if this is not true: {}", definition.requirement);
 
     let own = diagnosis.remedy.iter().find(|remedy| remedy.step == own_repair).cloned();

@@ -236,17 +236,12 @@ fn of_same_fault(document: &Document, first: &Diagnosis, further: &[&Diagnosis])
 }
 
 fn of_diagnosis(document: &Document, fault: &Diagnosis) -> Cause {
-    let mut statement = fault.cause.clone();
     // The weights matter only if they are the fault, or if the fault has cost a node its quorum in this incident.
     let has_cost_quorum =
         is_about_votes(fault) && chain_of(document).iter().any(|event| event.kind == EventKind::Partition);
     let is_loss =
         fault.tags.contains(&Tag::QuorumArithmetic) || (fault.is_symptom() && fault.tags.contains(&Tag::NonPrimary));
-    if !is_loss && !has_cost_quorum {
-        for loss in &document.history.quorum_losses {
-            statement = statement.replace(&format!(" {}", loss.reason), "");
-        }
-    }
+    let statement = if is_loss || has_cost_quorum { fault.cause.clone() } else { fault.cause_without_quorum_reason() };
 
     let nodes = fault.nodes().map(str::to_owned).collect();
     Cause {
@@ -334,7 +329,8 @@ fn describe_quorum_loss(document: &Document, lost: &[String], faults: &[&Diagnos
     let loss = document.history.quorum_losses.last()?;
 
     let is_non_primary = document.now.iter().any(|node| node.state == OperationalState::NonPrimary);
-    let is_told = faults.iter().any(|fault| is_about_votes(fault) && fault.cause.contains(&loss.reason));
+    let is_told =
+        faults.iter().any(|fault| is_about_votes(fault) && fault.quorum_reason.as_ref() == Some(&loss.reason));
     let has_lost_node = lost.iter().any(|node| loss.lost.contains(node));
     (is_non_primary && !is_told && has_lost_node).then(|| loss.reason.clone())
 }

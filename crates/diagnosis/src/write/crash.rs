@@ -155,7 +155,7 @@ impl DiagnosedCrash<'_> {
         let evidence = Evidence { input, line, node, time, text, role: EvidenceRole::Supports, note, deciding };
         if self.record.is_caused_by_error() {
             let message = printable(parse_line_prefix(&error.text).map_or(&error.text, |prefix| prefix.message));
-            diagnosis.cause = format!("The server on {} aborted after the error \"{message}\".", evidence.node);
+            diagnosis.replace_cause(format!("The server on {} aborted after the error \"{message}\".", evidence.node));
             diagnosis.evidence.insert(0, Evidence { role: EvidenceRole::Decisive, ..evidence });
         } else {
             diagnosis.evidence.push(evidence);

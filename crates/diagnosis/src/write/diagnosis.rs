@@ -57,6 +57,7 @@ pub(crate) fn build_diagnosis(
         source: galera_rca_document::Source::Log,
         effect: None,
         cause: values.render_text(template.cause),
+        quorum_reason: None,
         why: values.render_text(template.why),
         impact: values.render_text(template.impact),
         alternatives: build_alternatives(template, values, &platform),

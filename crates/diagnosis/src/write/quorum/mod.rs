@@ -228,7 +228,10 @@ pub(crate) fn with_loss_of<'a>(finding: Finding<'a>, model: &ClusterModel<'a>, n
 
 /// Appends the arithmetic of a loss to the cause, and advice on the layout to the remedies.
 fn append_loss(diagnosis: &mut Diagnosis, loss: &QuorumLoss<'_>) {
-    append(diagnosis, &sentences::quorum_loss(loss));
+    let reason = sentences::quorum_loss(loss);
+    append(diagnosis, &reason);
+    diagnosis.quorum_reason = Some(reason);
+
     for flaw in loss.layout_flaws() {
         diagnosis.remedy.push(RemedyStep::new(RemedyKind::Prevention, Risk::Low, sentences::prevention(&flaw)));
     }
