@@ -5,7 +5,8 @@ use std::ops::ControlFlow::{self, Break};
 use galera_rca_model::cluster::data_history::Reason;
 use galera_rca_rules::tables::RunbookStage;
 
-use super::{Planner, is_trusted, names, was_bootstrapped_beside};
+use super::isolation::was_bootstrapped_beside;
+use super::{Planner, is_trusted, names};
 use crate::state::{Condition, Node};
 use crate::steps::{Advantage, list};
 

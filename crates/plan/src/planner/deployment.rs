@@ -5,7 +5,8 @@ use std::ops::ControlFlow::{self, Continue};
 use galera_rca_rules::tables::RunbookStage;
 use galera_rca_rules::tables::platform::Operation;
 
-use super::{Planner, Situation, is_trusted};
+use super::situation::Situation;
+use super::{Planner, is_trusted};
 use crate::Action;
 use crate::Step;
 use crate::fault::RemedyStep;

@@ -8,7 +8,8 @@ use galera_rca_model::cluster::last_view::LastView;
 use galera_rca_rules::tables::RunbookStage::Rejoin;
 use galera_rca_rules::tables::platform::Operation;
 
-use super::{Planner, Situation, is_trusted};
+use super::situation::Situation;
+use super::{Planner, is_trusted};
 use crate::state::{Condition, LastService, Node};
 use crate::steps::{Ban, Steps};
 use crate::{Action, NodeRole, Step};

@@ -5,7 +5,8 @@ use galera_rca_readiness::{Obstacle, Stage};
 use galera_rca_rules::schema::{RemedyKind, Risk};
 use galera_rca_rules::tables::{RunbookStage, TakesEffect};
 
-use super::{Planner, Situation, append, must_rejoin};
+use super::situation::Situation;
+use super::{Planner, append, must_rejoin};
 use crate::fault::OpenFault;
 use crate::state::{Condition, Node};
 use crate::steps::Steps;

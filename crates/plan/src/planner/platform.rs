@@ -7,7 +7,8 @@ use galera_rca_rules::schema::RemedyKind;
 use galera_rca_rules::tables::platform::Operation;
 use galera_rca_rules::tables::{RunbookStage, TakesEffect};
 
-use super::{Planner, Situation, is_trusted, must_rejoin};
+use super::situation::Situation;
+use super::{Planner, is_trusted, must_rejoin};
 use crate::state::{Condition, LastTransfer, Node, Origin, Side, UniqueData};
 use crate::steps::{Ban, Steps};
 use crate::{Action, NodeRole, Outline, Question, Step};

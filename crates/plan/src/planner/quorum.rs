@@ -5,7 +5,8 @@ use std::ops::ControlFlow::{self, Continue};
 use galera_rca_model::cluster::last_view::LastView;
 use galera_rca_rules::tables::RunbookStage::Rejoin;
 
-use super::{Planner, Situation, append, is_absent, is_trusted};
+use super::situation::Situation;
+use super::{Planner, append, is_absent, is_trusted};
 use crate::state::{ClusterState, Condition, Node};
 use crate::steps::Steps;
 use crate::{NodeRole, Question, Step};

@@ -2,7 +2,8 @@
 
 use galera_rca_rules::tables::RunbookStage;
 
-use super::{Planner, Situation, append, is_trusted};
+use super::situation::Situation;
+use super::{Planner, append, is_trusted};
 use crate::state::{Condition, Node};
 use crate::{Action, Step, Subject};
 

@@ -1,0 +1,223 @@
+//! Builds the read-only steps that test a state, a position or a cause.
+
+use galera_rca_log::parse::event::Gtid;
+use galera_rca_model::cluster::runs::LastRun;
+use galera_rca_rules::schema::Risk;
+use galera_rca_rules::tables::RunbookStage::{Confirm, Rejoin, Verify};
+use galera_rca_rules::tables::platform::{Manager, Operation};
+
+use super::{Steps, list, offer_to_give_up, refer_to_bootstrap};
+use crate::fault::{Check, RemedyStep};
+use crate::fix::make_conditional;
+use crate::state::{Condition, Node, Position, Suspicion};
+use crate::{Action, NodeRole, Precondition, Question, Step};
+
+impl Steps<'_> {
+    /// Checks that the cluster is running on `node`, or on any other member if none is known.
+    pub(crate) fn check_primary(self, node: Option<&Node>) -> Step {
+        let summary = match node {
+            Some(node) => self.summarize_primary_check(node),
+            None => self.require_running_cluster("a peer is Primary"),
+        };
+        self.check_running_cluster(node, summary)
+    }
+
+    /// Does the same as [`Self::check_primary`], with this `summary` for FIX.
+    fn check_running_cluster(self, node: Option<&Node>, summary: String) -> Step {
+        let mut text = "Check that the cluster is running. The logs do not prove that it is running now.".to_owned();
+        if let Some(bootstrap) = self.describe_unseen_bootstrap("was") {
+            text += &format!(
+                " If the cluster {bootstrap}, do not continue, because it may be missing some writes. If you do not know, \
+                 get a new plan from the logs of all nodes."
+            );
+        }
+
+        let nodes = Vec::from_iter(node.map(|node| node.name.clone()));
+        let shell = self.shell(nodes.first().map_or("", String::as_str));
+        let step = Step::new(Confirm, Action::Inspect, text).on(NodeRole::Member, &nodes).until_synced(&shell);
+        let mut step = step
+            .summarized(summary)
+            .or_else("If no node is Primary, do not continue with this plan:", vec![self.collect()]);
+        if let Some(node) = node {
+            step = offer_to_give_up(step, node);
+        }
+        self.offer_single_node(step)
+    }
+
+    /// Returns a predicate such as `was bootstrapped after db1 left`, if no evidence shows that a running cluster has the
+    /// data of the nodes that are outside it. `verb` is its beginning.
+    fn describe_unseen_bootstrap(self, verb: &str) -> Option<String> {
+        let is_unproven = |node: &&Node| {
+            let is_outside = !node.condition.is_member() && node.condition != Condition::Unknown;
+            is_outside
+                && node.unique.is_none()
+                && node.host.is_some()
+                && !node.is_data_in_cluster
+                && !node.may_lack_galera_options
+                && !node.has_never_joined
+        };
+        let unproven = Vec::from_iter(self.state.nodes.iter().filter(is_unproven).map(|node| &node.name));
+
+        // Pacemaker's agent compares the positions of all nodes before it bootstraps.
+        let how = if self.platform().manager == Some(Manager::Pacemaker) { " by hand" } else { "" };
+        (!unproven.is_empty()).then(|| format!("{verb} bootstrapped{how} after {} left", list(&unproven)))
+    }
+
+    /// Returns the sentence with which FIX requires `clause`, and a cluster that has the data of the nodes outside it.
+    fn require_running_cluster(self, clause: &str) -> String {
+        let mut clauses = vec![clause.to_owned()];
+        clauses.extend(self.describe_unseen_bootstrap("no node was"));
+        make_conditional("Continue", &clauses)
+    }
+
+    /// Appends to a `summary` for FIX that an unseen bootstrap ends the plan, if there may have been one.
+    fn warn_of_unseen_bootstrap(self, summary: String) -> String {
+        match self.describe_unseen_bootstrap("was") {
+            Some(bootstrap) => format!("{summary} If the cluster {bootstrap}, collect again."),
+            None => summary,
+        }
+    }
+
+    /// Checks a node that may still be Primary, although the evidence suggests that none is. `has_bootstrap` means that the
+    /// plan has the steps for that case.
+    pub(crate) fn check_doubtful_primary(self, node: &Node, has_bootstrap: bool) -> Step {
+        let name = &node.name;
+        let resume = if node.may_be_frozen() { " If it is frozen, first resume it (kill -CONT)." } else { "" };
+        let summary = format!(
+            "Check that {name} is Primary.{resume} If no node is, start none: {name} may have the newest data, so bootstrap \
+             the highest seqno{}.",
+            refer_to_bootstrap(has_bootstrap)
+        );
+        let check = self.check_running_cluster(Some(node), self.warn_of_unseen_bootstrap(summary));
+        Step { text: format!("{}{resume}", check.text), ..check }
+    }
+
+    /// Says in brief how to check that the cluster is running on `node`, and what it means if it is not.
+    fn summarize_primary_check(self, node: &Node) -> String {
+        const NEXT_PLAN: &str = "Then get a new plan with its files.";
+        let name = &node.name;
+        let others = Vec::from_iter(self.state.nodes.iter().filter(|other| other.name != *name));
+        let are_others_out = others.iter().all(|other| other.host.is_some() && !other.condition.is_member());
+        let is_in_doubt =
+            node.host.is_none() || node.has_missed_death || others.iter().any(|other| other.awaits_primary);
+
+        let summary = match node.condition {
+            _ if node.may_be_frozen() => format!(
+                "Check whether {name} is Primary. If it is frozen, resume it (kill -CONT). If no node is Primary, start none. {NEXT_PLAN}"
+            ),
+            _ if node.is_in_bootstrap_loop => {
+                return self.require_running_cluster(&format!("{name} is Primary between its restarts"));
+            }
+            _ if !are_others_out && !node.has_missed_death => {
+                return self.require_running_cluster(&format!("{name} is Primary"));
+            }
+            Condition::Unreachable => format!("Check whether {name} is Primary. If not, start no node. {NEXT_PLAN}"),
+            _ if is_in_doubt => format!(
+                "Check that {name} is Primary. If it is down too, start no other node, because {name} may have the newest \
+                 data. {NEXT_PLAN}"
+            ),
+            _ => return format!("Keep {name} running. {}", self.require_running_cluster("it is Primary")),
+        };
+        self.warn_of_unseen_bootstrap(summary)
+    }
+
+    /// Checks that a member still serves clients, before another one is stopped.
+    pub(crate) fn check_still_primary(self, node: &Node) -> Step {
+        let text = "Check that the server is still Primary, so that the next step does not end the service.";
+        let step = Step::new(Rejoin, Action::Inspect, text).on_node(NodeRole::Member, node);
+        step.until_synced(&self.shell(&node.name))
+    }
+
+    /// Checks that a node has not become Primary after its log ends.
+    pub(crate) fn check_not_primary(self, node: &Node) -> Step {
+        let text = "Check that the server is not Primary. The evidence may not show its present state.";
+        let step = Step::new(Rejoin, Action::Inspect, text).on_node(NodeRole::Joiner, node);
+        let step = step.asking(&self.shell(&node.name), Question::IsNotPrimary);
+        step.or_else("If it is Primary, do not continue:", vec![self.collect()])
+    }
+
+    /// Checks that a node without quorum is where the evidence left it, before one is made primary.
+    pub(crate) fn check_still_non_primary(self, node: &Node) -> Step {
+        let text = "Check that the server is still without quorum, and has committed nothing since the evidence ended.";
+        // The seqno in a log is only a lower bound.
+        let seqno = node.seqno().filter(|_| node.is_observed && matches!(node.position, Position::Current(_)));
+        let step = Step::new(Rejoin, Action::Inspect, text).on_node(NodeRole::Member, node);
+        let step = step.asking(&self.shell(&node.name), Question::IsNonPrimary { seqno });
+        step.or_else("If not, do not continue:", vec![self.collect()])
+    }
+
+    /// Checks that the data of a stopped node is still at the position on which the choice of the bootstrap node is
+    /// based. Returns `None` if it has no such position.
+    pub(crate) fn check_position(self, node: &Node) -> Option<Step> {
+        // Nothing starts such a server but a person, so a later -1 is the trace of a run.
+        let is_file_final = node.has_saved_seqno && node.has_inactive_unit();
+        let question = match &node.position {
+            // The recovery of a position fails for the same reason as the start.
+            Position::Recovered(_) if node.needs.is_failing_to_start && node.needs.data != Suspicion::None => {
+                return None;
+            }
+            Position::Recovered(gtid) => Question::IsAtRecoveredPosition(gtid.clone()),
+            Position::Saved(Gtid { seqno, .. }) => {
+                let may_be_reset = node.runs.last != LastRun::Stopped && node.host.is_some() && !is_file_final;
+                Question::IsAtSavedSeqno { seqno: *seqno, may_be_reset }
+            }
+            _ => return None,
+        };
+        Some(self.check_unmoved(node, question)).filter(|step| step.postcondition.is_some())
+    }
+
+    /// Checks with `question` that the data of a stopped node is where the evidence left it.
+    pub(crate) fn check_unmoved(self, node: &Node, question: Question) -> Step {
+        let step = Step::new(Rejoin, Action::Inspect, "Check that the position of the data has not moved.");
+        let step = step.on_node(NodeRole::Joiner, node).requiring(Precondition::NodeStopped);
+        step.asking(&self.shell(&node.name), question)
+    }
+
+    /// Confirms a cause with `check`, which is run on `node` or, if that is unknown, where the check says. `other_title`
+    /// names the fault unless it is the one that the plan is named after, and `fix` is its first repair.
+    pub(crate) fn confirm(other_title: Option<&str>, check: &Check, node: Option<&str>, fix: &RemedyStep) -> Step {
+        let variant = check.variants.iter().find(|(name, _)| Some(name.as_str()) == node);
+        let command = variant.map_or(&check.run, |(_, run)| run);
+
+        let mut text = match other_title {
+            None => "Confirm the cause.".to_owned(),
+            Some(title) => format!("Confirm the additional diagnosis \"{title}\"."),
+        };
+        if let Some(program) = check.optional_program {
+            text = format!("{text} Skip this step if {program} is not installed.");
+        }
+
+        let step = Step::new(Confirm, Action::Inspect, text).running([command.clone()], Risk::None);
+        let step = match node {
+            Some(node) => step.on(NodeRole::Faulty, &[node.to_owned()]),
+            None => Step { on: check.on.clone(), ..step },
+        };
+
+        let outcome = format!(
+            "{} If the cause is not confirmed, skip the step \"{} …\" and see the other causes in `galera-rca --full`.",
+            check.refutation,
+            Vec::from_iter(fix.step.split(' ').take(4)).join(" ").trim_end_matches(['.', ','])
+        );
+        Step { check: check.confirms.clone(), ..step }.or_else(outcome, Vec::new())
+    }
+
+    pub(crate) fn check_stopped(self, node: &Node, role: NodeRole) -> Step {
+        let shell = self.shell(&node.name);
+        let text = "Check that no server is running. One may have been started after the evidence ended.";
+        let mut step = Step::new(Rejoin, Action::Inspect, text).on_node(role, node);
+        if role == NodeRole::Every {
+            step = step.into_safeguard("all servers are stopped");
+        }
+        step = Step { check: "no server is running".to_owned(), ..step.asking(&shell, Question::IsStopped) };
+        if step.postcondition.is_none() {
+            step = step.on_node(NodeRole::Member, node).running(shell.commands(Operation::ServiceStatus), Risk::None);
+        }
+        step.or_else("If a server is running, do not continue:", vec![self.collect()])
+    }
+
+    pub(crate) fn verify(self, node: &Node) -> Step {
+        let step = Step::new(Verify, Action::Verify, "Verify the cluster.").on_node(NodeRole::Every, node);
+        let check = "every node is Primary and Synced".to_owned();
+        Step { check, ..step.until_synced(&self.shell(&node.name)) }
+    }
+}

@@ -1,0 +1,149 @@
+//! Builds the steps that restore a primary component: a wait for the quorum, a bootstrap or `pc.bootstrap`.
+
+use galera_rca_rules::schema::Risk;
+use galera_rca_rules::tables::RunbookStage::{Isolate, Rejoin, Verify};
+use galera_rca_rules::tables::platform::Operation;
+
+use super::{Steps, list, offer_to_resume, refer_to_bootstrap};
+use crate::fault::DataDifference;
+use crate::state::{Condition, Node};
+use crate::{Action, NodeRole, Outline, Precondition, Step};
+use galera_rca_text::quote::node_argument;
+
+impl Steps<'_> {
+    /// Waits on `survivor` for the quorum, which may depend on the `absent` node. `can_force` says whether the plan falls
+    /// back to `pc.bootstrap`.
+    pub(crate) fn wait_for_quorum(self, survivor: &Node, absent: Option<&Node>, can_force: bool) -> Step {
+        let mut step = self.wait(survivor, "Wait for the primary component to recover.");
+        let mut summary = format!("Wait until {} is Primary.", survivor.name);
+        if can_force {
+            summary.push_str(" If it stays non-Primary, use pc.bootstrap (see the runbook).");
+        } else if let Some(Node { name, .. }) = absent {
+            let is_only_one =
+                self.state.nodes.iter().all(|node| node.name == *name || node.condition == Condition::NonPrimary);
+            let exclusion = format!(
+                "If a node is permanently lost, run `galera-rca runbook` again and exclude it, as in `--without {}`.",
+                node_argument(name)
+            );
+            step = step.unless(exclusion, Vec::new());
+            let outcome = if is_only_one { " for pc.bootstrap" } else { "" };
+            summary = format!(
+                "{summary} If {name} is lost, get the runbook with `--without {}`{outcome}.",
+                node_argument(name)
+            );
+        }
+        step.summarized(summary)
+    }
+
+    /// Makes FIX say what follows if a `wait` for the quorum fails.
+    pub(crate) fn mention_full_stop(wait: Step, has_bootstrap: bool) -> Step {
+        let summary = format!(
+            "Wait until {} is Primary. If no node is after two minutes, and none is in crash recovery, stop all servers and \
+             bootstrap the highest seqno{}.",
+            wait.on,
+            refer_to_bootstrap(has_bootstrap)
+        );
+        wait.summarized(summary)
+    }
+
+    pub(crate) fn mark_safe(self, node: &Node) -> Step {
+        let text = "Set safe_to_bootstrap: 1 in grastate.dat, on this node only.";
+        let step = Step::new(Rejoin, Action::MarkSafe, text).on_node(NodeRole::MostAdvanced, node);
+        step.performing_while_stopped(&self.shell(&node.name), Operation::MarkSafe).requiring(Precondition::AllStopped)
+    }
+
+    /// Writes the recovered UUID into a state file that has lost it. A bootstrap would otherwise begin a new history, and
+    /// every other node would need an SST.
+    pub(crate) fn restore_state_uuid(self, node: &Node) -> Step {
+        let text = "Write the recovered UUID into grastate.dat, so that the other nodes can join without an SST.";
+        let step = Step::new(Rejoin, Action::MarkSafe, text).on_node(NodeRole::MostAdvanced, node);
+        step.performing_while_stopped(&self.shell(&node.name), Operation::SetStateUuid)
+            .requiring(Precondition::AllStopped)
+    }
+
+    pub(crate) fn bootstrap(self, node: &Node) -> Step {
+        let shell = self.shell(&node.name);
+        let is_kept = self.state.choices.keep.is_some();
+        let reason = if is_kept { "You chose to keep its data" } else { "No other node has newer data" };
+        let text = format!("Bootstrap the cluster from this node. {reason}.");
+        let step = Step::new(Rejoin, Action::Bootstrap, text).on_node(NodeRole::MostAdvanced, node);
+        let mut step = step.performing(&shell, Operation::Bootstrap, Risk::Restart);
+        if let Some(seqno) = node.position.at_stop().and(node.seqno()).filter(|seqno| !is_kept && *seqno > 0) {
+            let name = &node.name;
+            step = step.summarized(format!("Bootstrap {name} (seqno {seqno})."));
+        }
+        if let Some(end) = self.end_bootstrap(node) {
+            step = step.or_else("If the bootstrap fails, undo it:", vec![end, self.collect()]);
+        }
+        step.requiring(Precondition::AllStopped).until_synced(&shell)
+    }
+
+    /// Asks for the changes that only the `rebuilt` nodes had. No comparison of the members shows them any more.
+    pub(crate) fn repeat_skipped_changes(difference: &DataDifference) -> Step {
+        let rebuilt = list(&difference.complete);
+        let text = if difference.incomplete.is_empty() {
+            format!(
+                "All members now lack the skipped statements, whose result is in the saved data of {rebuilt}. Dump the \
+                 affected tables, and repeat the statements on one node. Leave out any that would remove later writes, such \
+                 as TRUNCATE or DROP."
+            )
+        } else {
+            format!(
+                "All members now lack the tables that the SST had left out. Dump them from the saved data of {rebuilt}, \
+                 and load them on one node."
+            )
+        };
+        Step { outline: Outline::Text, risk: Risk::DataLoss, ..Step::new(Verify, Action::Protect, text) }
+    }
+
+    /// Checks that `member` still has quorum after the crashing servers were stopped, and otherwise restores the quorum.
+    /// `peers` are all other data nodes.
+    pub(crate) fn keep_quorum(self, member: &Node, peers: &[Node]) -> Step {
+        let text = "Wait until the server has noticed that the others are gone, and check that it is still Primary. Its \
+                    quorum may have depended on the servers that crashed.";
+
+        let mut force = Vec::new();
+        for peer in peers {
+            force.push(match peer.condition.is_member() {
+                true => Step { branches: Vec::new(), ..self.check_not_primary(peer) },
+                false => self.check_stopped(peer, NodeRole::Joiner),
+            });
+        }
+        force.push(self.force_primary(member));
+
+        // The server reports Primary until `evs.suspect_timeout` has passed, but with the size of its old view.
+        let size = 1 + peers.iter().chain(&self.state.arbitrators).filter(|peer| peer.condition.is_member()).count();
+        let mut wait = Step::new(Isolate, Action::Wait, text).until_synced(&self.shell(&member.name));
+        wait.postcondition.iter_mut().for_each(|output| output.expected_words.push(size.to_string()));
+        Step { check: format!("{}, with a cluster size of {size}", wait.check), ..wait }
+            .outlined("If {nodes} then becomes non-Primary, and no other node is Primary, set pc.bootstrap on it.")
+            .on_node(NodeRole::Member, member)
+            .or_else("If it becomes non-Primary:", force)
+    }
+
+    pub(crate) fn force_primary(self, node: &Node) -> Step {
+        let shell = self.shell(&node.name);
+        let text = "Make this node's component primary. It is the most advanced of the running nodes. Check first that \
+                    no node is Primary, because two primary components are a split brain and lose data.";
+        let step = Step::new(Rejoin, Action::ForcePrimary, text).on_node(NodeRole::MostAdvanced, node);
+        let step = step.running([shell.set_provider_option("pc.bootstrap", "ON")], Risk::DataLoss);
+        step.requiring(Precondition::NoPrimaryComponent).until_synced(&shell)
+    }
+
+    pub(crate) fn start_for_quorum(self, node: &Node) -> Step {
+        let text = "Start the server, but do not wait for the startup to finish. The primary component recovers when \
+                    its members reconnect.";
+        let outline = match node.host {
+            Some(_) => Outline::Start { instruction: "Start {nodes} to restore the quorum", condition: None },
+            None => Outline::Phrase("Start {nodes}, unless the server is running."),
+        };
+
+        let step = Step { outline, ..Step::new(Rejoin, Action::Start, text) }.on_node(NodeRole::Joiner, node);
+        let step = offer_to_resume(step, node).performing(
+            &self.shell(&node.name),
+            Operation::StartInBackground,
+            Risk::Restart,
+        );
+        step.requiring(Precondition::NoPrimaryComponent)
+    }
+}

@@ -1,0 +1,133 @@
+//! Builds the steps that start a server, and wait until it has joined.
+
+use galera_rca_rules::schema::Risk;
+use galera_rca_rules::tables::RunbookStage::Rejoin;
+use galera_rca_rules::tables::platform::Operation;
+
+use super::{Steps, offer_to_give_up, offer_to_resume, role_of};
+use crate::sizes::describe_progress;
+use crate::state::{Condition, LastTransfer, Node};
+use crate::{Action, NodeRole, Outline, Precondition, Step};
+use galera_rca_text::fill::CommandValues;
+
+impl Steps<'_> {
+    pub(crate) fn wait(self, node: &Node, text: &str) -> Step {
+        Step::new(Rejoin, Action::Wait, text).on_node(NodeRole::Joiner, node).until_synced(&self.shell(&node.name))
+    }
+
+    /// Waits for a node that is starting, and says how far its SST is.
+    pub(crate) fn wait_for_join(self, node: &Node) -> Step {
+        let progress =
+            node.transfer.as_ref().and_then(describe_progress).filter(|_| node.condition == Condition::Joining);
+        let text = "Wait for the node to join. Do not interrupt a state transfer.";
+
+        let may_be_blocked = matches!(
+            node.last_transfer,
+            LastTransfer::Unfinished | LastTransfer::Running { has_outlasted_failures: false, .. }
+        );
+        if node.condition == Condition::Joining && may_be_blocked && !node.is_collected {
+            let stall = "If its data directory does not grow, open TCP ports 4444 and 4568 for the donor.";
+            return self.wait(node, &format!("{text} {stall}")).outlined(
+                "Wait for {nodes} to join. Do not interrupt a state transfer. If no data arrives, open ports 4444 and 4568.",
+            );
+        }
+
+        let Some(progress) = progress else {
+            let in_vain = "If neither its log nor its data directory has changed for five minutes, the wait is in vain: \
+                           run `galera-rca collect`, and make a new plan from its archive.";
+            return self.wait(node, &format!("{text} {in_vain}")).outlined(
+                "Wait for {nodes} to join. Do not interrupt a state transfer. If no log or data changes for 5 minutes, collect again.",
+            );
+        };
+
+        let step = self.wait(node, &format!("{text} {progress} To see how far it is, run `galera-rca collect` again."));
+        let is_growing = node.transfer.is_some_and(|sizes| sizes.rate.is_some() || sizes.is_making_progress());
+        step.summarized(if is_growing { format!("{text} {progress}") } else { text.to_owned() })
+    }
+
+    /// Waits until a member is no longer the donor of an aborted transfer. Its script does not notice that the joiner was
+    /// stopped, and would send its backup into the next transfer.
+    pub(crate) fn wait_for_donor(self, member: &Node) -> Step {
+        let text =
+            "Wait until any earlier state transfer from this node has ended, because it would disturb the next one.";
+        let step = Step::new(Rejoin, Action::Wait, text).omitted_from_outline().on_node(NodeRole::Member, member);
+        step.until_synced(&self.shell(&member.name))
+    }
+
+    /// Starts a node. `donors` are the members from which it receives an SST, if it is known to need one.
+    pub(crate) fn start(self, node: &Node, donors: Option<&[String]>) -> Step {
+        let shell = self.shell(&node.name);
+        let action = match node.condition {
+            Condition::Unreachable => "Start the server if it is not running.",
+            _ => "Start the server.",
+        };
+        let mut text = format!("{action}{}", describe_sst(donors));
+
+        // The members that a comparison leaves in service can still differ from the kept one in other objects.
+        let has_other_donors = self.state.is_comparison && donors.is_some_and(|donors| donors.len() > 1);
+        if has_other_donors && let Some(kept) = &self.state.choices.keep {
+            text +=
+                &format!(" Before the start, set wsrep_sst_donor to {kept} in its option file; undo that afterward.");
+        }
+
+        let mut step = Step::new(Rejoin, Action::Start, text);
+        if self.relies_on_logged_member() {
+            step.outline = Outline::Start { instruction: "Start {nodes}", condition: Some("a peer is still Primary") };
+        }
+        if node.host.is_none() && donors.is_none() {
+            step.text = format!("{action} {SAVE_UNSEEN_DATA}");
+            step = step.outlined("Start {nodes}. If a server has run there without Galera, save its data first.");
+        }
+
+        step = offer_to_resume(step, node).on_node(role_of(node), node);
+        step = step.performing(&shell, Operation::Start, Risk::Restart);
+        if donors.is_some() && shell.is_host() && self.save_target(node).has_large_data() {
+            let text = "If a recent backup is faster to restore than an SST, follow `galera-rca runbook restore-node` instead.";
+            step = step.unless(text, Vec::new());
+        }
+
+        offer_to_give_up(step.requiring(Precondition::PrimaryComponent).until_synced(&shell), node)
+    }
+
+    /// Returns whether only the logs show a stable member for a node to join, and no data was named to keep.
+    fn relies_on_logged_member(self) -> bool {
+        let is_stable_member = |node: &Node| {
+            node.condition == Condition::Member && !node.is_refused_by_supervisor && !node.depends_on_crashed_peers
+        };
+        let is_any_observed = self.state.nodes.iter().any(|node| node.is_observed);
+        self.state.choices.keep.is_none() && !is_any_observed && self.state.nodes.iter().any(is_stable_member)
+    }
+
+    pub(crate) fn restart(self, node: &Node) -> Step {
+        let shell = self.shell(&node.name);
+        let action = "Restart the server.";
+        let mut step = Step::new(Rejoin, Action::Restart, action).on_node(role_of(node), node);
+        if node.host.is_none() && !node.condition.is_member() {
+            step.text = format!("{action} {SAVE_UNSEEN_DATA}");
+        }
+
+        let is_outside_unit = node.condition == Condition::Detached
+            && shell.host.platform.manager.is_none()
+            && node.unit.as_ref().is_some_and(|unit| !unit.is_active);
+        let step = if is_outside_unit {
+            let stopped = step.performing(&shell, Operation::ShutDownByClient, Risk::Restart);
+            stopped.then(&shell, Operation::Start, CommandValues::new())
+        } else {
+            step.performing(&shell, Operation::Restart, Risk::Restart)
+        };
+        step.requiring(Precondition::PrimaryComponent).until_synced(&shell)
+    }
+}
+
+/// The warning for the start of a node without a log. No file shows that a server has run without Galera.
+const SAVE_UNSEEN_DATA: &str = "Its log is missing. If the server has run without Galera, save its data first.";
+
+const KEEP_CLIENTS_AWAY: &str = "Keep clients away from it until you have compared its tables.";
+
+fn describe_sst(donors: Option<&[String]>) -> String {
+    match donors {
+        None => String::new(),
+        Some([donor]) => format!(" An SST replaces its data. The donor is {donor}. {KEEP_CLIENTS_AWAY}"),
+        Some(_) => format!(" An SST replaces its data. {KEEP_CLIENTS_AWAY}"),
+    }
+}
