@@ -129,9 +129,6 @@ pub(crate) struct TlsArgs {
     /// The default is 30 days or a fifth of the certificate's lifetime, whichever is shorter.
     #[arg(long, value_name = "DURATION", value_parser = parse_duration)]
     pub expiry: Option<Duration>,
-    /// The former spelling of --expiry, in days.
-    #[arg(long, hide = true, conflicts_with = "expiry", value_parser = clap::value_parser!(u16).range(0..=3650))]
-    pub days: Option<u16>,
     /// Print the commands that create a certificate signing request for the node, and exit.
     #[arg(long)]
     pub request: bool,
@@ -192,10 +189,7 @@ fn feed_non_log_inputs(options: &CheckArgs, mut logs: InputArgs, session: &mut S
     session.node_files.options = CheckOptions {
         only_obstacles: false,
         now: Some(Utc::now()),
-        min_validity: match tls.days {
-            Some(days) => Some(TimeDelta::days(days.into())),
-            None => tls.expiry.map(TimeDelta::from_std).transpose()?,
-        },
+        min_validity: tls.expiry.map(TimeDelta::from_std).transpose()?,
         upgrade_to: options.upgrade_to,
         forecasts_startup: true,
         server_series: options.server_version,

@@ -100,7 +100,7 @@ pub(crate) struct CollectArgs {
     /// Path of the server's option file on the nodes.
     ///
     /// Needed only if the file is not in a standard location.
-    #[arg(long, value_name = "PATH", alias = "defaults-file")]
+    #[arg(long, value_name = "PATH")]
     pub config: Option<PathBuf>,
     /// Time limit for a host, server or command that does not respond.
     ///

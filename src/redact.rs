@@ -41,13 +41,13 @@ pub(crate) struct RedactArgs {
     ///
     /// If the input is a directory or archive, each node's option files, state files, status output and process lists
     /// are also redacted and copied. By default, the logs are written to standard output.
-    #[arg(short, long, alias = "into", value_name = "DIR")]
+    #[arg(short, long, value_name = "DIR")]
     pub output: Option<PathBuf>,
     /// Keep the pseudonyms and original values in FILE.
     ///
     /// An existing file is read and extended, so that each value keeps its pseudonym. The file is readable only by its
     /// owner.
-    #[arg(long, alias = "map", value_name = "FILE", value_parser = super::output::parse_output_path)]
+    #[arg(long, value_name = "FILE", value_parser = super::output::parse_output_path)]
     pub redact_map: Option<PathBuf>,
     /// Replace pseudonyms with the original values from --redact-map.
     ///
@@ -56,7 +56,7 @@ pub(crate) struct RedactArgs {
     #[arg(long, requires = "redact_map", conflicts_with = "output")]
     pub reverse: bool,
     /// Also replace UUIDs.
-    #[arg(long, alias = "uuids")]
+    #[arg(long)]
     pub redact_uuids: bool,
     #[command(flatten)]
     pub export_split: ExportSplitArgs,

@@ -173,7 +173,7 @@ class Bench:
             link.unlink(missing_ok=True)
             link.symlink_to("/dev/null")
         self.compare("`report`, the same log", lambda binary: [binary, "report", "-o", page, log])
-        self.compare("`report --bundle --with-logs`, the same log", lambda binary: [binary, "report", "--bundle", bundle, "--with-logs", log])
+        self.compare("`report --bundle`, the same log", lambda binary: [binary, "report", "--bundle", bundle, log])
         log = self.write_log(bench_logs.mostly_harmless(clients=200_000), 40)
         addresses = len(set(re.findall(rb"'10\.[\d.]+'", log.read_bytes())))
         self.compare(f"`redact`, {addresses:,} different addresses, {size_of(log)}", lambda binary: [binary, "redact", log])

@@ -110,7 +110,7 @@ pub(crate) struct FollowArgs {
     #[arg(long, value_name = "ADDRESS:PORT")]
     pub metrics_listen: Option<std::net::SocketAddr>,
     /// Resolve an incident after its nodes have been Synced for this long.
-    #[arg(long, alias = "settled", value_name = "DURATION", default_value = "5s", value_parser = parse_duration)]
+    #[arg(long, value_name = "DURATION", default_value = "5s", value_parser = parse_duration)]
     pub synced_period: Duration,
     /// Read FILE as the log of node NAME (repeatable).
     #[arg(long = "node", value_name = "NAME=FILE", value_parser = parse_named_file, help_heading = help::INPUT)]
@@ -136,7 +136,7 @@ pub(crate) struct FollowArgs {
     #[command(flatten)]
     pub polling: PollingArgs,
     /// Time limit for each query.
-    #[arg(long, alias = "limit", value_name = "DURATION", value_parser = parse_wait)]
+    #[arg(long, value_name = "DURATION", value_parser = parse_wait)]
     #[arg(default_value = polling::DEFAULT_QUERY_TIMEOUT, help_heading = help::CONNECTION)]
     pub live_timeout: Duration,
     /// Save snapshots in DIR each time a new stall is detected.

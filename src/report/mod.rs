@@ -65,9 +65,6 @@ pub(crate) struct ReportArgs {
     /// option files, status, state files and versions. An existing file is not overwritten.
     #[arg(long, value_name = "FILE", value_parser = super::output::parse_output_path)]
     pub bundle: Option<PathBuf>,
-    /// Has no effect, because every bundle has the logs. Existing scripts pass it.
-    #[arg(long, requires = "bundle", hide = true)]
-    pub with_logs: bool,
     /// Exit with status 1 on problems at or above this severity.
     ///
     /// By default, the diagnoses do not affect the exit status.

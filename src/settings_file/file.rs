@@ -113,11 +113,9 @@ impl UserSettings {
     }
 }
 
-/// Returns the option of `command` that has this long name, or had it in an earlier version.
+/// Returns the option of `command` that has this long name.
 pub(crate) fn find_option<'a>(command: &'a Command, long: &str) -> Option<&'a Arg> {
-    command
-        .get_arguments()
-        .find(|arg| arg.get_long() == Some(long) || arg.get_all_aliases().unwrap_or_default().contains(&long))
+    command.get_arguments().find(|arg| arg.get_long() == Some(long))
 }
 
 /// The path and text of a settings file.
@@ -193,9 +191,7 @@ impl SettingsFile<'_> {
             let hint = hint(key, command.get_arguments().filter_map(Arg::get_long));
             self.error_at(value.span(), &format!("{} has no option '{key}'{hint}", command.get_name()))
         })?;
-        // An alias must be subject to the same restrictions and precedence as the current name.
-        let long = option.get_long().unwrap_or(key);
-        self.ensure_allowed(long, value)?;
+
         let is_path =
             option.get_value_names().is_some_and(|names| names.iter().any(|name| PATH_VALUE_NAMES.contains(&&**name)));
         let is_url = option.get_value_names().is_some_and(|names| names.iter().any(|name| name.as_str() == "URL"));
@@ -203,23 +199,23 @@ impl SettingsFile<'_> {
         let mut args = Vec::new();
         for item in value.get_ref().as_array().map_or(std::slice::from_ref(value), |items| &items[..]) {
             args.push(match item.get_ref() {
-                DeValue::Boolean(true) => format!("--{long}"),
-                DeValue::Boolean(false) if has_off => format!("--{long}=off"),
+                DeValue::Boolean(true) => format!("--{key}"),
+                DeValue::Boolean(false) if has_off => format!("--{key}=off"),
                 DeValue::Boolean(false) => continue,
-                DeValue::String(path) if is_path => format!("--{long}={}", self.resolve_path(path).display()),
+                DeValue::String(path) if is_path => format!("--{key}={}", self.resolve_path(path).display()),
                 DeValue::String(url) if is_url && url.starts_with('@') => {
-                    format!("--{long}=@{}", self.resolve_path(&url[1..]).display())
+                    format!("--{key}=@{}", self.resolve_path(&url[1..]).display())
                 }
-                DeValue::String(text) => format!("--{long}={text}"),
-                DeValue::Integer(number) if !is_path => format!("--{long}={number}"),
-                _ => return Err(self.error_at(item.span(), &format!("put the value of '{long}' in quotes"))),
+                DeValue::String(text) => format!("--{key}={text}"),
+                DeValue::Integer(number) if !is_path => format!("--{key}={number}"),
+                _ => return Err(self.error_at(item.span(), &format!("put the value of '{key}' in quotes"))),
             });
         }
         for word in &args {
             self.ensure_allowed(word.trim_start_matches('-'), value)?;
         }
         let (command, location) = (Some(command.get_name().to_owned()), self.location(value.span()));
-        Ok(OptionSetting { command, option: long.to_owned(), args, location })
+        Ok(OptionSetting { command, option: key.to_owned(), args, location })
     }
 
     /// Fails if `option`, written as `NAME` or `NAME=VALUE`, is listed in [`FORBIDDEN_OPTIONS`].

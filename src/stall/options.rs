@@ -54,7 +54,7 @@ pub(crate) struct StallArgs {
     #[command(flatten)]
     pub polling: PollingArgs,
     /// Time limit for each query.
-    #[arg(long, alias = "limit", value_name = "DURATION", value_parser = parse_wait)]
+    #[arg(long, value_name = "DURATION", value_parser = parse_wait)]
     #[arg(default_value = DEFAULT_QUERY_TIMEOUT, help_heading = help::CONNECTION)]
     pub timeout: Duration,
     /// Assign a snapshot file or directory to node NAME (repeatable).

@@ -74,7 +74,7 @@ pub(crate) struct VerifyArgs {
     #[arg(long, value_name = "[NAME=]FILE", value_parser = parse_optionally_named_file)]
     pub config: Vec<(Option<String>, PathBuf)>,
     /// Time limit for each probe or command.
-    #[arg(long, alias = "limit", value_name = "DURATION", default_value = "5s", value_parser = parse_wait)]
+    #[arg(long, value_name = "DURATION", default_value = "5s", value_parser = parse_wait)]
     pub timeout: Duration,
     #[command(flatten)]
     pub client: ClientArgs,

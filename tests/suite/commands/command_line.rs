@@ -151,21 +151,6 @@ fn since_accepts_a_duration_in_every_spelling() {
 }
 
 #[test]
-fn former_option_names_still_parse() {
-    for line in [
-        "redact --into out --map key --uuids",
-        "follow --settled 1 --limit 2",
-        "stall --limit 2",
-        "verify --limit 2",
-        "check --days 1",
-        "collect --defaults-file my.cnf db1",
-    ] {
-        let parsed = galera_rca::command().no_binary_name(true).try_get_matches_from(words(line));
-        assert!(parsed.is_ok(), "{line}: {parsed:?}");
-    }
-}
-
-#[test]
 fn unknown_values_and_common_mistakes_are_errors_with_advice() {
     let sandbox = Sandbox::new();
     for (line, advice) in [

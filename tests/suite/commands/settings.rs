@@ -183,8 +183,8 @@ fn example_file_is_valid_and_config_shows_each_source_line() {
 }
 
 #[test]
-fn former_key_names_and_new_global_keys_are_accepted() {
-    let home = UserHome::new(&format!("no-pager = true\nignore = ['{CAUSE_RULE}']\n[follow]\nsettled = 9"));
+fn global_keys_are_accepted_beside_those_of_a_command() {
+    let home = UserHome::new(&format!("no-pager = true\nignore = ['{CAUSE_RULE}']\n[follow]\nsynced-period = 9"));
     let output = home.run("config");
     assert!(output.code == 0 && output.text().contains("--synced-period=9"), "{}{}", output.text(), output.stderr);
     let output = home.run("--json node1.log");

@@ -117,9 +117,9 @@ fn bundle_is_complete_and_reproducible() {
     assert!(parts.keys().any(|name| name.starts_with("excerpts/")));
 
     let log = "samples/tls-untrusted-ca/node1.log";
-    let whole = unpack(&write_bundle(&sandbox, "whole.tar.zst", &["--with-logs", "--redact=off", log]));
+    let whole = unpack(&write_bundle(&sandbox, "whole.tar.zst", &["--redact=off", log]));
     assert_eq!(whole["node1.node/node1.log"], crate::support::read_sample("tls-untrusted-ca/node1.log"));
-    let redacted = unpack(&write_bundle(&sandbox, "redacted.tar.zst", &["--with-logs", log]));
+    let redacted = unpack(&write_bundle(&sandbox, "redacted.tar.zst", &[log]));
     let log = redacted.iter().find(|(name, _)| *name == "node-1.node/node-1.log").expect("a log").1;
     let text = String::from_utf8_lossy(log).into_owned();
     assert!(text.contains("certificate verify failed") && !text.contains("127.0.1."), "{text}");

@@ -195,25 +195,20 @@ fn report_leaks_no_secret_and_the_map_file_is_private() {
 fn bundle_leaks_no_secret() {
     let sandbox = Sandbox::new();
     let logs = write_seeded_logs(&sandbox);
-    for extra_options in [&[][..], &["--with-logs"]] {
-        let command = [&["report", "--bundle", "ticket.tar.zst"], extra_options].concat();
-        let output = sandbox.run(&with_paths(&command, &logs));
-        let packed =
-            std::fs::File::open(sandbox.path("ticket.tar.zst")).unwrap_or_else(|_| panic!("{}", output.stderr));
-        let mut archive = tar::Archive::new(zstd::Decoder::new(packed).expect("zstd"));
-        let mut entry_count = 0;
-        for entry in archive.entries().expect("a tar archive") {
-            let mut entry = entry.expect("an entry");
-            let name = String::from_utf8_lossy(&entry.path_bytes()).into_owned();
-            let mut bytes = Vec::new();
-            entry.read_to_end(&mut bytes).expect("its bytes");
-            assert_no_secret(&name, "a name in the bundle");
-            assert_no_secret(&String::from_utf8_lossy(&bytes), &name);
-            entry_count += 1;
-        }
-        assert!(entry_count > 4);
-        std::fs::remove_file(sandbox.path("ticket.tar.zst")).expect("removed");
+    let output = sandbox.run(&with_paths(&["report", "--bundle", "ticket.tar.zst"], &logs));
+    let packed = std::fs::File::open(sandbox.path("ticket.tar.zst")).unwrap_or_else(|_| panic!("{}", output.stderr));
+    let mut archive = tar::Archive::new(zstd::Decoder::new(packed).expect("zstd"));
+    let mut entry_count = 0;
+    for entry in archive.entries().expect("a tar archive") {
+        let mut entry = entry.expect("an entry");
+        let name = String::from_utf8_lossy(&entry.path_bytes()).into_owned();
+        let mut bytes = Vec::new();
+        entry.read_to_end(&mut bytes).expect("its bytes");
+        assert_no_secret(&name, "a name in the bundle");
+        assert_no_secret(&String::from_utf8_lossy(&bytes), &name);
+        entry_count += 1;
     }
+    assert!(entry_count > 4);
 }
 
 #[test]

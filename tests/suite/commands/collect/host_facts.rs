@@ -186,7 +186,7 @@ fn a_missing_tool_or_permission_leaves_a_fact_unknown() {
 fn redacted_facts_have_no_names_and_keep_their_meaning() {
     let sandbox = host_with_facts();
     run_collect(&sandbox, "db1");
-    let report = sandbox.run(&["report", "all.tar.gz", "--bundle", "bundle.tar.gz", "--with-logs"]);
+    let report = sandbox.run(&["report", "all.tar.gz", "--bundle", "bundle.tar.gz"]);
     assert!(report.code < 2, "{}", report.stderr);
     run_collect(&sandbox, "db1 --redact");
     for archive in [open_archive(&sandbox), CollectedArchive::open(&sandbox.path("bundle.tar.gz"))] {
