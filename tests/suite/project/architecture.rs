@@ -31,6 +31,7 @@ const CRATE_ORDER: &[&str] = &[
     "document",
     "diagnosis",
     "session",
+    "analyzer",
     "report",
     "bundle",
     "page",
