@@ -37,6 +37,10 @@ const CRATE_ORDER: &[&str] = &[
     "page",
 ];
 
+/// The modules of the crate `diagnosis`. Each may import only those before it, and `pipeline` may import all.
+const DIAGNOSIS_MODULE_ORDER: &[&str] =
+    &["finding", "matching", "write", "group", "check", "verify", "inputs", "diagnose", "planning", "follow"];
+
 /// The crates that only compute: they take text or data and return data.
 const PURE_CRATES: &[&str] = &[
     "crates/log",
@@ -165,6 +169,20 @@ fn each_crate_depends_only_on_lower_layers() {
     }
 }
 
+/// The renderer also runs in the browser page, and the library must never run a command.
+#[test]
+fn neither_the_renderer_nor_the_library_depends_on_the_host_crate() {
+    let mut tree = Command::new(env!("CARGO"));
+    tree.args(["tree", "--frozen", "--workspace", "--prefix=none", "--edges=normal,build"]);
+    let output = tree.arg("--invert=galera-rca-host").current_dir(repo_root()).timed_output().expect("cargo runs");
+
+    let dependents = String::from_utf8_lossy(&output.stdout);
+    assert!(dependents.contains("galera-rca "), "{}", String::from_utf8_lossy(&output.stderr));
+    for name in ["report", "analyzer"] {
+        assert!(!dependents.contains(&format!("galera-rca-{name} ")), "{name} depends on host:\n{dependents}");
+    }
+}
+
 /// `builtin` is compiled again whenever a rule changes, and so is every crate that depends on it.
 #[test]
 fn editing_a_rule_does_not_recompile_the_analysis() {
@@ -204,22 +222,32 @@ fn development_dependencies_enable_no_further_features() {
 }
 
 #[test]
-fn modules_of_the_diagnosis_crate_have_no_import_cycle() {
-    let root = PathBuf::from("crates/diagnosis/src");
-    let import = Regex::new(r"(?m)^[^/\n]*\bcrate::(\w+)").expect("a pattern");
-    let mut imports = BTreeSet::new();
-    for file in rust_files(&root) {
-        let module = file.strip_prefix(&root).expect("inside the crate").with_extension("");
-        let module = module.iter().next().expect("a name").to_string_lossy().into_owned();
-        for captures in import.captures_iter(&production_code(&read(&file))).filter(|captures| captures[1] != module) {
-            imports.insert((module.clone(), captures[1].to_owned()));
+fn modules_of_the_diagnosis_crate_import_only_earlier_ones() {
+    let import = Regex::new(r"\bcrate::(\w+)").expect("a pattern");
+    let layer = |name: &str| {
+        let position = DIAGNOSIS_MODULE_ORDER.iter().position(|known| *known == name);
+        position.unwrap_or_else(|| panic!("add the module {name} to DIAGNOSIS_MODULE_ORDER"))
+    };
+
+    for file in source_files() {
+        let Ok(path) = file.path.strip_prefix("crates/diagnosis/src") else { continue };
+        let path = path.with_extension("");
+        let module = path.iter().next().expect("a name").to_string_lossy();
+        if module == "lib" || module == "pipeline" {
+            continue;
+        }
+
+        assert!(!file.code.contains("crate::{"), "{} must import each module separately", file.path.display());
+        for captures in import.captures_iter(&file.code) {
+            assert!(layer(&captures[1]) <= layer(&module), "{} must not import {}", file.path.display(), &captures[1]);
         }
     }
-    // An import of a module that imports nothing cannot be part of a cycle.
-    while let Some(last) = imports.iter().find(|(_, to)| imports.iter().all(|(from, _)| from != to)).cloned() {
-        imports.remove(&last);
-    }
-    assert!(imports.is_empty(), "these imports form or lead to a cycle: {imports:?}");
+}
+
+#[test]
+fn only_the_matching_stage_changes_the_model() {
+    let allowed = ["crates/model", "crates/diagnosis/src/matching", "crates/diagnosis/src/pipeline"];
+    assert_restricted(&["&mut ClusterModel"], "later stages only query the model", |file, _| file.is_in(&allowed));
 }
 
 #[test]
@@ -342,15 +370,18 @@ fn every_test_file_is_a_module_of_the_integration_binary() {
 
 #[test]
 fn layers_of_the_model_import_only_downward() {
-    let imports = |layers: &str| Regex::new(&format!(r"\b(crate|super)::({layers})\b")).expect("a valid pattern");
-    let (imports_cluster, imports_higher_layer) = (imports("cluster"), imports("compare|cluster"));
+    let import = Regex::new(r"\b(?:crate|super)::cluster\b(::correlate)?").expect("a valid pattern");
     for file in source_files().iter().filter(|file| file.is_in(&["crates/model"])) {
-        if file.is_in(&["crates/model/src/cluster"]) {
+        let is_correlation = file.is_in(&["crates/model/src/cluster/correlate"]);
+        if file.is_in(&["crates/model/src/cluster"]) && !is_correlation {
             continue;
         }
-        let forbidden =
-            if file.is_in(&["crates/model/src/cluster/correlate"]) { &imports_cluster } else { &imports_higher_layer };
-        assert!(!forbidden.is_match(&file.code), "{} imports a higher layer", file.path.display());
+
+        for captures in import.captures_iter(&file.code) {
+            assert!(is_correlation && captures.get(1).is_some(), "{} imports a higher layer", file.path.display());
+        }
+        let leaves_correlation = file.path.ends_with("cluster/correlate.rs") && file.code.contains("super::");
+        assert!(!leaves_correlation, "{} imports the model of the cluster", file.path.display());
     }
 }
 
