@@ -5,9 +5,9 @@ use std::hash::{BuildHasher, Hash};
 use foldhash::fast::RandomState;
 
 /// A `HashMap` that uses `foldhash`.
-pub type HashMap<K, V> = std::collections::HashMap<K, V, RandomState>;
+pub(crate) type HashMap<K, V> = std::collections::HashMap<K, V, RandomState>;
 /// A `HashSet` that uses `foldhash`.
-pub type HashSet<T> = std::collections::HashSet<T, RandomState>;
+pub(crate) type HashSet<T> = std::collections::HashSet<T, RandomState>;
 
 /// Creates a map with capacity for `entries` entries.
 pub(crate) fn map_with_capacity<K, V>(entries: usize) -> HashMap<K, V> {
@@ -18,6 +18,6 @@ pub(crate) fn map_with_capacity<K, V>(entries: usize) -> HashMap<K, V> {
 ///
 /// Deliberate collisions are harmless: anyone who can forge a colliding log line could also copy the original line.
 #[inline]
-pub fn fingerprint(value: impl Hash) -> u64 {
+pub(crate) fn fingerprint(value: impl Hash) -> u64 {
     foldhash::quality::FixedState::default().hash_one(value)
 }

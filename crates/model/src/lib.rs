@@ -26,7 +26,7 @@
 //! assert_eq!(logs[id].name(), "db2");
 //! ```
 
-pub mod availability;
+mod availability;
 pub mod burst;
 mod clock;
 pub mod cluster;
@@ -34,8 +34,8 @@ mod copy_on_write;
 pub mod crash;
 pub mod event_log;
 pub mod facts;
-pub mod hash;
-pub mod history_line;
+mod hash;
+mod history_line;
 pub mod identity;
 pub mod ids;
 pub mod layout;
@@ -46,7 +46,7 @@ pub mod platform;
 pub mod process;
 pub mod quorum_log;
 pub mod recent;
-pub mod refusals;
+mod refusals;
 pub mod retain;
 mod runs;
 pub mod state;
@@ -56,6 +56,6 @@ pub mod thresholds;
 pub mod time_zone;
 pub mod transfer_peers;
 mod unanswered_links;
-pub mod unexplained;
+mod unexplained;
 pub mod unusual;
 pub mod versions;

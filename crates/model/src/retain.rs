@@ -5,7 +5,7 @@
 mod auxiliary;
 mod blocked_host;
 mod capture;
-pub mod compaction;
+pub(crate) mod compaction;
 mod inference;
 mod lifecycle;
 mod long_names;

@@ -12,7 +12,7 @@
 //! assert_eq!(Readiness::default().status("db1", &requirement), Status::Unknown(MissingFact::OwnFiles));
 //! ```
 
-pub mod access;
+mod access;
 pub mod backup_filter;
 pub mod cluster;
 pub mod conditions;

@@ -20,7 +20,7 @@ pub mod setting_differences;
 pub(crate) mod settings;
 pub mod stall;
 mod startup;
-pub mod status;
+pub(crate) mod status;
 mod text;
 pub mod upgrade;
 

@@ -7,7 +7,7 @@
 pub(crate) mod activation;
 mod certificates;
 pub mod client;
-pub mod container;
+pub(crate) mod container;
 pub mod examine;
 pub mod file;
 pub mod handshake;
@@ -21,7 +21,7 @@ pub mod local_node;
 pub mod port;
 mod process;
 pub mod program;
-pub mod resolver;
+pub(crate) mod resolver;
 mod status;
 pub mod trust;
 pub(crate) mod user;

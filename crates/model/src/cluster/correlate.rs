@@ -6,7 +6,7 @@
 mod alignment;
 mod duplicate_bootstrap;
 pub mod grouping;
-pub mod lineage;
+pub(crate) mod lineage;
 mod non_members;
 pub mod resolve;
 mod union_find;

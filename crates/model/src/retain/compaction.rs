@@ -15,7 +15,7 @@ pub(crate) use compactor::Compactor;
 use galera_rca_log::parse::timestamp::Timestamp;
 
 /// The number of a timeline event in its log, counted from 1. It includes the events that are not kept.
-pub type StepNumber = u64;
+pub(crate) type StepNumber = u64;
 
 /// Where in the history of its log a line is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -11,7 +11,7 @@ pub(crate) mod provider_options;
 mod quotes;
 mod server;
 pub(crate) mod spelling;
-pub mod sst;
+pub(crate) mod sst;
 mod timeout;
 
 pub use gcache::GcacheTargets;

@@ -10,7 +10,7 @@ use crate::node_config::NodeConfig;
 const SSL_MODES: [&str; 4] = ["DISABLED", "REQUIRED", "VERIFY_CA", "VERIFY_IDENTITY"];
 
 /// Runs all SST checks on one node.
-pub fn findings(node: &NodeConfig) -> Vec<CheckFinding> {
+pub(crate) fn findings(node: &NodeConfig) -> Vec<CheckFinding> {
     let mut findings: Vec<CheckFinding> = check_method(node).into_iter().collect();
     findings.extend(check_ssl_mode(node));
     findings.extend(check_key_and_certificate(node));

@@ -13,8 +13,8 @@ mod definitions;
 mod findings;
 mod observation;
 mod replication;
-pub mod rows;
-pub mod sql;
+pub(crate) mod rows;
+pub(crate) mod sql;
 pub mod table;
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -12,7 +12,7 @@ use crate::check::CheckFinding;
 
 /// The position of a node in a cluster history.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct NodePosition {
+pub(crate) struct NodePosition {
     pub node: String,
     /// The state UUID of the cluster history.
     pub uuid: String,
@@ -21,7 +21,7 @@ pub struct NodePosition {
 
 /// Returns the findings from comparing the latest snapshot of each node. `stopped` gives the positions of nodes that
 /// are not running.
-pub fn findings(snapshots: &[&StatusSnapshot], stopped: &[NodePosition]) -> Vec<CheckFinding> {
+pub(crate) fn findings(snapshots: &[&StatusSnapshot], stopped: &[NodePosition]) -> Vec<CheckFinding> {
     let members: Vec<&StatusSnapshot> = snapshots.iter().copied().filter(|snapshot| is_primary(snapshot)).collect();
     let mut findings: Vec<CheckFinding> =
         [check_same_history(&members), check_same_view(&members), check_cluster_size(&members)]

@@ -3,24 +3,24 @@
 //! This module covers cluster membership and node state. Blocked commits are diagnosed by [`crate::check::stall`].
 
 pub(crate) mod attribution;
-pub mod cluster;
+pub(crate) mod cluster;
 pub(crate) mod interval;
-pub mod names;
+pub(crate) mod names;
 pub(crate) mod node;
 
 use std::collections::BTreeMap;
 
-pub use cluster::NodePosition;
+pub(crate) use cluster::NodePosition;
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_node::status::StatusSnapshot;
 
 use super::CheckFinding;
 
-pub use galera_rca_document::STATUS_FORMAT;
+pub(crate) use galera_rca_document::STATUS_FORMAT;
 
 /// Returns the findings for the latest snapshot of each node, alone and compared with the others. `stopped` gives the
 /// positions of nodes that are not running.
-pub fn findings(all_snapshots: &[StatusSnapshot], stopped: &[NodePosition]) -> Vec<CheckFinding> {
+pub(crate) fn findings(all_snapshots: &[StatusSnapshot], stopped: &[NodePosition]) -> Vec<CheckFinding> {
     let mut by_node: BTreeMap<&str, Vec<&StatusSnapshot>> = BTreeMap::new();
     for snapshot in all_snapshots {
         by_node.entry(&snapshot.node).or_default().push(snapshot);
@@ -41,7 +41,7 @@ pub fn findings(all_snapshots: &[StatusSnapshot], stopped: &[NodePosition]) -> V
 ///
 /// A rate is measured between consecutive snapshots of a node, or else since server start. `interval` gives the seconds
 /// between snapshots that do not show it themselves. Returns `None` if no positive rate can be computed.
-pub fn write_rate(snapshots: &[StatusSnapshot], interval: Option<f64>) -> Option<f64> {
+pub(crate) fn write_rate(snapshots: &[StatusSnapshot], interval: Option<f64>) -> Option<f64> {
     let bytes = |snapshot: &StatusSnapshot| {
         Some(snapshot.number("wsrep_replicated_bytes")? + snapshot.number("wsrep_received_bytes")?)
     };

@@ -40,7 +40,7 @@ pub(crate) struct SplitBrain {
 /// A node's membership in one primary component, and the range of seqnos that it received there. Times are in cluster
 /// time.
 #[derive(Clone, Debug)]
-pub struct PrimarySpan<'a> {
+pub(crate) struct PrimarySpan<'a> {
     pub from: NaiveDateTime,
     pub to: NaiveDateTime,
     /// The view's representative UUID and sequence number.
@@ -65,7 +65,7 @@ pub struct PrimarySpan<'a> {
 
 /// The primary components that one node's data went through, according to its log.
 #[derive(Clone, Debug, Default)]
-pub struct DataLineage<'a> {
+pub(crate) struct DataLineage<'a> {
     /// Spans since the last SST, which make up the node's current data.
     pub spans: Vec<PrimarySpan<'a>>,
     /// Spans before the last SST, whose data has been overwritten.
@@ -322,7 +322,7 @@ impl PrimarySpan<'_> {
     }
 
     /// Returns the seqno before the first write-set of this component, if it is known.
-    pub fn seqno_before_writes(&self) -> Option<i64> {
+    pub(crate) fn seqno_before_writes(&self) -> Option<i64> {
         Some(self.first_seqno?.saturating_add(i64::from(self.view_takes_seqno)))
     }
 
