@@ -13,7 +13,6 @@ use galera_rca_bundle::redact::Redactor;
 use galera_rca_diagnosis::check::compare::table::TableSelector;
 use galera_rca_diagnosis::check::compare::{Collection, CompareOptions, Comparison, Disclosure};
 use galera_rca_document::Document;
-use galera_rca_document::printable::printable;
 use galera_rca_host::probe::live::{CatalogText, ServerAddress};
 use galera_rca_input::{DiscoveredInputs, FoundFiles, is_archive, open};
 use galera_rca_log::decode::first_timestamp_millis;
@@ -26,6 +25,7 @@ use galera_rca_report::{json, runbook};
 use galera_rca_scan::scanner::Scanner;
 use galera_rca_session::Session;
 use galera_rca_session::{read_node_files, read_option_files};
+use galera_rca_text::node_id::NodeId;
 
 use super::containers::ContainerArgs;
 use super::help;
@@ -114,14 +114,15 @@ pub(crate) fn run(options: &CompareArgs) -> Result<u8> {
         (false, true) => Disclosure::Values,
         (false, false) => Disclosure::Keys,
     };
-    let choices = CompareOptions { keep: options.keep.clone(), disclosure, ..CompareOptions::default() };
+    let keep = options.keep.as_deref().map(NodeId::new);
+    let choices = CompareOptions { keep, disclosure, ..CompareOptions::default() };
     let addresses: Vec<_> = options.inputs.iter().filter_map(|input| polling::server_address(input)).collect();
     let mut containers = BTreeMap::new();
     let comparison = if let Some(servers) = options.platform.servers(&options.inputs)? {
         let addresses = servers.iter().map(|server| server.address.clone()).collect();
         let (comparison, names) = compare_servers(options, addresses, choices)?;
         for (name, server) in names.iter().zip(servers) {
-            containers.extend(server.container.map(|container| (printable(name.as_bytes()), container)));
+            containers.extend(server.container.map(|container| (NodeId::new(name), container)));
         }
         comparison
     } else if addresses.len() == options.inputs.len() {
@@ -211,12 +212,12 @@ fn save_catalogs(directory: &Path, catalogs: &[CatalogText]) -> Result<()> {
 pub fn compare_saved_catalogs(
     inputs: &[PathBuf],
     mut choices: CompareOptions,
-) -> Result<(Comparison, BTreeMap<String, Container>)> {
+) -> Result<(Comparison, BTreeMap<NodeId, Container>)> {
     let (mut catalogs, mut containers) = (Vec::new(), BTreeMap::new());
     let (nodes, collection) = read_saved_catalogs(inputs)?;
     choices.collection = collection;
     for SavedNode { catalog, container, option_files } in nodes {
-        containers.extend(container.map(|container| (printable(catalog.node_name().as_bytes()), container)));
+        containers.extend(container.map(|container| (NodeId::new(catalog.node_name()), container)));
         choices.option_files.extend(option_files.map(|files| (catalog.input.clone(), files)));
         catalogs.push(catalog);
     }
@@ -292,7 +293,7 @@ fn print(
     options: &CompareArgs,
     comparison: &Comparison,
     original: &Document,
-    containers: &BTreeMap<String, Container>,
+    containers: &BTreeMap<NodeId, Container>,
 ) -> Result<()> {
     let (mut document, mut plans) = (original.clone(), Vec::from_iter(original.plan.clone()));
     let mut redaction = None;

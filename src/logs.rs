@@ -30,6 +30,7 @@ use galera_rca_plan::{ClusterState, OperatorChoices};
 use galera_rca_rules::table::RuleTable;
 use galera_rca_scan::scanner::Scanner;
 use galera_rca_session::{AmbiguousInputs, ScannedInputs, Session, SessionProblem, SessionSettings};
+use galera_rca_text::node_id::NodeId;
 use galera_rca_text::printable::sanitize;
 
 use super::options::{self, ExportSplitArgs, IgnoreArgs, RuleDirArgs, SeverityArg, parse_named_file};
@@ -489,6 +490,11 @@ impl AnalysisArgs {
         (Analysis { document: Document { invocation: self.invocation(), ..document }, scanned }, result)
     }
 
+    /// Returns the nodes that `--without` names.
+    pub(crate) fn excluded_nodes(&self) -> Vec<NodeId> {
+        self.without.iter().map(|name| NodeId::new(name)).collect()
+    }
+
     fn add_options_and_probes(&self, scanned: &mut ScannedInputs, started: SystemTime) {
         if let Some(platform) = self.logs.platform {
             choose_platform(&mut scanned.logs, &Vec::from_iter(scanned.node_files.containers()), platform.into());
@@ -497,7 +503,7 @@ impl AnalysisArgs {
         scanned.file_ids = file_ids(scanned);
         scanned.options = AnalysisOptions {
             min_severity: Some(self.min_severity.into()),
-            without: self.without.clone(),
+            without: self.excluded_nodes(),
             incident: self.selected_incident,
             ..self.ignore.to_options()
         };
@@ -603,20 +609,20 @@ fn file_ids(scanned: &ScannedInputs) -> BTreeMap<String, FileId> {
 
 /// Rejects a misspelled node name, which would silently produce a plan that keeps other data.
 fn check_choices(choices: &OperatorChoices, model: &ClusterModel<'_>, scanned: &ScannedInputs) -> Result<()> {
-    let mut known = BTreeSet::from_iter(model.present_states().map(|(node, _)| sanitize(node.name)));
-    known.extend(scanned.node_files.state_files.iter().map(|saved| sanitize(&saved.node_name)));
-    let known = Vec::from_iter(known);
+    let mut known = BTreeSet::from_iter(model.present_states().map(|(node, _)| node.id()));
+    known.extend(scanned.node_files.state_files.iter().map(|saved| NodeId::new(&saved.node_name)));
+    let known_names = Vec::from_iter(known.iter().map(NodeId::name)).join(", ");
 
-    let lost_hosts = Vec::from_iter(scanned.node_files.unreachable_hosts().into_iter().map(sanitize));
+    let lost_hosts = Vec::from_iter(scanned.node_files.unreachable_hosts().into_iter().map(NodeId::new));
     // State files do not name the other members, so only `--size` shows that one is missing.
     let has_unnamed_member = choices.size > Some(known.len());
-    for name in choices.keep.iter().chain(&choices.without) {
-        let is_lost = choices.without.contains(name) && (has_unnamed_member || lost_hosts.contains(name));
-        ensure!(is_lost || known.contains(name), "unknown node '{name}'; the logs show {}", known.join(", "));
+    for node in choices.keep.iter().chain(&choices.without) {
+        let is_lost = choices.without.contains(node) && (has_unnamed_member || lost_hosts.contains(node));
+        ensure!(is_lost || known.contains(node), "unknown node '{node}'; the logs show {known_names}");
     }
 
     let Some(keep) = &choices.keep else { return Ok(()) };
-    for node in model.nodes().filter(|node| sanitize(node.name) == *keep) {
+    for node in model.nodes().filter(|node| node.id() == *keep) {
         let has_cluster_data = !node.is_arbitrator && model.log_of(node).is_none_or(|log| log.is_member());
         ensure!(has_cluster_data, "--keep: '{keep}' is not a data node of the cluster");
     }

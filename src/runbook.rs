@@ -11,6 +11,7 @@ use galera_rca_plan::host::usable_directory;
 use galera_rca_plan::procedure::{with_evidence, without_evidence};
 use galera_rca_report::{json, runbook};
 use galera_rca_rules::tables::{Procedure, procedures};
+use galera_rca_text::node_id::NodeId;
 
 use super::logs::{AnalysisArgs, NoInputError};
 use super::options::{Format, FormatArgs};
@@ -66,8 +67,8 @@ impl RunbookArgs {
     /// Returns the decisions that the options express.
     pub(crate) fn choices(&self) -> OperatorChoices {
         OperatorChoices {
-            keep: self.keep.clone(),
-            without: self.analysis.without.clone(),
+            keep: self.keep.as_deref().map(NodeId::new),
+            without: self.analysis.excluded_nodes(),
             size: self.size.map(usize::from),
             save_to: self.save_to.clone(),
         }

@@ -11,6 +11,7 @@ use chrono::NaiveDateTime;
 use galera_rca_diagnosis::follow::tracker::IncidentTracker;
 use galera_rca_input::tail::Checkpoint;
 use galera_rca_model::state::OperationalState;
+use galera_rca_text::node_id::NodeId;
 use serde::{Deserialize, Deserializer, Serialize};
 
 use super::super::output::{PeriodicFile, open_lock_file};
@@ -51,7 +52,7 @@ pub(crate) struct FollowState {
 pub(crate) struct FollowProgress {
     /// The last reported state of each node, by node name.
     #[serde(deserialize_with = "known_states")]
-    pub nodes: BTreeMap<String, OperationalState>,
+    pub nodes: BTreeMap<NodeId, OperationalState>,
     /// The timestamp of the last analyzed line and the number of lines read. The count is needed because hundreds of
     /// lines can share one second.
     pub until: Option<(NaiveDateTime, u64)>,
@@ -62,8 +63,8 @@ pub(crate) struct FollowProgress {
 
 /// Reads the node states, skipping those with the names of an earlier version. Such a node has its state reported once
 /// more, whereas rejecting the file would lose the incidents and the undelivered events.
-fn known_states<'de, D: Deserializer<'de>>(deserializer: D) -> Result<BTreeMap<String, OperationalState>, D::Error> {
-    let saved = BTreeMap::<String, serde_json::Value>::deserialize(deserializer)?;
+fn known_states<'de, D: Deserializer<'de>>(deserializer: D) -> Result<BTreeMap<NodeId, OperationalState>, D::Error> {
+    let saved = BTreeMap::<NodeId, serde_json::Value>::deserialize(deserializer)?;
     Ok(saved.into_iter().filter_map(|(node, state)| Some((node, serde_json::from_value(state).ok()?))).collect())
 }
 

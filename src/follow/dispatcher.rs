@@ -10,6 +10,7 @@ use galera_rca_diagnosis::follow::event::{FollowEvent, IncidentStatus};
 use galera_rca_diagnosis::follow::state::FollowedNode;
 use galera_rca_report::text::TextOptions;
 use galera_rca_report::{follow, json};
+use galera_rca_text::node_id::NodeId;
 use indicatif::{MultiProgress, ProgressBar, ProgressDrawTarget, ProgressStyle};
 
 use super::hook::DiagnosisHook;
@@ -91,7 +92,7 @@ impl EventDispatcher {
     /// input.
     pub(crate) fn update_status(
         &mut self,
-        states: &BTreeMap<String, FollowedNode>,
+        states: &BTreeMap<NodeId, FollowedNode>,
         open: &[&IncidentStatus],
         lines: u64,
         gaps: u64,
@@ -130,7 +131,7 @@ impl EventDispatcher {
 /// One status line per node at the bottom of the terminal.
 struct StatusBoard {
     bars: MultiProgress,
-    nodes: BTreeMap<String, ProgressBar>,
+    nodes: BTreeMap<NodeId, ProgressBar>,
 }
 
 impl Default for StatusBoard {
@@ -140,18 +141,18 @@ impl Default for StatusBoard {
 }
 
 impl StatusBoard {
-    fn update(&mut self, states: &BTreeMap<String, FollowedNode>, open: &[&IncidentStatus], options: TextOptions) {
+    fn update(&mut self, states: &BTreeMap<NodeId, FollowedNode>, open: &[&IncidentStatus], options: TextOptions) {
         // A node is renamed when its log shows its name.
-        for (_, bar) in self.nodes.extract_if(.., |name, _| !states.get(name).is_some_and(|state| state.own_log)) {
+        for (_, bar) in self.nodes.extract_if(.., |node, _| !states.get(node).is_some_and(|state| state.own_log)) {
             bar.finish_and_clear();
             self.bars.remove(&bar);
         }
-        for (name, state) in states.iter().filter(|(_, state)| state.own_log) {
-            let bar = self.nodes.entry(name.clone()).or_insert_with(|| {
+        for (node, state) in states.iter().filter(|(_, state)| state.own_log) {
+            let bar = self.nodes.entry(node.clone()).or_insert_with(|| {
                 let style = ProgressStyle::with_template("{msg}").unwrap_or_else(|_| ProgressStyle::default_spinner());
                 self.bars.add(ProgressBar::no_length().with_style(style))
             });
-            bar.set_message(follow::status_line(name, state, open, options));
+            bar.set_message(follow::status_line(node, state, open, options));
         }
     }
 }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use galera_rca_diagnosis::follow::event::IncidentStatus;
 use galera_rca_diagnosis::follow::state::FollowedNode;
 use galera_rca_rules::schema::Severity;
+use galera_rca_text::node_id::NodeId;
 
 /// A condition that ends `follow`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -40,7 +41,7 @@ impl ExitCondition {
 
     /// Returns whether the condition is `Synced` and every node whose own log is followed is synced. There must be at
     /// least one such node.
-    pub(crate) fn is_met_by_states(&self, states: &BTreeMap<String, FollowedNode>) -> bool {
+    pub(crate) fn is_met_by_states(&self, states: &BTreeMap<NodeId, FollowedNode>) -> bool {
         let mut followed = states.values().filter(|state| state.own_log).peekable();
         *self == Self::Synced && followed.peek().is_some() && followed.all(FollowedNode::is_synced)
     }
@@ -64,9 +65,10 @@ mod tests {
     #[test]
     fn all_followed_nodes_must_be_synced() {
         let state = |state| FollowedNode::new(state, true);
-        let mut states = BTreeMap::from([("node1".to_owned(), state(Synced)), ("node2".to_owned(), state(Joining))]);
+        let mut states =
+            BTreeMap::from([(NodeId::new("node1"), state(Synced)), (NodeId::new("node2"), state(Joining))]);
         assert!(!ExitCondition::Synced.is_met_by_states(&states));
-        states.insert("node2".to_owned(), state(Synced));
+        states.insert(NodeId::new("node2"), state(Synced));
         assert!(ExitCondition::Synced.is_met_by_states(&states));
         assert!(!ExitCondition::Synced.is_met_by_states(&BTreeMap::new()));
     }

@@ -23,6 +23,7 @@ use galera_rca_model::state::OperationalState;
 use galera_rca_rules::schema::Severity;
 use galera_rca_rules::table::RuleTable;
 use galera_rca_session::{FollowAnalysis, ScannedInputs};
+use galera_rca_text::node_id::NodeId;
 
 use super::checkpoint::{FollowProgress, FollowState};
 use super::dispatcher::EventDispatcher;
@@ -217,7 +218,7 @@ impl<'a> LogFollower<'a> {
             sinks.withdraw_all_but(&open);
         }
         if states.values().any(|node| node.state != OperationalState::Unknown) {
-            self.progress.nodes = states.iter().map(|(name, node)| (name.clone(), node.state)).collect();
+            self.progress.nodes = states.iter().map(|(id, node)| (id.clone(), node.state)).collect();
         }
         let reported = events.iter().filter_map(FollowEvent::as_incident).filter(|event| event.resolution.is_none());
         let mut reported = reported.map(|event| &event.status).chain(open.iter().copied());
@@ -392,16 +393,16 @@ fn new_journal_gaps(reading: &ScannedInputs, progress: &mut FollowProgress) -> V
 
 /// Returns a change for each node whose state differs from `previous`. A change to an unknown state is not reported.
 fn node_state_changes<'a>(
-    previous: &'a BTreeMap<String, OperationalState>,
-    current: &'a BTreeMap<String, FollowedNode>,
+    previous: &'a BTreeMap<NodeId, OperationalState>,
+    current: &'a BTreeMap<NodeId, FollowedNode>,
     at: ReportTimestamp,
 ) -> impl Iterator<Item = NodeStateChange> + 'a {
-    current.iter().filter_map(move |(name, state)| {
-        let from = previous.get(name).copied().unwrap_or(OperationalState::Unknown);
+    current.iter().filter_map(move |(node, state)| {
+        let from = previous.get(node).copied().unwrap_or(OperationalState::Unknown);
         (from != state.state && state.state != OperationalState::Unknown).then(|| NodeStateChange {
             schema: SCHEMA,
             at,
-            node: name.clone(),
+            node: node.to_string(),
             from,
             to: state.state,
             seqno: state.seqno,

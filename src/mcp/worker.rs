@@ -273,7 +273,7 @@ impl ToolRunner<'_> {
     /// Makes the redactor know the nodes of a choice, which may have appeared only in an earlier call.
     fn add_chosen_nodes(&mut self, choices: &OperatorChoices) {
         let Some(redactor) = &mut self.redactor else { return };
-        choices.keep.iter().chain(&choices.without).for_each(|node| redactor.add_node(node));
+        choices.keep.iter().chain(&choices.without).for_each(|node| redactor.add_node(node.name()));
     }
 
     fn search(&mut self) -> Result<(Vec<Value>, Value)> {

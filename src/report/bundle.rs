@@ -19,6 +19,7 @@ use galera_rca_log::decode::first_timestamp_millis;
 use galera_rca_node::kind::{SNIFF_BYTES, is_snapshot};
 use galera_rca_node::layout::{DIAGNOSIS_FILE, FileKind};
 use galera_rca_report::ticket::Ticket;
+use galera_rca_text::node_id::NodeId;
 use serde_json::{Value, json};
 
 use super::archive::{ArchiveFormat, Content, Entry};
@@ -132,7 +133,7 @@ fn group_by_node(directories: Vec<NodeDir>, document: &Document) -> Vec<NodeDir>
         let name = printable(path.to_string_lossy().as_bytes());
         let own = document.inputs.iter().filter(|input| input.name == name && !input.node.is_empty());
         let nodes = BTreeSet::from_iter(own.map(|input| &input.node));
-        let is_known = |node: &&String| document.now.iter().any(|status| status.node == **node);
+        let is_known = |node: &&String| document.now.iter().any(|status| status.node == NodeId::new(node));
         nodes.first().copied().filter(|_| nodes.len() == 1).filter(is_known)
     };
     let (mut named, mut unnamed): (Vec<_>, Vec<_>) = directories.into_iter().partition(|own| own.name.is_some());

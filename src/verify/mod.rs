@@ -22,7 +22,7 @@ use galera_rca_host::probe::program::CommandSpec;
 use galera_rca_readiness::NodeOptionFiles;
 use galera_rca_readiness::conditions::{ExaminedNode, Subjects};
 use galera_rca_report::verify as report;
-use galera_rca_text::printable::sanitize;
+use galera_rca_text::node_id::NodeId;
 
 use super::logs::{Analysis, AnalysisArgs};
 use super::options::{DetailArgs, FailOnArgs, OutputArgs, load_rule_table, parse_named_file};
@@ -103,14 +103,14 @@ pub(crate) fn run(options: &VerifyArgs) -> Result<u8> {
         timeout: options.timeout,
         client: options.client.to_options(),
     };
-    let local = BTreeMap::from_iter(context.local_nodes.iter().map(|node| (sanitize(&node.name), node)));
+    let local = BTreeMap::from_iter(context.local_nodes.iter().map(|node| (NodeId::new(&node.name), node)));
     // One server would answer for all of the nodes, which could confirm or refute the wrong diagnosis.
     if context.client.socket.is_some() && local.len() > 1 {
         bail!("--socket is ambiguous because several nodes run on this host; select one with --on NODE");
     }
 
-    let (document, names) = (&analysis.document, || local.keys().cloned().collect());
-    let checks = plan(document, &analysis.scanned.logs, &NodeLocations { local: names(), examined: names() });
+    let (document, ids) = (&analysis.document, || local.keys().cloned().collect());
+    let checks = plan(document, &analysis.scanned.logs, &NodeLocations { local: ids(), examined: ids() });
     let commands = Vec::from_iter(checks.iter().map(|check| commands_for(document, check, &local, &context)));
     let shown = checks.iter().zip(&commands).map(|(check, own)| (check, own.iter().map(describe_command).collect()));
     let mut plan_text = Vec::new();
@@ -202,12 +202,12 @@ fn check_of<'a>(document: &'a Document, planned: &PlannedCheck) -> &'a Diagnosis
 
 /// Returns what must be examined on `node` for `checks`, and for the alternative causes of their diagnoses.
 fn subjects_of(node: &ExaminedNode, document: &Document, checks: &[PlannedCheck]) -> Subjects {
-    let (name, mut subjects) = (sanitize(node.name()), Subjects::default());
+    let (id, mut subjects) = (NodeId::new(node.name()), Subjects::default());
     for check in checks {
         let CheckMethod::Decide { nodes } = &check.method else { continue };
         let alternatives = document.diagnoses[check.diagnosis_index].alternatives.iter().map(|other| &other.spec);
-        let alternatives = alternatives.filter(|spec| spec.nodes.is_empty() || spec.nodes.contains(&name));
-        let own = nodes.contains(&name).then(|| &check_of(document, check).spec);
+        let alternatives = alternatives.filter(|spec| spec.nodes.is_empty() || spec.nodes.contains(&id));
+        let own = nodes.contains(&id).then(|| &check_of(document, check).spec);
         for condition in own.into_iter().chain(alternatives).filter_map(|spec| spec.condition.as_ref()) {
             condition.add_subjects(node, &mut subjects);
         }
@@ -215,11 +215,11 @@ fn subjects_of(node: &ExaminedNode, document: &Document, checks: &[PlannedCheck]
     subjects
 }
 
-/// Returns the commands that run on this host for a check. `local` has the nodes by their escaped names.
+/// Returns the commands that run on this host for a check.
 fn commands_for(
     document: &Document,
     check: &PlannedCheck,
-    local: &BTreeMap<String, &LocalNode>,
+    local: &BTreeMap<NodeId, &LocalNode>,
     context: &ProbeContext,
 ) -> Vec<CommandSpec> {
     let mut commands = Vec::new();
@@ -231,7 +231,7 @@ fn commands_for(
             }
         }
         CheckMethod::Run { stages, node } => {
-            commands = command_attempts(node.as_ref().and_then(|name| local.get(name).copied()), stages, context);
+            commands = command_attempts(node.as_ref().and_then(|id| local.get(id).copied()), stages, context);
         }
         CheckMethod::Skip(_) => {}
     }

@@ -10,6 +10,7 @@ use galera_rca_host::collect::ssh::SshTarget;
 use galera_rca_model::event_log::DIAGNOSIS_LIMITS;
 use galera_rca_node::layout::NODE_DIR_SUFFIX;
 use galera_rca_readiness::conditions::ExaminedNode;
+use galera_rca_text::node_id::NodeId;
 use galera_rca_text::printable::sanitize;
 
 use super::{VerifyArgs, ask_for_consent, print_report, subjects_of};
@@ -54,7 +55,7 @@ pub(super) fn run(options: &VerifyArgs) -> Result<u8> {
             Vec::from_iter(configurations.iter().filter_map(|node| ExaminedNode::of_collected(node, model)))
         })?;
 
-    let examined = nodes.iter().map(|node| sanitize(node.name())).collect();
+    let examined = nodes.iter().map(|node| NodeId::new(node.name())).collect();
     let checks = plan(&analysis.document, &analysis.scanned.logs, &NodeLocations { local: BTreeSet::new(), examined });
     let mut hosts = Vec::new();
     for (target, bundle) in targets.iter().zip(bundles) {

@@ -15,6 +15,7 @@ use galera_rca_plan::bootstrap::answer::BootstrapAnswer;
 use galera_rca_report::text::TextOptions;
 use galera_rca_report::{bootstrap, brief, runbook, screen};
 use galera_rca_session::ScannedInputs;
+use galera_rca_text::node_id::NodeId;
 use serde_json::Value;
 
 use super::analysis::scanner;
@@ -60,13 +61,14 @@ fn of_bootstrap(document: &Document, answer: &BootstrapAnswer) -> Vec<String> {
     }
 
     let advised = document.bootstrap.as_ref().and_then(|advice| advice.node.as_ref());
-    if advised.is_some() && advised != answer.decision.bootstrap.as_ref() {
+    let decided = answer.decision.bootstrap.as_deref().map(NodeId::new);
+    if advised.is_some() && advised != decided.as_ref() {
         problems.push(format!("only the report advises a bootstrap of {advised:?}"));
     }
 
-    let Some(node) = &answer.decision.bootstrap else { return problems };
+    let Some(node) = &decided else { return problems };
     let first = planned.iter().find(|step| matches!(step.action, Action::Bootstrap | Action::Decide));
-    if !first.is_some_and(|step| step.action == Action::Bootstrap && step.nodes == [node.as_str()]) {
+    if !first.is_some_and(|step| step.action == Action::Bootstrap && step.nodes == std::slice::from_ref(node)) {
         problems.push(format!("bootstrap names {node}, but the runbook does not bootstrap it without a decision"));
     }
     if answer.steps != planned {
@@ -213,7 +215,7 @@ fn of_data_and_fix(document: &Document) -> Vec<String> {
 
     for item in document.fix.iter().flat_map(|fix| &fix.items) {
         if let Some(statement) = none_lost.filter(|_| matches!(item.action, Action::Decide | Action::Merge)) {
-            let keeps_all = item.recommended.as_ref().is_some_and(|node| statement.text.contains(node));
+            let keeps_all = item.recommended.as_ref().is_some_and(|node| statement.text.contains(node.name()));
             if !keeps_all || item.text.contains("continue without") {
                 problems.push(format!("DATA says '{}', and FIX '{}'", statement.text, item.text));
             }
@@ -223,7 +225,7 @@ fn of_data_and_fix(document: &Document) -> Vec<String> {
             continue;
         };
         let first_sentence = instruction.split(". ").next().unwrap_or_default();
-        let is_place = |node: &String| {
+        let is_place = |node: &NodeId| {
             first_sentence.starts_with(&format!("On {node}")) || first_sentence.contains(&format!(" on {node} "))
         };
         if item.nodes.iter().any(is_place) {

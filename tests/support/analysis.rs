@@ -18,6 +18,7 @@ use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::event_log::DIAGNOSIS_LIMITS;
 use galera_rca_scan::scanner::Scanner;
 use galera_rca_session::ScannedInputs;
+use galera_rca_text::node_id::NodeId;
 
 use super::incidents::DiagnosingCommand;
 
@@ -84,7 +85,7 @@ impl Request<'_> {
         for path in options.logs.inputs.iter_mut().chain(options.logs.nodes.iter_mut().map(|(_, path)| path)) {
             *path = self.directory.join(&path).components().collect();
         }
-        let keep = self.keep.map(str::to_owned);
+        let keep = self.keep.map(NodeId::new);
         if self.command == DiagnosingCommand::Compare {
             let choices = CompareOptions { keep, ..CompareOptions::default() };
             let (comparison, containers) = compare_saved_catalogs(&options.logs.inputs, choices).expect("catalogs");

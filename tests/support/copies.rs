@@ -13,6 +13,8 @@ use galera_rca_report::ticket::Ticket;
 use galera_rca_report::{brief, json, markdown, screen};
 use regex::Regex;
 
+use super::join_names;
+
 /// No paragraph is wrapped at this width.
 const WIDE: TextOptions = TextOptions { width: 10_000, color: false };
 
@@ -93,15 +95,15 @@ fn statements(ticket: &Ticket) -> Vec<String> {
     statements.extend(TIME.find_iter(&Vec::from_iter(words).join(" ")).map(|time| time.as_str().to_owned()));
 
     for item in document.fix.iter().flat_map(|fix| &fix.items) {
-        statements.push(format!("{} {:?} {}", item.number, item.action, item.nodes.join(", ")));
+        statements.push(format!("{} {:?} {}", item.number, item.action, join_names(&item.nodes, ", ")));
     }
     for step in ticket.runbooks.iter().flat_map(|plan| plan.steps.iter().chain(&plan.continuation)) {
-        statements.push(format!("{} {:?} {}", step.number, step.action, step.nodes.join(", ")));
+        statements.push(format!("{} {:?} {}", step.number, step.action, join_names(&step.nodes, ", ")));
     }
 
     // The redactor replaces a name of two characters only in a field for names, so these sentences have numbers instead.
     for (number, status) in document.now.iter().enumerate() {
-        let name = Regex::new(&format!(r"\b{}\b", regex::escape(&status.node))).expect("valid");
+        let name = Regex::new(&format!(r"\b{}\b", regex::escape(status.node.name()))).expect("valid");
         for statement in &mut statements {
             *statement = name.replace_all(statement, format!("#{number}")).into_owned();
         }

@@ -33,6 +33,7 @@ use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
 use assert_cmd::Command;
+use galera_rca_text::node_id::NodeId;
 use regex::Regex;
 use serde_json::Value;
 use tempfile::TempDir;
@@ -41,6 +42,11 @@ use wait::TimedCommand as _;
 /// Returns the repository root. Samples are analyzed from here, so that reports show relative paths.
 pub(crate) fn repo_root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
+}
+
+/// Joins the names of `nodes` with `separator`.
+pub(crate) fn join_names(nodes: &[NodeId], separator: &str) -> String {
+    Vec::from_iter(nodes.iter().map(NodeId::name)).join(separator)
 }
 
 /// Reads the file at `path` below `samples/`. Panics if it is missing.

@@ -8,6 +8,7 @@ use galera_rca_report::command::wrap_command;
 use galera_rca_report::runbook;
 use galera_rca_report::text::TextOptions;
 use galera_rca_rules::lint::find_server_operation;
+use galera_rca_text::node_id::NodeId;
 use regex::Regex;
 
 use super::wait::TimedCommand as _;
@@ -59,7 +60,7 @@ fn violations_after_sst(plan: &Plan) -> Vec<String> {
     let Some(verification) = plan.steps.iter().position(|step| step.action == Action::Verify) else {
         return Vec::new();
     };
-    let is_compared = |node: &String| {
+    let is_compared = |node: &NodeId| {
         let mut comparisons = plan.steps[verification..].iter().filter(|step| step.role == NodeRole::Joiner);
         comparisons.any(|step| step.action == Action::Verify && step.nodes.contains(node))
     };

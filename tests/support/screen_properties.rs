@@ -40,7 +40,7 @@ pub(crate) fn violations(directory: &str, document: &Document, screen: &str) -> 
             let names = status.lines().filter_map(|row| row.get(10..)?.split_once(": "));
             names.filter(|(names, _)| names.split(", ").any(|other| other == name)).count()
         };
-        if document.now.len() <= 5 && document.now.iter().any(|node| rows_of(&node.node) != 1) {
+        if document.now.len() <= 5 && document.now.iter().any(|node| rows_of(node.node.name()) != 1) {
             problems.push("a node does not have exactly one row".to_owned());
         }
         let also = letters(section(screen, "ALSO").as_bytes());
@@ -53,7 +53,7 @@ pub(crate) fn violations(directory: &str, document: &Document, screen: &str) -> 
         }
     }
     if let Some(first) = first_cause(document).filter(|_| !document.leads_with_incidents()) {
-        if first.node_known && !first.nodes().any(|node| cause.contains(node)) {
+        if first.node_known && !first.nodes().any(|node| cause.contains(node.name())) {
             problems.push("CAUSE lacks the node".to_owned());
         }
         let line = first.evidence.iter().find(|line| line.role == EvidenceRole::Decisive);

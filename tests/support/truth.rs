@@ -14,10 +14,11 @@ use galera_rca_document::node_status::{Answer, NodeStatus};
 use galera_rca_document::{Diagnosis, Document};
 use galera_rca_plan::Action;
 use galera_rca_rules::schema::Severity;
+use galera_rca_text::node_id::NodeId;
 use regex::Regex;
 use serde::{Deserialize, Serialize};
 
-use super::repo_root;
+use super::{join_names, repo_root};
 
 /// The patterns of the rule ids that describe each kind of fault.
 pub(crate) static FAULT_KINDS: LazyLock<BTreeMap<String, Vec<String>>> = LazyLock::new(|| {
@@ -99,7 +100,7 @@ impl Truth {
     pub(crate) fn contradictions(&self, document: &Document) -> Vec<String> {
         let mut misses = Vec::new();
         for status in &document.now {
-            match (self.serves.get(&status.node), is_said_to_serve(status)) {
+            match (self.serves.get(status.node.name()), is_said_to_serve(status)) {
                 (Some(true), Some(false)) => misses.push(format!("{} is said not to serve", status.node)),
                 (Some(false), Some(true)) => misses.push(format!("{} is said to serve", status.node)),
                 _ => {}
@@ -120,7 +121,7 @@ impl Truth {
 
     /// Returns for how many nodes of `serves` the document has a definite answer.
     pub(crate) fn count_definite_answers(&self, document: &Document) -> usize {
-        let known = document.now.iter().filter(|status| self.serves.contains_key(&status.node));
+        let known = document.now.iter().filter(|status| self.serves.contains_key(status.node.name()));
         known.filter_map(is_said_to_serve).count()
     }
 }
@@ -153,7 +154,7 @@ impl Fault {
     fn is_reported(&self, document: &Document) -> bool {
         let rules = self.rules();
         document.diagnoses.iter().filter(|diagnosis| diagnosis.in_service_since.is_none()).any(|diagnosis| {
-            let is_on_node = !diagnosis.node_known || diagnosis.nodes().any(|node| self.may_be_on(node));
+            let is_on_node = !diagnosis.node_known || diagnosis.nodes().any(|node| self.may_be_on(node.name()));
             let mut folded = diagnosis.explains.iter().filter(|symptom| rules.is_match(&symptom.rule));
             (rules.is_match(&diagnosis.rule) && is_on_node)
                 || folded.any(|symptom| symptom.node.split(", ").any(|node| self.may_be_on(node)))
@@ -165,7 +166,7 @@ impl Fault {
         let diagnosis = cause.diagnosis.and_then(|rank| document.diagnosis_with_rank(rank));
         let is_on_node = diagnosis.is_some_and(|diagnosis| !diagnosis.node_known)
             || cause.nodes.is_empty()
-            || cause.nodes.iter().any(|node| self.may_be_on(node));
+            || cause.nodes.iter().any(|node| self.may_be_on(node.name()));
         let rules = self.rules();
         is_on_node && names_of(cause, document).iter().any(|name| rules.is_match(name))
     }
@@ -180,11 +181,12 @@ impl Fault {
 pub(crate) fn is_first_diagnosis_right(faults: &[Fault], first: &Diagnosis) -> bool {
     if let Some(fault) = faults.iter().find(|fault| fault.first) {
         let nodes = BTreeSet::from_iter(fault.nodes.iter().map(String::as_str));
-        return fault.rules().is_match(&first.rule) && (nodes.is_empty() || nodes == first.nodes().collect());
+        return fault.rules().is_match(&first.rule)
+            && (nodes.is_empty() || nodes == first.nodes().map(NodeId::name).collect());
     }
     let described = Vec::from_iter(faults.iter().filter(|fault| fault.rules().is_match(&first.rule)));
     let has_fault = |node| described.iter().any(|fault| fault.may_be_on(node));
-    !described.is_empty() && (!first.node_known || first.nodes().all(has_fault))
+    !described.is_empty() && (!first.node_known || first.nodes().map(NodeId::name).all(has_fault))
 }
 
 /// Returns the differences between the diagnoses and the faults.
@@ -235,7 +237,7 @@ pub(crate) fn missed_causes(faults: &[Fault], document: &Document) -> Vec<String
             own.retain(|index| (&faults[*index].kind, &faults[*index].rule) == (&first.kind, &first.rule));
         }
         if own.is_empty() {
-            misses.push(format!("{} on {} is listed", names_of(cause, document)[0], cause.nodes.join(", ")));
+            misses.push(format!("{} on {} is listed", names_of(cause, document)[0], join_names(&cause.nodes, ", ")));
         }
         described.extend(own);
     }
@@ -274,7 +276,9 @@ impl Forbidden {
         }
         for step in document.plan.iter().flat_map(|plan| &plan.steps) {
             for forbidden in self.steps.iter().filter(|forbidden| forbidden.action == step.action) {
-                if forbidden.nodes.is_empty() || forbidden.nodes.iter().any(|node| step.nodes.contains(node)) {
+                if forbidden.nodes.is_empty()
+                    || forbidden.nodes.iter().any(|node| step.nodes.contains(&NodeId::new(node)))
+                {
                     misses.push(format!("the plan has '{}'", outline_of(step)));
                 }
             }
@@ -285,7 +289,7 @@ impl Forbidden {
 
 /// Returns the action and the nodes of a step, as in `stop db1,db2`.
 pub(crate) fn outline_of(step: &galera_rca_plan::Step) -> String {
-    format!("{} {}", keyword(step.action), step.nodes.join(",")).trim_end().to_owned()
+    format!("{} {}", keyword(step.action), join_names(&step.nodes, ",")).trim_end().to_owned()
 }
 
 /// Returns the word for `value` in the JSON output, or `-` if it is absent.

@@ -21,6 +21,7 @@
 use std::path::{Path, PathBuf};
 
 pub use galera_rca_document as document;
+pub use galera_rca_document::node_id::{NodeId, NodeList};
 pub use galera_rca_document::{Diagnosis, Document, Verdict};
 pub use galera_rca_rules::schema::Severity;
 use galera_rca_scan::scanner::Scanner;

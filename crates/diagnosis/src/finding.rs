@@ -5,7 +5,7 @@
 
 use chrono::NaiveDateTime;
 use galera_rca_document::check::CheckSpec;
-use galera_rca_document::node_names::NodeNames;
+use galera_rca_document::node_id::{NodeId, NodeList};
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{Diagnosis, Effect, Evidence, FoldedSymptom, Resolution, Source};
 use galera_rca_log::parse::errno::Errno;
@@ -53,18 +53,18 @@ pub(crate) struct RuleConditions {
     pub has_no_usual_cause: bool,
 }
 
-/// The data observed for one finding. Most fields are copied to the fields of the same name in [`Diagnosis`]. Node
-/// names and evidence lines are escaped.
+/// The data observed for one finding. Most fields are copied to the fields of the same name in [`Diagnosis`]. Evidence
+/// lines are escaped.
 #[derive(Default)]
 pub(crate) struct ObservedFault {
     /// Confidence from 0 to 1.
     pub confidence: f64,
     /// The nodes at fault, if known.
-    pub node: Option<NodeNames>,
+    pub node: Option<NodeList>,
     /// The nodes in whose logs or files the fault appears.
-    pub observed_by: Vec<String>,
+    pub observed_by: Vec<NodeId>,
     /// The other nodes that the lines mention, such as the donor of a failed joiner.
-    pub peers: Vec<String>,
+    pub peers: Vec<NodeId>,
     pub first_seen: Option<ReportTimestamp>,
     pub last_seen: Option<ReportTimestamp>,
     /// The time of `first_seen` after clock correction.
@@ -102,8 +102,8 @@ pub(crate) struct Resolved {
 pub(crate) struct Scope<'a> {
     /// `None` for a finding about the present that is not tied to an outage.
     pub incident: Option<IncidentId>,
-    /// The escaped names of the nodes whose open outage the finding belongs to.
-    pub nodes_out: Vec<String>,
+    /// The nodes whose open outage the finding belongs to.
+    pub nodes_out: Vec<NodeId>,
     /// The effect that the source has observed itself, such as blocked commits.
     pub effect: Option<Effect>,
     /// What ends the fault. Only log rules declare it.
@@ -146,14 +146,14 @@ pub(crate) struct Scope<'a> {
 
 impl Finding<'_> {
     /// Iterates over the nodes at fault or, if they are unknown, the nodes that observed the fault.
-    pub(crate) fn nodes(&self) -> impl Iterator<Item = &str> {
+    pub(crate) fn nodes(&self) -> impl Iterator<Item = &NodeId> {
         let observers = self.observed.observed_by.iter().filter(|_| self.observed.node.is_none());
-        self.observed.node.iter().flat_map(NodeNames::iter).chain(observers.map(String::as_str))
+        self.observed.node.iter().flat_map(NodeList::iter).chain(observers)
     }
 
     /// Returns whether `node` is at fault or has observed the fault.
-    pub(crate) fn involves(&self, node: &str) -> bool {
-        self.nodes().any(|own| own == node) || self.observed.observed_by.iter().any(|observer| observer == node)
+    pub(crate) fn involves(&self, node: &NodeId) -> bool {
+        self.nodes().any(|own| own == node) || self.observed.observed_by.contains(node)
     }
 
     pub(crate) fn has_tag(&self, tag: Tag) -> bool {

@@ -3,6 +3,7 @@
 use chrono::NaiveDateTime;
 use galera_rca_document::InputSummary;
 use galera_rca_rules::schema::Severity;
+use galera_rca_text::node_id::NodeId;
 
 use crate::check::{NodeConfig, NodeEvidence};
 use crate::verify::Verification;
@@ -15,7 +16,7 @@ pub struct AnalysisOptions {
     /// Faults below this severity are not listed, but still count toward the verdict.
     pub min_severity: Option<Severity>,
     /// The members that were removed on purpose, so that their absence is no failure.
-    pub without: Vec<String>,
+    pub without: Vec<NodeId>,
     /// The number of the only incident to report. If there is no such incident, all are reported.
     pub incident: Option<usize>,
     /// What `galera-rca verify` has gathered, if that is the command.
@@ -61,7 +62,7 @@ pub struct AnalysisInputs<'a> {
     pub configurations: &'a [NodeConfig],
     pub options: &'a AnalysisOptions,
     /// The node whose data the user has chosen to keep.
-    pub keep: Option<&'a str>,
+    pub keep: Option<&'a NodeId>,
     pub detail: Detail,
 }
 

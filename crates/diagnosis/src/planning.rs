@@ -12,6 +12,7 @@ use galera_rca_plan::{Action, ClusterState, FixOutline, Repairs, plan, success_c
 use galera_rca_rules::schema::{CheckSubject, RemedyKind, Risk, RunOn, Severity};
 use galera_rca_rules::tables::StartupOutcome;
 use galera_rca_rules::tag::Tag;
+use galera_rca_text::node_id::NodeId;
 
 use crate::diagnose::OpenFaults;
 use crate::diagnose::data_report::account_for_damaged_files;
@@ -30,7 +31,7 @@ pub(crate) fn add_plan(document: &mut Document, mut open: OpenFaults, observed: 
 }
 
 /// Withdraws the good forecast of each node that one of the causes keeps out, although its files do not show that.
-fn qualify_forecasts(document: &mut Document, nodes_kept_out: &BTreeMap<usize, Vec<String>>) {
+fn qualify_forecasts(document: &mut Document, nodes_kept_out: &BTreeMap<usize, Vec<NodeId>>) {
     let ranks = document.causes.iter().flat_map(|cause| cause.diagnosis.iter().chain(&cause.further_diagnoses));
 
     for forecast in document.startup.iter_mut().filter(|forecast| forecast.outcome == StartupOutcome::Joins) {
@@ -74,8 +75,8 @@ fn add_repairs(document: &mut Document, open: OpenFaults, observed: &ClusterStat
     }
 
     if let Some(advice) = &mut document.bootstrap
-        && let Some(name) = &advice.node
-        && let Some(refusal) = objection_of_plan(name, plan.as_ref(), &repairs.damaged_nodes())
+        && let Some(node) = &advice.node
+        && let Some(refusal) = objection_of_plan(node, plan.as_ref(), &repairs.damaged_nodes())
     {
         advice.node = None;
         advice.reasons = vec![refusal.doubt];
@@ -149,8 +150,8 @@ fn summarize(repairs: &Repairs, has_plan: bool) -> RecoverySummary {
         has_plan,
         has_obstacles: !repairs.obstacles.is_empty(),
         last_member: repairs.state.last_member.clone(),
-        in_bootstrap_loop: nodes.iter().find(|node| node.is_in_bootstrap_loop).map(|node| node.name.clone()),
-        emptied_by_sst: emptied.map(|node| node.name.clone()).collect(),
+        in_bootstrap_loop: nodes.iter().find(|node| node.is_in_bootstrap_loop).map(|node| node.id.clone()),
+        emptied_by_sst: emptied.map(|node| node.id.clone()).collect(),
     }
 }
 
@@ -179,7 +180,7 @@ fn choose_check(document: &mut Document, repairs: &Repairs) {
     let mut chosen = None;
     for (index, check) in candidate_checks(document, diagnosis) {
         let placed = place_check(check, state);
-        let is_target = |node: &&Node| placed.nodes.is_empty() || placed.nodes.contains(&node.name);
+        let is_target = |node: &&Node| placed.nodes.is_empty() || placed.nodes.contains(&node.id);
         let nodes = Vec::from_iter(state.nodes.iter().filter(is_target));
 
         if is_subject_collected(check, &nodes, document) {
@@ -191,7 +192,7 @@ fn choose_check(document: &mut Document, repairs: &Repairs) {
     }
     is_cause_confirmed &= !diagnosis.is_symptom();
 
-    let at_fault = Vec::from_iter(diagnosis.nodes().map(str::to_owned));
+    let at_fault = Vec::from_iter(diagnosis.nodes().cloned());
     let has_only_logs = state.nodes.iter().all(|node| !node.is_collected);
     let needs_success_check = chosen.is_none() && diagnosis.verified.is_none() && has_only_logs;
 
@@ -253,7 +254,7 @@ fn place_check(check: &DiagnosisCheck, cluster: &ClusterState) -> Check {
         if template.misses_arguments { String::new() } else { check.refutation_with("The cause is ruled out if") };
     let is_collected = spec.reads_log || spec.reads.is_some_and(|subject| subject != CheckSubject::Tables);
 
-    let every_node = || cluster.nodes.iter().map(|node| node.name.clone()).collect();
+    let every_node = || cluster.nodes.iter().map(|node| node.id.clone()).collect();
     let nodes = match spec.target {
         // The output of one node says nothing if it must be compared with that of the others.
         RunOn::Every if cluster.nodes.len() == 1 && cluster.has_unseen_members && requires == Requirement::Host => {
@@ -267,7 +268,7 @@ fn place_check(check: &DiagnosisCheck, cluster: &ClusterState) -> Check {
         nodes,
         on: check.on.clone(),
         run: check.run.clone(),
-        variants: check.node_variants.iter().map(|variant| (variant.on.clone(), variant.run.clone())).collect(),
+        variants: check.node_variants.iter().map(|variant| (NodeId::new(&variant.on), variant.run.clone())).collect(),
         requires,
         needs_stopped_server: template.recovers_position(),
         optional_program: template.optional_program,

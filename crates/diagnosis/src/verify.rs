@@ -12,7 +12,7 @@ use galera_rca_node::configuration::address::parse_cluster_address;
 use galera_rca_readiness::conditions::ExaminedNode;
 use galera_rca_rules::command::{CommandError, ReadOnlyCommand, parse_read_only};
 use galera_rca_rules::schema::RunOn;
-use galera_rca_text::printable::sanitize;
+use galera_rca_text::node_id::{NodeId, NodeList};
 
 /// Stands for the members that the cluster address lists, but no log names.
 const UNNAMED_MEMBER: &str = "a node without a log";
@@ -26,28 +26,28 @@ pub struct Verification {
     pub commands: BTreeMap<String, Vec<(CheckSpec, CheckOutcome)>>,
 }
 
-/// The escaped names of the nodes that `verify` can reach.
+/// The nodes that `verify` can reach.
 #[derive(Clone, Debug, Default)]
 pub struct NodeLocations {
     /// The nodes on this host, where commands can run.
-    pub local: BTreeSet<String>,
+    pub local: BTreeSet<NodeId>,
     /// The nodes about which there will be facts. They include the local ones.
-    pub examined: BTreeSet<String>,
+    pub examined: BTreeSet<NodeId>,
 }
 
-/// Returns the escaped names of all members that the logs name, and one more if a cluster address lists more.
-pub(crate) fn members(logs: &[Log]) -> BTreeSet<String> {
-    let mut names = BTreeSet::new();
+/// Returns all members that the logs name, and one more if a cluster address lists more.
+pub(crate) fn members(logs: &[Log]) -> BTreeSet<NodeId> {
+    let mut members = BTreeSet::new();
     let mut configured_size = 0;
     for log in logs {
-        names.extend(log.identity.member_names().into_iter().chain([log.name()]).map(sanitize));
+        members.extend(log.identity.member_names().into_iter().chain([log.name()]).map(NodeId::new));
         let listed = log.facts.get(LogFact::ClusterAddress).map(parse_cluster_address).unwrap_or_default();
         configured_size = configured_size.max(listed.len());
     }
-    if configured_size > names.len() {
-        names.insert(UNNAMED_MEMBER.to_owned());
+    if configured_size > members.len() {
+        members.insert(NodeId::new(UNNAMED_MEMBER));
     }
-    names
+    members
 }
 
 /// One check of one diagnosis, and how it will be carried out.
@@ -64,10 +64,10 @@ pub struct PlannedCheck {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum CheckMethod {
     /// The facts about these nodes are gathered, and the analysis decides the condition of the check.
-    Decide { nodes: Vec<String> },
+    Decide { nodes: Vec<NodeId> },
     /// A pipeline of external programs is run, each stage given as its arguments. `node` selects the server if the host
     /// has several.
-    Run { stages: Vec<Vec<String>>, node: Option<String> },
+    Run { stages: Vec<Vec<String>>, node: Option<NodeId> },
     /// The check is skipped, for this reason.
     Skip(String),
 }
@@ -106,13 +106,13 @@ pub fn plan(document: &Document, logs: &[Log], nodes: &NodeLocations) -> Vec<Pla
 
 fn choose_method(
     check: &DiagnosisCheck,
-    targets: &[String],
+    targets: &[NodeId],
     nodes: &NodeLocations,
     inputs: &BTreeSet<&str>,
 ) -> CheckMethod {
     let skip_as_remote = || CheckMethod::Skip(describe_remote(&check.spec, targets));
     if check.spec.condition.is_some() {
-        let examined = Vec::from_iter(targets.iter().filter(|name| nodes.examined.contains(*name)).cloned());
+        let examined = Vec::from_iter(targets.iter().filter(|node| nodes.examined.contains(*node)).cloned());
         return if examined.is_empty() { skip_as_remote() } else { CheckMethod::Decide { nodes: examined } };
     }
 
@@ -123,24 +123,27 @@ fn choose_method(
     // A command that only reads one of the input files can run wherever that file is.
     let reads_input = stages[0].iter().any(|word| inputs.contains(word.as_str()));
     let anywhere = reads_input || check.spec.target == RunOn::Client;
-    let node = targets.iter().find(|name| nodes.local.contains(*name)).cloned();
+    let node = targets.iter().find(|node| nodes.local.contains(*node)).cloned();
     if node.is_none() && !anywhere { skip_as_remote() } else { CheckMethod::Run { stages, node } }
 }
 
 /// Returns those of the `members` on which a check should run. Empty if they are not known.
-pub(crate) fn target_nodes(spec: &CheckSpec, observed_by: &[String], members: &BTreeSet<String>) -> Vec<String> {
+pub(crate) fn target_nodes(spec: &CheckSpec, observed_by: &[NodeId], members: &BTreeSet<NodeId>) -> Vec<NodeId> {
     match spec.target {
         _ if !spec.nodes.is_empty() => spec.nodes.clone(),
         RunOn::Every => members.iter().cloned().collect(),
         // If the logs do not name the peer, it can be any node that did not observe the problem.
-        RunOn::Peer => members.iter().filter(|name| !observed_by.contains(name)).cloned().collect(),
+        RunOn::Peer => members.iter().filter(|node| !observed_by.contains(node)).cloned().collect(),
         _ => Vec::new(),
     }
 }
 
 /// Says that a check belongs on the `targets`, none of which can be reached.
-pub(crate) fn describe_remote(spec: &CheckSpec, targets: &[String]) -> String {
-    let place = if targets.is_empty() { run_on_label(spec.target).to_owned() } else { targets.join(", ") };
+pub(crate) fn describe_remote(spec: &CheckSpec, targets: &[NodeId]) -> String {
+    let place = match targets {
+        [] => run_on_label(spec.target).to_owned(),
+        _ => NodeList::from_iter(targets).to_string(),
+    };
     match spec.condition {
         Some(_) => format!("this host is not {place}; pass --ssh for each node, or --on NAME if it is"),
         None => format!("this host is not {place}; run the check there, or pass --on NAME if it is"),

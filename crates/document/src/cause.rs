@@ -1,5 +1,6 @@
 //! The entries of CAUSE: one for each independent fault.
 
+use galera_rca_text::node_id::NodeId;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -9,7 +10,7 @@ use crate::incident::KeyEvent;
 #[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
 pub struct Cause {
     /// The nodes that have the fault, sorted by name.
-    pub nodes: Vec<String>,
+    pub nodes: Vec<NodeId>,
     /// The rank of the diagnosis that has the evidence and the repair. Absent if events or states are all that is known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub diagnosis: Option<usize>,

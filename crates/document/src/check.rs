@@ -8,6 +8,7 @@ use galera_rca_model::ids::LogId;
 use galera_rca_readiness::conditions::BoundCondition;
 use galera_rca_rules::command::platform::AdaptedCommand;
 use galera_rca_rules::schema::{CheckSubject, RunOn};
+use galera_rca_text::node_id::NodeId;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -209,7 +210,7 @@ pub struct CheckSpec {
     /// Where the rule says to run the check.
     pub target: RunOn,
     /// The nodes that `target` resolves to. Empty if the logs do not identify them, or if the target is every node.
-    pub nodes: Vec<String>,
+    pub nodes: Vec<NodeId>,
     /// The condition that the command tests. Facts about the nodes can decide it without the command.
     pub condition: Option<BoundCondition>,
     /// A regex that confirms the diagnosis if it matches the command's output.

@@ -2,6 +2,7 @@
 
 pub use galera_rca_model::cluster::data_history::DataAnswer;
 use galera_rca_rules::schema::Severity;
+use galera_rca_text::node_id::NodeId;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -29,7 +30,7 @@ pub struct DataReport {
 pub struct DataStatement {
     pub answer: DataAnswer,
     /// The nodes whose data it is about. Empty if it is about the whole cluster.
-    pub nodes: Vec<String>,
+    pub nodes: Vec<NodeId>,
     /// Complete sentences that begin with the answer, such as "Data was lost: db1 had reached seqno 48 when …".
     pub text: String,
     /// The lines that show the bootstrap and the loss, in that order.
@@ -58,7 +59,7 @@ pub enum DataScope {
 /// The position of one node's data.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct DataPosition {
-    pub node: String,
+    pub node: NodeId,
     /// The state UUID.
     pub uuid: String,
     /// The highest seqno that the node is known to have. Null if none is known.

@@ -7,6 +7,7 @@ use galera_rca_model::cluster::arbitrator;
 use galera_rca_model::state::OperationalState;
 use galera_rca_rules::schema::{Role, Severity};
 use galera_rca_rules::tables::StartupOutcome;
+use galera_rca_text::node_id::NodeId;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use strum::IntoStaticStr;
@@ -32,7 +33,7 @@ pub struct Headline {
     pub diagnosis: Option<usize>,
     /// The node whose state `text` reports, because no diagnosis explains that state.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub node: Option<String>,
+    pub node: Option<NodeId>,
     /// The read-only command to run first. Absent if there is none, or if the fix comes next.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next_check: Option<CheckRef>,
@@ -78,7 +79,7 @@ pub enum CheckRef {
     /// The entry at this zero-based index in `verify` of the headline's diagnosis.
     Diagnosis { index: usize },
     /// The command `run` of this node in `now`.
-    NodeState { node: String },
+    NodeState { node: NodeId },
 }
 
 impl Headline {
@@ -343,7 +344,7 @@ fn state_check(node: &NodeStatus) -> Option<CheckRef> {
 
 /// Returns whether the node runs standalone and its log shows no earlier run with Galera either.
 fn is_without_galera(document: &Document, node: &NodeStatus) -> bool {
-    let info = document.cluster.nodes.iter().find(|info| info.name == node.node);
+    let info = document.cluster.nodes.iter().find(|info| NodeId::new(&info.name) == node.node);
     node.own_log
         && [Some(node.state), node.last_state].contains(&Some(OperationalState::Standalone))
         && info.is_some_and(|info| info.provider_version.is_none() && info.uuids.is_empty())

@@ -2,6 +2,7 @@
 
 use galera_rca_rules::schema::Role;
 use galera_rca_rules::tag::Tag;
+use galera_rca_text::node_id::{NodeId, NodeList};
 use std::cmp::Reverse;
 
 use galera_rca_log::keyword_enum;
@@ -51,7 +52,7 @@ pub struct Incident {
     /// The ranks of all diagnoses in the incident, root cause first.
     pub diagnoses: Vec<usize>,
     /// The nodes that were out of service.
-    pub nodes: Vec<String>,
+    pub nodes: Vec<NodeId>,
     /// The periods in which they were, in chronological order.
     pub outages: Vec<NodeOutage>,
     /// The periods in which no node served clients, in chronological order.
@@ -94,7 +95,7 @@ keyword_enum! {
 /// A period in which one node did not serve clients.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct NodeOutage {
-    pub node: String,
+    pub node: NodeId,
     pub from: Option<ReportTimestamp>,
     /// When the node was in service again. Null if the outage lasts to the end of the logs.
     pub to: Option<ReportTimestamp>,
@@ -114,7 +115,7 @@ pub struct KeyEvent {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub until: Option<ReportTimestamp>,
     /// The nodes to which it happened.
-    pub nodes: Vec<String>,
+    pub nodes: Vec<NodeId>,
     /// The position of the nodes' own data at that time, or the write-set of a vote.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub seqno: Option<i64>,
@@ -203,7 +204,7 @@ impl KeyEvent {
     pub fn with_reason(&self) -> String {
         let Some(reason) = &self.reason else { return self.description.clone() };
         // A title that does not mention its node begins with it, and the description has already named it.
-        let reason = reason.strip_prefix(&format!("{}: ", self.nodes.join(", "))).unwrap_or(reason);
+        let reason = reason.strip_prefix(&format!("{}: ", NodeList::from_iter(&self.nodes))).unwrap_or(reason);
         format!("{}: {reason}", self.description)
     }
 
@@ -241,7 +242,7 @@ impl KeyEvent {
 /// then the first event, then the last failure of each node that has not returned, and then the others by importance.
 pub fn select_events(events: &[KeyEvent], limit: usize) -> Vec<usize> {
     let is_outcome = |index: usize| {
-        let is_superseded = |node: &String| {
+        let is_superseded = |node: &NodeId| {
             let mut later = events[index + 1..].iter().filter(|later| later.nodes.contains(node));
             later.any(|later| later.is_recovery() || later.importance() > 1)
         };
@@ -296,7 +297,7 @@ pub struct Availability {
 /// The availability of one node.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct NodeAvailability {
-    pub node: String,
+    pub node: NodeId,
     #[serde(flatten)]
     pub availability: Availability,
 }

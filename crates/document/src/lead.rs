@@ -1,5 +1,6 @@
 //! The observations that may point to the cause of a failure that no rule explains.
 
+use galera_rca_text::node_id::{NodeId, NodeList};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -10,7 +11,7 @@ use crate::Evidence;
 pub struct Lead {
     pub kind: LeadKind,
     /// The nodes on which it was observed.
-    pub nodes: Vec<String>,
+    pub nodes: Vec<NodeId>,
     /// The observation in one or two sentences. Empty for an unusual line, which `source` quotes.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub statement: String,
@@ -38,7 +39,7 @@ impl Lead {
     pub fn summary(&self) -> String {
         let place = self.source.as_ref().map(|line| format!(" ({}:{})", line.input, line.line)).unwrap_or_default();
         match self.source.as_ref().filter(|_| self.statement.is_empty()) {
-            Some(line) => format!("{} logged: {}{place}", self.nodes.join(", "), line.text),
+            Some(line) => format!("{} logged: {}{place}", NodeList::from_iter(&self.nodes), line.text),
             None => format!("{}{place}", self.statement),
         }
     }

@@ -53,13 +53,13 @@ pub use galera_rca_readiness::tls::{Acceptance, Channel, TrustTable};
 use galera_rca_rules::command::platform::Platform;
 use galera_rca_rules::schema::{Maturity, Role, RunOn, SettledBy, Severity};
 use galera_rca_rules::tag::Tag;
-pub use galera_rca_text::{node_names, printable, prose, timestamp};
+pub use galera_rca_text::{node_id, printable, prose, timestamp};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::headline::Headline;
 use crate::history::ClusterHistory;
-use crate::node_names::NodeNames;
+use crate::node_id::{NodeId, NodeList};
 use crate::node_status::NodeStatus;
 use crate::timestamp::ReportTimestamp;
 
@@ -392,7 +392,7 @@ pub struct Diagnosis {
     /// The node at fault, or several nodes separated by commas. If the logs do not identify it, this is the node that
     /// observed the fault.
     #[schemars(with = "String")]
-    pub node: NodeNames,
+    pub node: NodeList,
     /// False if `node` only observed the fault of a peer that the logs do not name.
     pub node_known: bool,
     /// The connection or statement that causes a stall.
@@ -409,7 +409,7 @@ pub struct Diagnosis {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub release_advice: Option<String>,
     /// The nodes whose logs show the fault.
-    pub observed_by: Vec<String>,
+    pub observed_by: Vec<NodeId>,
     pub first_seen: Option<ReportTimestamp>,
     pub last_seen: Option<ReportTimestamp>,
     pub count: u64,
@@ -452,7 +452,7 @@ pub struct Diagnosis {
     pub quorum_reason: Option<String>,
     /// The other nodes that its lines mention, such as the donor of a failed joiner.
     #[serde(skip)]
-    pub peers: Vec<String>,
+    pub peers: Vec<NodeId>,
     /// The cluster that the diagnosis belongs to, as formatted by `id::cluster_key`. A document can cover several
     /// clusters.
     #[serde(skip)]
@@ -635,7 +635,7 @@ impl ConfidenceLevel {
 pub struct Evidence {
     pub input: String,
     pub line: u64,
-    pub node: String,
+    pub node: NodeId,
     pub time: Option<ReportTimestamp>,
     /// The text of the line, with control characters escaped.
     pub text: String,

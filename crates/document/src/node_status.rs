@@ -5,6 +5,7 @@ use galera_rca_model::cluster::live::UnitState;
 pub use galera_rca_model::cluster::present::Liveness;
 pub use galera_rca_model::cluster::service::{Answer, Sign};
 use galera_rca_model::state::OperationalState;
+use galera_rca_text::node_id::NodeId;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -30,7 +31,7 @@ pub const STATE_QUERY: &str = "mariadb -e \"SHOW GLOBAL STATUS LIKE 'wsrep_local
 /// The last state of a node that the logs prove.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct NodeStatus {
-    pub node: String,
+    pub node: NodeId,
     pub state: OperationalState,
     /// Whether clients can write on the node. Only `yes` and `no` are definite.
     pub serves: Answer,
@@ -91,14 +92,14 @@ pub enum StateRemark {
     /// The log ends during that wait and lacks its timeout, although the other logs continue past it.
     MissedEndOfWait,
     /// The log ends without the loss of the member `peer`, which a running server would have logged.
-    MissedLoss { peer: String },
+    MissedLoss { peer: NodeId },
     /// The server is the only member of a primary component that its own start has formed.
     AloneAfterBootstrap,
 }
 
 impl NodeStatus {
     /// Creates the status of a node whose own log was read. `proof` is the line that shows `state`.
-    pub fn new(node: String, state: OperationalState, proof: Option<QuotedLine>) -> Self {
+    pub fn new(node: NodeId, state: OperationalState, proof: Option<QuotedLine>) -> Self {
         let since = proof.as_ref().and_then(|line| line.place.time);
         let (last_state, stopped_by, detail, alive, run) = Default::default();
         Self {
@@ -136,7 +137,7 @@ impl NodeStatus {
     }
 
     /// Returns a member whose loss the node would have logged if it were still running.
-    pub fn missed_loss(&self) -> Option<&str> {
+    pub fn missed_loss(&self) -> Option<&NodeId> {
         match &self.remark {
             Some(StateRemark::MissedLoss { peer }) => Some(peer),
             _ => None,
@@ -289,7 +290,7 @@ const MAX_NAMED_NODES: usize = 4;
 /// Returns the names of `nodes`. If there are more than five, the last entry counts those after the fourth.
 fn limited_names(nodes: &[&NodeStatus]) -> Vec<String> {
     let named = if nodes.len() > MAX_NAMED_NODES + 1 { MAX_NAMED_NODES } else { nodes.len() };
-    let mut names: Vec<String> = nodes.iter().take(named).map(|node| node.node.clone()).collect();
+    let mut names: Vec<String> = nodes.iter().take(named).map(|node| node.node.to_string()).collect();
     names.extend((nodes.len() > named).then(|| format!("{} others", nodes.len() - named)));
     names
 }

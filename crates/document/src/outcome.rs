@@ -4,6 +4,7 @@ use galera_rca_log::parse::line_prefix::Level;
 use galera_rca_model::log::UNNAMED_NODE;
 use galera_rca_model::state::OperationalState;
 use galera_rca_rules::schema::{Role, Severity};
+use galera_rca_text::node_id::NodeId;
 
 use super::node_status::Liveness;
 use super::{CheckResult, Diagnosis, Document, Effect, Evidence, InputCoverage, InputSummary, Source, Verdict};
@@ -104,8 +105,8 @@ impl Document {
 }
 
 impl Diagnosis {
-    /// Returns the names of the nodes at fault. One event can affect several nodes.
-    pub fn nodes(&self) -> impl Iterator<Item = &str> {
+    /// Returns the nodes at fault. One event can affect several nodes.
+    pub fn nodes(&self) -> impl Iterator<Item = &NodeId> {
         self.node.iter()
     }
 

@@ -1,5 +1,6 @@
 //! The conclusions of the planner that reports show, and the origin of an inconsistency.
 
+use galera_rca_text::node_id::NodeId;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -16,13 +17,13 @@ pub struct RecoverySummary {
     pub has_obstacles: bool,
     /// The data node that left service last, if it was then the only one in its primary component.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub last_member: Option<String>,
+    pub last_member: Option<NodeId>,
     /// The node that Pacemaker keeps bootstrapping and stopping. No other node has the writes of those runs.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub in_bootstrap_loop: Option<String>,
+    pub in_bootstrap_loop: Option<NodeId>,
     /// The nodes that an unfinished SST has left without data. Empty while the log of a member shows it in service.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub emptied_by_sst: Vec<String>,
+    pub emptied_by_sst: Vec<NodeId>,
 }
 
 /// What made the nodes differ, for the chain and the answer about the data. It is not serialized.

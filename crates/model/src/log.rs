@@ -8,6 +8,7 @@ use galera_rca_log::parse::event::{Event, GaleraId};
 use galera_rca_log::parse::line_prefix::{Producer, parse_line_prefix};
 use galera_rca_log::parse::timestamp::Timestamp;
 use galera_rca_rules::table::MatchId;
+use galera_rca_text::node_id::NodeId;
 
 use super::availability::StateChange;
 use super::burst::{Burst, Bursts, Phase};
@@ -185,6 +186,11 @@ impl Log {
     pub fn name(&self) -> &str {
         let plain_name = || self.assigned_name.as_deref().or(self.identity.own_name()).unwrap_or(&self.stem);
         self.label.as_deref().unwrap_or_else(plain_name)
+    }
+
+    /// Returns the id of the node that wrote this log.
+    pub fn node_id(&self) -> NodeId {
+        NodeId::new(self.name())
     }
 
     /// Returns whether the display name is probably a host name. The name of a file is one only if it is numbered, like

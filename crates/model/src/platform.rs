@@ -18,6 +18,7 @@ use galera_rca_rules::table::RuleTable;
 use galera_rca_rules::tables::deployment::kolla;
 use galera_rca_rules::tables::platform::Manager;
 use galera_rca_rules::tag::Tag;
+use galera_rca_text::node_id::NodeId;
 
 /// The platform that the user has named.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -123,18 +124,18 @@ pub fn detect_platform(log: &Log) -> Platform {
     log.platform.clone().unwrap_or_else(|| infer_platform(log, None))
 }
 
-/// Returns the platform of each node that has a log or a container, by its name. `is_mysql` applies to containers without
+/// Returns the platform of each node that has a log or a container. `is_mysql` applies to containers without
 /// a log. The result is empty if all nodes are hosts without a manager, whose commands do not name their node.
 pub fn container_platforms(
     logs: &[Log],
     containers: &[(&str, &Container)],
     is_mysql: bool,
-) -> BTreeMap<String, Platform> {
-    let mut platforms = BTreeMap::from_iter(logs.iter().map(|log| (log.name().to_owned(), detect_platform(log))));
+) -> BTreeMap<NodeId, Platform> {
+    let mut platforms = BTreeMap::from_iter(logs.iter().map(|log| (log.node_id(), detect_platform(log))));
     let inferred = platforms.values().next().cloned().unwrap_or_else(|| Platform { is_mysql, ..Platform::default() });
     for (node, container) in containers {
         let platform = || platform_of_container(container, containers.iter().map(|(_, other)| *other), &inferred);
-        platforms.entry((*node).to_owned()).or_insert_with(platform);
+        platforms.entry(NodeId::new(node)).or_insert_with(platform);
     }
     if platforms.values().all(|own| own.is_host() && own.manager.is_none()) { BTreeMap::new() } else { platforms }
 }

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use galera_rca_bundle::gather;
 use galera_rca_bundle::redact::{self, Redactor, normalize::NormalizingReader};
-use galera_rca_diagnosis::write::history::node_name;
+use galera_rca_document::node_id::NodeId;
 use galera_rca_document::printable::printable;
 use galera_rca_document::{Document, Evidence, EvidenceRole};
 use galera_rca_input::open;
@@ -59,7 +59,7 @@ impl AnalyzedCluster {
         let excerpts = if gather::is_small_enough_to_reread(document) { self.excerpts() } else { Vec::new() };
         let log_summary = |lines: &IndexedLineReader| {
             let file_names = Vec::from_iter((0..lines.log.files.len()).map(|file| lines.file_name(file)));
-            let node = node_name(&lines.log);
+            let node = lines.log.node_id();
             let is_server = !lines.log.event_log.events.is_empty();
             json!({ "node": node, "inputs": file_names, "isCorrected": !lines.log.clock.is_zero(), "isServer": is_server })
         };
@@ -101,14 +101,14 @@ impl AnalyzedCluster {
     /// Returns the log index and row of line number `line` of the file `input`, as JSON. Several servers may share a
     /// file, so the log of `node` is searched first. Fails if no log has that line.
     pub(crate) fn find_line(&self, input: String, line: u64, node: Option<String>) -> Result<Value> {
-        let (node, (time, text, note, deciding)) = (node.unwrap_or_default(), Default::default());
+        let (node, (time, text, note, deciding)) = (NodeId::new(&node.unwrap_or_default()), Default::default());
         let fallback = Evidence { input, line, node, time, text, role: EvidenceRole::Supports, note, deciding };
         let is_requested = |evidence: &&Evidence| {
             (&evidence.input, evidence.line, &evidence.node) == (&fallback.input, line, &fallback.node)
         };
         let citation = self.ranked_evidence().map(|(_, evidence)| evidence).find(is_requested).unwrap_or(&fallback);
         let mut logs = Vec::from_iter(self.logs.iter().enumerate());
-        logs.sort_by_key(|(_, lines)| node_name(&lines.log) != citation.node);
+        logs.sort_by_key(|(_, lines)| lines.log.node_id() != citation.node);
         let location =
             logs.iter().find_map(|(log, lines)| Some(json!({ "log": log, "row": lines.row_of_evidence(citation)? })));
         let input = printable(citation.input.as_bytes());

@@ -5,13 +5,14 @@ use galera_rca_readiness::repair::{Change, Repair};
 use galera_rca_rules::schema::{FollowUp, RemedyKind, Risk, StepTarget};
 use galera_rca_rules::tables::TakesEffect;
 use galera_rca_text::fill::CommandValues;
+use galera_rca_text::node_id::NodeId;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::NodeRole;
 use crate::state::{ClusterState, Condition, Node};
 
-/// An open fault, with the steps that the planner does not generate itself. All text and names are escaped.
+/// An open fault, with the steps that the planner does not generate itself. All text is escaped.
 #[derive(Clone, Debug, Default)]
 pub struct OpenFault {
     /// The rank of its diagnosis, starting at 1.
@@ -33,10 +34,10 @@ pub struct OpenFault {
     /// What it says about a later start of its nodes.
     pub recurrence: Recurrence,
     /// The nodes at fault or, unless `are_nodes_known`, those that observed the fault.
-    pub nodes: Vec<String>,
+    pub nodes: Vec<NodeId>,
     pub are_nodes_known: bool,
     /// The nodes whose logs show the fault.
-    pub observed_by: Vec<String>,
+    pub observed_by: Vec<NodeId>,
     /// The cluster time of its last line, or of the last line of a consequence.
     pub last_seen: Option<NaiveDateTime>,
     /// The cluster time of the last line that the fault's own rule has matched, or `None` if it is not from a log. It
@@ -54,17 +55,17 @@ pub struct OpenFault {
     pub difference: Option<DataDifference>,
 }
 
-/// What an inconsistency has left behind on the nodes. All names are escaped.
+/// What an inconsistency has left behind on the nodes.
 #[derive(Clone, Debug, Default)]
 pub struct DataDifference {
     /// The nodes that have every change, and are therefore the copy to keep.
-    pub complete: Vec<String>,
+    pub complete: Vec<NodeId>,
     /// The nodes whose rows may be wrong, which only an SST repairs.
-    pub outdated: Vec<String>,
+    pub outdated: Vec<NodeId>,
     /// The nodes that an SST has left without some tables, or with old files of them. They are among `outdated`.
-    pub incomplete: Vec<String>,
+    pub incomplete: Vec<NodeId>,
     /// The nodes that may have committed rows in many tables that no other node has.
-    pub with_local_rows: Vec<String>,
+    pub with_local_rows: Vec<NodeId>,
     /// The database or table whose rows a person should compare in the end. `None` if only definitions may differ.
     pub rows_to_compare: Option<String>,
 }
@@ -99,12 +100,12 @@ pub enum Basis {
 #[derive(Clone, Debug, Default)]
 pub struct Check {
     /// The nodes on which it is run. Empty if the logs do not name them.
-    pub nodes: Vec<String>,
+    pub nodes: Vec<NodeId>,
     /// Where it is run if `nodes` is empty, for display.
     pub on: String,
     pub run: String,
-    /// The node name and the command for each node that needs another form than `run`.
-    pub variants: Vec<(String, String)>,
+    /// The node and the command for each node that needs another form than `run`.
+    pub variants: Vec<(NodeId, String)>,
     pub requires: Requirement,
     /// Whether it runs a second server on the data, which it must not do beside a live one.
     pub needs_stopped_server: bool,
@@ -161,7 +162,7 @@ pub struct RemedyStep {
     pub targets: Vec<StepTarget>,
     /// The nodes that the evidence names. [`Self::placed`] adds the nodes at fault, or all nodes, and sets `role`.
     #[serde(skip)]
-    pub nodes: Vec<String>,
+    pub nodes: Vec<NodeId>,
     #[serde(skip)]
     pub role: NodeRole,
     #[serde(skip)]
@@ -190,7 +191,7 @@ pub struct Start {
     /// The text of the remedy without this start.
     pub fix_text: String,
     /// The joiner of the state transfer, if the logs name it.
-    pub joiners: Vec<String>,
+    pub joiners: Vec<NodeId>,
 }
 
 impl RemedyStep {
@@ -231,12 +232,12 @@ impl RemedyStep {
 
     /// Returns the step with all nodes of `cluster` on which it is done. `at_fault` is `None` if those nodes are unknown.
     #[must_use]
-    pub fn placed(&self, at_fault: Option<&[String]>, cluster: &ClusterState) -> Self {
+    pub fn placed(&self, at_fault: Option<&[NodeId]>, cluster: &ClusterState) -> Self {
         let mut nodes = self.nodes.clone();
         if let Some(repair) = &self.repair {
             nodes.clone_from(&repair.nodes);
         } else if self.targets.contains(&StepTarget::Every) {
-            nodes.extend(cluster.nodes.iter().map(|node| node.name.clone()));
+            nodes.extend(cluster.nodes.iter().map(|node| node.id.clone()));
         } else if self.targets.contains(&StepTarget::Node) {
             nodes.extend_from_slice(at_fault.unwrap_or_default());
         }
@@ -315,19 +316,19 @@ impl OpenFault {
     }
 
     /// Returns whether its repair opens ports on `node`, so that a transfer to it has not begun.
-    pub(crate) fn opens_ports_of(&self, node: &String) -> bool {
+    pub(crate) fn opens_ports_of(&self, node: &NodeId) -> bool {
         let mut repairs = self.remedies.iter().filter_map(|remedy| remedy.repair.as_ref());
         repairs.any(|repair| matches!(repair.change, Change::OpenPorts { .. }) && repair.nodes.contains(node))
     }
 
     /// Returns whether its repair is an exact edit on `node`, which a start in progress has not read.
-    pub(crate) fn edits_options_of(&self, node: &String) -> bool {
+    pub(crate) fn edits_options_of(&self, node: &NodeId) -> bool {
         let mut repairs = self.remedies.iter().filter_map(|remedy| remedy.repair.as_ref());
         repairs.any(|repair| matches!(repair.change, Change::SetOption(_)) && repair.nodes.contains(node))
     }
 
     /// Returns whether its fix changes options or TLS files on `node`, which a start in progress has already read.
-    pub(crate) fn needs_new_start_of(&self, node: &String) -> bool {
+    pub(crate) fn needs_new_start_of(&self, node: &NodeId) -> bool {
         let is_read_at_start = |fix: &RemedyStep| match &fix.repair {
             Some(repair) => repair.takes_effect != TakesEffect::AtOnce,
             None => self.changes_tls_files || (fix.then.is_some() && (fix.option.is_some() || fix.edits_options)),
@@ -337,7 +338,7 @@ impl OpenFault {
     }
 
     /// Returns whether a repair of the fault changes a TLS file that the server on `node` must then load.
-    pub(crate) fn replaces_tls_files_of(&self, node: &String) -> bool {
+    pub(crate) fn replaces_tls_files_of(&self, node: &NodeId) -> bool {
         let mut repairs = self.remedies.iter().filter_map(|remedy| remedy.repair.as_ref());
         repairs.any(|repair| repair.takes_effect == TakesEffect::AfterTlsReload && repair.nodes.contains(node))
     }

@@ -7,6 +7,8 @@ use galera_rca_readiness::Obstacle;
 use galera_rca_readiness::repair::Change;
 use galera_rca_rules::schema::{RemedyKind, Risk};
 use galera_rca_rules::tables::RunbookStage;
+use galera_rca_text::node_id::NodeId;
+use galera_rca_text::prose::format_name_list;
 use galera_rca_text::quote::node_argument;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -16,7 +18,7 @@ use super::numbering::{is_same_operation, number_steps};
 use super::placeholders::may_have_placeholder;
 use super::planner::request_for_cause;
 use super::state::{ClusterState, Condition, Node};
-use super::steps::{Steps, list};
+use super::steps::Steps;
 use super::{Action, Outline, Plan, Precondition, Question, Step, Subject};
 
 /// A longer first command, such as one that recreates a container, is left to the runbook. So is one that lacks a value.
@@ -48,7 +50,7 @@ pub struct OutlineItem {
     pub text: String,
     /// The nodes on which it is done. Empty if they are unknown, or if it is done on a workstation.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub nodes: Vec<String>,
+    pub nodes: Vec<NodeId>,
     pub risk: Risk,
     /// The commands or option file lines to copy. Commands are left out unless they are safe without the earlier steps.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -61,19 +63,19 @@ pub struct OutlineItem {
     pub diff: Vec<String>,
     /// For a decision, the node whose data is the usual choice for `--keep`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub recommended: Option<String>,
+    pub recommended: Option<NodeId>,
     /// What its steps change, if they are repairs.
     #[serde(skip)]
     pub changes: Vec<Change>,
     /// What its steps require. Not serialized.
     #[serde(skip)]
     pub precondition: Precondition,
-    /// What its steps ask about each node, after the name of that node. Not serialized.
+    /// What its steps ask about each node, after the id of that node. Not serialized.
     #[serde(skip)]
-    pub questions: Vec<(String, Question)>,
+    pub questions: Vec<(NodeId, Question)>,
     /// The questions, in the same form, whose answers must be yes before its action. Not serialized.
     #[serde(skip)]
-    pub safeguards: Vec<(String, Question)>,
+    pub safeguards: Vec<(NodeId, Question)>,
 }
 
 impl FixOutline {
@@ -196,7 +198,7 @@ impl FixOutline {
 impl OutlineItem {
     /// Returns the instruction with its diff or its recommended option, for a format that has only one line.
     pub fn summary(&self) -> String {
-        let keep = self.recommended.iter().map(|node| format!(" (`--keep {}`)", node_argument(node)));
+        let keep = self.recommended.iter().map(|node| format!(" (`--keep {}`)", node_argument(node.name())));
         self.text.clone() + &String::from_iter(self.diff.iter().map(|line| format!(" `{line}`")).chain(keep))
     }
 }
@@ -297,14 +299,14 @@ impl Operation<'_> {
         self.nodes().len() > 1 && step.postcondition.is_some() && matches!(step.action, Action::Start | Action::Restart)
     }
 
-    fn nodes(&self) -> Vec<String> {
+    fn nodes(&self) -> Vec<NodeId> {
         let mut nodes = Vec::from_iter(self.steps.iter().flat_map(|step| step.nodes.clone()));
         nodes.dedup();
         nodes
     }
 
-    /// Returns what it asks about each node, after the name of that node.
-    fn questions(&self) -> Vec<(String, Question)> {
+    /// Returns what it asks about each node, after the id of that node.
+    fn questions(&self) -> Vec<(NodeId, Question)> {
         let mut questions = Vec::new();
         for step in &self.steps {
             let Some(question) = &step.question else { continue };
@@ -385,7 +387,7 @@ impl Operation<'_> {
         // In a typed change, the name of a node can only be part of a value.
         let is_prose = matches!(step.change(), None | Some(Change::Manual { .. }));
         let has_place = step.begins_with_place() && *text == step.text && step.nodes.len() == nodes.len();
-        if has_place || nodes.iter().all(|node| is_prose && mentions(text, node)) {
+        if has_place || nodes.iter().all(|node| is_prose && mentions(text, node.name())) {
             text.clone()
         } else {
             format!("On {place}: {text}")
@@ -393,7 +395,7 @@ impl Operation<'_> {
     }
 
     /// Returns its clause, if it is a safeguard. `named` are the nodes that the sentence has already named.
-    fn describe_safeguard(&self, named: &[String]) -> Option<String> {
+    fn describe_safeguard(&self, named: &[NodeId]) -> Option<String> {
         let Outline::Safeguard(clause) = self.first().outline else { return None };
         let nodes = self.nodes();
 
@@ -405,18 +407,20 @@ impl Operation<'_> {
 
     /// Lists its nodes, each with the seqno that it must have, or else returns their role.
     fn describe_place(&self) -> String {
-        let (mut names, questions) = (self.nodes(), self.questions());
-        if names.is_empty() {
+        let (nodes, questions) = (self.nodes(), self.questions());
+        if nodes.is_empty() {
             return self.first().on.clone();
         }
 
-        for name in &mut names {
-            let question = questions.iter().find(|(node, _)| node == name);
-            if let Some(seqno) = question.and_then(|(_, question)| question.seqno()) {
-                *name = format!("{name} (seqno {seqno})");
-            }
+        let mut names = Vec::new();
+        for node in &nodes {
+            let question = questions.iter().find(|(asked, _)| asked == node);
+            names.push(match question.and_then(|(_, question)| question.seqno()) {
+                Some(seqno) => format!("{node} (seqno {seqno})"),
+                None => node.to_string(),
+            });
         }
-        list(&names)
+        format_name_list(&names)
     }
 }
 
@@ -434,11 +438,11 @@ pub struct SuccessCheck {
 
 /// Returns the command that shows whether the node at fault, or else a node that is out of service, is back in a cluster
 /// of the full size. Returns `None` if no node is out of service.
-pub fn success_check(state: &ClusterState, at_fault: &[String], is_cause_confirmed: bool) -> Option<SuccessCheck> {
+pub fn success_check(state: &ClusterState, at_fault: &[NodeId], is_cause_confirmed: bool) -> Option<SuccessCheck> {
     let must_rejoin =
         |node: &&Node| node.unique.is_some() || !(node.condition.is_member() || node.condition == Condition::Unknown);
     let nodes = state.nodes.iter().filter(must_rejoin).filter(|node| !node.has_placeholder_name);
-    let node = nodes.min_by_key(|node| !at_fault.contains(&node.name))?;
+    let node = nodes.min_by_key(|node| !at_fault.contains(&node.id))?;
     // A node in a second primary component is Synced too.
     let (variable, expected) = if node.condition.is_member() {
         ("wsrep_cluster_size", (state.nodes.len() + state.arbitrators.len()).to_string())
@@ -448,8 +452,8 @@ pub fn success_check(state: &ClusterState, at_fault: &[String], is_cause_confirm
     if node.reason() == Some(Reason::NoPosition) {
         return None;
     }
-    let run = Steps::new(state).shell(&node.name).sql(&format!("SHOW STATUS LIKE '{variable}'"));
-    Some(SuccessCheck { is_cause_confirmed, on: node.name.clone(), run, expected })
+    let run = Steps::new(state).shell(&node.id).sql(&format!("SHOW STATUS LIKE '{variable}'"));
+    Some(SuccessCheck { is_cause_confirmed, on: node.id.to_string(), run, expected })
 }
 
 /// Returns whether `name` occurs in `text` other than as the beginning of a longer name.

@@ -22,6 +22,7 @@ use galera_rca_node::state_file::NIL_STATE_UUID;
 use galera_rca_node::storage::Storage;
 use galera_rca_node::supervision::Hold;
 use galera_rca_readiness::NodeConfig;
+use galera_rca_text::node_id::NodeId;
 use galera_rca_text::printable::sanitize;
 use galera_rca_text::timestamp::ReportTimestamp;
 
@@ -53,7 +54,7 @@ impl ClusterState {
     /// Reads the state of all nodes from `model`. A kept node that is not a data node is ignored.
     pub fn from_model(model: &ClusterModel<'_>, sources: &Sources<'_>, choices: &OperatorChoices) -> Self {
         let mut state = Self { choices: choices.clone(), ..Self::default() };
-        let is_excluded = |name: &str| choices.without.contains(&sanitize(name));
+        let is_excluded = |name: &str| choices.without.contains(&NodeId::new(name));
         let groups = model.related_nodes(is_excluded);
 
         let mut unique = unique_data(model, &groups);
@@ -81,7 +82,7 @@ impl ClusterState {
         let position = model.data_histories().first().and_then(|(_, history)| history.position.as_ref());
         state.state_uuid = position.map(|gtid| gtid.uuid.to_string());
         state.parted_at = parting_time(model, &unique);
-        if let Some(kept) = state.kept_node().map(|node| node.name.clone()) {
+        if let Some(kept) = state.kept_node().map(|node| node.id.clone()) {
             state.keep(&kept, state.keep_basis);
         }
 
@@ -101,7 +102,7 @@ impl ClusterState {
             self.has_unseen_members |= decision.may_lack_nodes && model.nodes().next().is_none();
             self.may_lack_nodes = decision.may_lack_nodes;
             self.may_have_split = decision.may_have_split;
-            self.last_member = model.last_member(ClusterId::MAIN).map(|node| sanitize(node.name));
+            self.last_member = model.last_member(ClusterId::MAIN).map(NodeHistory::id);
 
             let advice = decision.summary();
             self.bootstrap_doubts = if advice.node.is_none() { advice.reasons } else { Vec::new() };
@@ -111,7 +112,7 @@ impl ClusterState {
         if sources.unreachable_hosts.is_empty()
             && let Some(first) = model.first_node_of_installation()
         {
-            self.bootstrap = Some(sanitize(first));
+            self.bootstrap = Some(NodeId::new(first));
             self.bootstrap_doubts = Vec::new();
         }
     }
@@ -143,15 +144,16 @@ impl ClusterState {
         let have_all_stopped = decision.nodes.iter().all(|candidate| candidate.stopped.is_some());
 
         for candidate in &decision.nodes {
-            let mut saved = model.saved_positions().iter().filter(|saved| saved.node == candidate.name);
-            let Some(saved) = saved.next() else { continue };
+            let id = NodeId::new(&candidate.name);
+            let Some(saved) = model.saved_positions().iter().find(|saved| NodeId::new(&saved.node) == id) else {
+                continue;
+            };
 
-            let name = sanitize(&candidate.name);
-            let is_in_model = model.nodes().any(|node| sanitize(node.name) == name);
-            if !is_in_model && self.nodes.iter().all(|node| node.name != name) {
-                self.nodes.push(Node { name: name.clone(), condition: Condition::Unreachable, ..Node::default() });
+            let is_in_model = model.nodes().any(|node| node.id() == id);
+            if !is_in_model && self.nodes.iter().all(|node| node.id != id) {
+                self.nodes.push(Node { id: id.clone(), condition: Condition::Unreachable, ..Node::default() });
             }
-            let Some(node) = self.nodes.iter_mut().find(|node| node.name == name) else { continue };
+            let Some(node) = self.nodes.iter_mut().find(|node| node.id == id) else { continue };
 
             // Beside a server that may still run, the file may be an old copy.
             let is_stop_proven = candidate.has_final_position() && (have_all_stopped || !is_in_model);
@@ -167,24 +169,25 @@ impl ClusterState {
             }
         }
 
-        self.nodes.sort_by(|left, right| left.name.cmp(&right.name));
+        self.nodes.sort_by(|left, right| left.id.cmp(&right.id));
     }
 
     /// Keeps the data of the node to bootstrap if the operator has given up the other side of a split brain. That is the
     /// same choice as `--keep`.
     fn keep_only_remaining_side(&mut self, model: &ClusterModel<'_>, decision: &BootstrapDecision) {
-        let chosen = self.nodes.iter().find(|node| Some(&node.name) == decision.bootstrap.as_ref());
+        let bootstrap = decision.bootstrap.as_deref().map(NodeId::new);
+        let chosen = self.nodes.iter().find(|node| Some(&node.id) == bootstrap.as_ref());
         let Some(chosen) = chosen.filter(|_| self.choices.keep.is_none()) else { return };
         let [(_, history)] = model.data_histories() else { return };
 
         let is_on_other_side = |data: &&NodeData| data.divergence().is_some() != chosen.unique.is_some();
         let other_side = Vec::from_iter(history.nodes.iter().filter(is_on_other_side));
         let is_given_up = !other_side.is_empty()
-            && other_side.iter().all(|data| self.choices.without.contains(&sanitize(&data.name)));
+            && other_side.iter().all(|data| self.choices.without.contains(&NodeId::new(&data.name)));
 
         // Among several nodes of the main side, a fault may still call for a decision.
         if is_given_up && (chosen.unique.is_some() || self.nodes.len() == 1) {
-            (self.choices.keep, self.keep_basis) = (Some(chosen.name.clone()), KeepBasis::Chosen);
+            (self.choices.keep, self.keep_basis) = (Some(chosen.id.clone()), KeepBasis::Chosen);
         }
     }
 
@@ -196,8 +199,8 @@ impl ClusterState {
         if sources.has_time_window {
             self.gaps.push(EvidenceGap::TimeWindow);
         }
-        let mut unseen = model.unseen_split_sides(ClusterId::MAIN).into_iter().map(|node| sanitize(node.name));
-        if let Some(node) = unseen.find(|name| !self.choices.without.contains(name)) {
+        let mut unseen = model.unseen_split_sides(ClusterId::MAIN).into_iter().map(NodeHistory::id);
+        if let Some(node) = unseen.find(|id| !self.choices.without.contains(id)) {
             self.gaps.push(EvidenceGap::OtherSideMissing { node });
         }
 
@@ -205,14 +208,14 @@ impl ClusterState {
         self.evidence_end = model.evidence_end().map(ReportTimestamp::from);
     }
 
-    /// Returns the escaped names of the nodes whose logs end before their last known membership.
-    fn nodes_with_stale_logs(&self, model: &ClusterModel<'_>, sources: &Sources<'_>) -> BTreeSet<String> {
+    /// Returns the nodes whose logs end before their last known membership.
+    fn nodes_with_stale_logs(&self, model: &ClusterModel<'_>, sources: &Sources<'_>) -> BTreeSet<NodeId> {
         let outdated = model.coverage().iter().filter(|coverage| coverage.is_outdated);
         let names = outdated.map(|coverage| model.logs()[coverage.log].name());
         let names = names.chain(model.nodes().filter(|node| self.has_joined_unlogged(node)).map(|node| node.name));
 
-        let is_planned = |name: &str| !self.choices.without.contains(&sanitize(name));
-        names.filter(|name| is_planned(name) && !sources.attempted_hosts.contains(name)).map(sanitize).collect()
+        let is_planned = |name: &str| !self.choices.without.contains(&NodeId::new(name));
+        names.filter(|name| is_planned(name) && !sources.attempted_hosts.contains(name)).map(NodeId::new).collect()
     }
 
     /// Returns whether only its peers show that a node with contested data has joined. A log that ends during a join
@@ -221,22 +224,22 @@ impl ClusterState {
         let is_joined = history.current().is_some_and(|last| last.basis == Basis::PeerLog && last.state.is_available());
         is_joined
             && history.log.is_some()
-            && self.nodes.iter().any(|node| node.name == sanitize(history.name) && node.is_contested())
+            && self.nodes.iter().any(|node| node.id == history.id() && node.is_contested())
     }
 
     /// Records the `stale` logs as gaps if the plan depends on them, and forgets what they say about nodes out of
     /// service.
-    fn add_stale_logs(&mut self, stale: &BTreeSet<String>) {
+    fn add_stale_logs(&mut self, stale: &BTreeSet<NodeId>) {
         // Beside a member with a current log, an old log is no worse than none, unless it suggests other data.
         let is_current_member =
-            |node: &Node| node.condition.is_member() && node.host.is_some() && !stale.contains(&node.name);
+            |node: &Node| node.condition.is_member() && node.host.is_some() && !stale.contains(&node.id);
         let has_current_member = self.nodes.iter().any(is_current_member);
-        let may_differ = |node: &Node| node.is_contested() || (node.unique.is_some() && stale.contains(&node.name));
+        let may_differ = |node: &Node| node.is_contested() || (node.unique.is_some() && stale.contains(&node.id));
         if !has_current_member || self.nodes.iter().any(may_differ) || self.choices.keep.is_some() {
             self.gaps.extend(stale.iter().map(|node| EvidenceGap::StaleLog { node: node.clone() }));
         }
 
-        for node in self.nodes.iter_mut().filter(|node| stale.contains(&node.name) && !node.condition.is_member()) {
+        for node in self.nodes.iter_mut().filter(|node| stale.contains(&node.id) && !node.condition.is_member()) {
             node.host = None;
             node.departure_seqno = None;
             // The peers have seen it leave, which does not show whether its server still runs.
@@ -250,7 +253,7 @@ impl ClusterState {
     fn may_have_unseen_members(&self, model: &ClusterModel<'_>) -> bool {
         let without = &self.choices.without;
         let known_count = self.nodes.len() + self.arbitrators.len();
-        let given_up_unnamed = without.iter().filter(|name| model.nodes().all(|node| sanitize(node.name) != **name));
+        let given_up_unnamed = without.iter().filter(|id| model.nodes().all(|node| node.id() != **id));
         let mut statuses = model.nodes().map(|node| node.live.status());
 
         match (self.choices.size, model.unnamed_members(ClusterId::MAIN)) {
@@ -267,22 +270,22 @@ impl ClusterState {
         &mut self,
         model: &ClusterModel<'_>,
         groups: &[RelatedNodes<'_>],
-        unique: &BTreeMap<String, UniqueData>,
+        unique: &BTreeMap<NodeId, UniqueData>,
     ) {
-        let mut clusters: Vec<Vec<String>> = Vec::new();
+        let mut clusters: Vec<Vec<NodeId>> = Vec::new();
         for group in groups {
             let nodes = model.nodes_of(group.id).filter(|node| group.members.contains(node.name));
-            clusters.push(nodes.map(|node| sanitize(node.name)).collect());
+            clusters.push(nodes.map(NodeHistory::id).collect());
         }
 
         let may_be_one = model.may_be_one_cluster(groups);
         if may_be_one && self.choices.keep.is_none() {
-            self.choices.keep = model.only_side_with_data(groups).map(|node| sanitize(node.name));
+            self.choices.keep = model.only_side_with_data(groups).map(NodeHistory::id);
             self.keep_basis = KeepBasis::Inferred;
         }
 
-        let members = Vec::from_iter(model.members_of_original_cluster(groups).iter().map(|node| sanitize(node.name)));
-        let is_intact = may_be_one && members.iter().all(|name| !unique.contains_key(name));
+        let members = Vec::from_iter(model.members_of_original_cluster(groups).into_iter().map(NodeHistory::id));
+        let is_intact = may_be_one && members.iter().all(|id| !unique.contains_key(id));
         let recommended = members.into_iter().next().filter(|_| is_intact);
         self.gaps.push(EvidenceGap::SeveralClusters { clusters, may_be_one, recommended });
     }
@@ -294,8 +297,8 @@ impl ClusterState {
             return;
         }
         for node in &mut self.nodes {
-            node.depends_on_crashed_peers = crash_loop.members.iter().any(|name| sanitize(name) == node.name);
-            if node.condition.is_member() && crash_loop.looping.iter().any(|name| sanitize(name) == node.name) {
+            node.depends_on_crashed_peers = crash_loop.members.iter().any(|name| NodeId::new(name) == node.id);
+            if node.condition.is_member() && crash_loop.looping.iter().any(|name| NodeId::new(name) == node.id) {
                 (node.condition, node.is_desynced) = (Condition::Joining, false);
             }
         }
@@ -304,14 +307,14 @@ impl ClusterState {
     fn add_platforms(&mut self, model: &ClusterModel<'_>) {
         let first_log = model.nodes().find_map(|node| model.log_of(node));
         let inferred = first_log.map(|log| detect_platform(log).without_target()).unwrap_or_default();
-        let containers = Vec::from_iter(model.nodes().filter_map(|node| Some((node.name, node.live.container?))));
-        for (name, container) in &containers {
+        let containers = Vec::from_iter(model.nodes().filter_map(|node| Some((node.id(), node.live.container?))));
+        for (id, container) in &containers {
             let platform = platform_of_container(container, containers.iter().map(|(_, other)| *other), &inferred);
-            self.platforms.insert(sanitize(name), platform);
+            self.platforms.insert(id.clone(), platform);
         }
     }
 
-    fn add_nodes(&mut self, model: &ClusterModel<'_>, sources: &Sources<'_>, unique: &BTreeMap<String, UniqueData>) {
+    fn add_nodes(&mut self, model: &ClusterModel<'_>, sources: &Sources<'_>, unique: &BTreeMap<NodeId, UniqueData>) {
         let mut states = Vec::from_iter(model.present_states());
         states.sort_by_key(|(node, _)| node.name);
 
@@ -323,15 +326,15 @@ impl ClusterState {
         let reader = NodeReader { model, sources, transfers: &transfers, has_serving_node };
 
         for &(history, present) in &states {
-            let name = sanitize(history.name);
+            let id = history.id();
             let is_member = history.is_arbitrator || model.log_of(history).is_none_or(Log::is_member);
-            let is_removed = model.was_removed(history) && !unique.contains_key(&name);
-            if !is_member || is_removed || self.choices.without.contains(&name) {
+            let is_removed = model.was_removed(history) && !unique.contains_key(&id);
+            if !is_member || is_removed || self.choices.without.contains(&id) {
                 continue;
             }
 
-            let supervisor = self.platforms.get(&name).map(|platform| platform.supervisor);
-            let node = Node { supervisor, ..reader.read(history, present, unique.get(&name).cloned()) };
+            let supervisor = self.platforms.get(&id).map(|platform| platform.supervisor);
+            let node = Node { supervisor, ..reader.read(history, present, unique.get(&id).cloned()) };
             if !history.is_arbitrator {
                 self.nodes.push(node);
             } else if present.has_own_evidence || present.state != OperationalState::Disconnected {
@@ -366,20 +369,20 @@ impl ClusterState {
     /// may have the newest data.
     fn add_unmentioned_hosts(&mut self, unreachable_hosts: &[&str], states: &[(&NodeHistory<'_>, PresentState)]) {
         for &host in unreachable_hosts {
-            let name = sanitize(host);
-            if !self.choices.without.contains(&name) && states.iter().all(|(node, _)| node.name != host) {
+            let id = NodeId::new(host);
+            if !self.choices.without.contains(&id) && states.iter().all(|(node, _)| node.name != host) {
                 let condition = Condition::Unreachable;
-                self.nodes.push(Node { name, condition, is_host_unreachable: true, ..Node::default() });
+                self.nodes.push(Node { id, condition, is_host_unreachable: true, ..Node::default() });
             }
         }
     }
 }
 
 /// Returns the value of [`ClusterState::recovery_blockers`].
-fn recovery_blockers(model: &ClusterModel<'_>) -> Option<Vec<String>> {
+fn recovery_blockers(model: &ClusterModel<'_>) -> Option<Vec<NodeId>> {
     let blocked = model.blocked_recovery()?;
     if blocked.are_outsiders_behind {
-        Some(blocked.outsiders.iter().copied().map(sanitize).collect())
+        Some(blocked.outsiders.iter().copied().map(NodeId::new).collect())
     } else {
         Some(Vec::new())
     }
@@ -387,7 +390,7 @@ fn recovery_blockers(model: &ClusterModel<'_>) -> Option<Vec<String>> {
 
 /// Leaves it to a person with whose data a new cluster begins, if several servers have databases before the first
 /// bootstrap, or if an empty node was bootstrapped beside a standalone server that has some.
-fn contest_first_data(model: &ClusterModel<'_>, unique: &mut BTreeMap<String, UniqueData>) {
+fn contest_first_data(model: &ClusterModel<'_>, unique: &mut BTreeMap<NodeId, UniqueData>) {
     let with_data = Vec::from_iter(model.nodes().filter(|node| node.has_user_databases() == Some(true)));
     let is_cluster_empty =
         model.nodes().any(|node| node.is_serving() && !node.is_arbitrator && node.has_user_databases() == Some(false))
@@ -395,45 +398,45 @@ fn contest_first_data(model: &ClusterModel<'_>, unique: &mut BTreeMap<String, Un
     let has_rivals = with_data.len() > 1 && model.is_before_first_bootstrap();
 
     let origin = Origin::History { reason: Reason::Standalone, is_likely: true };
-    for (index, name) in with_data.iter().map(|node| sanitize(node.name)).enumerate() {
-        if has_rivals || (is_cluster_empty && unique.contains_key(&name)) {
-            unique.entry(name).or_insert(UniqueData::contested(origin, Side::Group(index))).is_contested = true;
+    for (index, id) in with_data.iter().map(|node| node.id()).enumerate() {
+        if has_rivals || (is_cluster_empty && unique.contains_key(&id)) {
+            unique.entry(id).or_insert(UniqueData::contested(origin, Side::Group(index))).is_contested = true;
         }
     }
 }
 
 /// Keeps a plan from offering `--keep` for an empty node outside the cluster, if a member has a user database. That choice
 /// would replace the only data. The files of the empty node are still saved.
-fn rule_out_empty_nodes(model: &ClusterModel<'_>, unique: &mut BTreeMap<String, UniqueData>) {
-    let mut members = model.nodes().filter(|node| node.is_serving() && !unique.contains_key(&sanitize(node.name)));
+fn rule_out_empty_nodes(model: &ClusterModel<'_>, unique: &mut BTreeMap<NodeId, UniqueData>) {
+    let mut members = model.nodes().filter(|node| node.is_serving() && !unique.contains_key(&node.id()));
     if !members.any(|member| member.has_user_databases() == Some(true)) {
         return;
     }
     for node in model.nodes().filter(|node| !node.is_serving() && node.has_user_databases() == Some(false)) {
-        unique.entry(sanitize(node.name)).and_modify(|data| data.is_contested = false);
+        unique.entry(node.id()).and_modify(|data| data.is_contested = false);
     }
 }
 
 /// Returns a member with a user database, if the only other data is a new history without any, as after the bootstrap of
 /// a reinstalled host. There is then nothing to choose.
-fn member_beside_empty_cluster(model: &ClusterModel<'_>, unique: &BTreeMap<String, UniqueData>) -> Option<String> {
+fn member_beside_empty_cluster(model: &ClusterModel<'_>, unique: &BTreeMap<NodeId, UniqueData>) -> Option<NodeId> {
     if !unique.values().any(|data| data.is_contested) {
         return None;
     }
     let kept = model.nodes().find(|node| node.is_serving() && node.has_user_databases() == Some(true))?;
     let uuid_of = |node: &NodeHistory<'_>| model.log_of(node)?.facts.get(LogFact::StateUuid).map(str::to_owned);
-    for name in unique.keys() {
-        let node = model.nodes().find(|node| sanitize(node.name) == *name)?;
+    for id in unique.keys() {
+        let node = model.nodes().find(|node| node.id() == *id)?;
         // Within one history, somebody may have dropped the databases on purpose.
         if node.has_user_databases()? || uuid_of(node)? == uuid_of(kept)? {
             return None;
         }
     }
-    Some(sanitize(kept.name))
+    Some(kept.id())
 }
 
-/// Returns the nodes that may have writes that their main primary component lacks, by escaped name.
-fn unique_data(model: &ClusterModel<'_>, groups: &[RelatedNodes<'_>]) -> BTreeMap<String, UniqueData> {
+/// Returns the nodes that may have writes that their main primary component lacks.
+fn unique_data(model: &ClusterModel<'_>, groups: &[RelatedNodes<'_>]) -> BTreeMap<NodeId, UniqueData> {
     let mut unique = BTreeMap::new();
     for (cluster, history) in model.data_histories() {
         // A node that has moved on to another cluster is judged there.
@@ -447,9 +450,10 @@ fn unique_data(model: &ClusterModel<'_>, groups: &[RelatedNodes<'_>]) -> BTreeMa
                 continue;
             }
             let (origin, side) = (Origin::History { reason, is_likely }, Side::History(data.side));
-            tracing::debug!("plan: {} may have unique data ({reason:?}, {side:?})", sanitize(name));
+            let id = NodeId::new(name);
+            tracing::debug!("plan: {id} may have unique data ({reason:?}, {side:?})");
             let table = data.table.as_deref().map(sanitize);
-            unique.insert(sanitize(name), UniqueData { origin, is_contested: data.is_contested, side, table });
+            unique.insert(id, UniqueData { origin, is_contested: data.is_contested, side, table });
         }
     }
     unique
@@ -467,12 +471,12 @@ impl NodeReader<'_> {
     fn read(&self, history: &NodeHistory<'_>, present: PresentState, unique: Option<UniqueData>) -> Node {
         let last_transfer = self.transfers.iter().rfind(|transfer| transfer.joiner == history.name);
         let mut node = Node {
-            name: sanitize(history.name),
+            id: history.id(),
             unique,
             storage: storage_of(history),
             transfer: self.model.transfer_sizes(history),
             last_transfer: self.last_transfer(history),
-            donor: last_transfer.and_then(|transfer| transfer.donor).map(sanitize),
+            donor: last_transfer.and_then(|transfer| transfer.donor).map(NodeId::new),
             last_view: if self.has_serving_node { LastView::default() } else { self.model.last_view_of(history) },
             is_in_bootstrap_loop: self.model.is_in_bootstrap_loop(history),
             is_host_unreachable: self.sources.unreachable_hosts.contains(&history.name),
@@ -578,7 +582,7 @@ impl NodeReader<'_> {
     /// Records where the data of a node ends, and where it came from. Its saved positions and runs must have been read.
     fn read_data(&self, node: &mut Node, history: &NodeHistory<'_>, log: &Log) {
         let candidates = self.sources.decision.map_or(&[][..], |decision| &decision.nodes);
-        let candidate = candidates.iter().find(|candidate| candidate.name == node.name);
+        let candidate = candidates.iter().find(|candidate| NodeId::new(&candidate.name) == node.id);
         node.position = self.position(history, log, candidate);
         node.seqno_before_restore = self.model.older_data(history).map(|older| older.shutdown.gtid.seqno);
         node.is_data_in_cluster = self.data_history(history).is_some_and(|data| data.is_contained(history.name));
@@ -711,7 +715,7 @@ fn storage_of(node: &NodeHistory<'_>) -> Storage {
 }
 
 /// Returns when the outages began during which the nodes with `unique` data parted from the others.
-fn parting_time(model: &ClusterModel<'_>, unique: &BTreeMap<String, UniqueData>) -> Option<NaiveDateTime> {
+fn parting_time(model: &ClusterModel<'_>, unique: &BTreeMap<NodeId, UniqueData>) -> Option<NaiveDateTime> {
     // After a restore, or with data of unknown origin, the difference is older than any outage.
     let is_older = |data: &UniqueData| {
         matches!(
@@ -730,7 +734,7 @@ fn parting_time(model: &ClusterModel<'_>, unique: &BTreeMap<String, UniqueData>)
         let before_split = node.outages.iter().rfind(|outage| outage.start.at <= split_at);
         before_split.or(node.outages.first())?.start.at.into_iter().chain(split_at).min()
     };
-    let diverged = model.nodes().filter(|node| unique.contains_key(&sanitize(node.name)));
+    let diverged = model.nodes().filter(|node| unique.contains_key(&node.id()));
     let mut since = diverged.map(departure).min()??;
 
     // A stale node that was bootstrapped had left before the nodes that are ahead of it.
@@ -757,11 +761,11 @@ fn observed_state(node: &NodeHistory<'_>) -> Option<OperationalState> {
 }
 
 impl Node {
-    /// Describes a server of which only the answer to a status query is known. `name` must be escaped.
-    pub fn from_status(name: String, state: OperationalState, host: Option<Host>) -> Self {
+    /// Describes a server of which only the answer to a status query is known.
+    pub fn from_status(id: NodeId, state: OperationalState, host: Option<Host>) -> Self {
         let is_standalone = state == OperationalState::Standalone;
         let last_service = if is_standalone { LastService::Standalone } else { LastService::Shared };
-        let node = Self { name, host, last_service, is_desynced: state == OperationalState::Donor, ..Self::default() };
+        let node = Self { id, host, last_service, is_desynced: state == OperationalState::Donor, ..Self::default() };
         Self { condition: node.condition_in(PresentState::new(state)), ..node }
     }
 

@@ -12,8 +12,9 @@
 //! ```
 //! use galera_rca_plan::state::{Condition, Node};
 //! use galera_rca_plan::{Action, ClusterState, Repairs, plan};
+//! use galera_rca_text::node_id::NodeId;
 //!
-//! let node = |name: &str, condition| Node { name: name.to_owned(), condition, ..Node::default() };
+//! let node = |name: &str, condition| Node { id: NodeId::new(name), condition, ..Node::default() };
 //! let nodes = vec![node("db1", Condition::Member), node("db2", Condition::Down)];
 //! let observed = ClusterState { nodes, ..ClusterState::default() };
 //! let plan = plan(&observed, &Repairs::none(&observed)).expect("a plan");
@@ -43,6 +44,7 @@ pub use fix::{FixOutline, OutlineItem, SuccessCheck, success_check};
 use galera_rca_readiness::repair::{Change, Repair};
 use galera_rca_rules::schema::Risk;
 use galera_rca_rules::tables::{Placeholder, RunbookStage};
+use galera_rca_text::node_id::NodeId;
 use galera_rca_text::timestamp::ReportTimestamp;
 pub use generated::GeneratedOptions;
 pub use planner::{plan, unchecked_plan};
@@ -99,7 +101,7 @@ pub struct Plan {
 
 impl Plan {
     /// Returns the node that the steps bootstrap, unless a decision or a request for evidence comes first.
-    pub fn bootstrapped_node(&self) -> Option<&str> {
+    pub fn bootstrapped_node(&self) -> Option<&NodeId> {
         let is_decisive = |step: &&Step| matches!(step.action, Action::Bootstrap | Action::Decide | Action::Collect);
         let step = self.steps.iter().find(is_decisive)?;
 
@@ -135,7 +137,7 @@ pub struct Step {
     /// The role of the nodes on which the step is done.
     pub role: NodeRole,
     /// The nodes on which the step is done. Empty if they are unknown, or if it is done on a workstation.
-    pub nodes: Vec<String>,
+    pub nodes: Vec<NodeId>,
     /// Where to do the step, for display: the node names or a role. Empty if it is not done on a node.
     pub on: String,
     /// The state that the preceding steps have established, and that this step requires.
@@ -167,7 +169,7 @@ pub struct Step {
     pub offers_continuation: bool,
     /// For a decision, the node whose data is the usual choice. Not serialized.
     #[serde(skip)]
-    pub recommended: Option<String>,
+    pub recommended: Option<NodeId>,
     /// How FIX shows the step. Not serialized.
     #[serde(skip)]
     pub outline: Outline,
@@ -188,7 +190,7 @@ pub struct Step {
     pub runs_play: bool,
     /// The nodes that it bans before it makes its change, so that the change cannot let them rejoin. Not serialized.
     #[serde(skip)]
-    pub banned_nodes: Vec<String>,
+    pub banned_nodes: Vec<NodeId>,
     /// What the step finds out about the server on each of its nodes. It fails unless the answer is yes. Not serialized.
     #[serde(skip)]
     pub question: Option<Question>,

@@ -27,6 +27,8 @@ use std::ops::ControlFlow::{self, Continue};
 use galera_rca_model::cluster::data_history::Reason;
 use galera_rca_readiness::Obstacle;
 use galera_rca_rules::tables::RunbookStage;
+use galera_rca_text::node_id::NodeId;
+use galera_rca_text::prose::format_name_list;
 
 use self::doubts::decide_on_data;
 pub(crate) use self::evidence::{OpenQuestion, request_for_cause};
@@ -34,7 +36,7 @@ use self::situation::Situation;
 use crate::fault::{OpenFault, RemedyStep};
 use crate::safety::must_stop_arbitrator;
 use crate::state::{ClusterState, Condition, KeepBasis, LastService, Node, Suspicion};
-use crate::steps::{Steps, list};
+use crate::steps::Steps;
 use crate::{Action, FixOutline, NodeRole, Outline, Plan, Repairs, Step, Subject, numbering, placeholders, safety};
 
 /// Returns the shortest safe plan for the cluster, or `None` if there is nothing to repair.
@@ -89,7 +91,7 @@ fn continue_with_recommendation(first: &mut Plan, observed: &ClusterState, repai
 
     let before_steps = repairs.state.clone();
     for node in &mut repairs.state.nodes {
-        if earlier.iter().any(|step| step.action == Action::Stop && step.nodes.contains(&node.name)) {
+        if earlier.iter().any(|step| step.action == Action::Stop && step.nodes.contains(&node.id)) {
             node.condition = Condition::Down;
         }
     }
@@ -150,7 +152,7 @@ fn draft_plan(repairs: &Repairs) -> Option<Plan> {
 
     let mut planner = Planner::new(repairs);
     let presumed_primary = match planner.situation {
-        Situation::PresumedRunning => planner.presumed_primary().map(|node| node.name.clone()),
+        Situation::PresumedRunning => planner.presumed_primary().map(|node| node.id.clone()),
         _ => None,
     };
 
@@ -249,7 +251,7 @@ impl<'a> Planner<'a> {
             Some(node) => self.is_needed_to_bootstrap(fault, node),
             None => !self.can_wait_for_quorum(fault),
         });
-        let is_urgent = |node: &Node| first.as_ref().is_none_or(|first| first.name == node.name);
+        let is_urgent = |node: &Node| first.as_ref().is_none_or(|first| first.id == node.id);
 
         let repairs_first = self.can_repair_before_check(&urgent);
         if !repairs_first {
@@ -338,7 +340,7 @@ impl<'a> Planner<'a> {
     /// Appends a step like [`Self::record`], with the check and the commands that must precede it.
     fn push(&mut self, step: Step) {
         if matches!(step.action, Action::Stop | Action::Restart) {
-            for node in self.select(|node| step.nodes.contains(&node.name) && self.is_presumed_empty(node)) {
+            for node in self.select(|node| step.nodes.contains(&node.id) && self.is_presumed_empty(node)) {
                 self.record(Step { stage: step.stage, ..self.steps.check_still_empty(&node) });
             }
         }
@@ -363,7 +365,7 @@ impl<'a> Planner<'a> {
             self.record(self.steps.stop_arbitrator(arbitrator));
         }
 
-        for node in self.nodes.iter_mut().chain(&mut self.arbitrators).filter(|node| step.nodes.contains(&node.name)) {
+        for node in self.nodes.iter_mut().chain(&mut self.arbitrators).filter(|node| step.nodes.contains(&node.id)) {
             match step.action {
                 Action::Stop => node.condition = Condition::Down,
                 Action::Start | Action::Restart | Action::Bootstrap | Action::ForcePrimary | Action::Wait => {
@@ -388,9 +390,9 @@ impl<'a> Planner<'a> {
         self.nodes.iter().filter(|node| is_wanted(node)).cloned().collect()
     }
 
-    /// Returns the names of the members whose data is trusted.
-    fn donors(&self) -> Vec<String> {
-        names(&self.select(|node| node.condition.is_member() && is_trusted(node)))
+    /// Returns the members whose data is trusted.
+    fn donors(&self) -> Vec<NodeId> {
+        ids(&self.select(|node| node.condition.is_member() && is_trusted(node)))
     }
 
     /// Returns whether a primary component serves clients when the plan begins.
@@ -398,14 +400,14 @@ impl<'a> Planner<'a> {
         self.situation.has_primary_component() || (self.situation == Situation::Undecided && !self.donors().is_empty())
     }
 
-    /// Returns whether there is a primary component, and none of the named nodes is known to be outside it.
-    fn can_run_sql(&self, names: &[String]) -> bool {
+    /// Returns whether there is a primary component, and none of the given nodes is known to be outside it.
+    fn can_run_sql(&self, ids: &[NodeId]) -> bool {
         let is_outside = |node: &Node| !node.condition.is_member() && node.condition != Condition::Unknown;
-        self.has_primary_component() && !self.nodes.iter().any(|node| names.contains(&node.name) && is_outside(node))
+        self.has_primary_component() && !self.nodes.iter().any(|node| ids.contains(&node.id) && is_outside(node))
     }
 
     fn has_planned(&self, action: Action, node: &Node) -> bool {
-        self.planned.iter().any(|step| step.action == action && step.nodes.contains(&node.name))
+        self.planned.iter().any(|step| step.action == action && step.nodes.contains(&node.id))
     }
 }
 
@@ -416,8 +418,8 @@ pub(crate) fn append(steps: &mut Vec<Step>, step: Step) {
     }
 }
 
-fn names(nodes: &[Node]) -> Vec<String> {
-    nodes.iter().map(|node| node.name.clone()).collect()
+fn ids(nodes: &[Node]) -> Vec<NodeId> {
+    nodes.iter().map(|node| node.id.clone()).collect()
 }
 
 /// Says how to find the nodes that the steps name only by their role. Returns `None` if there are none.
@@ -456,12 +458,15 @@ fn describe_nodes(nodes: &[Node]) -> String {
 
     let mut sentences = Vec::new();
     for (condition, description) in DESCRIPTIONS {
-        let names: Vec<&str> =
-            nodes.iter().filter(|node| node.condition == condition).map(|node| &*node.name).collect();
-        if !names.is_empty() {
+        let ids = Vec::from_iter(nodes.iter().filter(|node| node.condition == condition).map(|node| &node.id));
+        if !ids.is_empty() {
             let description =
                 if condition == Condition::Member && is_split { "in separate primary components" } else { description };
-            sentences.push(format!("{} {} {description}.", list(&names), if names.len() == 1 { "is" } else { "are" }));
+            sentences.push(format!(
+                "{} {} {description}.",
+                format_name_list(&ids),
+                if ids.len() == 1 { "is" } else { "are" }
+            ));
         }
     }
     sentences.join(" ")

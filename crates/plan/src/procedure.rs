@@ -3,12 +3,14 @@
 
 use galera_rca_rules::schema::CaptureType;
 use galera_rca_rules::tables::{DataTask, Procedure, RunbookStage, RunbookStep};
+use galera_rca_text::node_id::NodeId;
+use galera_rca_text::prose::format_name_list;
 use galera_rca_text::quote::shell_word;
 
 use crate::Step;
 use crate::sizes::UNKNOWN_DATADIR;
 use crate::state::{ClusterState, Node};
-use crate::steps::{Steps, list};
+use crate::steps::Steps;
 
 /// Why a procedure cannot use the evidence that it was given.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
@@ -43,10 +45,10 @@ pub fn with_evidence(procedure: &Procedure, state: &ClusterState) -> Result<Proc
         return Err(ProcedureError::TakesNoEvidence);
     } else if nodes.is_empty() {
         return Err(ProcedureError::NoNode);
-    } else if nodes.iter().any(|node| !steps.shell(&node.name).is_host()) {
+    } else if nodes.iter().any(|node| !steps.shell(&node.id).is_host()) {
         return Err(ProcedureError::NotOnHosts);
     } else if procedure.is_for_one_node && nodes.len() > 1 {
-        return Err(ProcedureError::SeveralNodes(list(&Vec::from_iter(nodes.iter().map(|node| &node.name)))));
+        return Err(ProcedureError::SeveralNodes(format_name_list(&Vec::from_iter(nodes.iter().map(|node| &node.id)))));
     }
 
     if !procedure.is_for_one_node {
@@ -121,7 +123,7 @@ fn for_each_node(
 ) -> Vec<RunbookStep> {
     let mut groups: Vec<(Vec<&str>, Vec<RunbookStep>)> = Vec::new();
     for node in nodes {
-        let (name, own) = (if node.name.is_empty() { "any other node" } else { &node.name }, build(node));
+        let (name, own) = (if node.id == NodeId::default() { "any other node" } else { node.id.name() }, build(node));
         match groups.iter_mut().find(|(_, steps)| *steps == own) {
             Some((names, _)) => names.push(name),
             None => groups.push((vec![name], own)),
@@ -132,7 +134,7 @@ fn for_each_node(
     for (names, own) in &groups {
         let on = match template.on.as_str() {
             _ if groups.len() == 1 => template.on.clone(),
-            "every" => list(names),
+            "every" => format_name_list(names),
             role => format!("{role}, if that is {}", names.join(" or ")),
         };
         steps.extend(own.iter().map(|step| RunbookStep { on: on.clone(), ..step.clone() }));

@@ -3,6 +3,7 @@
 use chrono::{NaiveDateTime, SubsecRound};
 use galera_rca_readiness::Obstacle;
 use galera_rca_rules::schema::{FollowUp, RemedyKind, Risk};
+use galera_rca_text::node_id::NodeId;
 
 use crate::NodeRole;
 use crate::fault::{Basis, DataDifference, OpenFault, Recurrence, RemedyStep, Start};
@@ -19,7 +20,7 @@ pub struct Repairs {
     /// What the files show to be in the way of a start, whether or not one of the faults reports it.
     pub obstacles: Vec<Obstacle>,
     /// The members that must keep running until the TLS files are repaired.
-    pub unsafe_to_restart: Vec<String>,
+    pub unsafe_to_restart: Vec<NodeId>,
     /// The read-only steps that belong to no fault, and precede all repairs.
     pub inspections: Vec<RemedyStep>,
     /// Advice for after the recovery.
@@ -57,18 +58,17 @@ impl Repairs {
         repairs
     }
 
-    /// Returns the names of the nodes whose files are corrupt or missing, so that none of them can be bootstrapped.
-    pub fn damaged_nodes(&self) -> Vec<String> {
-        self.state.nodes.iter().filter(|node| node.is_damaged()).map(|node| node.name.clone()).collect()
+    /// Returns the nodes whose files are corrupt or missing, so that none of them can be bootstrapped.
+    pub fn damaged_nodes(&self) -> Vec<NodeId> {
+        self.state.nodes.iter().filter(|node| node.is_damaged()).map(|node| node.id.clone()).collect()
     }
 
     /// Returns whether the fix for a failed transfer is meant for a joiner that is a member. The transfer was then that of
     /// another node with the same name, or is over.
     fn concerns_synced_joiner(&self, fault: &OpenFault) -> bool {
         let Some(fix) = fault.remedies.iter().find(|remedy| remedy.kind == RemedyKind::Fix) else { return false };
-        let is_member = |name: &String| {
-            self.state.nodes.iter().any(|node| node.name == *name && node.condition == Condition::Member)
-        };
+        let is_member =
+            |id: &NodeId| self.state.nodes.iter().any(|node| node.id == *id && node.condition == Condition::Member);
         fix.role == NodeRole::Joiner && !fix.nodes.is_empty() && fix.nodes.iter().all(is_member)
     }
 
@@ -96,7 +96,7 @@ impl Repairs {
     /// Removes the remedies that are obsolete because nodes were given up, or because the data to keep is chosen.
     fn drop_settled_remedies(&self, fault: &mut OpenFault) {
         let state = &self.state;
-        let is_lost = |name: &String| state.choices.without.contains(name);
+        let is_lost = |id: &NodeId| state.choices.without.contains(id);
         fault.remedies.retain(|remedy| remedy.nodes.is_empty() || !remedy.nodes.iter().all(is_lost));
 
         let Some(kept) = &state.choices.keep else { return };
@@ -136,7 +136,7 @@ impl Repairs {
     fn schedule_arbitrator_restarts(&mut self, fault: &OpenFault) {
         let has_start = |remedy: &&RemedyStep| remedy.kind == RemedyKind::Restart || remedy.then.is_some();
         for remedy in fault.remedies.iter().filter(has_start) {
-            for arbitrator in self.state.arbitrators.iter_mut().filter(|node| remedy.nodes.contains(&node.name)) {
+            for arbitrator in self.state.arbitrators.iter_mut().filter(|node| remedy.nodes.contains(&node.id)) {
                 arbitrator.needs.restart = true;
             }
         }
@@ -148,17 +148,17 @@ impl Repairs {
         &mut self,
         then: &Start,
         remedy: &RemedyStep,
-        nodes_at_fault: &[String],
+        nodes_at_fault: &[NodeId],
         recurrence: Recurrence,
     ) -> bool {
         let nodes = &mut self.state.nodes;
-        let names: Vec<String> = match (then.action, remedy.role) {
-            (FollowUp::RollingRestart, _) => nodes.iter().map(|node| node.name.clone()).collect(),
+        let ids: Vec<NodeId> = match (then.action, remedy.role) {
+            (FollowUp::RollingRestart, _) => nodes.iter().map(|node| node.id.clone()).collect(),
             (FollowUp::StartJoiner, _) => then.joiners.clone(),
             (_, NodeRole::Every | NodeRole::Operator) => nodes_at_fault.to_vec(),
             _ => remedy.nodes.clone(),
         };
-        if names.is_empty() {
+        if ids.is_empty() {
             return nodes.iter().any(|node| !node.condition.is_member() && node.condition != Condition::Unknown);
         }
 
@@ -166,7 +166,7 @@ impl Repairs {
         // The fault lasts until a start that completes a fix, unlike one that follows an optional step.
         let completes_fix = remedy.kind == RemedyKind::Fix;
         let mut is_planned = false;
-        for node in nodes.iter_mut().filter(|node| names.contains(&node.name)) {
+        for node in nodes.iter_mut().filter(|node| ids.contains(&node.id)) {
             // A start in progress may still finish in time.
             node.needs.restart |= recurrence != Recurrence::Timeout || node.condition != Condition::Joining;
             if completes_fix && is_restart {
@@ -184,11 +184,11 @@ impl Repairs {
         let nodes = &mut self.state.nodes;
         // Otherwise a vote has already made the node with all changes a side of its own.
         let has_complete_member =
-            nodes.iter().any(|node| node.condition.is_member() && difference.complete.contains(&node.name));
+            nodes.iter().any(|node| node.condition.is_member() && difference.complete.contains(&node.id));
 
         for node in nodes {
-            node.needs.has_local_rows |= difference.with_local_rows.contains(&node.name);
-            if has_complete_member && node.condition.is_member() && difference.outdated.contains(&node.name) {
+            node.needs.has_local_rows |= difference.with_local_rows.contains(&node.id);
+            if has_complete_member && node.condition.is_member() && difference.outdated.contains(&node.id) {
                 node.needs.data = Suspicion::MayHaveDiverged;
             }
         }
@@ -202,11 +202,11 @@ impl Repairs {
     fn apply_omission(&mut self, DataDifference { complete, incomplete, .. }: &DataDifference) {
         let nodes = &mut self.state.nodes;
         let may_serve = |node: &Node| node.condition.is_member() || node.condition == Condition::Unknown;
-        let is_served_by = |names: &[String]| nodes.iter().any(|node| may_serve(node) && names.contains(&node.name));
+        let is_served_by = |ids: &[NodeId]| nodes.iter().any(|node| may_serve(node) && ids.contains(&node.id));
         let (has_complete_member, has_incomplete_member) = (is_served_by(complete), is_served_by(incomplete));
 
         for node in nodes {
-            if incomplete.contains(&node.name) {
+            if incomplete.contains(&node.id) {
                 node.needs.lacks_tables = true;
                 let suspicion = match node.condition {
                     _ if node.unique.is_some() || node.has_running_transfer() => Suspicion::None,
@@ -215,7 +215,7 @@ impl Repairs {
                     _ => Suspicion::Damaged,
                 };
                 node.needs.data = node.needs.data.max(suspicion);
-            } else if complete.contains(&node.name) && has_incomplete_member && !has_complete_member {
+            } else if complete.contains(&node.id) && has_incomplete_member && !has_complete_member {
                 // Its next start can end in an SST from a node without those tables.
                 node.needs.data = Suspicion::MayHaveDiverged;
                 node.unique.iter_mut().for_each(|unique| unique.is_contested = true);
@@ -230,7 +230,7 @@ impl Repairs {
         let is_divergence_known = nodes.iter().any(|node| node.unique.is_some());
 
         // A server that has left after an apply error is inconsistent, even if the lines of the vote are missing.
-        for node in nodes.iter_mut().filter(|node| fault.is_inconsistency && fault.nodes.contains(&node.name)) {
+        for node in nodes.iter_mut().filter(|node| fault.is_inconsistency && fault.nodes.contains(&node.id)) {
             if node.condition == Condition::Detached && node.unique.is_none() {
                 node.needs.data = node.needs.data.max(Suspicion::Damaged);
             }
@@ -240,7 +240,7 @@ impl Repairs {
         for remedy in &fault.remedies {
             let needs_restart = remedy.kind == RemedyKind::Restart
                 || (remedy.kind == RemedyKind::Fix && remedy.risk >= Risk::Restart && remedy.then.is_none());
-            let is_targeted = |node: &&mut Node| remedy.role != NodeRole::Every && remedy.nodes.contains(&node.name);
+            let is_targeted = |node: &&mut Node| remedy.role != NodeRole::Every && remedy.nodes.contains(&node.id);
 
             for node in nodes.iter_mut().filter(is_targeted) {
                 node.needs.restart |= needs_restart;
@@ -286,7 +286,7 @@ fn suspicion_of(
 
 /// Records whether the start of a node fails, must be repeated, or cannot succeed with the files that it has.
 fn assess_start(node: &mut Node, observed: &ClusterState, failures: &[OpenFault]) {
-    let is_at_fault = node.unique.is_some() || failures.iter().any(|fault| fault.nodes.contains(&node.name));
+    let is_at_fault = node.unique.is_some() || failures.iter().any(|fault| fault.nodes.contains(&node.id));
     // A server may run without Galera on purpose.
     if node.last_service == LastService::Standalone && !is_at_fault {
         node.condition = Condition::Unknown;
@@ -294,7 +294,7 @@ fn assess_start(node: &mut Node, observed: &ClusterState, failures: &[OpenFault]
 
     node.needs.is_failing_to_start = is_failing_to_start(node, is_at_fault, failures);
     // A server that is still starting accepts no statement that would reload its TLS files.
-    node.needs.restart |= node.is_waiting() && failures.iter().any(|fault| fault.replaces_tls_files_of(&node.name));
+    node.needs.restart |= node.is_waiting() && failures.iter().any(|fault| fault.replaces_tls_files_of(&node.id));
 
     let has_unusable_sst = node.has_sst_filled_volume() || observed.lacks_redo_log(node);
     if has_unusable_sst && (node.condition == Condition::Down || node.needs.is_failing_to_start) {
@@ -334,8 +334,8 @@ fn will_current_start_fail(node: &Node, failures: &[OpenFault]) -> bool {
         return false;
     }
 
-    let has_no_transfer = node.transfer.is_none() || failures.iter().any(|fault| fault.opens_ports_of(&node.name));
-    if has_no_transfer && failures.iter().any(|fault| fault.edits_options_of(&node.name)) {
+    let has_no_transfer = node.transfer.is_none() || failures.iter().any(|fault| fault.opens_ports_of(&node.id));
+    if has_no_transfer && failures.iter().any(|fault| fault.edits_options_of(&node.id)) {
         return true;
     }
 
@@ -345,7 +345,7 @@ fn will_current_start_fail(node: &Node, failures: &[OpenFault]) -> bool {
 
 /// Returns whether a fault shows that the start that is in progress on `node` will fail.
 fn ends_start(fault: &OpenFault, node: &Node) -> bool {
-    let is_related = fault.nodes.contains(&node.name) || fault.observed_by.contains(&node.name);
+    let is_related = fault.nodes.contains(&node.id) || fault.observed_by.contains(&node.id);
     let is_of_this_start =
         is_related && node.runs.started_at.is_some_and(|start| fault.last_seen >= Some(start.trunc_subsecs(0)));
 
@@ -355,11 +355,11 @@ fn ends_start(fault: &OpenFault, node: &Node) -> bool {
         fault.recurrence != Recurrence::Timeout || is_of_this_start
     } else if node.awaits_primary && node.runs.started_at.is_none() {
         // A rotated log has lost the start line of this server, which still waits with the settings that it had then.
-        fault.replaces_tls_files_of(&node.name)
-            || fault.remedies.iter().any(|remedy| remedy.then.is_some() && remedy.nodes.contains(&node.name))
+        fault.replaces_tls_files_of(&node.id)
+            || fault.remedies.iter().any(|remedy| remedy.then.is_some() && remedy.nodes.contains(&node.id))
     } else if node.last_transfer == LastTransfer::WithoutDonor {
         // A joiner keeps asking for a donor until one is free, but only with the options that it has read at its start.
-        is_of_this_start && fault.needs_new_start_of(&node.name)
+        is_of_this_start && fault.needs_new_start_of(&node.id)
     } else {
         is_of_this_start
     }
@@ -369,15 +369,14 @@ fn ends_start(fault: &OpenFault, node: &Node) -> bool {
 /// an earlier failure that is certain to recur and that this attempt has not got past.
 fn ends_transfer(fault: &OpenFault, joiner: &Node) -> bool {
     let LastTransfer::Running { requested_at, has_outlasted_failures } = joiner.last_transfer else { return false };
-    let is_logged_by = |name: &String, since: Option<NaiveDateTime>| {
-        fault.observed_by.contains(name)
-            && since.is_some_and(|since| fault.last_own_line >= Some(since.trunc_subsecs(0)))
+    let is_logged_by = |id: &NodeId, since: Option<NaiveDateTime>| {
+        fault.observed_by.contains(id) && since.is_some_and(|since| fault.last_own_line >= Some(since.trunc_subsecs(0)))
     };
 
     let is_logged_by_donor = joiner.donor.as_ref().is_some_and(|donor| is_logged_by(donor, requested_at));
     let will_recur =
         fault.recurrence == Recurrence::Certain && joiner.runs.failed_starts >= 2 && !has_outlasted_failures;
-    is_logged_by(&joiner.name, joiner.runs.started_at)
-        || (is_logged_by_donor && (fault.nodes.contains(&joiner.name) || fault.recurrence == Recurrence::Certain))
+    is_logged_by(&joiner.id, joiner.runs.started_at)
+        || (is_logged_by_donor && (fault.nodes.contains(&joiner.id) || fault.recurrence == Recurrence::Certain))
         || will_recur
 }

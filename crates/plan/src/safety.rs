@@ -16,12 +16,13 @@
 mod safeguards;
 
 use galera_rca_rules::schema::Risk;
+use galera_rca_text::node_id::NodeId;
+use galera_rca_text::prose::format_name_list;
 
 use self::safeguards::{Doubts, SimulatedArbitrator};
 pub(crate) use self::safeguards::{must_stop_arbitrator, with_safeguards};
 use super::shell::Shell;
 use super::state::{ClusterState, Condition, EvidenceGap, KeepBasis, Node};
-use super::steps::list;
 use super::{Action, NodeRole, Plan, Precondition, Question, Step};
 
 /// The first step of a plan that is not safe.
@@ -40,7 +41,7 @@ pub struct Violation {
 pub fn check(state: &ClusterState, steps: &[Step]) -> Result<(), Violation> {
     // The operator has made sure that they are stopped.
     let excluded =
-        |name: &String| Node { name: name.clone(), condition: Condition::Down, is_observed: true, ..Node::default() };
+        |id: &NodeId| Node { id: id.clone(), condition: Condition::Down, is_observed: true, ..Node::default() };
     let excluded_pods = Vec::from_iter(state.excluded_pods().map(excluded));
     let mut cluster = Simulation::new(state, &excluded_pods);
     for (index, step) in steps.iter().enumerate() {
@@ -58,8 +59,8 @@ pub fn check_continuation(state: &ClusterState, plan: &Plan) -> Result<(), Viola
         _ if plan.continuation.is_empty() => Ok(()),
         Some(offer) => {
             // These steps read the position of every node, so an old log that the plan ignores is no worse than none.
-            let is_ignored = |name: &String| {
-                state.nodes.iter().any(|node| node.name == *name && node.host.is_none() && node.unique.is_none())
+            let is_ignored = |id: &NodeId| {
+                state.nodes.iter().any(|node| node.id == *id && node.host.is_none() && node.unique.is_none())
             };
             let mut gaps = state.gaps.clone();
             gaps.retain(|gap| !matches!(gap, EvidenceGap::StaleLog { node } if is_ignored(node)));
@@ -102,14 +103,14 @@ enum DataCopy {
 
 impl<'a> SimulatedNode<'a> {
     fn new(node: &'a Node, state: &ClusterState) -> Self {
-        let shell = Shell::for_node(&node.name, state);
+        let shell = Shell::for_node(&node.id, state);
         let has_flag = shell.may_have_bootstrap_flag() && shell.host.platform.has_bootstrap_flag == Some(true);
         Self {
             node,
             condition: node.condition,
             has_unique_writes: true,
-            is_kept: state.kept_node().is_some_and(|kept| kept.name == node.name),
-            is_excluded: state.choices.without.contains(&node.name),
+            is_kept: state.kept_node().is_some_and(|kept| kept.id == node.id),
+            is_excluded: state.choices.without.contains(&node.id),
             is_in_main_component: node.condition.is_member() && !node.is_contested(),
             is_compared: false,
             copy: DataCopy::None,
@@ -120,27 +121,25 @@ impl<'a> SimulatedNode<'a> {
 
     /// Checks that a step on this node neither loses its data nor lets that data form a cluster by mistake.
     fn check_data_is_safe(&self, step: &Step) -> Result<(), String> {
-        let name = &self.node.name;
+        let id = &self.node.id;
         let action = step.action;
 
         let may_replace_data = starts_server(action) || (action == Action::Fix && step.risk == Risk::DataLoss);
         if self.has_unique_writes && (may_replace_data || creates_primary(action)) {
-            return Err(format!("{name} may have writes that the cluster lacks, and its data has not been saved."));
+            return Err(format!("{id} may have writes that the cluster lacks, and its data has not been saved."));
         }
 
         let deletes_data = step.precondition == Precondition::DataExpendable;
         if deletes_data && self.has_unique_writes && self.copy != DataCopy::Verified {
-            return Err(format!(
-                "{name} may have writes that the cluster lacks, and there is no verified copy of them."
-            ));
+            return Err(format!("{id} may have writes that the cluster lacks, and there is no verified copy of them."));
         }
 
         if starts_server(action) && self.has_bootstrap_setting && !step.removes_bootstrap_setting {
-            return Err(format!("A start of {name} would form a new cluster, because it has a bootstrap setting."));
+            return Err(format!("A start of {id} would form a new cluster, because it has a bootstrap setting."));
         }
 
         if action == Action::MoveDataAside && (self.is_kept || self.condition != Condition::Down) {
-            return Err(format!("The data of {name} cannot be moved aside, because it is in use."));
+            return Err(format!("The data of {id} cannot be moved aside, because it is in use."));
         }
         Ok(())
     }
@@ -193,7 +192,7 @@ struct Simulation<'a> {
     /// Whether it is settled which data is kept. A recommendation does that only after the step in which a person decides.
     is_decided: bool,
     /// The node that is proven to have all data of the cluster.
-    most_advanced: Option<&'a String>,
+    most_advanced: Option<&'a NodeId>,
     /// How many of the next steps a branch may leave out.
     optional_steps: usize,
 }
@@ -204,7 +203,7 @@ impl<'a> Simulation<'a> {
         let mut nodes = Vec::new();
         for node in &state.nodes {
             let has_unique_writes = match kept {
-                Some(kept) if kept.name == node.name => false,
+                Some(kept) if kept.id == node.id => false,
                 Some(kept) if kept.unique.is_some() => !kept.runs_with(node),
                 _ => node.unique.is_some(),
             };
@@ -245,7 +244,7 @@ impl<'a> Simulation<'a> {
         if step.action == Action::Bootstrap && step.nodes.is_empty() {
             self.check_bootstrap_of_highest()?;
         }
-        for node in self.nodes.iter().filter(|node| step.nodes.contains(&node.node.name)) {
+        for node in self.nodes.iter().filter(|node| step.nodes.contains(&node.node.id)) {
             self.check_step(step, node)?;
         }
 
@@ -260,25 +259,25 @@ impl<'a> Simulation<'a> {
         let may_reconnect = matches!(step.action, Action::Fix | Action::ReloadTls | Action::ForcePrimary);
         if may_reconnect
             && let Some(running) =
-                unsaved().find(|node| node.condition.may_connect() && !step.banned_nodes.contains(&node.node.name))
+                unsaved().find(|node| node.condition.may_connect() && !step.banned_nodes.contains(&node.node.id))
         {
-            let name = &running.node.name;
+            let id = &running.node.id;
             return Err(format!(
-                "{name} may have writes that the cluster lacks, and could rejoin before they are saved."
+                "{id} may have writes that the cluster lacks, and could rejoin before they are saved."
             ));
         }
 
         // Scaling creates every pod, whichever ones the step names.
         let scales_up = step.action == Action::Start && step.role == NodeRole::Operator;
         if scales_up && let Some(pod) = unsaved().find(|node| node.is_excluded) {
-            return Err(format!("Scaling up would start {}, and its data has not been saved.", pod.node.name));
+            return Err(format!("Scaling up would start {}, and its data has not been saved.", pod.node.id));
         }
 
         // So does a play.
         if step.runs_play
             && let Some(started) = unsaved().next()
         {
-            return Err(format!("The play would start {}, and its data has not been saved.", started.node.name));
+            return Err(format!("The play would start {}, and its data has not been saved.", started.node.id));
         }
         Ok(())
     }
@@ -293,7 +292,7 @@ impl<'a> Simulation<'a> {
             self.nodes.iter_mut().for_each(|node| node.has_unique_writes |= !node.is_compared);
         }
         for index in 0..self.nodes.len() {
-            if step.nodes.contains(&self.nodes[index].node.name) {
+            if step.nodes.contains(&self.nodes[index].node.id) {
                 self.apply(step, index);
             }
         }
@@ -322,7 +321,7 @@ impl<'a> Simulation<'a> {
         let action = step.action;
         let needs_decision = starts_server(action) || creates_primary(action) || action == Action::MoveDataAside;
         if needs_decision && let Some(contested) = self.undecided_node() {
-            return Err(format!("Nobody has decided whether the data on {} is right.", contested.name));
+            return Err(format!("Nobody has decided whether the data on {} is right.", contested.id));
         }
 
         target.check_data_is_safe(step)?;
@@ -347,29 +346,29 @@ impl<'a> Simulation<'a> {
             return Ok(());
         }
 
-        let name = &target.node.name;
-        if target.is_in_main_component && self.takes_out_of_service(step, name) {
+        let id = &target.node.id;
+        if target.is_in_main_component && self.takes_out_of_service(step, id) {
             return Err(format!(
-                "{name} is a member of the primary component, and nothing proves that its data is wrong."
+                "{id} is a member of the primary component, and nothing proves that its data is wrong."
             ));
         }
 
         let stops_server = matches!(step.action, Action::Stop | Action::Restart);
         if stops_server && self.may_end_service(step, target) {
-            return Err(format!("{name} may be the last server in service, and nobody has chosen to stop it."));
+            return Err(format!("{id} may be the last server in service, and nobody has chosen to stop it."));
         }
         Ok(())
     }
 
-    /// Returns whether a step takes the member `name` out of service in a way that only the operator may choose.
-    fn takes_out_of_service(&self, step: &Step, name: &str) -> bool {
-        let is_last_member = || self.members().all(|member| member.node.name == name);
+    /// Returns whether a step takes the member `id` out of service in a way that only the operator may choose.
+    fn takes_out_of_service(&self, step: &Step, id: &NodeId) -> bool {
+        let is_last_member = || self.members().all(|member| member.node.id == *id);
         match step.action {
             // A clean shutdown gives up the member's vote, so the others keep their quorum.
             Action::Stop if step.precondition == Precondition::PrimaryComponent => is_last_member(),
             // The last member of a running cluster has all of its data, so it can be bootstrapped again.
             Action::Stop if step.precondition == Precondition::OnlyMember => {
-                self.nodes.iter().any(|other| other.node.name != name && other.condition != Condition::Down)
+                self.nodes.iter().any(|other| other.node.id != *id && other.condition != Condition::Down)
             }
             Action::Stop | Action::MoveDataAside => true,
             Action::StopWrites => self.undecided_node().is_none(),
@@ -380,10 +379,10 @@ impl<'a> Simulation<'a> {
 
     /// Checks that the primary component that a step requires, or that `target` joins through it, has the right data.
     fn check_cluster_to_join(&self, step: &Step, target: &SimulatedNode<'_>) -> Result<(), String> {
-        let name = &target.node.name;
+        let id = &target.node.id;
         let starts = starts_server(step.action);
         if starts && let Some(donor) = self.members().find(|member| member.has_unique_writes) {
-            return Err(format!("{} has different data and could become the donor of {name}.", donor.node.name));
+            return Err(format!("{} has different data and could become the donor of {id}.", donor.node.id));
         }
 
         let is_cluster_unseen = !self.has_bootstrapped && self.members().next().is_none();
@@ -402,7 +401,7 @@ impl<'a> Simulation<'a> {
 
     /// Checks that a new primary component is the only one, and that its data is proven or chosen.
     fn check_bootstrap(&self, action: Action, target: &SimulatedNode<'_>) -> Result<(), String> {
-        let name = &target.node.name;
+        let id = &target.node.id;
         let cannot_be_primary = |other: &SimulatedNode<'_>| match action {
             Action::Bootstrap => other.condition == Condition::Down,
             // A component that is primary ignores `pc.bootstrap`, and these nodes are in one component.
@@ -414,11 +413,11 @@ impl<'a> Simulation<'a> {
 
         let may_have_other_side = action == Action::ForcePrimary && self.state.has_unseen_members;
         if self.has_bootstrapped || may_have_other_side || !self.nodes.iter().all(cannot_be_primary) {
-            return Err(format!("A primary component on {name} might not be the only one."));
+            return Err(format!("A primary component on {id} might not be the only one."));
         }
 
-        if action == Action::Bootstrap && !target.is_kept && self.most_advanced != Some(name) {
-            return Err(format!("Nothing proves that {name} is the most advanced node."));
+        if action == Action::Bootstrap && !target.is_kept && self.most_advanced != Some(id) {
+            return Err(format!("Nothing proves that {id} is the most advanced node."));
         }
         Ok(())
     }
@@ -442,7 +441,7 @@ impl<'a> Simulation<'a> {
     fn apply(&mut self, step: &Step, index: usize) {
         let target = self.nodes[index].node;
         if step.precondition == Precondition::OnlyMember {
-            self.most_advanced = Some(&target.name);
+            self.most_advanced = Some(&target.id);
         }
         if creates_primary(step.action) {
             self.record_new_primary(step.action, target, index);
@@ -450,7 +449,7 @@ impl<'a> Simulation<'a> {
 
         if step.removes_bootstrap_setting {
             // The pods of a StatefulSet share their template and their option files.
-            let is_shared = Shell::for_node(&target.name, self.state).host.platform.stateful_set().is_some();
+            let is_shared = Shell::for_node(&target.id, self.state).host.platform.stateful_set().is_some();
             for (other_index, other) in self.nodes.iter_mut().enumerate() {
                 other.has_bootstrap_setting &= other_index != index && !is_shared;
             }
@@ -465,7 +464,7 @@ impl<'a> Simulation<'a> {
     fn record_new_primary(&mut self, action: Action, chosen: &Node, index: usize) {
         self.has_bootstrapped = true;
 
-        let is_proven = self.most_advanced == Some(&chosen.name);
+        let is_proven = self.most_advanced == Some(&chosen.id);
         for (other_index, other) in self.nodes.iter_mut().enumerate() {
             let is_behind = if action == Action::Bootstrap { is_proven } else { other.is_behind(chosen) };
             other.has_unique_writes |= other_index != index && !is_behind && !other.node.is_new;
@@ -488,7 +487,7 @@ fn creates_primary(action: Action) -> bool {
 fn describe_gap(gap: &EvidenceGap) -> String {
     match gap {
         EvidenceGap::SeveralClusters { clusters, .. } => {
-            let clusters: Vec<String> = clusters.iter().map(|nodes| list(nodes)).collect();
+            let clusters: Vec<String> = clusters.iter().map(|nodes| format_name_list(nodes)).collect();
             format!("The logs are from separate clusters: one with {}.", clusters.join(", and another with "))
         }
         EvidenceGap::StaleLog { node } => {

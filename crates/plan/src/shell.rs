@@ -12,6 +12,7 @@ use galera_rca_rules::command::platform::{Platform, Supervisor};
 use galera_rca_rules::schema::CaptureType;
 use galera_rca_rules::tables::platform::{Manager, Operation};
 use galera_rca_text::fill::{CommandValues, FilledCommand, fill_with};
+use galera_rca_text::node_id::NodeId;
 use galera_rca_text::quote::shell_word;
 use galera_rca_text::sudo::with_sudo;
 
@@ -22,6 +23,7 @@ use crate::state::{ClusterState, Node};
 /// Builds the commands for one node.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Shell {
+    /// The name of the node, for file names and sentences.
     pub name: String,
     pub host: Host,
     /// The proven position of the stopped server.
@@ -37,17 +39,17 @@ pub(crate) struct Shell {
 }
 
 impl Shell {
-    /// Creates the commands for the node `name`. A node without a log is assumed to run like the first one with a log.
-    pub(crate) fn for_node(name: &str, state: &ClusterState) -> Self {
-        let node = state.nodes.iter().chain(&state.arbitrators).find(|node| node.name == name);
-        let mut host = node.and_then(|node| node.host.clone()).unwrap_or_else(|| assume_host(name, node, state));
-        host.platform.is_arbitrator |= state.arbitrators.iter().any(|arbitrator| arbitrator.name == name);
+    /// Creates the commands for the node `id`. A node without a log is assumed to run like the first one with a log.
+    pub(crate) fn for_node(id: &NodeId, state: &ClusterState) -> Self {
+        let node = state.nodes.iter().chain(&state.arbitrators).find(|node| node.id == *id);
+        let mut host = node.and_then(|node| node.host.clone()).unwrap_or_else(|| assume_host(id, node, state));
+        host.platform.is_arbitrator |= state.arbitrators.iter().any(|arbitrator| arbitrator.id == *id);
 
-        let is_pod = host.platform.supervisor == Supervisor::Kubernetes && is_stateful_set_pod(name);
+        let is_pod = host.platform.supervisor == Supervisor::Kubernetes && is_stateful_set_pod(id.name());
         let is_pacemaker_node = host.platform.manager == Some(Manager::Pacemaker)
-            && node.is_some_and(|node| !node.has_placeholder_name && is_safe_name(name));
+            && node.is_some_and(|node| !node.has_placeholder_name && is_safe_name(id.name()));
         if is_pod || is_pacemaker_node {
-            host.platform.target.get_or_insert_with(|| name.to_owned());
+            host.platform.target.get_or_insert_with(|| id.to_string());
         }
         if host.platform.is_arbitrator && host.platform.is_host() {
             host.platform.manager = None;
@@ -55,19 +57,19 @@ impl Shell {
 
         let storage = node.map(|node| &node.storage).filter(|storage| storage.datadir == host.layout.datadir);
         Self {
-            name: name.to_owned(),
+            name: id.to_string(),
             host,
             position: node.and_then(|node| node.position.at_stop().cloned()),
             has_position_placeholder: false,
             has_tried_bootstrap: node.is_some_and(|node| node.runs.has_tried_bootstrap),
             storage: storage.cloned().unwrap_or_default(),
-            number: state.nodes.iter().position(|node| node.name == name).map_or(0, |index| index + 1),
+            number: state.nodes.iter().position(|node| node.id == *id).map_or(0, |index| index + 1),
         }
     }
 
     /// Creates the commands for whichever of `nodes` a person chooses. They have placeholders for what differs.
     pub(crate) fn for_any_of(nodes: &[Node], state: &ClusterState) -> Self {
-        let mut shell = Self { has_position_placeholder: true, ..Self::for_node("", state) };
+        let mut shell = Self { has_position_placeholder: true, ..Self::for_node(&NodeId::default(), state) };
         let mut directories = Vec::from_iter(
             nodes.iter().flat_map(|node| &node.host).map(|host| (&host.layout.datadir, &host.layout.state_dir)),
         );
@@ -238,11 +240,11 @@ impl Shell {
     }
 }
 
-/// Returns the platform and the paths of the node `name`, which has no log. What `collect` has not found is taken from
+/// Returns the platform and the paths of the node `id`, which has no log. What `collect` has not found is taken from
 /// the first node with a log.
-fn assume_host(name: &str, node: Option<&Node>, state: &ClusterState) -> Host {
+fn assume_host(id: &NodeId, node: Option<&Node>, state: &ClusterState) -> Host {
     let model = state.nodes.iter().find_map(|other| other.host.as_ref());
-    let platform = match (state.platforms.get(name), model) {
+    let platform = match (state.platforms.get(id), model) {
         (Some(collected), _) => collected.clone(),
         (None, Some(model)) => model.platform.without_target(),
         (None, None) => Platform::default(),

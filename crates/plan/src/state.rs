@@ -14,13 +14,14 @@ use galera_rca_model::platform::is_stateful_set_pod;
 use galera_rca_node::storage::Storage;
 use galera_rca_node::supervision::Hold;
 use galera_rca_rules::command::platform::{Platform, Supervisor};
+use galera_rca_text::node_id::NodeId;
 use galera_rca_text::timestamp::ReportTimestamp;
 
 use crate::host::Host;
 use crate::layout::FileKind;
 use crate::shell::Shell;
 
-/// Everything that a plan knows about the cluster. All node names are escaped.
+/// Everything that a plan knows about the cluster.
 #[derive(Clone, Debug, Default)]
 pub struct ClusterState {
     /// The data nodes, without those that the operator gave up.
@@ -28,15 +29,15 @@ pub struct ClusterState {
     /// The members without data.
     pub arbitrators: Vec<Node>,
     /// The platforms of the nodes whose containers were collected.
-    pub platforms: BTreeMap<String, Platform>,
+    pub platforms: BTreeMap<NodeId, Platform>,
     /// The node that is safe to bootstrap according to the positions of all nodes, once they are all stopped.
-    pub bootstrap: Option<String>,
+    pub bootstrap: Option<NodeId>,
     /// The reasons why the positions do not prove such a node.
     pub bootstrap_doubts: Vec<String>,
     /// The value of [`crate::Plan::positions`].
     pub positions: Vec<String>,
     /// The data node that left service last, if it was then the only one in its primary component.
-    pub last_member: Option<String>,
+    pub last_member: Option<NodeId>,
     /// Whether one of those reasons is that the inputs may not cover all nodes.
     pub may_lack_nodes: bool,
     /// Whether one of those reasons is that the nodes may have different histories.
@@ -47,7 +48,7 @@ pub struct ClusterState {
     pub has_unseen_members: bool,
     /// Set if `pc.recovery` cannot complete although no member is missing. It does once the listed nodes are stopped. If
     /// none is listed, only a bootstrap is safe.
-    pub recovery_blockers: Option<Vec<String>>,
+    pub recovery_blockers: Option<Vec<NodeId>>,
     /// The latest time that the evidence covers.
     pub evidence_end: Option<ReportTimestamp>,
     /// A cluster time before any node wrote data that the others lack, if the logs show one.
@@ -74,9 +75,9 @@ pub struct OnlyLog {
 #[derive(Clone, Debug, Default)]
 pub struct OperatorChoices {
     /// The node whose data is right, if the nodes disagree.
-    pub keep: Option<String>,
+    pub keep: Option<NodeId>,
     /// The nodes that are permanently lost.
-    pub without: Vec<String>,
+    pub without: Vec<NodeId>,
     /// The number of nodes in the cluster, if the logs do not show it.
     pub size: Option<usize>,
     /// The directory in which data is saved. It must have passed [`crate::host::usable_directory`].
@@ -100,15 +101,15 @@ pub enum KeepBasis {
 pub enum EvidenceGap {
     /// The logs are from clusters that have never shared a view or a history. Each has a list of its nodes.
     SeveralClusters {
-        clusters: Vec<Vec<String>>,
+        clusters: Vec<Vec<NodeId>>,
         may_be_one: bool,
         /// A node of the cluster that was in service first, if the others look like bootstraps by mistake.
-        recommended: Option<String>,
+        recommended: Option<NodeId>,
     },
     /// Peers saw the node as a member after its log ends.
-    StaleLog { node: String },
+    StaleLog { node: NodeId },
     /// A node stayed primary without quorum, and no log of this node of the other side covers that time.
-    OtherSideMissing { node: String },
+    OtherSideMissing { node: NodeId },
     /// `--since` or `--until` has excluded lines.
     TimeWindow,
 }
@@ -116,7 +117,7 @@ pub enum EvidenceGap {
 /// One node of the cluster.
 #[derive(Clone, Debug, Default)]
 pub struct Node {
-    pub name: String,
+    pub id: NodeId,
     pub condition: Condition,
     /// Whether a status query or the process list shows the condition. Those are newer than the log.
     pub is_observed: bool,
@@ -176,7 +177,7 @@ pub struct Node {
     pub depends_on_crashed_peers: bool,
     pub last_transfer: LastTransfer,
     /// The donor of that transfer.
-    pub donor: Option<String>,
+    pub donor: Option<NodeId>,
     /// Whether its server ended while it was a member and has not been started since, so that it still has the view
     /// that pc.recovery needs.
     pub has_saved_view: bool,
@@ -388,17 +389,17 @@ impl ClusterState {
         self.nodes.iter().any(|node| node.is_in_bootstrap_loop)
     }
 
-    /// Records that the data of the node `name` is kept. The nodes of other clusters must then join its cluster.
-    pub(crate) fn keep(&mut self, name: &String, basis: KeepBasis) {
-        (self.choices.keep, self.keep_basis) = (Some(name.clone()), basis);
+    /// Records that the data of the node `kept` is kept. The nodes of other clusters must then join its cluster.
+    pub(crate) fn keep(&mut self, kept: &NodeId, basis: KeepBasis) {
+        (self.choices.keep, self.keep_basis) = (Some(kept.clone()), basis);
         let is_decided = |gap: &mut EvidenceGap| matches!(gap, EvidenceGap::SeveralClusters { may_be_one: true, .. });
         let Some(EvidenceGap::SeveralClusters { clusters, .. }) = self.gaps.extract_if(.., is_decided).next() else {
             return;
         };
 
         let origin = Origin::History { reason: Reason::OtherUuid, is_likely: true };
-        for (index, names) in clusters.iter().enumerate().filter(|(_, names)| !names.contains(name)) {
-            for node in self.nodes.iter_mut().filter(|node| names.contains(&node.name)) {
+        for (index, members) in clusters.iter().enumerate().filter(|(_, members)| !members.contains(kept)) {
+            for node in self.nodes.iter_mut().filter(|node| members.contains(&node.id)) {
                 node.unique.get_or_insert(UniqueData::contested(origin, Side::Group(index)));
             }
         }
@@ -407,7 +408,7 @@ impl ClusterState {
 
     /// Returns the node that `--keep` names.
     pub fn kept_node(&self) -> Option<&Node> {
-        self.nodes.iter().find(|node| Some(&node.name) == self.choices.keep.as_ref())
+        self.nodes.iter().find(|node| Some(&node.id) == self.choices.keep.as_ref())
     }
 
     /// Returns whether the operator has chosen the data to keep, and so accepts that other servers are stopped.
@@ -445,11 +446,12 @@ impl ClusterState {
     }
 
     /// Iterates over the nodes that the operator gave up, but that the StatefulSet creates again when it is scaled up.
-    pub(crate) fn excluded_pods(&self) -> impl Iterator<Item = &String> {
-        let is_in_set = |name: &&String| {
+    pub(crate) fn excluded_pods(&self) -> impl Iterator<Item = &NodeId> {
+        let is_in_set = |pod: &&NodeId| {
+            let name = pod.name();
             let set = name.rsplit_once('-').filter(|_| is_stateful_set_pod(name)).map(|(set, _)| set);
             let is_sibling = |node: &Node| {
-                let platform = Shell::for_node(&node.name, self).host.platform;
+                let platform = Shell::for_node(&node.id, self).host.platform;
                 platform.stateful_set().is_some_and(|(own, _)| Some(own) == set)
             };
             self.nodes.iter().any(is_sibling)
@@ -468,13 +470,13 @@ impl ClusterState {
         let has_candidate = self.has_unseen_members || self.nodes.len() <= 1 || self.nodes.iter().any(is_candidate);
         let later_node = self.nodes.iter().find(|node| !has_candidate && !node.has_left_earlier());
 
-        let (name, reason) = self
+        let (node, reason) = self
             .nodes
             .iter()
-            .find_map(|node| Some((&node.name, node.reason_not_to_join_unseen_cluster()?)))
-            .or(later_node.map(|node| (&node.name, "has outlasted every node that may be running")))?;
+            .find_map(|node| Some((&node.id, node.reason_not_to_join_unseen_cluster()?)))
+            .or(later_node.map(|node| (&node.id, "has outlasted every node that may be running")))?;
         Some(format!(
-            "{name} {reason}, and it is not known whether a running cluster has its data. An SST would replace that data."
+            "{node} {reason}, and it is not known whether a running cluster has its data. An SST would replace that data."
         ))
     }
 }
@@ -553,7 +555,7 @@ impl Node {
         // nothing about a node that is outside its history.
         let was_left_behind =
             self.was_dropped() && self.reason() != Some(Reason::AheadOfBootstrap) && other.unique.is_none();
-        self.name != other.name && !(is_known || has_left_before || was_left_behind || self.is_new)
+        self.id != other.id && !(is_known || has_left_before || was_left_behind || self.is_new)
     }
 
     /// Returns whether `other` has all transactions that this node had before its files were replaced. Returns `None`

@@ -17,18 +17,13 @@ mod saving;
 mod tables;
 
 use galera_rca_model::cluster::data_history::Reason;
+use galera_rca_text::node_id::NodeId;
+use galera_rca_text::quote::node_argument;
 
 pub(crate) use self::tables::SstJoiner;
 use crate::shell::Shell;
 use crate::state::{ClusterState, Condition, Node, Origin};
 use crate::{NodeRole, Step};
-use galera_rca_text::prose::format_name_list;
-use galera_rca_text::quote::node_argument;
-
-/// Formats node names as in `db1, db2 and db3`.
-pub(crate) fn list<S: AsRef<str>>(names: &[S]) -> String {
-    format_name_list(&names.iter().map(AsRef::as_ref).collect::<Vec<&str>>())
-}
 
 fn role_of(node: &Node) -> NodeRole {
     match node.reason() {
@@ -76,8 +71,13 @@ impl<'a> Steps<'a> {
         Self { state }
     }
 
-    pub(crate) fn shell(self, name: &str) -> Shell {
-        Shell::for_node(name, self.state)
+    pub(crate) fn shell(self, node: &NodeId) -> Shell {
+        Shell::for_node(node, self.state)
+    }
+
+    /// Returns the commands for the first of `nodes`, or for an unknown node if there is none.
+    fn shell_of_first(self, nodes: &[NodeId]) -> Shell {
+        self.shell(nodes.first().unwrap_or(&NodeId::default()))
     }
 
     /// Returns the command that printed this plan, and prints the next one.
@@ -119,7 +119,7 @@ fn offer_to_give_up(step: Step, node: &Node) -> Step {
     if node.condition != Condition::Unreachable {
         return step;
     }
-    let argument = node_argument(&node.name);
+    let argument = node_argument(node.id.name());
     step.unless(
         format!("If the host stays unreachable, run `galera-rca runbook` again with `--without {argument}`."),
         Vec::new(),
@@ -138,12 +138,12 @@ pub(crate) enum Ban<'a> {
     All,
     OutOfService {
         /// The node that the plan presumes to be Primary.
-        except: Option<&'a String>,
+        except: Option<&'a NodeId>,
     },
 }
 
-/// Returns the end of a sentence that says how to get a plan without the named nodes.
-fn rerun_without(names: &[String]) -> String {
-    let options = Vec::from_iter(names.iter().map(|name| format!("--without {}", node_argument(name))));
+/// Returns the end of a sentence that says how to get a plan without `nodes`.
+fn rerun_without(nodes: &[NodeId]) -> String {
+    let options = Vec::from_iter(nodes.iter().map(|node| format!("--without {}", node_argument(node.name()))));
     format!("get the runbook with `{}`.", options.join(" "))
 }

@@ -76,7 +76,7 @@ pub fn findings(nodes: &[NodeConfig]) -> Vec<CheckFinding> {
                 _ => None,
             };
             if let Some(same) = findings.iter_mut().find(|other| change.is_some() && other.change == change) {
-                same.node = same.node.iter().chain([node.name.as_str()]).collect();
+                same.node.push(node.id());
                 *same = std::mem::take(same).with_line(filter.position);
                 continue;
             }

@@ -156,7 +156,7 @@ fn check_variable(
     let configured = |node: &NodeConfig| normalize(node.server.get(name).map_or(default, |setting| &setting.value));
     let complete = |finding: CheckFinding| {
         let fix = format!("{name} = {}", finding.values.get("right").map_or("", |(right, _)| right));
-        let node = nodes.iter().find(|node| finding.node.single() == Some(&node.name));
+        let node = nodes.iter().find(|node| finding.node.single() == Some(&node.id()));
         // The other variables describe the format of the data, so an edit alone does not change them.
         let is_exact = effect == SettingEffect::Rejected && !fix.contains(['#', '"', '\'']);
         let change = node.filter(|_| is_exact).and_then(|node| Change::set_option(node, name, &fix));

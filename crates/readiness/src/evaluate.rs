@@ -10,6 +10,7 @@ use galera_rca_node::configuration::table::option_tables;
 use galera_rca_rules::tables::{
     ConfigCheck, LoggedOption, NodeCondition, Proof, StartupOutcome, TakesEffect, config_check, node_conditions,
 };
+use galera_rca_text::node_id::NodeId;
 use galera_rca_text::printable::sanitize;
 
 use crate::configuration::spelling::intended_name;
@@ -92,8 +93,8 @@ pub struct Obstacle {
     pub blocks: Stage,
     /// Whether the next start is certain to fail.
     pub is_certain: bool,
-    /// The escaped names of the other nodes that cannot join because of it.
-    pub keeps_out: Vec<String>,
+    /// The other nodes that cannot join because of it.
+    pub keeps_out: Vec<NodeId>,
     /// Whether it harms nobody yet, because its nodes are in service and would notice it only at their next join.
     pub is_latent: bool,
     /// The cluster time from which the errors of its nodes are its consequences, if it was found through the first of them.
@@ -102,14 +103,14 @@ pub struct Obstacle {
 }
 
 impl Obstacle {
-    /// Returns whether the obstacle is on the node with this escaped name.
-    pub fn is_on(&self, node: &str) -> bool {
-        self.repair.nodes.iter().any(|own| own == node)
+    /// Returns whether the obstacle is on `node`.
+    pub fn is_on(&self, node: &NodeId) -> bool {
+        self.repair.nodes.contains(node)
     }
 
-    /// Returns whether the obstacle is on the node with this escaped name, or keeps it out.
-    pub fn affects(&self, node: &str) -> bool {
-        self.is_on(node) || self.keeps_out.iter().any(|name| name == node)
+    /// Returns whether the obstacle is on `node`, or keeps it out.
+    pub fn affects(&self, node: &NodeId) -> bool {
+        self.is_on(node) || self.keeps_out.contains(node)
     }
 
     /// Returns whether the obstacle causes the lines of the log rule with this id, which suggests another cause.
@@ -134,18 +135,17 @@ impl Obstacle {
             () if fails.condition().is_for_transfer => Stage::Transfer,
             () => Stage::Join,
         };
-        let node = nodes.iter().find(|node| finding.node.single() == Some(&node.name));
+        let node = nodes.iter().find(|node| finding.node.single() == Some(&node.id()));
         let mut repair = Repair {
-            nodes: finding.node.iter().map(sanitize).collect(),
+            nodes: finding.node.iter().cloned().collect(),
             change: finding.change.clone().unwrap_or_else(|| manual_change(node, check, finding)),
             takes_effect: if is_for_sst { TakesEffect::AtOnce } else { fails.condition().takes_effect },
         };
-        if finding.node.iter().any(|name| finding.platform_of(name).is_kolla()) {
+        if finding.node.iter().any(|id| finding.platform_of(id).is_kolla()) {
             repair.change.move_to_kolla_host();
         }
-        let is_serving = |name: &str| model.nodes().any(|node| node.name == name && model.has_joined_cluster(node));
-        let keeps_out =
-            Vec::from_iter(finding.keeps_out.iter().filter(|name| !is_serving(name)).map(|name| sanitize(name)));
+        let is_serving = |id: &NodeId| model.nodes().any(|node| node.id() == *id && model.has_joined_cluster(node));
+        let keeps_out = Vec::from_iter(finding.keeps_out.iter().filter(|id| !is_serving(id)).cloned());
         let awaits_join = repair.takes_effect == TakesEffect::AtNextStart || blocks != Stage::Start;
         let is_latent = awaits_join && keeps_out.is_empty() && finding.node.iter().all(is_serving);
         Some(Self {
@@ -215,8 +215,8 @@ impl MissingFact {
 pub struct Readiness {
     pub obstacles: Vec<Obstacle>,
     pub trust: TrustTable,
-    /// The facts about each data node, by escaped name.
-    nodes: BTreeMap<String, NodeFacts>,
+    /// The facts about each data node.
+    nodes: BTreeMap<NodeId, NodeFacts>,
     /// No host of those nodes has firewall rules.
     has_no_firewall: bool,
 }
@@ -255,7 +255,7 @@ impl Readiness {
             readiness.obstacles.extend(finding.obstacle.clone());
         }
         for node in model.nodes().filter(|node| !node.is_arbitrator && !configurations.is_empty()) {
-            let facts = readiness.nodes.entry(sanitize(node.name)).or_default();
+            let facts = readiness.nodes.entry(node.id()).or_default();
             let Some(own) = configurations.iter().find(|own| own.name == node.name) else { continue };
             let names = own.configuration.options.iter().map(|option| &option.name);
             let names = names.chain(own.provider.options.iter().map(|option| &option.key));
@@ -289,8 +289,8 @@ impl Readiness {
         Self::evaluate(&mut findings, configurations, TrustTable::default(), &ClusterModel::without_logs())
     }
 
-    /// Returns whether the node with this escaped name meets a requirement.
-    pub fn status(&self, node: &str, requirement: &Requirement) -> Status<'_> {
+    /// Returns whether `node` meets a requirement.
+    pub fn status(&self, node: &NodeId, requirement: &Requirement) -> Status<'_> {
         let related = || self.obstacles.iter().filter(|obstacle| obstacle.fails.overlaps(requirement));
         let own = Vec::from_iter(related().filter(|obstacle| obstacle.is_on(node)));
         if !own.is_empty() {
@@ -308,7 +308,7 @@ impl Readiness {
             _ => MissingFact::NextStart,
         });
         let Some(facts) = self.nodes.get(node) else { return unknown };
-        let uses_known_files = |name: &str| self.trust.using_files.contains(name);
+        let uses_known_files = |id: &NodeId| self.trust.using_files.contains(id);
         let subject = &requirement.subject;
         let is_proven = met_when.is_some_and(|proof| match proof {
             // The server has not read what these files appear to say, so the fault is one that they do not show.
@@ -327,7 +327,7 @@ impl Readiness {
             Proof::OwnTlsFiles => is_known(facts) && facts.is_stopped && uses_known_files(node),
             Proof::AllTlsFiles => {
                 let members = self.trust.channels.iter().flat_map(|table| &table.members);
-                let are_files_in_use = members.chain(self.nodes.keys()).all(|name| uses_known_files(name));
+                let are_files_in_use = members.chain(self.nodes.keys()).all(uses_known_files);
                 self.nodes.len() > 1 && self.nodes.values().all(is_known) && are_files_in_use
             }
         });
@@ -337,7 +337,7 @@ impl Readiness {
     }
 
     /// Returns whether the files of a node give the option of a requirement another value than its last start has logged.
-    pub fn has_changed_option_of(&self, node: &str, requirement: &Requirement) -> bool {
+    pub fn has_changed_option_of(&self, node: &NodeId, requirement: &Requirement) -> bool {
         let mut changed = self.nodes.get(node).into_iter().flat_map(|facts| &facts.changed_options);
         changed.any(|option| option.name() == requirement.subject)
     }
@@ -348,7 +348,7 @@ impl Readiness {
     }
 
     /// Returns whether a node now meets a condition of which the log rule with this id is a symptom.
-    pub fn has_removed_cause_of(&self, node: &str, rule: &str) -> bool {
+    pub fn has_removed_cause_of(&self, node: &NodeId, rule: &str) -> bool {
         let is_met =
             |id: &String| Requirement::new(id, "").is_some_and(|known| self.status(node, &known) == Status::Met);
         self.nodes.contains_key(node)
@@ -358,18 +358,18 @@ impl Readiness {
     }
 
     /// Returns whether an obstacle makes the state transfer to a node fail. The node then ends, and refuses its donor.
-    pub fn has_obstacle_to_transfer(&self, node: &str) -> bool {
+    pub fn has_obstacle_to_transfer(&self, node: &NodeId) -> bool {
         self.obstacles.iter().any(|obstacle| obstacle.blocks == Stage::Transfer && obstacle.affects(node))
     }
 
     /// Returns whether the files of a node were checked for a requirement, and have no obstacle to it. Unlike
     /// [`Status::Met`], this says nothing about its peers or about what its running server has loaded.
-    pub fn has_correct_files(&self, node: &str, requirement: &Requirement) -> bool {
+    pub fn has_correct_files(&self, node: &NodeId, requirement: &Requirement) -> bool {
         self.is_checked(node, requirement) && !matches!(self.status(node, requirement), Status::Unmet(_))
     }
 
     /// Returns whether the evidence has the files in which the checks would find an obstacle to a requirement.
-    pub fn is_checked(&self, node: &str, requirement: &Requirement) -> bool {
+    pub fn is_checked(&self, node: &NodeId, requirement: &Requirement) -> bool {
         let needs_tls_files = requirement.condition().takes_effect == TakesEffect::AfterTlsReload;
         let has_tls_files = self.trust.with_files.contains(node);
         self.nodes

@@ -10,7 +10,7 @@ use galera_rca_rules::placeholder::{TemplateSegment, parse_template};
 use galera_rca_rules::schema::{CaptureType, Severity};
 use galera_rca_rules::tables::{ConfigCheck, StartupOutcome, config_check};
 use galera_rca_text::fill::{self, PlaceholderLookup};
-use galera_rca_text::node_names::NodeNames;
+use galera_rca_text::node_id::{NodeId, NodeList};
 use galera_rca_text::printable::sanitize;
 
 use crate::repair::{Change, Repair};
@@ -24,7 +24,7 @@ pub struct CheckFinding {
     /// ID of the violated check in the table of configuration checks.
     pub check_id: &'static str,
     /// The nodes at fault.
-    pub node: NodeNames,
+    pub node: NodeList,
     /// The lines that prove the finding. Empty only if the finding is about something that all files lack.
     pub evidence: Vec<CitedFileLine>,
     /// The value and type of each placeholder, keyed by placeholder name.
@@ -46,15 +46,15 @@ pub struct CheckFinding {
     /// The changes that must precede the fix, in order, if the repair has several stages.
     pub preparations: Vec<Repair>,
     /// The other nodes that cannot join because of the problem.
-    pub keeps_out: Vec<String>,
+    pub keeps_out: Vec<NodeId>,
     /// What the TLS files are used for, if the finding is about such files.
     pub tls_purpose: Option<TlsPurpose>,
     /// The problem as an obstacle to a condition. [`crate::Readiness::evaluate`] sets it.
     pub obstacle: Option<Obstacle>,
     /// Where the commands of the check run, unless there are `containers`. The default is a host with systemd.
     pub platform: Platform,
-    /// The platform of each node of the cluster by its name, if any node is a container or pod.
-    pub containers: BTreeMap<String, Platform>,
+    /// The platform of each node of the cluster, if any node is a container or pod.
+    pub containers: BTreeMap<NodeId, Platform>,
     /// Whether the problem is left out of the patch although its check is usually fixed there.
     pub needs_decision: bool,
     /// Whether the problem keeps the server from running at all, so that it explains what the peers log about the node.
@@ -76,12 +76,12 @@ pub struct ProviderOptionChange {
 impl CheckFinding {
     /// Creates a finding of the check `check_id` about `node`, without evidence or values.
     pub fn new(check_id: &'static str, node: &str) -> Self {
-        Self { check_id, node: node.into(), ..Self::default() }
+        Self { check_id, node: NodeId::new(node).into(), ..Self::default() }
     }
 
     /// Creates one finding about several nodes, without evidence or values.
     pub fn for_nodes(check_id: &'static str, nodes: &[&str]) -> Self {
-        Self { check_id, node: nodes.iter().copied().collect(), ..Self::default() }
+        Self { check_id, node: nodes.iter().copied().map(NodeId::new).collect(), ..Self::default() }
     }
 
     /// Returns whether the finding has the severity error or critical.
@@ -215,7 +215,7 @@ impl CheckFinding {
     }
 
     /// Returns the platform of a node. One of which nothing is known is assumed to run like the others.
-    pub fn platform_of(&self, node: &str) -> Platform {
+    pub fn platform_of(&self, node: &NodeId) -> Platform {
         match (self.containers.get(node), self.containers.values().next()) {
             (Some(own), _) => own.clone(),
             (None, Some(other)) => other.without_target(),

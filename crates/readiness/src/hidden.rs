@@ -62,7 +62,7 @@ struct EditConflict;
 impl EditedNodes<'_> {
     /// Makes the change of `finding`, if it edits the options of one node and has not been made yet.
     fn repair(&mut self, finding: &CheckFinding) -> Result<(), EditConflict> {
-        let index = self.nodes.iter().position(|node| finding.node.single() == Some(&node.name));
+        let index = self.nodes.iter().position(|node| finding.node.single() == Some(&node.id()));
         let Some(edit) = index.zip(finding.change.clone().filter(Change::edits_options)) else { return Ok(()) };
         if self.attempted.contains(&edit) {
             return Ok(());
@@ -104,7 +104,7 @@ fn update_known(known: &mut [CheckFinding], finding: &CheckFinding) -> bool {
 pub(crate) fn add_exact_changes(findings: &mut [CheckFinding], nodes: &[NodeConfig]) {
     for index in 0..findings.len() {
         let finding = &findings[index];
-        let node = nodes.iter().find(|node| finding.node.single() == Some(&node.name));
+        let node = nodes.iter().find(|node| finding.node.single() == Some(&node.id()));
         let check = config_check(finding.check_id).filter(|check| check.fails.is_some() && finding.change.is_none());
         let Some((node, check)) = node.zip(check) else { continue };
         let from_peers = || value_of_peers(node, check.copies.as_deref()?, nodes, findings);

@@ -7,9 +7,11 @@
 //!
 //! ```
 //! use galera_rca_readiness::{MissingFact, Readiness, Requirement, Status};
+//! use galera_rca_text::node_id::NodeId;
 //!
 //! let requirement = Requirement::new("server-options", "max_conections").expect("a condition");
-//! assert_eq!(Readiness::default().status("db1", &requirement), Status::Unknown(MissingFact::OwnFiles));
+//! let node = NodeId::new("db1");
+//! assert_eq!(Readiness::default().status(&node, &requirement), Status::Unknown(MissingFact::OwnFiles));
 //! ```
 
 mod access;

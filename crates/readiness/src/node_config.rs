@@ -10,6 +10,7 @@ use galera_rca_node::configuration::table::{OptionKind, OptionTable, tables_for}
 use galera_rca_node::configuration::{Configuration, ProviderOptionSet, ServerSetting, ServerSettings};
 use galera_rca_node::host_facts::HostFacts;
 use galera_rca_node::layout::{NODE_DIR_SUFFIX, is_safe_host_name};
+use galera_rca_text::node_id::NodeId;
 
 use crate::tls::TlsFile;
 use crate::tls::settings::Encryption;
@@ -134,6 +135,11 @@ impl NodeConfig {
     /// Returns whether `wsrep_on` is enabled. An unset or invalid value counts as off.
     pub fn is_wsrep_on(&self) -> bool {
         self.server.is_on("wsrep_on")
+    }
+
+    /// Returns the id by which findings refer to the node.
+    pub fn id(&self) -> NodeId {
+        NodeId::new(&self.name)
     }
 
     /// Returns the data directory that the files set, or else the default.

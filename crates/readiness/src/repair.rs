@@ -3,6 +3,7 @@
 use galera_rca_node::configuration::load::FileLine;
 use galera_rca_rules::tables::TakesEffect;
 use galera_rca_rules::tables::deployment::kolla;
+use galera_rca_text::node_id::NodeId;
 use galera_rca_text::printable::is_invisible;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -14,7 +15,7 @@ use crate::node_config::{CitedFileLine, NodeConfig, collected_path};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Repair {
     /// Empty if the evidence does not name the nodes.
-    pub nodes: Vec<String>,
+    pub nodes: Vec<NodeId>,
     pub change: Change,
     pub takes_effect: TakesEffect,
 }

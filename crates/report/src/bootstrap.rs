@@ -68,7 +68,7 @@ fn write_refusals(page: &mut TextWriter<'_>, answer: &BootstrapAnswer) -> io::Re
 }
 
 fn describe_running(nodes: &[String]) -> String {
-    let names = format_name_list(&Vec::from_iter(nodes.iter().map(String::as_str)));
+    let names = format_name_list(nodes);
     let verb = if nodes.len() == 1 { "was" } else { "were" };
     format!(
         "{names} {verb} in service at the end of the logs. While any node is in service, start the others normally. Continue below \

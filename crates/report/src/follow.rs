@@ -10,6 +10,7 @@ use galera_rca_diagnosis::follow::event::{
 };
 use galera_rca_diagnosis::follow::state::FollowedNode;
 use galera_rca_document::headline::VerdictLabel;
+use galera_rca_document::node_id::NodeId;
 use galera_rca_document::printable::printable;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_model::state::OperationalState;
@@ -188,7 +189,7 @@ fn summarize_end(details: &IncidentDetails) -> String {
 
 /// Formats one line with a node's state, seqno, cluster size and open incidents. The line is truncated to the terminal
 /// width and colored by the node's health.
-pub fn status_line(name: &str, state: &FollowedNode, incidents: &[&IncidentStatus], options: TextOptions) -> String {
+pub fn status_line(node: &NodeId, state: &FollowedNode, incidents: &[&IncidentStatus], options: TextOptions) -> String {
     let seqno = state.seqno.map_or_else(String::new, |seqno| format!("  seqno {seqno}"));
     let members = if state.own_log && state.members > 0 {
         format!("  {} members{}", state.members, if state.primary { "" } else { ", non-Primary" })
@@ -196,12 +197,11 @@ pub fn status_line(name: &str, state: &FollowedNode, incidents: &[&IncidentStatu
         String::new()
     };
 
-    let is_affected =
-        |status: &&&IncidentStatus| status.node.contains(name) || status.nodes_out.iter().any(|out| out == name);
+    let is_affected = |status: &&&IncidentStatus| status.node.contains(node) || status.nodes_out.contains(node);
     let open = Vec::from_iter(incidents.iter().filter(is_affected).map(|status| format!("#{}", status.number)));
     let open = if open.is_empty() { String::new() } else { format!("  open: {}", open.join(" ")) };
 
-    let line = printable(format!("{name}  {}{seqno}{members}{open}", state.state).as_bytes());
+    let line = printable(format!("{node}  {}{seqno}{members}{open}", state.state).as_bytes());
     let line: String = line.chars().take(options.width).collect();
     let style = match (state.is_working(), open.is_empty()) {
         (true, true) => AnsiColor::Green.on_default(),
@@ -235,7 +235,7 @@ pub struct FollowerHealth<'a> {
 
 /// Formats the node states, open incidents and follower counters in the Prometheus text exposition format.
 pub fn prometheus_metrics(
-    states: &BTreeMap<String, FollowedNode>,
+    states: &BTreeMap<NodeId, FollowedNode>,
     incidents: &[&IncidentStatus],
     health: &FollowerHealth<'_>,
 ) -> String {
@@ -258,7 +258,7 @@ struct MetricsWriter {
 
 impl MetricsWriter {
     /// Writes the state, the view and the seqno of each node.
-    fn write_nodes(&mut self, states: &BTreeMap<String, FollowedNode>) {
+    fn write_nodes(&mut self, states: &BTreeMap<NodeId, FollowedNode>) {
         let synced = node_samples(states, |node| Some(u8::from(node.is_synced())));
         self.write_gauge("galera_rca_node_synced", "1 if the node is Synced, otherwise 0.", &synced);
 
@@ -342,13 +342,13 @@ fn exported_seqno(node: &FollowedNode) -> Option<i64> {
 
 /// Returns a sample for each node that has a value.
 fn node_samples<T: ToString>(
-    states: &BTreeMap<String, FollowedNode>,
+    states: &BTreeMap<NodeId, FollowedNode>,
     value_of: impl Fn(&FollowedNode) -> Option<T>,
 ) -> Vec<Sample> {
     let mut samples = Vec::new();
-    for (name, state) in states {
+    for (node, state) in states {
         if let Some(value) = value_of(state) {
-            samples.push((format!("{{node=\"{}\"}}", escape_label(name)), value.to_string()));
+            samples.push((format!("{{node=\"{}\"}}", escape_label(node.name())), value.to_string()));
         }
     }
     samples

@@ -1,5 +1,6 @@
 //! Names severities, risks, verdicts and the node at fault, in the same words for every format.
 
+use galera_rca_document::node_id::NodeList;
 use galera_rca_document::{Diagnosis, EvidenceRole, Verdict};
 use galera_rca_rules::schema::{Risk, Severity};
 
@@ -81,16 +82,16 @@ pub(crate) fn describe_unnamed_peer(observers: &str) -> String {
 
 /// Returns the name of the node at fault and who observed it, or a description if the name is unknown.
 pub(crate) fn describe_faulty_node(diagnosis: &Diagnosis) -> String {
-    let observers = diagnosis.observed_by.join(", ");
+    let observers = NodeList::from_iter(&diagnosis.observed_by);
     if !diagnosis.node_known && diagnosis.stall.is_some() {
         // The node on which a stall shows may itself be the cause, so do not blame "a peer".
         format!("unknown (the stall affects {observers})")
     } else if !diagnosis.node_known && diagnosis.is_comparison() {
         format!("unknown (no majority among {observers})")
     } else if !diagnosis.node_known {
-        describe_unnamed_peer(&observers)
-    } else if diagnosis.node == observers.as_str() {
-        observers
+        describe_unnamed_peer(&observers.to_string())
+    } else if diagnosis.node == observers {
+        observers.to_string()
     } else {
         format!("{} (reported by {observers})", diagnosis.node)
     }

@@ -7,6 +7,7 @@ use chrono::TimeDelta;
 use galera_rca_document::history::{Vote, VoteWinner};
 use galera_rca_document::incident::EventKind;
 use galera_rca_document::left_out::LeftOutReason;
+use galera_rca_document::node_id::NodeId;
 use galera_rca_document::node_status::{Answer, NodeStatus, join_as_label, join_as_prose};
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{
@@ -350,11 +351,10 @@ pub(crate) fn describe_vote(document: &Document, diagnosis: &Diagnosis) -> Optio
         VoteWinner::Success => (&vote.succeeded, "applied"),
         VoteWinner::Error => (&vote.failed, "failed to apply"),
     };
-    let names = |nodes: &[String]| format_name_list(&Vec::from_iter(nodes.iter().map(String::as_str)));
     if winners.is_empty() || vote.expelled.is_empty() {
         return None;
     }
-    let (winners, losers) = (names(winners), names(&vote.expelled));
+    let (winners, losers) = (format_name_list(winners), format_name_list(&vote.expelled));
     Some(format!("{winners} {action} write-set {} and outvoted {losers}.", vote.seqno))
 }
 
@@ -376,9 +376,9 @@ pub(crate) fn short_file_name<'a>(document: &Document, input: &'a str) -> &'a st
 
 /// Returns the line that proves a fault. Of several nodes that have logged it, the subject of its cause is preferred.
 pub(crate) fn quoted_line(diagnosis: &Diagnosis) -> Option<&Evidence> {
-    let subject = diagnosis.cause.split(' ').next().filter(|name| !diagnosis.node.contains(name));
+    let subject = diagnosis.cause.split(' ').next().map(NodeId::new).filter(|node| !diagnosis.node.contains(node));
     let decisive = diagnosis.evidence.iter().filter(|line| line.role == EvidenceRole::Decisive);
-    decisive.min_by_key(|line| Some(line.node.as_str()) != subject)
+    decisive.min_by_key(|line| Some(&line.node) != subject.as_ref())
 }
 
 /// Says when a server died, which no line of its own shows. Returns `None` for any other fault.

@@ -14,6 +14,7 @@ use galera_rca_diagnosis::follow::state::{FollowedNodes, followed_nodes};
 use galera_rca_diagnosis::inputs::{AnalysisInputs, AnalysisOptions, Detail, ReadSummary};
 use galera_rca_diagnosis::pipeline::{self, PlanInputs};
 use galera_rca_document::left_out::LeftOutInput;
+use galera_rca_document::node_id::NodeId;
 use galera_rca_document::printable::printable;
 use galera_rca_document::{Diagnosis, Document, InputSummary, Verdict};
 use galera_rca_input::rotation_number;
@@ -320,7 +321,7 @@ impl ScannedInputs {
             other_inputs: self.other_inputs(),
             configurations: &configurations,
             options: &self.options,
-            keep: self.choices.keep.as_deref(),
+            keep: self.choices.keep.as_ref(),
             detail,
         };
 
@@ -365,7 +366,7 @@ impl ScannedInputs {
         let choices = &OperatorChoices { without: self.options.without.clone(), ..self.choices.clone() };
         let without = &choices.without;
         let is_serving = |(node, present): (&NodeHistory<'_>, PresentState)| {
-            present.state.is_available() && !node.is_arbitrator && !without.contains(&printable(node.name.as_bytes()))
+            present.state.is_available() && !node.is_arbitrator && !without.contains(&node.id())
         };
         // Comparing the positions in all logs is expensive, and pointless while a node is serving.
         let may_be_down = !model.present_states().any(is_serving) && self.logs.len() <= MAX_LOGS;
@@ -396,7 +397,7 @@ impl ScannedInputs {
         let in_service = document.now.iter().filter(|status| status.displayed_state().is_available());
 
         BootstrapAnswer::new(decision, document.plan.clone(), &document.repairs.damaged_nodes())
-            .with_states(&Vec::from_iter(in_service.map(|status| status.node.as_str())))
+            .with_states(&Vec::from_iter(in_service.map(|status| status.node.clone())))
     }
 
     /// Returns the name of a node to which several state files are attributed, if there is one.
@@ -407,7 +408,8 @@ impl ScannedInputs {
 
     /// Determines which node has the complete history, after `assume` has added to the evidence.
     fn decide_bootstrap(&self, model: &ClusterModel<'_>, assume: fn(&mut BootstrapEvidence)) -> BootstrapDecision {
-        let without = &self.options.without;
+        // The evidence for a bootstrap describes the inputs, so it refers to nodes by name.
+        let without = &Vec::from_iter(self.options.without.iter().map(NodeId::to_string));
         let largest_saved_view = self.node_files.saved_views.iter().map(|(_, view)| view.members.len()).max();
         let inputs = evidence::BootstrapInputs {
             state_files: self.node_files.state_files.clone(),

@@ -13,7 +13,7 @@
 //! ```
 
 pub mod fill;
-pub mod node_names;
+pub mod node_id;
 pub mod printable;
 pub mod prose;
 pub mod quote;

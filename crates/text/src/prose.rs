@@ -14,8 +14,9 @@ pub fn capitalized(clause: &str) -> String {
 }
 
 /// Formats names as `node1, node2 and node3`, or as `node1, node2 and 3 others` if there are more than four.
-pub fn format_name_list(names: &[&str]) -> String {
-    match names {
+pub fn format_name_list<S: AsRef<str>>(names: &[S]) -> String {
+    let names = Vec::from_iter(names.iter().map(AsRef::as_ref));
+    match &names[..] {
         [first, second, rest @ ..] if names.len() > MAX_LISTED_NAMES => {
             format!("{first}, {second} and {} others", rest.len())
         }

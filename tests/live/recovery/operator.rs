@@ -10,6 +10,7 @@ use std::time::{Duration, Instant};
 
 use galera_rca_plan::{Action, NodeRole, Plan, Step};
 use galera_rca_readiness::repair::Change;
+use galera_rca_text::node_id::NodeId;
 use regex::Regex;
 use serde::Deserialize;
 
@@ -210,7 +211,7 @@ impl<'a> Operator<'a> {
 
     /// Runs the printed commands that read a save, with the scenario's script in place of the interactive client.
     fn read_save(&mut self, step: &Step, script: &str) -> Result<(), String> {
-        let host = step.nodes.first().ok_or("the step has no node")?;
+        let host = step.nodes.first().ok_or("the step has no node")?.name();
         let step = with_container(step, host);
         for line in step.example.lines().filter(|line| !line.starts_with('#')) {
             let command = super::lab::as_printed(line);
@@ -338,7 +339,7 @@ impl<'a> Operator<'a> {
         }
         let is_about_tables = step.action == Action::Verify && matches!(step.role, NodeRole::Donor | NodeRole::Joiner);
         let runs_once = step.role == NodeRole::Operator;
-        for host in step.nodes.iter().take(if runs_once { 1 } else { usize::MAX }) {
+        for host in step.nodes.iter().map(NodeId::name).take(if runs_once { 1 } else { usize::MAX }) {
             let step = &with_container(step, host);
             // Each command gets a new shell, as if it were pasted into another terminal.
             for command in &step.run {
@@ -396,14 +397,14 @@ impl<'a> Operator<'a> {
             && (step.role, nodes.is_empty()) == (NodeRole::MostAdvanced, true)
         {
             json = json.replace("<position>", position).replace("<node>", node);
-            nodes.push(node.clone());
+            nodes.push(NodeId::new(node));
         }
         Step { nodes, ..serde_json::from_str(&json).expect("a step") }
     }
 
     /// Runs a script of the lab for each node of `step`, whose name precedes the `arguments`.
     fn on_nodes_of(&self, step: &Step, script: &str, arguments: &[&str]) -> Result<(), String> {
-        step.nodes.iter().try_for_each(|node| self.lab.run(script, &[&[node.as_str()], arguments].concat()).map(drop))
+        step.nodes.iter().try_for_each(|node| self.lab.run(script, &[&[node.name()], arguments].concat()).map(drop))
     }
 
     /// Supplies what `step` asks a person for, on the hosts on which it asks for it. A typed change is made exactly as the
@@ -458,8 +459,10 @@ impl<'a> Operator<'a> {
                 && Regex::new(&provision.when_asked)
                     .expect("a regex")
                     .is_match(&format!("{} {}", step.text, step.paste));
-            for host in
-                provision.hosts.iter().filter(|host| is_asked && (step.nodes.contains(host) || step.on.is_empty()))
+            for host in provision
+                .hosts
+                .iter()
+                .filter(|host| is_asked && (step.nodes.contains(&NodeId::new(host)) || step.on.is_empty()))
             {
                 if self.provided.insert((index, host.as_str())) {
                     self.note(&format!("provided on {host}: {}", provision.run));

@@ -14,6 +14,7 @@ use galera_rca_document::Document;
 use galera_rca_node::host_facts::format_fact;
 use galera_rca_plan::{Action, Plan, Step};
 use galera_rca_readiness::repair::{Change, OptionEdit};
+use galera_rca_text::node_id::NodeId;
 use serde_json::Value;
 
 use crate::support::analysis::document_in;
@@ -86,7 +87,7 @@ fn edits(steps: &[Step]) -> Vec<(&str, &OptionEdit)> {
     let mut edits = Vec::new();
     for step in steps {
         if let Some(Change::SetOption(edit)) = step.change() {
-            edits.extend(step.nodes.iter().map(|node| (node.as_str(), edit)));
+            edits.extend(step.nodes.iter().map(|node| (node.name(), edit)));
         }
     }
     edits
@@ -97,19 +98,19 @@ fn edits(steps: &[Step]) -> Vec<(&str, &OptionEdit)> {
 fn check_added_fault(collection: &Collection) -> Result<bool, String> {
     let mut nodes = Vec::from_iter(collection.steps().into_iter().filter(runs_server).flat_map(|step| step.nodes));
     nodes.retain(|node| {
-        fs::read_to_string(collection.path(node, GALERA_OPTIONS)).is_ok_and(|text| text.contains("wsrep"))
+        fs::read_to_string(collection.path(node.name(), GALERA_OPTIONS)).is_ok_and(|text| text.contains("wsrep"))
     });
     nodes.sort();
     nodes.dedup();
     if nodes.is_empty() {
         return Ok(false);
     }
-    nodes.iter().for_each(|node| collection.add_option(node, TYPO));
+    nodes.iter().for_each(|node| collection.add_option(node.name(), TYPO));
     let plan = collection.plan().ok_or("the plan is gone")?;
     for node in &nodes {
         let start = plan.steps.iter().position(|step| runs_server(step) && step.nodes.contains(node));
         let earlier = edits(&plan.steps[..start.ok_or(format!("{node} is no longer started"))?]);
-        if earlier.iter().filter(|(own, edit)| own == node && edit.old == TYPO).count() != 1 {
+        if earlier.iter().filter(|(own, edit)| NodeId::new(own) == *node && edit.old == TYPO).count() != 1 {
             return Err(format!("the typo on {node} is not corrected once before its start"));
         }
     }
@@ -117,7 +118,7 @@ fn check_added_fault(collection: &Collection) -> Result<bool, String> {
         return Err("FIX does not name the typo".to_owned());
     }
     for step in plan.steps.iter().filter(|step| matches!(step.change(), Some(Change::AddGroupHeader { .. }))) {
-        collection.edit(&step.nodes[0], GALERA_OPTIONS, |text| format!("[galera]\n{text}"));
+        collection.edit(step.nodes[0].name(), GALERA_OPTIONS, |text| format!("[galera]\n{text}"));
     }
     let made = edits(&plan.steps);
     made.iter().for_each(|(node, edit)| collection.apply(node, edit));

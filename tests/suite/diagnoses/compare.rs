@@ -10,6 +10,7 @@ use galera_rca_node::catalog::Catalog;
 use galera_rca_node::table_rows::{Checksum, RowDigest, RowError, RowSource};
 use galera_rca_node::table_rows::{Column, Key, KeyRange, Table};
 use galera_rca_rules::tables::compare_rules;
+use galera_rca_text::node_id::NodeId;
 
 use crate::support::{Sandbox, assert_terminal_safe, repo_root};
 
@@ -404,7 +405,7 @@ fn changed_missing_and_extra_rows_are_narrowed_down_to_their_keys() {
     let plan = document.plan.clone().expect("a plan");
     let choice = plan.steps.last().expect("a step");
     assert!(choice.branches.iter().any(|branch| branch.text.contains("--keep node1")), "{plan:#?}");
-    let options = CompareOptions { keep: Some("node1".to_owned()), ..CompareOptions::default() };
+    let options = CompareOptions { keep: Some(NodeId::new("node1")), ..CompareOptions::default() };
     let mut decided = Comparison::new(catalogs(&[]), options);
     decided.compare_rows(&["shop.orders".parse().expect("a selector")], &mut MemoryRows::new(write));
     let plan = decided.document().plan.expect("a plan");

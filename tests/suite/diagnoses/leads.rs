@@ -83,9 +83,9 @@ fn an_option_of_the_only_donor_is_a_lead_for_its_joiner() {
 fn a_log_that_ends_while_its_server_runs_adds_only_a_read_only_check() {
     let document = document_in(Path::new(""), &[incident("log-volume-of-the-donors-is-full")]);
     let contradictions = document.leads.iter().filter(|lead| lead.kind == LeadKind::Contradiction);
-    assert_eq!(Vec::from_iter(contradictions.flat_map(|lead| &lead.nodes)), ["db1", "db2"]);
+    assert_eq!(Vec::from_iter(contradictions.flat_map(|lead| &lead.nodes).cloned()), ["db1", "db2"]);
     let steps = document.plan.expect("a plan").steps;
-    let commands = steps.iter().filter(|step| step.nodes.iter().any(|node| node != "db3")).flat_map(|step| &step.run);
+    let commands = steps.iter().filter(|step| step.nodes.iter().any(|node| *node != "db3")).flat_map(|step| &step.run);
     assert!(Vec::from_iter(commands).iter().any(|command| command.ends_with("df -h /var/log/mysql")));
 }
 

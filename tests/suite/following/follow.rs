@@ -8,6 +8,7 @@ use galera_rca_diagnosis::follow::event::FollowEvent;
 use galera_rca_diagnosis::follow::state::FollowedNodes;
 use galera_rca_report::follow::{FollowerHealth, prometheus_metrics};
 use galera_rca_session::Session;
+use galera_rca_text::node_id::NodeId;
 use proptest::prelude::*;
 
 use crate::support::analysis::scanner;
@@ -89,7 +90,7 @@ fn a_quiet_node_is_down_only_when_its_peers_lose_it() {
         session.feed("node3", &until("node3", "2026-11-24  8:03:56"));
         let nodes = followed_nodes(&mut session);
         let rules: Vec<String> = session.document().diagnoses.into_iter().map(|diagnosis| diagnosis.rule).collect();
-        (nodes["node3"].state.to_string(), rules.contains(&"node-died-silently".to_owned()))
+        (nodes[&NodeId::new("node3")].state.to_string(), rules.contains(&"node-died-silently".to_owned()))
     };
     assert_eq!(states("2026-11-24  8:03:47"), ("synced".to_owned(), false));
     assert_eq!(states("2026-11-24  8:03:51"), ("unknown".to_owned(), false), "node1 is trying to reconnect");
@@ -150,7 +151,7 @@ fn killed_or_frozen_node_is_not_exported_as_synced() {
             let nodes = followed_nodes(&mut session);
             let metrics =
                 prometheus_metrics(&nodes, &[], &FollowerHealth { lines: 0, gaps: 0, now: 0, sinks: Vec::new() });
-            assert_eq!(nodes["node3"].state.as_str(), state, "{nodes:#?}");
+            assert_eq!(nodes[&NodeId::new("node3")].state.as_str(), state, "{nodes:#?}");
             for expected in [
                 "galera_rca_node_synced{node=\"node1\"} 1\n".to_owned(),
                 format!("galera_rca_node_synced{{node=\"node3\"}} {synced}\n"),

@@ -48,7 +48,7 @@ fn compare(summary: &Value, document: &Document) -> Vec<String> {
     let mut differences = Vec::new();
     let mut states = follow_states(summary);
     for status in &document.now {
-        let followed = states.remove(status.node.as_str()).unwrap_or("unknown");
+        let followed = states.remove(status.node.name()).unwrap_or("unknown");
         // `analyze` cannot know whether a log that merely ends is current, whereas `follow` would see further lines.
         let last_state = status.last_state.unwrap_or(status.state);
         if followed != status.state.as_str() && followed != last_state.as_str() {

@@ -5,6 +5,7 @@ use std::fs;
 use std::sync::LazyLock;
 
 use galera_rca_plan::{Action, Plan, Step};
+use galera_rca_text::node_id::NodeId;
 use proptest::prelude::*;
 use proptest::sample::{Index, select};
 use proptest::test_runner::RngSeed;
@@ -129,9 +130,9 @@ fn alteration() -> impl Strategy<Value = Alteration> {
 }
 
 /// Returns whether one of `steps` tells the reader when not to go on with a start, or has saved the data of `node`.
-fn guards_start(steps: &[Step], node: &str) -> bool {
+fn guards_start(steps: &[Step], node: &NodeId) -> bool {
     steps.iter().any(|step| {
-        let is_on_node = step.nodes.iter().any(|own| own == node);
+        let is_on_node = step.nodes.contains(node);
         let has_warning = step.text.contains("save its data first") || step.action == Action::MoveDataAside;
         (is_on_node && has_warning) || step.text.contains("do not continue, because it may be missing some writes")
     })
@@ -180,7 +181,7 @@ proptest! {
                 Action::ForcePrimary => false,
                 Action::Bootstrap => plan[..index].iter().any(|earlier| earlier.text.contains("has not moved")),
                 Action::Start | Action::Restart => {
-                    let mut at_risk = step.nodes.iter().filter(|node| complete.nodes_at_risk.contains(*node));
+                    let mut at_risk = step.nodes.iter().filter(|node| complete.nodes_at_risk.contains(node.name()));
                     at_risk.all(|node| guards_start(&plan[..=index], node))
                 }
                 _ => true,

@@ -10,6 +10,7 @@ use galera_rca_plan::state::{Condition, Node, Origin, Side, Suspicion, UniqueDat
 use galera_rca_plan::{Action, ClusterState, Plan, Repairs, Step, plan};
 use galera_rca_rules::command::platform::{Platform, Supervisor};
 use galera_rca_rules::tables::platform::Manager;
+use galera_rca_text::node_id::NodeId;
 
 use crate::support::incidents::incident;
 use crate::support::tmux::collapse_whitespace;
@@ -191,15 +192,15 @@ fn an_inferred_platform_is_named_and_can_be_overridden() {
 
 /// Plans for three pods in the given conditions. A detached one has lost a vote.
 fn plan_for_pods(conditions: [Condition; 3], platform: &Platform) -> Vec<Step> {
-    let mut state = ClusterState { bootstrap: Some("db-1".to_owned()), ..ClusterState::default() };
+    let mut state = ClusterState { bootstrap: Some(NodeId::new("db-1")), ..ClusterState::default() };
     for (index, condition) in conditions.into_iter().enumerate() {
-        let name = format!("db-{index}");
+        let id = NodeId::new(&format!("db-{index}"));
         let platform = Platform { supervisor: Supervisor::Kubernetes, ..platform.clone() };
         let host = Some(Host { platform, ..Host::default() });
         let origin = Origin::History { reason: Reason::LostVote { is_disputed: false }, is_likely: false };
         let unique = UniqueData { origin, is_contested: false, side: Side::Group(0), table: None };
         let unique = (condition == Condition::Detached).then_some(unique);
-        state.nodes.push(Node { name, condition, host, unique, ..Node::default() });
+        state.nodes.push(Node { id, condition, host, unique, ..Node::default() });
     }
     plan(&state, &Repairs::none(&state)).expect("a plan").steps
 }
@@ -341,7 +342,7 @@ fn plan_for_damaged_container(supervisor: Supervisor, datadir: &str) -> Vec<Step
         let platform =
             Platform { supervisor, target: Some(name.to_owned()), has_own_volume: true, ..Platform::default() };
         let host = Some(Host { platform, layout: layout.clone(), ..Host::default() });
-        Node { name: name.to_owned(), condition, host, is_data_in_cluster: true, ..Node::default() }
+        Node { id: NodeId::new(name), condition, host, is_data_in_cluster: true, ..Node::default() }
     };
 
     let mut damaged = node("db-1", Condition::Down);

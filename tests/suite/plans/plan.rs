@@ -23,6 +23,7 @@ use galera_rca_rules::command::platform::{Platform, Supervisor};
 use galera_rca_rules::schema::{RemedyKind, Risk};
 use galera_rca_scan::scanner::Scanner;
 use galera_rca_session::Session;
+use galera_rca_text::node_id::NodeId;
 use proptest::prelude::*;
 use proptest::sample::select;
 
@@ -35,13 +36,13 @@ use crate::support::{Sandbox, repo_root};
 #[derive(Clone)]
 struct Simulation<'a> {
     state: &'a ClusterState,
-    conditions: BTreeMap<&'a str, Condition>,
+    conditions: BTreeMap<&'a NodeId, Condition>,
     /// The nodes that still have data that may exist nowhere else, or that is corrupt.
-    untrusted: BTreeSet<&'a str>,
-    started: BTreeSet<&'a str>,
-    saved: BTreeSet<&'a str>,
+    untrusted: BTreeSet<&'a NodeId>,
+    started: BTreeSet<&'a NodeId>,
+    saved: BTreeSet<&'a NodeId>,
     /// The nodes whose positions a step has printed.
-    compared: BTreeSet<&'a str>,
+    compared: BTreeSet<&'a NodeId>,
     has_bootstrapped: bool,
     /// Whether the plan has checked that the cluster runs on a node whose state is not proven.
     has_checked_primary: bool,
@@ -52,14 +53,14 @@ impl<'a> Simulation<'a> {
         let is_kept = |node: &Node| {
             let shares_component =
                 |kept: &Node| kept.condition.is_member() && node.condition.is_member() && kept.side() == node.side();
-            state.kept_node().is_some_and(|kept| kept.name == node.name || shares_component(kept))
+            state.kept_node().is_some_and(|kept| kept.id == node.id || shares_component(kept))
         };
         let is_in_doubt = |node: &Node| node.unique.is_some() || (node.is_damaged() && !node.condition.is_member());
         let untrusted = state.nodes.iter().filter(|node| is_in_doubt(node) && !is_kept(node));
         Self {
             state,
-            conditions: state.nodes.iter().map(|node| (node.name.as_str(), node.condition)).collect(),
-            untrusted: untrusted.map(|node| node.name.as_str()).collect(),
+            conditions: state.nodes.iter().map(|node| (&node.id, node.condition)).collect(),
+            untrusted: untrusted.map(|node| &node.id).collect(),
             started: BTreeSet::new(),
             saved: BTreeSet::new(),
             compared: BTreeSet::new(),
@@ -68,8 +69,8 @@ impl<'a> Simulation<'a> {
         }
     }
 
-    fn members(&self) -> Vec<&'a str> {
-        self.conditions.iter().filter(|(_, condition)| condition.is_member()).map(|(name, _)| *name).collect()
+    fn members(&self) -> Vec<&'a NodeId> {
+        self.conditions.iter().filter(|(_, condition)| condition.is_member()).map(|(id, _)| *id).collect()
     }
 
     fn play(&mut self, steps: &[Step]) -> Result<(), String> {
@@ -77,17 +78,17 @@ impl<'a> Simulation<'a> {
             for branch in &step.branches {
                 self.clone().play(&branch.steps).map_err(|problem| format!("in a branch: {problem}"))?;
             }
-            let may_rejoin = |name: &&str| {
-                let has_writes = self.state.nodes.iter().any(|node| node.name == *name && node.unique.is_some());
-                has_writes && !self.saved.contains(name) && self.conditions[name].may_connect()
+            let may_rejoin = |id: &&NodeId| {
+                let has_writes = self.state.nodes.iter().any(|node| node.id == **id && node.unique.is_some());
+                has_writes && !self.saved.contains(id) && self.conditions[id].may_connect()
             };
             if matches!(step.action, Action::Fix | Action::ForcePrimary) && self.untrusted.iter().any(may_rejoin) {
                 return Err(format!("{:?} may reconnect a node whose data is not saved", step.action));
             }
             self.has_checked_primary |= step.action == Action::Inspect && step.role == NodeRole::Member;
             if step.action == Action::Bootstrap && step.nodes.is_empty() {
-                let is_ready = |(name, condition): (&&str, &Condition)| {
-                    *condition == Condition::Down && self.compared.contains(name) != self.untrusted.contains(name)
+                let is_ready = |(id, condition): (&&NodeId, &Condition)| {
+                    *condition == Condition::Down && self.compared.contains(id) != self.untrusted.contains(id)
                 };
                 if self.has_bootstrapped || !self.conditions.iter().all(is_ready) {
                     return Err("a manual bootstrap does not compare exactly the trusted nodes".to_owned());
@@ -95,8 +96,8 @@ impl<'a> Simulation<'a> {
                 (self.has_bootstrapped, self.has_checked_primary) = (true, true);
             }
             let state = self.state;
-            for node in state.nodes.iter().filter(|node| step.nodes.contains(&node.name)) {
-                self.apply(step, node).map_err(|problem| format!("{:?} on {}: {problem}", step.action, node.name))?;
+            for node in state.nodes.iter().filter(|node| step.nodes.contains(&node.id)) {
+                self.apply(step, node).map_err(|problem| format!("{:?} on {}: {problem}", step.action, node.id))?;
             }
         }
         Ok(())
@@ -104,70 +105,70 @@ impl<'a> Simulation<'a> {
 
     fn apply(&mut self, step: &Step, node: &'a Node) -> Result<(), &'static str> {
         let require = |holds: bool, problem: &'static str| if holds { Ok(()) } else { Err(problem) };
-        let (name, members) = (node.name.as_str(), self.members());
-        let condition = self.conditions[name];
+        let (id, members) = (&node.id, self.members());
+        let condition = self.conditions[id];
         let all_stopped = self.conditions.values().all(|condition| *condition == Condition::Down);
         let holds = match step.precondition {
             Precondition::None => true,
             Precondition::NodeRunning => condition.accepts_connections(),
             Precondition::NodeStopped | Precondition::DataExpendable => condition == Condition::Down,
-            Precondition::OnlyMember => members == [name],
+            Precondition::OnlyMember => members == [id],
             Precondition::AllStopped => all_stopped,
             Precondition::PrimaryComponent => !members.is_empty() || self.has_checked_primary,
             Precondition::NoPrimaryComponent => members.is_empty(),
         };
         require(holds, "the precondition is false")?;
-        if matches!(step.action, Action::Stop | Action::Restart) && members == [name] {
+        if matches!(step.action, Action::Stop | Action::Restart) && members == [id] {
             require(self.state.choices.keep.is_some(), "it is the last member")?;
         }
         let fails_on_primary = step.postcondition.as_ref().is_some_and(|check| check.forbidden_words == ["Primary"]);
         match step.action {
             Action::Inspect if fails_on_primary && condition == Condition::PresumedMember => {
-                self.conditions.insert(name, Condition::NonPrimary);
+                self.conditions.insert(id, Condition::NonPrimary);
             }
             Action::Inspect if step.question == Some(Question::IsStopped) && condition == Condition::Unreachable => {
-                self.conditions.insert(name, Condition::Down);
+                self.conditions.insert(id, Condition::Down);
             }
             Action::RecoverPosition if step.question == Some(Question::HasPosition) => {
-                self.compared.insert(name);
+                self.compared.insert(id);
             }
             Action::Stop => {
-                self.conditions.insert(name, Condition::Down);
-                self.started.remove(name);
+                self.conditions.insert(id, Condition::Down);
+                self.started.remove(id);
             }
             Action::MoveDataAside => {
                 require(!node.condition.is_member() || self.state.choices.keep.is_some(), "it is a member")?;
                 require(step.risk == Risk::DataLoss, "there is no warning")?;
-                self.saved.insert(name);
+                self.saved.insert(id);
             }
             Action::Bootstrap | Action::ForcePrimary => {
                 let may_be_primary = |other: &Condition| matches!(other, Condition::Unknown | Condition::Unreachable);
                 require(members.is_empty(), "a primary component exists")?;
                 require(!self.conditions.values().any(may_be_primary), "a primary component may exist")?;
                 require(!self.has_bootstrapped, "it is the second bootstrap")?;
-                require(!self.untrusted.contains(name), "its data is not trusted")?;
-                let is_proven = [&self.state.bootstrap, &self.state.choices.keep].contains(&&Some(node.name.clone()));
+                require(!self.untrusted.contains(id), "its data is not trusted")?;
+                let is_proven = [&self.state.bootstrap, &self.state.choices.keep].contains(&&Some(node.id.clone()));
                 require(is_proven || step.action == Action::ForcePrimary, "it may not be the most advanced node")?;
                 self.has_bootstrapped = true;
-                self.conditions.insert(name, Condition::Member);
+                self.conditions.insert(id, Condition::Member);
             }
             Action::Start | Action::Restart => {
                 // A restart in the last branch applies a changed option to a member.
                 let is_rolling_restart = step.action == Action::Restart && condition == Condition::Member;
-                require(self.started.insert(name) || is_rolling_restart, "it is started twice")?;
+                require(self.started.insert(id) || is_rolling_restart, "it is started twice")?;
                 require(step.action == Action::Restart || !condition.accepts_connections(), "it is already running")?;
                 require(step.postcondition.is_none() || step.nodes.len() == 1, "several nodes join at once")?;
-                if self.untrusted.remove(name) {
-                    require(self.saved.contains(name), "its data is replaced without a backup")?;
+                if self.untrusted.remove(id) {
+                    require(self.saved.contains(id), "its data is replaced without a backup")?;
                     require(step.text.contains("SST replaces its data"), "there is no warning")?;
                     require(!members.iter().any(|member| self.untrusted.contains(member)), "the donor may be wrong")?;
                 }
                 let has_joined = step.postcondition.is_some();
-                self.conditions.insert(name, if has_joined { Condition::Member } else { Condition::Joining });
+                self.conditions.insert(id, if has_joined { Condition::Member } else { Condition::Joining });
             }
             Action::Wait => {
                 require(condition != Condition::Down, "it is not running")?;
-                self.conditions.insert(name, Condition::Member);
+                self.conditions.insert(id, Condition::Member);
             }
             _ => {}
         }
@@ -203,8 +204,8 @@ fn check_plan(state: &ClusterState, plan: &Plan) -> Result<(), String> {
         return Err("it does not end with the choice of data".to_owned());
     }
     // The warning about an outdated safe_to_bootstrap flag is for a stopped node, and belongs before a bootstrap.
-    let is_stopped_with_flag = |name: &String| {
-        state.nodes.iter().any(|node| node.name == *name && node.condition == Condition::Down && node.is_marked_safe)
+    let is_stopped_with_flag = |id: &NodeId| {
+        state.nodes.iter().any(|node| node.id == *id && node.condition == Condition::Down && node.is_marked_safe)
     };
     let has_flag = |step: &Step| !step.nodes.is_empty() && step.nodes.iter().all(is_stopped_with_flag);
     let protects_running_nodes =
@@ -352,22 +353,22 @@ fn any_state() -> impl Strategy<Value = Repairs> {
     let parts = (prop::collection::vec(any_node(), 1..5), kinds, index(), index(), any::<bool>());
     parts.prop_map(|(mut nodes, kinds, bootstrap, keep, has_lost_node)| {
         for (index, node) in nodes.iter_mut().enumerate() {
-            node.name = format!("db{index}");
+            node.id = NodeId::new(&format!("db{index}"));
         }
-        let name = |index: Option<usize>| Some(nodes.get(index?)?.name.clone());
+        let id = |index: Option<usize>| Some(nodes.get(index?)?.id.clone());
         let to_remedy = |kind: &RemedyKind| RemedyStep {
             role: NodeRole::Faulty,
-            nodes: vec!["db0".to_owned()],
+            nodes: vec![NodeId::new("db0")],
             is_online: has_lost_node,
             ..RemedyStep::new(*kind, Risk::Low, format!("Do not skip this {kind:?}."))
         };
         let fault = OpenFault { rank: 1, remedies: kinds.iter().map(to_remedy).collect(), ..OpenFault::default() };
         let state = ClusterState {
-            bootstrap: name(bootstrap),
+            bootstrap: id(bootstrap),
             state_uuid: Some("history".to_owned()),
             choices: OperatorChoices {
-                keep: name(keep),
-                without: Vec::from_iter(has_lost_node.then(|| "lost".to_owned())),
+                keep: id(keep),
+                without: Vec::from_iter(has_lost_node.then(|| NodeId::new("lost"))),
                 ..OperatorChoices::default()
             },
             nodes,
@@ -491,12 +492,7 @@ fn a_loop_of_failed_transfers_is_stopped_first() {
 fn the_kept_node_is_bootstrapped_and_named_as_donor() {
     let plan = runbook(&["--keep", "node3", &Sandbox::new().stopped_sample("second-cluster-bootstrapped")]);
     let nodes_of = |action| -> Vec<&str> {
-        plan.steps
-            .iter()
-            .filter(|step| step.action == action)
-            .flat_map(|step| &step.nodes)
-            .map(String::as_str)
-            .collect()
+        plan.steps.iter().filter(|step| step.action == action).flat_map(|step| &step.nodes).map(NodeId::name).collect()
     };
     assert_eq!(nodes_of(Action::Bootstrap), ["node3"]);
     assert_eq!(nodes_of(Action::MoveDataAside), ["node1", "node2"]);
@@ -622,14 +618,14 @@ fn an_arbitrator_is_started_after_the_data_nodes() {
 fn an_alternative_is_announced_once() {
     let remedy = |kind: RemedyKind, text: &str| RemedyStep {
         role: NodeRole::Faulty,
-        nodes: vec!["db1".to_owned()],
+        nodes: vec![NodeId::new("db1")],
         is_online: false,
         ..RemedyStep::new(kind, Risk::Low, text.to_owned())
     };
     let remedies =
         vec![remedy(RemedyKind::Fix, "Free the port."), remedy(RemedyKind::Alternative, "Use another port.")];
     let state = ClusterState {
-        nodes: vec![Node { name: "db1".to_owned(), condition: Condition::Member, ..Node::default() }],
+        nodes: vec![Node { id: NodeId::new("db1"), condition: Condition::Member, ..Node::default() }],
         ..ClusterState::default()
     };
     let plan =
@@ -669,7 +665,7 @@ fn two_unseen_nodes_must_be_where_they_left_before_a_manual_bootstrap() {
 /// The real logs of this loop are not kept, because they show how to crash a server.
 #[test]
 fn only_stable_member_gets_its_quorum_back_after_the_stop_of_a_crash_loop() {
-    let node = |name: &str, condition| Node { name: name.to_owned(), condition, ..Node::default() };
+    let node = |name: &str, condition| Node { id: NodeId::new(name), condition, ..Node::default() };
     let member = Node { depends_on_crashed_peers: true, ..node("db1", Condition::Member) };
     let nodes = vec![member, node("db2", Condition::Joining), node("db3", Condition::Down)];
     let state = ClusterState { nodes, ..ClusterState::default() };
@@ -679,7 +675,7 @@ fn only_stable_member_gets_its_quorum_back_after_the_stop_of_a_crash_loop() {
     };
     let (before, rest) = steps.split_at(steps.iter().position(may_force).expect("a branch with pc.bootstrap"));
     let stopped = before.iter().filter(|step| step.action == Action::Stop).flat_map(|step| &step.nodes);
-    assert_eq!(Vec::from_iter(stopped), ["db2", "db3"]);
+    assert_eq!(Vec::from_iter(stopped.map(NodeId::name)), ["db2", "db3"]);
     assert!(rest[0].check.ends_with("a cluster size of 1") && rest.iter().any(|step| step.action == Action::Start));
 }
 

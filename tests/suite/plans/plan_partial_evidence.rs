@@ -4,11 +4,12 @@
 use std::fs::{self, File};
 
 use galera_rca_plan::{Action, OutlineItem, Plan, Question, Step};
+use galera_rca_text::node_id::NodeId;
 
 use super::plan_safety::{nodes_of, outline, parse, runbook};
 use crate::support::analysis::document_in;
 use crate::support::incidents::incident;
-use crate::support::{Sandbox, repo_root};
+use crate::support::{Sandbox, join_names, repo_root};
 
 /// The files of an incident, which a test can cut and delete.
 struct Evidence(Sandbox);
@@ -46,7 +47,7 @@ impl Evidence {
 }
 
 fn position(steps: &[Step], action: Action, node: &str) -> Option<usize> {
-    steps.iter().position(|step| step.action == action && step.nodes.iter().any(|name| name == node))
+    steps.iter().position(|step| step.action == action && step.nodes.contains(&NodeId::new(node)))
 }
 
 /// Asserts that the plan leads somewhere, and does not start `node` before it has moved its data aside.
@@ -61,11 +62,11 @@ fn assert_data_is_kept(steps: &[Step], node: &str) {
 fn is_asked_in_fix(case: &str, node: &str, question: &Question, action: Action) -> bool {
     let document = document_in(repo_root(), &[incident(case)]);
     let items = document.fix.expect("a FIX").items;
-    let is_protected = |item: &OutlineItem| item.action == action && item.nodes.iter().any(|name| name == node);
+    let is_protected = |item: &OutlineItem| item.action == action && item.nodes.contains(&NodeId::new(node));
     let protected = items.iter().position(is_protected).expect("the action");
     let earlier = items[..protected].iter().flat_map(|item| &item.questions);
     let mut asked = earlier.chain(items[..=protected].iter().flat_map(|item| &item.safeguards));
-    asked.any(|(name, asked)| name == node && asked == question)
+    asked.any(|(id, asked)| *id == NodeId::new(node) && asked == question)
 }
 
 #[test]
@@ -81,7 +82,7 @@ fn no_side_is_recommended_without_the_position_of_the_last_member() {
         let document = document_in(&directory, &Vec::from_iter(logs.iter().map(|log| (*log).to_owned())));
         document.plan.and_then(|mut plan| plan.steps.pop()).expect("a step")
     };
-    assert_eq!(last_step(&["db1.log", "db2.log", "db3.log"]).recommended.as_deref(), Some("db2"));
+    assert_eq!(last_step(&["db1.log", "db2.log", "db3.log"]).recommended, Some(NodeId::new("db2")));
     let request = last_step(&["db1.log", "db3.log"]);
     assert_eq!((request.action, request.recommended, request.offers_continuation), (Action::Collect, None, false));
     assert!(request.branches.iter().any(|branch| branch.text.contains("--without db2")), "{:#?}", request.branches);
@@ -173,7 +174,7 @@ fn a_node_is_queried_before_it_is_stopped_for_a_bootstrap() {
     let steps = runbook("only-the-arbitrator-is-left", &[]);
     let stop = position(&steps, Action::Stop, "nyc1").expect("a stop");
     let forbids = |word: &str, node: &str| {
-        let checks = steps[..stop].iter().filter(|step| step.nodes.iter().any(|name| name == node));
+        let checks = steps[..stop].iter().filter(|step| step.nodes.contains(&NodeId::new(node)));
         checks.flat_map(|step| &step.postcondition).any(|check| check.forbidden_words.iter().any(|other| other == word))
     };
     assert!(forbids("Primary", "nyc1") && forbids("active", "fra2"), "{steps:#?}");
@@ -186,7 +187,7 @@ fn nodes_that_are_ahead_are_stopped_before_their_link_is_repaired() {
     assert_eq!(outline(&runbook(case, &[]))[..3], ["Stop fra1", "Stop fra2", "Fix"]);
     let items = document_in(repo_root(), &[incident(case)]).fix.expect("a FIX").items;
     let first_change = items.iter().find(|item| item.action.is_change()).expect("a change");
-    assert_eq!((first_change.action, first_change.nodes.join(" ")), (Action::Stop, "fra1 fra2".to_owned()));
+    assert_eq!((first_change.action, join_names(&first_change.nodes, " ")), (Action::Stop, "fra1 fra2".to_owned()));
 }
 
 #[test]

@@ -8,10 +8,11 @@ use galera_rca_plan::host::Host;
 use galera_rca_plan::state::{Condition, EvidenceGap, KeepBasis, Node, Origin, Side, UniqueData};
 use galera_rca_plan::{Action, ClusterState, NodeRole, OperatorChoices, Plan, Repairs, Step, plan, safety};
 use galera_rca_rules::command::platform::{Platform, Supervisor};
+use galera_rca_text::node_id::NodeId;
 
 use crate::support::incidents::incident;
 use crate::support::tmux::collapse_whitespace;
-use crate::support::{Sandbox, read_sample};
+use crate::support::{Sandbox, join_names, read_sample};
 
 pub(super) fn parse(stdout: &[u8]) -> Vec<Step> {
     let plans: Vec<Plan> = serde_json::from_slice(stdout).expect("a list of plans");
@@ -31,11 +32,13 @@ pub(super) fn is_table_comparison(step: &Step) -> bool {
 pub(super) fn outline(steps: &[Step]) -> Vec<String> {
     let steps = Vec::from_iter(steps.iter().filter(|step| !is_table_comparison(step)));
     let listed = steps.iter().enumerate().filter(|(index, step)| step.action.is_change() || index + 1 == steps.len());
-    listed.map(|(_, step)| format!("{:?} {}", step.action, step.nodes.join(", ")).trim_end().to_owned()).collect()
+    listed
+        .map(|(_, step)| format!("{:?} {}", step.action, join_names(&step.nodes, ", ")).trim_end().to_owned())
+        .collect()
 }
 
 pub(super) fn nodes_of(steps: &[Step], action: Action) -> Vec<&str> {
-    steps.iter().filter(|step| step.action == action).flat_map(|step| &step.nodes).map(String::as_str).collect()
+    steps.iter().filter(|step| step.action == action).flat_map(|step| &step.nodes).map(NodeId::name).collect()
 }
 
 /// Returns whether the plan ends with a decision that offers `option`.
@@ -56,7 +59,7 @@ pub(super) fn fix(case: &str) -> String {
 fn a_standalone_node_is_saved_and_the_members_are_left_alone() {
     let steps = runbook("standalone-node-chosen-as-donor", &[]);
     let mut changed = steps.iter().filter(|step| step.action.is_change()).flat_map(|step| &step.nodes);
-    assert!(changed.all(|node| node == "db3"), "{:#?}", outline(&steps));
+    assert!(changed.all(|node| *node == "db3"), "{:#?}", outline(&steps));
     assert_eq!([nodes_of(&steps, Action::Dump), nodes_of(&steps, Action::MoveDataAside)], [["db3"], ["db3"]]);
 }
 
@@ -222,7 +225,7 @@ fn the_directory_of_the_state_file_is_not_taken_for_the_data() {
 
 /// Returns a node whose condition a probe has shown.
 fn node(name: &str, condition: Condition) -> Node {
-    Node { name: name.to_owned(), condition, is_observed: true, ..Node::default() }
+    Node { id: NodeId::new(name), condition, is_observed: true, ..Node::default() }
 }
 
 fn diverged(name: &str, condition: Condition, is_contested: bool) -> Node {
@@ -241,7 +244,7 @@ fn first_unsafe_step(state: &ClusterState, actions: &[(Action, &str)]) -> Option
         plan(&any_state, &Repairs::none(&any_state)).and_then(|plan| plan.steps.last().cloned()).expect("a step");
     let to_step = |(action, name): &(Action, &str)| {
         let question = model.question.clone().filter(|_| matches!(action, Action::Start | Action::Restart));
-        Step { action: *action, nodes: vec![(*name).to_owned()], question, ..model.clone() }
+        Step { action: *action, nodes: vec![NodeId::new(name)], question, ..model.clone() }
     };
     safety::check(state, &actions.iter().map(to_step).collect::<Vec<_>>()).err().map(|violation| violation.index)
 }
@@ -269,7 +272,7 @@ fn the_safety_check_enforces_each_rule() {
     }
     assert_eq!(first_unsafe_step(&healthy, &[(Restart, "db1"), (Restart, "db2"), (Start, "db3")]), None);
     assert_eq!(first_unsafe_step(&healthy, &[(Bootstrap, "db3")]), Some(0));
-    healthy.choices.keep = Some("db3".to_owned());
+    healthy.choices.keep = Some(NodeId::new("db3"));
     let from_db3 =
         [(Stop, "db1"), (Stop, "db2"), (Bootstrap, "db3"), (MoveDataAside, "db1"), (Start, "db1"), (Start, "db2")];
     assert_eq!(first_unsafe_step(&healthy, &from_db3), Some(5), "db2 may be ahead of the bootstrap");
@@ -277,12 +280,12 @@ fn the_safety_check_enforces_each_rule() {
     let mut split = cluster(diverged("db3", Member, true));
     let rebuild = [(Stop, "db3"), (MoveDataAside, "db3"), (Start, "db3")];
     assert_eq!(first_unsafe_step(&split, &rebuild), Some(1));
-    split.choices.keep = Some("db1".to_owned());
+    split.choices.keep = Some(NodeId::new("db1"));
     assert_eq!(first_unsafe_step(&split, &rebuild), None);
     assert_eq!(first_unsafe_step(&split, &[(Restart, "db2")]), Some(0), "db3 could become its donor");
 
     let mut stale = cluster(node("db3", Down));
-    stale.gaps.push(EvidenceGap::StaleLog { node: "db3".to_owned() });
+    stale.gaps.push(EvidenceGap::StaleLog { node: NodeId::new("db3") });
     assert_eq!(first_unsafe_step(&stale, &[(Inspect, "db3"), (Fix, "db3")]), Some(1));
 
     let platform = Platform { supervisor: Supervisor::Kubernetes, ..Platform::default() };
@@ -304,7 +307,7 @@ fn a_node_without_current_evidence_is_neither_stopped_nor_started_unchecked() {
 #[test]
 fn only_the_choice_of_an_operator_allows_the_stop_of_the_last_member() {
     let nodes = vec![node("db1", Condition::Member), diverged("db2", Condition::Down, true)];
-    let choices = OperatorChoices { keep: Some("db2".to_owned()), ..OperatorChoices::default() };
+    let choices = OperatorChoices { keep: Some(NodeId::new("db2")), ..OperatorChoices::default() };
     for (keep_basis, violation) in
         [(KeepBasis::Chosen, None), (KeepBasis::Recommended, Some(1)), (KeepBasis::Inferred, Some(1))]
     {
@@ -324,7 +327,7 @@ fn an_arbitrator_counts_for_a_bootstrap_and_for_new_tls_files() {
     let cluster = |first| ClusterState {
         nodes: vec![node("db1", first), node("db2", Condition::Down)],
         arbitrators: vec![node("garb", Condition::Member)],
-        bootstrap: Some("db1".to_owned()),
+        bootstrap: Some(NodeId::new("db1")),
         ..ClusterState::default()
     };
     assert_eq!(first_unsafe_step(&cluster(Condition::Down), &[(Bootstrap, "db1")]), Some(0));

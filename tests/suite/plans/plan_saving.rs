@@ -14,6 +14,7 @@ use galera_rca_plan::procedure::without_evidence;
 use galera_rca_plan::state::{Condition, Node, Origin, Side, UniqueData};
 use galera_rca_plan::{Action, ClusterState, Plan, Precondition, Repairs, Step, plan, safety};
 use galera_rca_rules::tables::{Procedure, procedures};
+use galera_rca_text::node_id::NodeId;
 use regex::Regex;
 
 use super::plan_safety::{is_table_comparison, nodes_of, outline, parse, runbook};
@@ -416,7 +417,7 @@ fn a_transfer_that_makes_progress_is_stopped_only_if_it_cannot_fit() {
         let runs = ServerRuns { failed_starts: 5, ..ServerRuns::default() };
         let joiner = Node { transfer, runs, ..node("db2", Condition::Joining) };
         let state = ClusterState { nodes: vec![node("db1", Condition::Member), joiner], ..ClusterState::default() };
-        let fault = OpenFault { is_failure: true, nodes: vec!["db2".to_owned()], ..OpenFault::default() };
+        let fault = OpenFault { is_failure: true, nodes: vec![NodeId::new("db2")], ..OpenFault::default() };
         let steps = plan(&state, &Repairs::new(&state, vec![fault])).expect("a plan").steps;
         !nodes_of(&steps, Action::Stop).is_empty()
     };
@@ -467,7 +468,7 @@ fn a_bootstrap_setting_in_an_option_file_is_removed_before_the_start() {
 }
 
 fn node(name: &str, condition: Condition) -> Node {
-    Node { name: name.to_owned(), condition, ..Node::default() }
+    Node { id: NodeId::new(name), condition, ..Node::default() }
 }
 
 #[test]

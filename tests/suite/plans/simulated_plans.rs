@@ -14,6 +14,7 @@ use galera_rca_model::cluster::live::{LiveFact, LiveObservation, StatusReport};
 use galera_rca_model::state::OperationalState;
 use galera_rca_plan::OperatorChoices;
 use galera_rca_session::Session;
+use galera_rca_text::node_id::NodeId;
 
 use crate::support::analysis::scanner;
 use crate::support::simulator::history::{Evidence, History};
@@ -73,13 +74,13 @@ impl Trial<'_> {
     }
 
     /// Returns the node to keep: the recommended one, or else the one with the highest seqno.
-    fn choose(&self, cluster: &SimulatedCluster, document: &Document) -> String {
+    fn choose(&self, cluster: &SimulatedCluster, document: &Document) -> NodeId {
         let highest = (0..cluster.servers.len()).max_by_key(|&node| cluster.servers[node].data.len());
-        recommended_node(document).cloned().unwrap_or_else(|| SimulatedCluster::name(highest.unwrap_or_default()))
+        recommended_node(document).cloned().unwrap_or_else(|| SimulatedCluster::id(highest.unwrap_or_default()))
     }
 
     fn continue_without(&mut self, mut operator: Operator, node: usize) {
-        let choices = OperatorChoices { without: vec![SimulatedCluster::name(node)], ..OperatorChoices::default() };
+        let choices = OperatorChoices { without: vec![SimulatedCluster::id(node)], ..OperatorChoices::default() };
         let document = self.analyze(&operator.cluster, &choices);
         operator.give_up(node);
         self.follow(&mut operator, &document);
@@ -137,7 +138,7 @@ fn false_statements(cluster: &SimulatedCluster, document: &Document) -> Vec<Stri
     truth.contradictions(document)
 }
 
-fn recommended_node(document: &Document) -> Option<&String> {
+fn recommended_node(document: &Document) -> Option<&NodeId> {
     document.plan.as_ref()?.steps.last()?.recommended.as_ref()
 }
 

@@ -14,6 +14,7 @@ use std::sync::LazyLock;
 use chrono::{NaiveDateTime, TimeDelta};
 use galera_rca_document::{Diagnosis, Document, Verdict};
 use galera_rca_rules::schema::Severity;
+use galera_rca_text::node_id::NodeId;
 use regex::{Captures, Regex};
 
 use super::{Checkpoint, Fault, FaultKind, Recording, TrueState};
@@ -115,7 +116,7 @@ fn move_into_past(text: &str, offset: TimeDelta) -> String {
 fn find_misses(recording: &Recording, checkpoint: &Checkpoint, document: &Document) -> Vec<String> {
     let mut misses = Vec::new();
     for (node, truth) in &checkpoint.states {
-        let status = document.now.iter().find(|status| status.node == *node);
+        let status = document.now.iter().find(|status| status.node == NodeId::new(node));
         let reported = status.map_or("unknown", |status| status.state.as_str());
         if !accepted_states(*truth).contains(&reported) {
             misses.push(format!("state: {node} is {truth}, but is reported as {reported}"));
@@ -170,7 +171,7 @@ fn reports(diagnosis: &Diagnosis, fault: &Fault, checkpoint: &Checkpoint) -> boo
     has_rule_and_node_of(diagnosis, fault)
         && !diagnosis.is_resolved()
         && !is_earlier_occurrence
-        && !diagnosis.nodes().any(is_healthy)
+        && !diagnosis.nodes().map(NodeId::name).any(is_healthy)
 }
 
 fn ended_before(diagnosis: &Diagnosis, time: NaiveDateTime) -> bool {
@@ -178,7 +179,7 @@ fn ended_before(diagnosis: &Diagnosis, time: NaiveDateTime) -> bool {
 }
 
 fn has_rule_and_node_of(diagnosis: &Diagnosis, fault: &Fault) -> bool {
-    accepted_rules(fault.kind).contains(&diagnosis.rule.as_str()) && diagnosis.node.contains(&fault.node)
+    accepted_rules(fault.kind).contains(&diagnosis.rule.as_str()) && diagnosis.node.contains(&NodeId::new(&fault.node))
 }
 
 /// Returns the values of `now[].state` that are correct for a node.

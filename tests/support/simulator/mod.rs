@@ -11,6 +11,7 @@ pub(crate) mod operator;
 use std::collections::{BTreeMap, BTreeSet};
 
 use chrono::{NaiveDateTime, TimeDelta};
+use galera_rca_text::node_id::NodeId;
 
 /// The state UUID of the simulated cluster.
 pub(crate) const CLUSTER_UUID: &str = "ab4561a0-e7d9-11f1-b1f2-4f1a549f113b";
@@ -205,6 +206,11 @@ impl SimulatedCluster {
     /// Returns the node name for a member index: `db1`, `db2`, and so on, or `garb` for the arbitrator.
     pub(crate) fn name(index: usize) -> String {
         if index == ARBITRATOR { "garb".to_owned() } else { format!("db{}", index + 1) }
+    }
+
+    /// Returns the id by which plans and documents refer to a member.
+    pub(crate) fn id(index: usize) -> NodeId {
+        NodeId::new(&Self::name(index))
     }
 
     /// Returns the indexes of the data nodes, followed by that of the arbitrator if there is one.

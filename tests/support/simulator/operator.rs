@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 
 use galera_rca_plan::{Action, FixOutline, NodeRole, Plan, Precondition, Question, Step, Subject};
+use galera_rca_text::node_id::NodeId;
 
 use super::{ARBITRATOR, CLUSTER_UUID, ReplicatedEvent, ServerState, SimulatedCluster, Transfer};
 
@@ -94,10 +95,10 @@ impl Operator {
     }
 
     /// Notes the node whose data a new plan recommends, if any.
-    pub(crate) fn note_recommendation(&mut self, name: Option<&String>) {
+    pub(crate) fn note_recommendation(&mut self, recommended: Option<&NodeId>) {
         self.newer_writes.clear();
         let nodes = 0..self.cluster.servers.len();
-        let Some(kept) = nodes.clone().find(|&node| Some(&SimulatedCluster::name(node)) == name) else { return };
+        let Some(kept) = nodes.clone().find(|&node| Some(&SimulatedCluster::id(node)) == recommended) else { return };
         let own = self.cluster.writes(kept);
         let later_copies = nodes.map(|node| self.cluster.writes(node)).filter(|other| other.is_superset(&own));
         self.newer_writes = later_copies.flatten().filter(|write| !self.saved.contains(write)).collect();
@@ -115,8 +116,8 @@ impl Operator {
     /// Follows the numbered steps of FIX alone. It has no branches, so the first failure ends it.
     pub(crate) fn follow_outline(&mut self, fix: &FixOutline) {
         'items: for item in fix.items.iter().filter(|item| item.number > 0) {
-            for (name, question) in &item.safeguards {
-                let nodes = self.targets(Action::Inspect, std::slice::from_ref(name));
+            for (node, question) in &item.safeguards {
+                let nodes = self.targets(Action::Inspect, std::slice::from_ref(node));
                 if !nodes.into_iter().all(|index| self.answer(question, index)) {
                     break 'items;
                 }
@@ -131,7 +132,7 @@ impl Operator {
                     Action::Bootstrap => self.act(Action::MarkSafe, Precondition::None, index),
                     _ => true,
                 };
-                let mut questions = item.questions.iter().filter(|(name, _)| *name == SimulatedCluster::name(index));
+                let mut questions = item.questions.iter().filter(|(node, _)| *node == SimulatedCluster::id(index));
                 let is_done = preparation && self.act(item.action, item.precondition, index);
                 if !is_done || !questions.all(|(_, question)| self.answer(question, index)) {
                     break 'items;
@@ -178,13 +179,13 @@ impl Operator {
     }
 
     /// Returns the members on which a step is done. A bootstrap without nodes is for the highest printed position.
-    fn targets(&mut self, action: Action, names: &[String]) -> Vec<usize> {
-        if names.is_empty() && matches!(action, Action::MarkSafe | Action::Bootstrap) {
+    fn targets(&mut self, action: Action, nodes: &[NodeId]) -> Vec<usize> {
+        if nodes.is_empty() && matches!(action, Action::MarkSafe | Action::Bootstrap) {
             self.highest = self.printed.iter().copied().max_by_key(|&node| self.cluster.servers[node].data.len());
             return Vec::from_iter(self.highest);
         }
         let mut targets = self.cluster.members();
-        targets.retain(|&index| names.contains(&SimulatedCluster::name(index)));
+        targets.retain(|&index| nodes.contains(&SimulatedCluster::id(index)));
         targets.retain(|&index| action != Action::Start || Some(index) != self.highest);
         targets
     }

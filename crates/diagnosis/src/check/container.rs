@@ -15,6 +15,7 @@ use galera_rca_node::container::{
 };
 
 use super::{CheckFinding, NodeConfig};
+use galera_rca_text::node_id::NodeId;
 use galera_rca_text::printable::sanitize;
 use galera_rca_text::prose::format_name_list;
 
@@ -52,7 +53,7 @@ fn finding_for<'a>(
             finding = finding.with_evidence(&line.input, line.line, &line.text);
         }
     }
-    finding.node = names.iter().copied().collect();
+    finding.node = names.iter().copied().map(NodeId::new).collect();
     (!names.is_empty()).then(|| finding.with_text("nodes", format_name_list(&names)))
 }
 
@@ -266,7 +267,7 @@ fn shared_volume<'a>(volume: &str, users: &[(Member<'a>, &'a Mount)]) -> Option<
 
     if !sharing.iter().all(|member| member.is_in_service()) {
         let out_of_service = sharing.iter().filter(|member| !member.is_in_service());
-        finding.node = out_of_service.map(|member| member.node.name).collect();
+        finding.node = out_of_service.map(|member| member.node.id()).collect();
     }
     Some(finding.with_text("volume", volume))
 }

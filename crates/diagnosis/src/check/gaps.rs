@@ -9,6 +9,7 @@ use galera_rca_node::gaps::{
     POD_NOT_CREATED, SERVER_STOPPED, UNREACHABLE_PREFIX,
 };
 use galera_rca_readiness::NodeConfig;
+use galera_rca_text::node_id::NodeId;
 
 use super::CheckFinding;
 use crate::write::history::log_position;
@@ -86,7 +87,7 @@ pub(super) fn frozen_servers(
         }
     }
     for finding in &mut findings {
-        let host = nodes.iter().find(|node| finding.node.contains(&node.name)).map(|node| &node.host);
+        let host = nodes.iter().find(|node| finding.node.contains(&NodeId::new(&node.name))).map(|node| &node.host);
         if let Some(line) = host.and_then(|host| host.frozen_file_system()) {
             *finding = CheckFinding { node: finding.node.clone(), ..CheckFinding::new("file-system-frozen", "") }
                 .with_line(line);

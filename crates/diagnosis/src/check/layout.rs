@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use galera_rca_model::layout::{DEFAULT_WEIGHT, Layout, Voter};
 
 use super::{CheckFinding, NodeConfig};
+use galera_rca_text::node_id::NodeId;
 use galera_rca_text::prose::format_name_list;
 
 /// Returns a finding for each node with a decisive weight, and for the segments that the others cannot do without.
@@ -22,7 +23,7 @@ pub(crate) fn findings(nodes: &[NodeConfig], arbitrators: usize) -> Vec<CheckFin
 
     let mut findings = Vec::new();
     for finding in node_findings(&layout).into_iter().chain(segment_finding(&layout)) {
-        let decisive = nodes.iter().filter(|node| finding.node.contains(&node.name));
+        let decisive = nodes.iter().filter(|node| finding.node.contains(&NodeId::new(&node.name)));
         let settings: Vec<_> = decisive.filter_map(|node| node.provider_options_setting()).collect();
         let finding = finding.with_settings(settings).with_text("total", layout.total_weight());
         findings.push(finding.with_text("unknown", describe_unknown(unknown_count)));

@@ -34,6 +34,7 @@ use galera_rca_model::cluster::failed_operation::FailedOperation;
 use galera_rca_readiness::Readiness;
 pub(crate) use galera_rca_readiness::{CheckFinding, NodeConfig};
 use galera_rca_rules::command::platform::Platform;
+use galera_rca_text::node_id::NodeId;
 use stall::StallAnalysis;
 pub(crate) use text::to_finding;
 
@@ -42,8 +43,8 @@ use crate::finding::Finding;
 /// The checks of all nodes. It owns the data that their findings borrow.
 pub(crate) struct NodeChecks<'a> {
     nodes: &'a NodeEvidence<'a>,
-    /// The platform of each node by its name, if any node is a container or pod.
-    platforms: BTreeMap<String, Platform>,
+    /// The platform of each node, if any node is a container or pod.
+    platforms: BTreeMap<NodeId, Platform>,
     stalls: StallAnalysis<'a>,
     comparison: Comparison,
 }
@@ -57,7 +58,7 @@ pub(crate) struct CheckedFindings<'a> {
 
 impl<'a> NodeChecks<'a> {
     /// Evaluates the stall rules, and compares the catalogs. `keep` is the node whose data the user has chosen.
-    pub(crate) fn new(nodes: &'a NodeEvidence<'a>, model: &ClusterModel<'_>, keep: Option<&str>) -> Self {
+    pub(crate) fn new(nodes: &'a NodeEvidence<'a>, model: &ClusterModel<'_>, keep: Option<&NodeId>) -> Self {
         let platforms = nodes.files.container_platforms(model.logs(), &nodes.statuses.snapshots);
         let stalls = StallAnalysis::new(nodes.files, &nodes.samples, platforms.clone());
 

@@ -48,6 +48,7 @@ use galera_rca_readiness::corrections::build_patch;
 use galera_rca_readiness::tls::{self, CollectedTls, TlsEvidence, TlsFile, TlsFileSet, TrustTable, ValidityWindow};
 pub use galera_rca_readiness::{HostEnv, NodeOptionFiles};
 use galera_rca_readiness::{Readiness, backup_filter, cluster, joining, volumes, with_hidden_obstacles};
+use galera_rca_text::node_id::NodeId;
 
 /// A host about which nothing is known.
 pub struct UnknownHost;
@@ -361,8 +362,8 @@ impl NodeFiles {
         })
     }
 
-    /// Returns the platform of each node by its name, or nothing if all nodes are hosts.
-    pub(crate) fn container_platforms(&self, logs: &[Log], snapshots: &[StatusSnapshot]) -> BTreeMap<String, Platform> {
+    /// Returns the platform of each node, or nothing if all nodes are hosts.
+    pub(crate) fn container_platforms(&self, logs: &[Log], snapshots: &[StatusSnapshot]) -> BTreeMap<NodeId, Platform> {
         let mut containers = Vec::from_iter(self.containers());
         for (status, container) in self.statuses.iter().zip(&self.queried_containers) {
             containers.extend(status.node.as_deref().zip(container.as_ref()));

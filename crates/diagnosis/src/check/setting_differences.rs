@@ -9,6 +9,7 @@ use galera_rca_node::catalog::{Catalog, Fact};
 use galera_rca_node::configuration::ServerSetting;
 use galera_rca_readiness::repair::{Change, Repair};
 use galera_rca_rules::tables::{EqualSetting, SettingClass, SettingEffect, TakesEffect, settings};
+use galera_rca_text::node_id::NodeId;
 use galera_rca_text::printable::sanitize;
 use galera_rca_text::prose::format_name_list;
 
@@ -454,7 +455,7 @@ impl Difference {
     /// Returns the change to the nodes with a wrong value.
     pub(crate) fn repair(&self) -> Repair {
         let wrong = self.wrong();
-        let nodes = wrong.iter().map(|value| sanitize(&value.node)).collect();
+        let nodes = wrong.iter().map(|value| NodeId::new(&value.node)).collect();
         Repair { nodes, change: self.correction(&wrong), takes_effect: TakesEffect::AtNextStart }
     }
 

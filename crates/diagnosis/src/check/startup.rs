@@ -13,10 +13,11 @@ use galera_rca_rules::tables::{ConfigCheck, StartupOutcome, config_check};
 use super::{CheckFinding, NodeConfig};
 use crate::write::commands::checks::Placeholders;
 use galera_rca_readiness::configuration::options::join_series;
+use galera_rca_text::node_id::NodeId;
 
-/// The forecast for one node, before it is put into words. Nothing in it is escaped.
+/// The forecast for one node, before it is put into words. Only the node is escaped.
 struct Decision<'a> {
-    node: &'a str,
+    node: NodeId,
     verdict: Verdict,
     /// The finding that determines the verdict, and its check.
     reason: Option<(&'a CheckFinding, &'static ConfigCheck)>,
@@ -53,7 +54,7 @@ enum Unchecked {
 pub(crate) fn forecast(node: &NodeConfig, nodes: &[NodeConfig], findings: &[CheckFinding]) -> Option<StartupForecast> {
     let decision = decide(node, nodes, findings)?;
     Some(StartupForecast {
-        node: printable(decision.node.as_bytes()),
+        node: decision.node.clone(),
         outcome: decision.verdict.outcome(),
         rule: decision.reason.map(|(finding, _)| finding.check_id.to_owned()),
         summary: write_summary(&decision),
@@ -88,7 +89,7 @@ fn decide<'a>(node: &'a NodeConfig, nodes: &[NodeConfig], findings: &'a [CheckFi
     } else {
         Unchecked::HostAndIncludedFiles
     };
-    Some(Decision { node: &node.name, verdict, reason, series, tables, unchecked })
+    Some(Decision { node: NodeId::new(&node.name), verdict, reason, series, tables, unchecked })
 }
 
 /// Returns the worst outcome for `node`, and the first finding that leads to it. Among findings with the same outcome,
@@ -109,9 +110,10 @@ fn worst_outcome<'a>(node: &NodeConfig, findings: &'a [CheckFinding]) -> (Startu
 
 /// Returns the outcome that `finding` has for `node`, or `None` if it does not affect the start of that node.
 fn outcome_for(node: &NodeConfig, finding: &CheckFinding) -> Option<StartupOutcome> {
+    let id = NodeId::new(&node.name);
     match finding.startup_outcome() {
-        Some(outcome) if finding.node.contains(&node.name) => Some(outcome),
-        _ => finding.keeps_out.contains(&node.name).then_some(StartupOutcome::DoesNotJoin),
+        Some(outcome) if finding.node.contains(&id) => Some(outcome),
+        _ => finding.keeps_out.contains(&id).then_some(StartupOutcome::DoesNotJoin),
     }
 }
 
@@ -131,8 +133,7 @@ impl Verdict {
 
 /// Writes the verdict, followed by its reason.
 fn write_summary(decision: &Decision<'_>) -> String {
-    let name = printable(decision.node.as_bytes());
-    let name = if name == "this node" { "This node" } else { &name };
+    let name = if decision.node == "this node" { "This node" } else { decision.node.name() };
 
     let verdict = match decision.verdict {
         Verdict::NoObstacleFound => format!("{name}: found no obstacle to its start, connection or state transfer"),

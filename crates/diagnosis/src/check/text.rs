@@ -15,6 +15,7 @@ use crate::write::commands::checks::{CommandTarget, Placeholders, TargetNode};
 use crate::write::diagnosis::{DiagnosisTemplate, MAX_EVIDENCE_LINES, build_diagnosis};
 use galera_rca_readiness::CitedFileLine;
 use galera_rca_readiness::finding::fix_text;
+use galera_rca_text::node_id::NodeId;
 
 /// Returns the finding for the pipeline, or `None` if the check ID is unknown. A test ensures that none is.
 pub(crate) fn to_finding(values: CheckFinding, source: Source) -> Option<Finding<'static>> {
@@ -22,7 +23,7 @@ pub(crate) fn to_finding(values: CheckFinding, source: Source) -> Option<Finding
     let lines = values.first_error.iter().map(|(line, _)| line).chain(&values.evidence);
     let observed = ObservedFault {
         confidence: check.confidence,
-        node: Some(values.node.escaped()),
+        node: Some(values.node.clone()),
         observed_by: values.command_target(RunOn::This).nodes,
         count: 1,
         evidence: lines.take(MAX_EVIDENCE_LINES).map(|line| to_evidence(&values, line)).collect(),
@@ -108,16 +109,15 @@ impl Placeholders for CheckFinding {
     }
 
     fn command_target(&self, on: RunOn) -> CommandTarget {
-        let words = if on == RunOn::This { self.node.escaped().to_string() } else { run_on_label(on).to_owned() };
-        let nodes = self.node.iter().filter(|_| on == RunOn::This).map(escape).collect();
-        let mut names = Vec::from_iter(self.node.iter().filter(|_| on != RunOn::Peer));
+        let words = if on == RunOn::This { self.node.to_string() } else { run_on_label(on).to_owned() };
+        let nodes = self.node.iter().filter(|_| on == RunOn::This).cloned().collect();
+        let mut targets = Vec::from_iter(self.node.iter().filter(|_| on != RunOn::Peer));
         if !matches!(on, RunOn::This | RunOn::Client) {
-            let all = self.containers.keys().map(String::as_str);
-            names.extend(all.filter(|name| self.node.iter().all(|own| own != *name)));
+            targets.extend(self.containers.keys().filter(|node| !self.node.contains(node)));
         }
-        let target = |name: &str| TargetNode { name: escape(name), log: None, platform: self.platform_of(name) };
-        let primary = target(names.first().copied().unwrap_or_default());
-        let others = names.into_iter().skip(1).filter(|_| !self.containers.is_empty() && on != RunOn::Client);
+        let target = |id: &NodeId| TargetNode { id: id.clone(), log: None, platform: self.platform_of(id) };
+        let primary = target(targets.first().copied().unwrap_or(&NodeId::default()));
+        let others = targets.into_iter().skip(1).filter(|_| !self.containers.is_empty() && on != RunOn::Client);
         CommandTarget { description: words, nodes, primary, others: others.map(target).collect(), has_all_logs: false }
     }
 
@@ -125,7 +125,7 @@ impl Placeholders for CheckFinding {
         if self.containers.is_empty() {
             return Platform::default();
         }
-        self.platform_of(self.node.iter().next().unwrap_or_default())
+        self.platform_of(self.node.iter().next().unwrap_or(&NodeId::default()))
     }
 }
 
@@ -133,7 +133,7 @@ fn to_evidence(finding: &CheckFinding, cited: &CitedFileLine) -> Evidence {
     Evidence {
         input: escape(&cited.input),
         line: cited.line,
-        node: finding.node.escaped().to_string(),
+        node: NodeId::new(&finding.node.to_string()),
         time: None,
         text: escape(&cited.text),
         role: EvidenceRole::Decisive,

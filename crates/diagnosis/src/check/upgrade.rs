@@ -17,6 +17,7 @@ use galera_rca_rules::tables::{Release, UpgradeObstacle, releases, variable_note
 
 use super::{CheckFinding, NodeConfig};
 use galera_rca_readiness::configuration::options;
+use galera_rca_text::node_id::NodeId;
 
 /// What the inputs show about one node before the upgrade.
 #[derive(Default)]
@@ -75,7 +76,7 @@ pub fn findings(
                 .find(|existing| (existing.check_id, &existing.values) == (finding.check_id, &finding.values))
             {
                 Some(existing) => {
-                    existing.node.push(name);
+                    existing.node.push(NodeId::new(name));
                     existing.evidence.extend(finding.evidence);
                 }
                 None => merged.push(finding),

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use chrono::NaiveDateTime;
 use galera_rca_document::Source;
 use galera_rca_document::data::{DataAnswer, DataReport};
-use galera_rca_document::node_names::NodeNames;
+use galera_rca_document::node_id::{NodeId, NodeList};
 use galera_rca_document::node_status::NodeStatus;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{
@@ -179,8 +179,9 @@ fn replace_refuted_repairs(diagnosis: &mut Diagnosis, configurations: &[NodeConf
     let nodes = &diagnosis.node;
     for remedy in diagnosis.remedy.iter_mut().filter(|remedy| remedy.repair.is_none()) {
         let Some((option, value)) = remedy.sets.clone() else { continue };
-        let has_value =
-            |node| configurations.iter().any(|files| files.name == node && files.has_value(&option, &value));
+        let has_value = |node: &NodeId| {
+            configurations.iter().any(|files| NodeId::new(&files.name) == *node && files.has_value(&option, &value))
+        };
         if !nodes.iter().all(has_value) {
             continue;
         }
@@ -425,12 +426,12 @@ fn undecided_condition(fault: &Fault<'_>) -> Option<UndecidedCondition> {
 fn write_confirmations(
     diagnosis: &mut Diagnosis,
     confirmations: Vec<Finding<'_>>,
-    adopted_nodes: Option<NodeNames>,
+    adopted_nodes: Option<NodeList>,
 ) -> Vec<Diagnosis> {
     let is_failure = diagnosis.effect.is_some();
     let is_proof = |check: &Finding<'_>| check.source == Source::Check && is_failure;
 
-    let is_confirmed_on = |node: &str| confirmations.iter().any(|check| check.nodes().any(|own| own == node));
+    let is_confirmed_on = |node: &NodeId| confirmations.iter().any(|check| check.nodes().any(|own| own == node));
     let are_all_obstacles = confirmations.iter().all(|check| is_proof(check) && check.scope.obstacle.is_some());
     let is_only_one = confirmations.len() == 1 && diagnosis.nodes().count() == 1;
     let has_obstacle_on_each_node = are_all_obstacles && (is_only_one || diagnosis.nodes().all(is_confirmed_on));
@@ -470,14 +471,15 @@ fn add_symptom(diagnosis: &mut Diagnosis, symptom: Diagnosis) {
 }
 
 /// Replaces what a log rule has concluded by the first of `checks` that is an error. All `nodes` fail that check.
-fn adopt_cause(diagnosis: &mut Diagnosis, checks: &mut [Diagnosis], nodes: NodeNames) {
+fn adopt_cause(diagnosis: &mut Diagnosis, checks: &mut [Diagnosis], nodes: NodeList) {
     checks.sort_by_key(|check| check.severity < Severity::Error);
     let Some(first) = checks.first().cloned() else { return };
     let others = Vec::from_iter(nodes.iter().filter(|node| !first.node.contains(node)));
-    let also_on = if others.is_empty() { String::new() } else { format!(" (also on {})", others.join(", ")) };
+    let listed = NodeList::from_iter(others.iter().copied());
+    let also_on = if others.is_empty() { String::new() } else { format!(" (also on {listed})") };
     (diagnosis.title, diagnosis.why) = (first.title + &also_on, first.why);
     diagnosis.replace_cause(first.cause);
-    if others.iter().any(|node| !diagnosis.cause.contains(node)) {
+    if others.iter().any(|node| !diagnosis.cause.contains(node.name())) {
         diagnosis.cause += &format!(" The same fault is on {}.", format_name_list(&others));
     }
     (diagnosis.impact, diagnosis.verify, diagnosis.maturity) = (first.impact, first.verify, first.maturity);

@@ -7,7 +7,7 @@
 use std::collections::BTreeSet;
 
 use galera_rca_document::check::CheckSpec;
-use galera_rca_document::node_names::NodeNames;
+use galera_rca_document::node_id::{NodeId, NodeList};
 use galera_rca_document::{CheckOutcome, CheckResult, DecidedAlternative, Diagnosis, RemedyStep, Source};
 use galera_rca_readiness::Readiness;
 use galera_rca_readiness::conditions::{BoundCondition, Circumstances, Decision, ExaminedNode, ServerState};
@@ -25,7 +25,7 @@ const CONFIRMED_CONFIDENCE: f64 = 0.99;
 /// The facts about all nodes.
 struct Facts<'a> {
     nodes: Vec<&'a ExaminedNode>,
-    members: BTreeSet<String>,
+    members: BTreeSet<NodeId>,
     readiness: &'a Readiness,
     /// Whether `verify` has asked, so that an undecided condition is reported too.
     is_requested: bool,
@@ -164,8 +164,8 @@ impl Facts<'_> {
         Some(to_outcome(result, sanitize(&clause)))
     }
 
-    fn examined(&self, names: &[String]) -> Vec<&ExaminedNode> {
-        names.iter().filter_map(|name| self.nodes.iter().copied().find(|node| sanitize(node.name()) == *name)).collect()
+    fn examined(&self, ids: &[NodeId]) -> Vec<&ExaminedNode> {
+        ids.iter().filter_map(|id| self.nodes.iter().copied().find(|node| NodeId::new(node.name()) == *id)).collect()
     }
 
     fn decide(
@@ -186,13 +186,13 @@ impl Facts<'_> {
     }
 
     /// Returns the nodes on which the condition of a check is unmet.
-    fn nodes_at_fault(&self, spec: &CheckSpec, finding: &Finding<'_>) -> NodeNames {
+    fn nodes_at_fault(&self, spec: &CheckSpec, finding: &Finding<'_>) -> NodeList {
         let mut nodes = self.examined(&target_nodes(spec, &finding.observed.observed_by, &self.members));
         nodes.retain(|node| {
             let decision = spec.condition.as_ref().map(|condition| self.decide(condition, &[node], false, finding));
             matches!(decision, Some(Decision::Unmet(_)))
         });
-        nodes.into_iter().map(|node| sanitize(node.name())).collect()
+        nodes.into_iter().map(|node| NodeId::new(node.name())).collect()
     }
 }
 

@@ -23,6 +23,7 @@ use galera_rca_plan::state::Node;
 
 use crate::write::history::log_position;
 use galera_rca_model::platform::detect_platform;
+use galera_rca_text::node_id::NodeId;
 use galera_rca_text::printable::sanitize;
 use galera_rca_text::prose::format_name_list;
 
@@ -58,19 +59,19 @@ pub(crate) fn account_for_damaged_files(document: &mut Document, state: &Cluster
     let Some((damaged, last_seqno)) = most_advanced_node(state, Node::is_damaged) else { return };
     let usable = most_advanced_node(state, |node| !node.is_damaged());
 
-    let is_last_member = state.last_member.as_deref() == Some(damaged);
+    let is_last_member = state.last_member.as_ref() == Some(damaged);
     let has_copy =
         |seqno| seqno >= last_seqno || (is_last_member && has_transactions_of_last_member(Some(seqno), last_seqno));
     let (answer, nodes, text) = match usable {
         Some((_, seqno)) if seqno > last_seqno => return,
-        Some((name, seqno)) if has_copy(seqno) => {
-            (DataAnswer::NoneLost, Vec::new(), format!("{name} (seqno {seqno}) has all transactions."))
+        Some((node, seqno)) if has_copy(seqno) => {
+            (DataAnswer::NoneLost, Vec::new(), format!("{node} (seqno {seqno}) has all transactions."))
         }
         _ => {
             let text = format!(
                 "the files of {damaged} (seqno {last_seqno}) are damaged, and no other node is known to have all of its transactions."
             );
-            (DataAnswer::MayBeLost, vec![damaged.to_owned()], text)
+            (DataAnswer::MayBeLost, vec![damaged.clone()], text)
         }
     };
 
@@ -87,10 +88,10 @@ pub(crate) fn account_for_damaged_files(document: &mut Document, state: &Cluster
     report.statements = vec![statement];
 }
 
-/// Returns the name and the seqno of the first node that has the highest seqno among the candidates.
-fn most_advanced_node(state: &ClusterState, is_candidate: impl Fn(&Node) -> bool) -> Option<(&str, i64)> {
+/// Returns the id and the seqno of the first node that has the highest seqno among the candidates.
+fn most_advanced_node(state: &ClusterState, is_candidate: impl Fn(&Node) -> bool) -> Option<(&NodeId, i64)> {
     let nodes = state.nodes.iter().rev().filter(|node| is_candidate(node));
-    nodes.filter_map(|node| Some((node.name.as_str(), node.seqno()?))).max_by_key(|(_, seqno)| *seqno)
+    nodes.filter_map(|node| Some((&node.id, node.seqno()?))).max_by_key(|(_, seqno)| *seqno)
 }
 
 /// Returns the words with which a statement begins.
@@ -251,7 +252,7 @@ impl ReportWriter<'_> {
     fn describe_risk(&self, nodes: &[&NodeData], divergence: &Divergence) -> String {
         let names = format_name_list(&Vec::from_iter(nodes.iter().map(|node| node.name.as_str())));
         let with_seqnos: Vec<String> = nodes.iter().map(|node| name_with_seqno(node)).collect();
-        let with_seqnos = format_name_list(&Vec::from_iter(with_seqnos.iter().map(String::as_str)));
+        let with_seqnos = format_name_list(&with_seqnos);
         let [is, has] = if nodes.len() == 1 { ["is", "has"] } else { ["are", "have"] };
 
         let largest = largest_writes(nodes);
@@ -345,7 +346,7 @@ impl ReportWriter<'_> {
             return "That concerns only changes that were never replicated; the cluster has all others.".to_owned();
         }
         if !loss.copies.is_empty() {
-            let names = format_name_list(&Vec::from_iter(loss.copies.iter().map(String::as_str)));
+            let names = format_name_list(&loss.copies);
             return format!("A copy may still exist on {names}.");
         }
         let log = self.model.node(self.cluster, &loss.node).and_then(|node| self.model.log_of(node));
@@ -428,8 +429,8 @@ impl ReportWriter<'_> {
     /// out of service, but without its log that can have been at any time.
     fn applies_to(&self, doubt: &Doubt, incident: &Incident) -> bool {
         let outages = |node: &str| {
-            let name = sanitize(node);
-            incident.outages.iter().filter(move |outage| outage.node == name)
+            let id = NodeId::new(node);
+            incident.outages.iter().filter(move |outage| outage.node == id)
         };
         match doubt {
             Doubt::DiscardedHistory => {
@@ -483,7 +484,7 @@ impl ReportWriter<'_> {
     ) -> DataStatement {
         DataStatement {
             answer,
-            nodes: nodes.iter().copied().map(sanitize).collect(),
+            nodes: nodes.iter().copied().map(NodeId::new).collect(),
             text: sanitize(&format!("{}: {text}", label_of(answer))),
             evidence: lines.map(|line| self.locate(line)).collect(),
             is_current,
@@ -501,7 +502,7 @@ impl ReportWriter<'_> {
         });
         let older = history.and_then(|known| self.model.older_data(known));
         Some(DataPosition {
-            node: sanitize(&node.name),
+            node: NodeId::new(&node.name),
             uuid: sanitize(&position.uuid),
             seqno: older.map_or((position.seqno >= 0).then_some(position.seqno), |older| older.seqno),
             is_exact: node.is_exact && !has_died,

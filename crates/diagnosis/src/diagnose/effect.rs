@@ -15,11 +15,11 @@ use galera_rca_model::thresholds::{INCIDENT_GAP, SAME_EVENT_WINDOW};
 use galera_rca_readiness::{NodeConfig, Obstacle, Stage};
 use galera_rca_rules::schema::{ResolvedBy, Role, Severity};
 use galera_rca_rules::tag::Tag;
+use galera_rca_text::node_id::NodeId;
 
 use crate::finding::Finding;
 use crate::group::faults::Fault;
 use crate::inputs::{Detail, ReadSummary};
-use galera_rca_text::printable::sanitize;
 
 /// What is wrong with the cluster at the end of the evidence, according to the model.
 pub(super) struct ClusterEffects<'a> {
@@ -34,14 +34,14 @@ pub(super) struct ClusterEffects<'a> {
     pub detail: Detail,
     /// The option files of the nodes, against which repairs are tested.
     pub configurations: &'a [NodeConfig],
-    /// All nodes, by their escaped name.
-    pub nodes: BTreeMap<String, &'a NodeHistory<'a>>,
-    /// The members whose absence is a failure, by their escaped name.
-    pub failing: BTreeMap<String, &'a NodeHistory<'a>>,
+    /// All nodes.
+    pub nodes: BTreeMap<NodeId, &'a NodeHistory<'a>>,
+    /// The members whose absence is a failure.
+    pub failing: BTreeMap<NodeId, &'a NodeHistory<'a>>,
     /// The node that left service last, if it is failing and no node of the main cluster is in service.
     pub last_of_down_cluster: Option<&'a NodeHistory<'a>>,
-    /// The escaped names of the members that were removed on purpose, according to the user or the evidence.
-    pub without: Vec<String>,
+    /// The members that were removed on purpose, according to the user or the evidence.
+    pub without: Vec<NodeId>,
 }
 
 impl<'a> ClusterEffects<'a> {
@@ -50,22 +50,21 @@ impl<'a> ClusterEffects<'a> {
         model: &'a ClusterModel<'a>,
         incidents: &'a Incidents<'a>,
         read: ReadSummary,
-        without: &'a [String],
+        without: &'a [NodeId],
     ) -> Self {
-        let nodes: BTreeMap<String, &NodeHistory<'_>> = model.nodes().map(|node| (sanitize(node.name), node)).collect();
-        let removed = nodes.iter().filter(|(_, node)| model.was_removed(node)).map(|(name, _)| name);
+        let nodes: BTreeMap<NodeId, &NodeHistory<'_>> = model.nodes().map(|node| (node.id(), node)).collect();
+        let removed = nodes.iter().filter(|(_, node)| model.was_removed(node)).map(|(id, _)| id);
         let without = Vec::from_iter(without.iter().chain(removed).cloned());
 
         let mut failing = nodes.clone();
-        failing.retain(|name, node| {
-            model.is_failing(node) && !has_changed_after_range(node, read) && !without.contains(name)
-        });
+        failing
+            .retain(|id, node| model.is_failing(node) && !has_changed_after_range(node, read) && !without.contains(id));
 
         let has_peers = model.nodes_of(ClusterId::MAIN).nth(1).is_some();
         // In logs alone, a cluster whose last member was shut down cleanly is stopped, whatever has failed before.
         let last_of_down_cluster = model
             .last_node_of_down_cluster(ClusterId::MAIN)
-            .filter(|last| has_peers && failing.contains_key(&sanitize(last.name)));
+            .filter(|last| has_peers && failing.contains_key(&last.id()));
 
         Self {
             model,
@@ -136,18 +135,18 @@ impl<'a> ClusterEffects<'a> {
 
     /// Returns whether an open warning keeps a node out of service. `explained` has the nodes whose absence already has
     /// an error as its cause.
-    fn is_warning_a_failure(&self, warning: &Finding<'_>, explained: &BTreeSet<String>) -> bool {
+    fn is_warning_a_failure(&self, warning: &Finding<'_>, explained: &BTreeSet<NodeId>) -> bool {
         let Finding { source, scope, observed, .. } = warning;
-        let is_at_fault = |node: &str| observed.node.as_ref().is_some_and(|nodes| nodes.contains(node));
+        let is_at_fault = |node: &NodeId| observed.node.as_ref().is_some_and(|nodes| nodes.contains(node));
 
         // A wrong setting that only a state transfer needs is in the way of a node that another fault keeps out.
         let hinders_return = *source == Source::Log
             && scope.fails.is_some()
             && scope.resolved_by == Some(ResolvedBy::Setting)
-            && explained.iter().any(|node| is_at_fault(node));
+            && explained.iter().any(is_at_fault);
 
         // The only report of a member's loss, or of a joiner's endless wait, may be a warning.
-        let needs_cause = |node: &str| self.failing.contains_key(node) && !explained.contains(node);
+        let needs_cause = |node: &NodeId| self.failing.contains_key(node) && !explained.contains(node);
         let is_about_membership = matches!(scope.resolved_by, Some(ResolvedBy::Rejoin | ResolvedBy::Reconnect));
         let is_only_report =
             is_about_membership && scope.nodes_out.iter().any(|node| is_at_fault(node) && needs_cause(node));
@@ -199,16 +198,16 @@ impl<'a> ClusterEffects<'a> {
 
     /// Returns the nodes that a finding about the present keeps out of service, among its own and those of its
     /// obstacle.
-    fn nodes_kept_out_by(&self, finding: &Finding<'_>) -> Vec<String> {
+    fn nodes_kept_out_by(&self, finding: &Finding<'_>) -> Vec<NodeId> {
         let obstacle = finding.scope.obstacle.as_ref();
 
         // A transfer in progress is no failure, unless it is known that it cannot complete.
         let stops_transfer = obstacle.is_some_and(|obstacle| obstacle.is_certain && obstacle.blocks == Stage::Transfer);
-        let is_joining = |name: &str| {
-            self.nodes.get(name).is_some_and(|node| node.present_state() == Some(OperationalState::Joining))
+        let is_joining = |id: &NodeId| {
+            self.nodes.get(id).is_some_and(|node| node.present_state() == Some(OperationalState::Joining))
         };
-        let is_out = |name: &&str| self.failing.contains_key(*name) || (stops_transfer && is_joining(name));
-        let mut nodes = Vec::from_iter(finding.nodes().filter(is_out).map(String::from));
+        let is_out = |id: &&NodeId| self.failing.contains_key(*id) || (stops_transfer && is_joining(id));
+        let mut nodes = Vec::from_iter(finding.nodes().filter(is_out).cloned());
 
         if let Some(obstacle) = obstacle {
             nodes.extend(obstacle.keeps_out.iter().filter(|node| self.failing.contains_key(*node)).cloned());
@@ -262,7 +261,7 @@ impl<'a> ClusterEffects<'a> {
         finding.scope.prevents_bootstrap
             && finding.scope.tags.contains(&Tag::PacemakerAgent)
             && serving.peek().is_some()
-            && serving.all(|(name, _)| finding.involves(name))
+            && serving.all(|(id, _)| finding.involves(id))
     }
 
     /// Returns whether a finding that keeps nodes out of service is a cause of the cluster's outage or only of theirs.
@@ -274,7 +273,7 @@ impl<'a> ClusterEffects<'a> {
         let began = finding.observed.latest.map(|(from, _)| from);
         let began_in_time = began.zip(outage.start.at).is_some_and(|(began, down)| began - down <= SAME_EVENT_WINDOW);
         // After a clean shutdown, the last node is the one to bootstrap, so its failed start keeps the cluster down.
-        let stops_last_node = nodes_out.contains(&sanitize(last.name)) && (began_in_time || outage.is_planned);
+        let stops_last_node = nodes_out.contains(&last.id()) && (began_in_time || outage.is_planned);
         let failing_count = nodes_out.iter().filter(|node| self.failing.contains_key(*node)).count();
         if stops_last_node || failing_count > 1 || finding.scope.prevents_bootstrap {
             Effect::ClusterDown
@@ -311,11 +310,11 @@ impl<'a> ClusterEffects<'a> {
 
     /// Returns whether one end of a refused TLS connection has returned to service all the same, and no node is failing.
     fn has_rejoined_despite_refusal(&self, finding: &Finding<'_>) -> bool {
-        let has_rejoined = |name: &str| {
-            let last_return = self.nodes.get(name).and_then(|node| node.outages.last()?.end?.at);
+        let has_rejoined = |id: &NodeId| {
+            let last_return = self.nodes.get(id).and_then(|node| node.outages.last()?.end?.at);
             last_return.is_some() && last_return >= finding.observed.began
         };
-        let mut ends = finding.nodes().chain(finding.observed.observed_by.iter().map(String::as_str));
+        let mut ends = finding.nodes().chain(&finding.observed.observed_by);
         let is_known = finding.observed.node.is_some() && self.are_in_service(finding);
         finding.scope.tags.contains(&Tag::Tls) && is_known && self.failing.is_empty() && ends.any(has_rejoined)
     }
@@ -323,9 +322,7 @@ impl<'a> ClusterEffects<'a> {
     /// Returns whether an unproven rule reports a failure of nodes that are seen serving after its first line.
     fn is_contradicted(&self, finding: &Finding<'_>) -> bool {
         let Some((began, _)) = finding.observed.latest.filter(|_| finding.scope.is_unproven) else { return false };
-        finding
-            .nodes()
-            .all(|name| self.nodes.get(name).is_some_and(|node| self.model.is_seen_serving_after(node, began)))
+        finding.nodes().all(|id| self.nodes.get(id).is_some_and(|node| self.model.is_seen_serving_after(node, began)))
     }
 
     /// Returns whether a finding blocks the network of a node while the cluster has several primary components.
@@ -338,8 +335,8 @@ impl<'a> ClusterEffects<'a> {
 
     /// Returns whether all nodes of a finding are known to be in service.
     fn are_in_service(&self, finding: &Finding<'_>) -> bool {
-        let state = |name: &str| self.nodes.get(name)?.present_state();
-        finding.nodes().all(|name| state(name).is_some_and(OperationalState::is_available))
+        let state = |id: &NodeId| self.nodes.get(id)?.present_state();
+        finding.nodes().all(|id| state(id).is_some_and(OperationalState::is_available))
     }
 }
 

@@ -8,6 +8,7 @@ use galera_rca_readiness::Obstacle;
 use galera_rca_rules::schema::{RemedyKind, ResolvedBy, Risk, Role, Severity};
 use galera_rca_rules::tables::{TakesEffect, procedures_against};
 use galera_rca_rules::tag::Tag;
+use galera_rca_text::node_id::NodeId;
 
 use super::rank::has_ended_observers;
 use crate::finding::Finding;
@@ -24,11 +25,11 @@ pub(crate) struct OpenFaults {
     pub unlisted: Vec<Diagnosis>,
     pub obstacles: Vec<Obstacle>,
     /// The members that must keep running until the TLS files are repaired.
-    pub unsafe_to_restart: Vec<String>,
+    pub unsafe_to_restart: Vec<NodeId>,
     /// The read-only steps that belong to no fault, such as those for the leads.
     pub inspections: Vec<RemedyStep>,
     /// The nodes that the uncorrected failures in the logs keep out of service, by the rank of the failure.
-    pub nodes_kept_out: BTreeMap<usize, Vec<String>>,
+    pub nodes_kept_out: BTreeMap<usize, Vec<NodeId>>,
     /// Whether there is a failure that the other commands report too, and not only an error in the files of `check`.
     pub is_cluster_failure: bool,
 }
@@ -68,7 +69,7 @@ pub(super) fn choose_parts(ranked: &[Fault<'_>], obstacles: &[Obstacle]) -> Vec<
     }
 
     let has_cause = selected.iter().any(|(_, fault)| is_cause(fault));
-    let is_kept_out = |node: &str| obstacles.iter().flat_map(|obstacle| &obstacle.keeps_out).any(|name| name == node);
+    let is_kept_out = |node: &NodeId| obstacles.iter().flat_map(|obstacle| &obstacle.keeps_out).any(|own| own == node);
     let mut parts = vec![Part::None; ranked.len()];
     for (index, fault) in selected {
         let root = &fault.root;
@@ -96,7 +97,7 @@ fn independent_faults<'f, 'a>(faults: &'f [Fault<'a>], min_severity: Severity) -
     open.retain(|(_, fault)| fault.root.severity >= min_severity && fault.root.is_open() && !fault.is_refuted());
 
     let causes = Vec::from_iter(open.iter().filter(|(_, fault)| is_cause(fault)).map(|(_, fault)| fault.nodes()));
-    let has_cause = |node: &str| causes.iter().any(|nodes| nodes.contains(node));
+    let has_cause = |node: &NodeId| causes.iter().any(|nodes| nodes.contains(node));
     let unanswered = open.iter().filter(|(_, fault)| fault.root.scope.tags.contains(&Tag::UnansweredStart));
     let unanswered = Vec::from_iter(unanswered.map(|(_, fault)| fault.nodes()));
 
@@ -131,7 +132,7 @@ pub(super) fn describe(fault: &Fault<'_>, rank: usize) -> Option<OpenFault> {
         is_corrected: fault.is_corrected,
         recurrence: recurrence(fault),
         is_failure: root.severity >= Severity::Error,
-        nodes: fault.nodes().iter().map(str::to_owned).collect(),
+        nodes: fault.nodes().iter().cloned().collect(),
         are_nodes_known: root.observed.node.is_some() || fault.adopted_cause().is_some(),
         observed_by: root.observed.observed_by.clone(),
         last_seen: root.observed.latest.map(|(_, end)| end),

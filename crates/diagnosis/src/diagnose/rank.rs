@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use chrono::NaiveDateTime;
-use galera_rca_document::node_names::NodeNames;
+use galera_rca_document::node_id::NodeList;
 use galera_rca_document::{CheckResult, Effect, Source};
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::cluster::incidents::IncidentId;
@@ -42,7 +42,7 @@ pub(super) struct RankKey {
     precedence: Reverse<i64>,
     symptoms: Reverse<usize>,
     began: Option<NaiveDateTime>,
-    name: (String, NodeNames),
+    name: (String, NodeList),
 }
 
 /// How urgently a fault needs attention, most urgent first.

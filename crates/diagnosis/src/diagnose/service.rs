@@ -12,6 +12,7 @@ use galera_rca_model::ids::ClusterId;
 use galera_rca_model::state::OperationalState;
 use galera_rca_model::thresholds::MAX_RETRY_TIME;
 use galera_rca_rules::tag::Tag;
+use galera_rca_text::node_id::NodeId;
 use galera_rca_text::printable::sanitize;
 use galera_rca_text::prose::format_name_list;
 
@@ -69,7 +70,7 @@ fn data_nodes_of_cluster<'d>(model: &ClusterModel<'_>, document: &'d Document) -
     // Logs that share no view are those of different clusters in the model.
     let is_foreign =
         |node: &&NodeHistory<'_>| node.is_arbitrator || (node.cluster != ClusterId::MAIN && !has_split(document));
-    let foreign = Vec::from_iter(model.nodes().filter(is_foreign).map(|node| sanitize(node.name)));
+    let foreign = Vec::from_iter(model.nodes().filter(is_foreign).map(NodeHistory::id));
 
     document.now.iter().filter(|status| !foreign.contains(&status.node) && !status.excluded).collect()
 }
@@ -78,7 +79,7 @@ fn data_nodes_of_cluster<'d>(model: &ClusterModel<'_>, document: &'d Document) -
 /// which only a rule knows.
 fn limit_from_faults(document: &Document) -> Answer {
     let has_left = |status: &NodeStatus| status.state == OperationalState::Disconnected || status.state.has_ended();
-    let is_out = |name: &str| document.now.iter().any(|status| status.node == name && has_left(status));
+    let is_out = |node: &NodeId| document.now.iter().any(|status| status.node == *node && has_left(status));
     let fails_clients = |diagnosis: &Diagnosis| {
         let is_between_nodes = diagnosis.is_obstacle()
             || diagnosis.source == Source::Check
@@ -213,7 +214,7 @@ fn describe_serving_nodes(model: &ClusterModel<'_>, document: &Document, nodes: 
 fn describe_sides(model: &ClusterModel<'_>, serving: &[&NodeStatus]) -> Vec<String> {
     let mut sides = Vec::new();
     for side in model.data_histories().iter().flat_map(|(_, history)| &history.sides) {
-        let is_member = |status: &&NodeStatus| side.iter().any(|name| sanitize(name) == status.node);
+        let is_member = |status: &&NodeStatus| side.iter().any(|name| NodeId::new(name) == status.node);
         let members = Vec::from_iter(serving.iter().copied().filter(is_member));
         sides.push(join_as_prose(&members));
     }
@@ -224,7 +225,7 @@ fn describe_sides(model: &ClusterModel<'_>, serving: &[&NodeStatus]) -> Vec<Stri
 
 /// Returns whether the cluster has several members, and all data nodes but one are known to have left it.
 fn has_one_member_left(model: &ClusterModel<'_>, document: &Document) -> bool {
-    let is_data_node = |status: &&NodeStatus| !model.is_arbitrator(ClusterId::MAIN, &status.node);
+    let is_data_node = |status: &&NodeStatus| !model.is_arbitrator(ClusterId::MAIN, status.node.name());
     // These nodes still receive the writes.
     let has_left = |status: &&NodeStatus| status.serves == Answer::No && !status.is_member_without_service();
     document.now.len() > 1

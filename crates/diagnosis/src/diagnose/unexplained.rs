@@ -22,7 +22,7 @@ use crate::write::history::log_position;
 use crate::write::quorum::with_loss_of;
 use galera_rca_log::parse::line_prefix::parse_line_prefix;
 use galera_rca_model::platform::{container_platforms, detect_platform};
-use galera_rca_text::printable::sanitize;
+use galera_rca_text::node_id::NodeId;
 use galera_rca_text::prose::format_name_list;
 
 /// The highest confidence of a diagnosis that reports only an effect, because its real cause is not in the evidence. It
@@ -81,9 +81,9 @@ fn failing_members<'a>(
     members
 }
 
-/// Returns the state that `document` reports for the node with the unescaped `name`.
-fn status_of<'d>(document: &'d Document, name: &str) -> Option<&'d NodeStatus> {
-    document.now.iter().find(|status| status.node == sanitize(name))
+/// Returns the state that `document` reports for `node`.
+fn status_of<'d>(document: &'d Document, node: &NodeId) -> Option<&'d NodeStatus> {
+    document.now.iter().find(|status| status.node == *node)
 }
 
 /// Returns the fault for the outage of the whole cluster. It reports the unnoticed deaths for which none of `failures`
@@ -93,7 +93,7 @@ fn cluster_outage_fault<'a>(
     failures: &[&Fault<'_>],
     effects: &ClusterEffects<'a>,
 ) -> Option<Fault<'a>> {
-    let is_blamed = |name: &str| failures.iter().any(|fault| fault.root.nodes().any(|node| node == name));
+    let is_blamed = |id: &NodeId| failures.iter().any(|fault| fault.root.nodes().any(|node| node == id));
     let mut dead = members.to_vec();
     dead.retain(|member| has_died_unnoticed(member.node) && !is_blamed(&member.status.node));
 
@@ -110,7 +110,7 @@ fn replaced_data_faults<'a>(
 ) -> Vec<Fault<'a>> {
     let mut faults = Vec::new();
     for node in effects.model.nodes() {
-        let Some(status) = status_of(document, node.name) else { continue };
+        let Some(status) = status_of(document, &node.id()) else { continue };
 
         // In logs alone, a server that is stopped or has only begun to wait is not failing, but it must not be
         // bootstrapped.
@@ -141,7 +141,7 @@ fn retried_transfer_faults<'a>(
 ) -> Vec<Fault<'a>> {
     let mut faults = Vec::new();
     for retry in effects.model.retried_transfers() {
-        let Some(status) = status_of(document, retry.joiner.name) else { continue };
+        let Some(status) = status_of(document, &retry.joiner.id()) else { continue };
         if failures.iter().any(|fault| fault.root.scope.nodes_out.contains(&status.node)) {
             continue;
         }
@@ -286,7 +286,7 @@ fn members_that_may_differ<'a>(model: &'a ClusterModel<'a>, document: &'a Docume
                 && data.divergence().is_some_and(|known| known.reason == Reason::NoPosition)
         };
         for data in history.nodes.iter().filter(is_unverified) {
-            let status = status_of(document, &data.name);
+            let status = status_of(document, &NodeId::new(&data.name));
             members.extend(
                 model.node(*cluster, &data.name).zip(status).map(|(node, status)| FailingMember { node, status }),
             );
@@ -376,7 +376,7 @@ fn explains(failure: &Fault<'_>, member: FailingMember<'_>, effects: &ClusterEff
     let scope = &failure.root.scope;
     let is_same_incident = scope.incident.is_some() && scope.incident == incident_of(member, effects);
     scope.nodes_out.contains(&member.status.node)
-        || failure.root.nodes().any(|node| node == member.status.node)
+        || failure.root.nodes().any(|node| *node == member.status.node)
         || (is_same_incident && !scope.nodes_out.is_empty() && !member.node.live.is_not_running())
         || (effects.is_bootstrap_loop(&failure.root) && member.status.state == OperationalState::Stopped)
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use chrono::NaiveDateTime;
 use galera_rca_document::data::DataAnswer;
 use galera_rca_document::lead::Lead;
-use galera_rca_document::node_names::NodeNames;
+use galera_rca_document::node_id::{NodeId, NodeList};
 use galera_rca_document::node_status::NodeStatus;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{DiagnosisCheck, Evidence, RemedyStep};
@@ -106,7 +106,7 @@ pub struct IncidentStatus {
     pub severity: Severity,
     pub effect: Impact,
     /// The nodes that are out of service.
-    pub nodes_out: Vec<String>,
+    pub nodes_out: Vec<NodeId>,
     /// The cluster's name. If a log export labels the cluster, the name is preceded by that label and `/`.
     pub cluster: Option<String>,
     /// The title that `galera-rca incidents` gives the incident.
@@ -118,7 +118,7 @@ pub struct IncidentStatus {
     /// Empty if there is no diagnosis.
     pub rule: String,
     #[schemars(with = "String")]
-    pub node: NodeNames,
+    pub node: NodeList,
     /// False if `node` only observed the fault of a peer that the logs do not identify.
     pub node_known: bool,
     pub category: String,
@@ -137,7 +137,7 @@ pub struct IncidentStatus {
 pub struct OpenDiagnosis {
     pub rule: String,
     #[schemars(with = "String")]
-    pub node: NodeNames,
+    pub node: NodeList,
     pub severity: Severity,
 }
 
@@ -205,7 +205,7 @@ pub struct IncidentNotice {
     /// The number of the open incident that it belongs to.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub incident: Option<u64>,
-    pub nodes: Vec<String>,
+    pub nodes: Vec<NodeId>,
     pub text: String,
 }
 
@@ -219,7 +219,7 @@ pub struct PastIncident {
     pub title: String,
     pub rule: String,
     #[schemars(with = "String")]
-    pub node: NodeNames,
+    pub node: NodeList,
     #[serde(flatten)]
     pub details: IncidentDetails,
 }
@@ -251,7 +251,7 @@ pub struct NodeStateChange {
 pub struct FollowSummary {
     pub schema: &'static str,
     pub at: ReportTimestamp,
-    pub nodes: BTreeMap<String, FollowedNode>,
+    pub nodes: BTreeMap<NodeId, FollowedNode>,
     /// The last known state of each node, as `analyze` reports it.
     pub now: Vec<NodeStatus>,
     /// The open incidents, ordered by number.

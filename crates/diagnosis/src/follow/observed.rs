@@ -16,7 +16,7 @@ use galera_rca_plan::FixOutline;
 use galera_rca_rules::schema::{ResolvedBy, Severity, TimeRelation};
 use galera_rca_rules::table::RuleTable;
 use galera_rca_rules::tag::Tag;
-use galera_rca_text::printable::sanitize;
+use galera_rca_text::node_id::NodeId;
 use galera_rca_text::prose::format_name_list;
 use serde::{Deserialize, Serialize};
 
@@ -46,7 +46,7 @@ pub enum Level {
 pub(super) struct Identity {
     pub from: Option<NaiveDateTime>,
     /// The node and the start of each outage.
-    pub outages: Vec<(String, Option<NaiveDateTime>)>,
+    pub outages: Vec<(NodeId, Option<NaiveDateTime>)>,
     /// The rule and the node of each diagnosis.
     pub diagnoses: Vec<String>,
     /// The input and the time of a line of the evidence. `None` if the incident does not come from a log.
@@ -82,7 +82,7 @@ pub struct ObservedIncident {
     /// The sentence for a planned operation. Empty if a node is only on its way back.
     pub(super) operation: String,
     /// The nodes that serve clients.
-    pub(super) serving: Vec<String>,
+    pub(super) serving: Vec<NodeId>,
     /// One of them has a log that is followed.
     pub(super) has_observer: bool,
     /// The end of the incident, or its latest change, in cluster time.
@@ -162,8 +162,8 @@ impl<'a> Observer<'a> {
         let impact = self.impact(incident, &open, &out);
         let level = self.present_level(incident, lead, impact);
 
-        let names = Vec::from_iter(out.iter().map(|node| sanitize(node.name)));
-        let status = self.status(incident, root, &open, impact, names);
+        let nodes_out = Vec::from_iter(out.iter().map(|node| node.id()));
+        let status = self.status(incident, root, &open, impact, nodes_out);
         let details = self.details(incident, root, lead, &status, level);
         let outages = incident.map(|incident| incident.outages.clone()).unwrap_or_default();
 
@@ -176,7 +176,7 @@ impl<'a> Observer<'a> {
             events: incident.map(|incident| incident.events.clone()).unwrap_or_default(),
             causes: self.causes(&status, root, &open),
             operation: describe_operation(lead, &out, &status, &details),
-            serving: self.serving(incident).map(|node| sanitize(node.name)).collect(),
+            serving: self.serving(incident).map(NodeHistory::id).collect(),
             has_observer: self.serving(incident).any(|node| node.log.is_some()),
             to: incident.and_then(|incident| instant(incident.to)),
             last_fault: self.last_fault(incident, &diagnoses),
@@ -261,11 +261,16 @@ impl<'a> Observer<'a> {
 
     /// Returns whether a diagnosis only says that a poll has missed nodes which were shut down on purpose.
     fn is_about_planned_outage(&self, diagnosis: &Diagnosis) -> bool {
-        let is_planned = |name: &str| {
-            let outage = self.model.node(ClusterId::MAIN, name).and_then(NodeHistory::open_outage);
+        let is_planned = |id: &NodeId| {
+            let outage = self.history(ClusterId::MAIN, id).and_then(NodeHistory::open_outage);
             outage.is_some_and(|outage| outage.is_planned && !outage.has_failure)
         };
         is_live(diagnosis) && diagnosis.nodes().next().is_some() && diagnosis.nodes().all(is_planned)
+    }
+
+    /// Returns what the model knows about a node of the document.
+    fn history<'s>(&'s self, cluster: ClusterId, id: &'s NodeId) -> Option<&'s NodeHistory<'s>> {
+        self.model.node(cluster, id.name())
     }
 
     fn resolved_by(&self, diagnosis: &Diagnosis) -> Option<ResolvedBy> {
@@ -288,9 +293,9 @@ impl<'a> Observer<'a> {
     fn nodes_out(&self, incident: &Incident) -> Vec<&'a NodeHistory<'a>> {
         let has_observer = self.serving(Some(incident)).any(|node| node.log.is_some());
         let is_out = |node: &&NodeHistory<'_>| {
-            let name = sanitize(node.name);
+            let id = node.id();
             (node.log.is_some() || has_observer)
-                && incident.outages.iter().any(|outage| outage.to.is_none() && outage.node == name)
+                && incident.outages.iter().any(|outage| outage.to.is_none() && outage.node == id)
                 && node.open_outage().is_some()
         };
         self.model.nodes_of(incident.cluster).filter(is_out).collect()
@@ -309,8 +314,8 @@ impl<'a> Observer<'a> {
     }
 
     fn is_committing(&self, diagnosis: &Diagnosis) -> bool {
-        let status = |name| self.model.node(ClusterId::MAIN, name)?.live.status();
-        !is_live(diagnosis) && diagnosis.nodes().all(|name| status(name).is_some_and(|status| status.is_committing))
+        let status = |id| self.history(ClusterId::MAIN, id)?.live.status();
+        !is_live(diagnosis) && diagnosis.nodes().all(|id| status(id).is_some_and(|status| status.is_committing))
     }
 
     fn impact(&self, incident: Option<&Incident>, open: &[&Diagnosis], out: &[&NodeHistory<'_>]) -> Impact {
@@ -382,7 +387,7 @@ impl<'a> Observer<'a> {
     /// Returns whether a failure of a serving node can end without a restart, a transfer or any other logged step.
     fn ends_silently(&self, diagnosis: &Diagnosis) -> bool {
         use ResolvedBy::{Reconnect, Rejoin, Setting, Time};
-        let is_out = |name| self.model.node(ClusterId::MAIN, name).is_some_and(|node| node.open_outage().is_some());
+        let is_out = |id| self.history(ClusterId::MAIN, id).is_some_and(|node| node.open_outage().is_some());
         diagnosis.effect == Some(Effect::ClientsFailing)
             && !diagnosis.nodes().any(is_out)
             && matches!(self.resolved_by(diagnosis), Some(Rejoin | Reconnect | Setting | Time))
@@ -397,7 +402,7 @@ impl<'a> Observer<'a> {
         }
         let Some(incident) = incident else { return latest };
         for outage in &incident.outages {
-            let known = self.model.node(incident.cluster, &outage.node).and_then(|node| node.outages.get(outage.index));
+            let known = self.history(incident.cluster, &outage.node).and_then(|node| node.outages.get(outage.index));
             latest = latest.max(instant(outage.from).filter(|_| known.is_none_or(|known| !known.is_planned)));
         }
         latest.max(incident.cluster_outages.last().map(|outage| outage.from.instant()))
@@ -437,7 +442,7 @@ impl<'a> Observer<'a> {
         root: Option<&Diagnosis>,
         open: &[&Diagnosis],
         effect: Impact,
-        nodes_out: Vec<String>,
+        nodes_out: Vec<NodeId>,
     ) -> IncidentStatus {
         // During a failure, the title and the cause are those of the first screen.
         let headline = root.filter(|root| self.is_headline_of_failure(root));
@@ -581,7 +586,7 @@ fn describe_operation(
     match lead {
         Some(lead) => lead.title.clone(),
         None if status.effect == Impact::NodeOut && out.iter().all(is_planned) => {
-            format!("Planned shutdown of {}", name_list(&status.nodes_out))
+            format!("Planned shutdown of {}", format_name_list(&status.nodes_out))
         }
         None if status.effect == Impact::ClusterDown => format!("{} All nodes were shut down.", details.impact),
         None => String::new(),
@@ -589,16 +594,12 @@ fn describe_operation(
 }
 
 /// Returns a sentence such as `db1 and db2 are out of service.`, or an empty string if there are no nodes.
-pub(super) fn describe_nodes_out(nodes: &[String]) -> String {
+pub(super) fn describe_nodes_out(nodes: &[NodeId]) -> String {
     match nodes {
         [] => String::new(),
         [only] => format!("{only} is out of service."),
-        _ => format!("{} are out of service.", name_list(nodes)),
+        _ => format!("{} are out of service.", format_name_list(nodes)),
     }
-}
-
-pub(super) fn name_list(names: &[String]) -> String {
-    format_name_list(&Vec::from_iter(names.iter().map(String::as_str)))
 }
 
 fn identity(incident: Option<&Incident>, diagnoses: &[&Diagnosis], outages: &[NodeOutage]) -> Identity {

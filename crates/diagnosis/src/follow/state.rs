@@ -8,13 +8,12 @@ use galera_rca_document::node_status::{Liveness, NodeStatus};
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_model::cluster::{ClusterModel, NodeHistory};
 use galera_rca_model::state::OperationalState;
+use galera_rca_text::node_id::NodeId;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use galera_rca_text::printable::sanitize;
-
-/// The current state of each node, keyed by node name.
-pub type FollowedNodes = BTreeMap<String, FollowedNode>;
+/// The current state of each node.
+pub type FollowedNodes = BTreeMap<NodeId, FollowedNode>;
 
 /// The current state of one node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
@@ -54,7 +53,7 @@ impl FollowedNode {
 
 /// Returns the state of every node in `document`, which must be the analysis of `model`.
 pub fn followed_nodes(document: &Document, model: &ClusterModel<'_>) -> FollowedNodes {
-    let histories: BTreeMap<String, &NodeHistory<'_>> = model.nodes().map(|node| (sanitize(node.name), node)).collect();
+    let histories: BTreeMap<NodeId, &NodeHistory<'_>> = model.nodes().map(|node| (node.id(), node)).collect();
     let has_observer =
         document.now.iter().any(|status| status.own_log && status.last_state.unwrap_or(status.state).is_available());
     let mut nodes = FollowedNodes::new();

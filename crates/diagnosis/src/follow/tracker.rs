@@ -11,6 +11,7 @@ use galera_rca_document::id::short_hash;
 use galera_rca_model::thresholds::{INCIDENT_GAP, MAX_PLANNED_OPERATION, MAX_STATUS_AGE, SAME_EVENT_WINDOW};
 use galera_rca_rules::duration::format_seconds;
 use galera_rca_rules::schema::Severity;
+use galera_rca_text::node_id::NodeId;
 use open::OpenIncident;
 use serde::{Deserialize, Serialize};
 
@@ -263,7 +264,7 @@ impl Tracked {
     /// then its start. If the incident has been divided, the part that is not over continues it.
     fn find_in(&self, incidents: &[ObservedIncident]) -> Option<usize> {
         let Identity { from, outages, diagnoses, .. } = &self.identity;
-        let with_outage = |(node, start): &(String, Option<NaiveDateTime>)| {
+        let with_outage = |(node, start): &(NodeId, Option<NaiveDateTime>)| {
             // The start of an outage moves when a peer or the next start dates a silent death.
             incidents.iter().position(|incident| {
                 let mut own = incident.outages.iter().filter(|outage| outage.node == *node);
@@ -463,8 +464,8 @@ impl Tracked {
 /// Returns whether the nodes of an incident have been working for the stable period. Without the original lines the nodes
 /// may have different names, in which case all nodes must be working.
 fn have_recovered(status: &IncidentStatus, input: &TrackerInput<'_>) -> bool {
-    let names = status.node.iter().chain(status.nodes_out.iter().map(String::as_str));
-    let named: Option<Vec<_>> = names.map(|name| input.states.get(name)).collect();
+    let nodes = status.node.iter().chain(&status.nodes_out);
+    let named: Option<Vec<_>> = nodes.map(|node| input.states.get(node)).collect();
     let states = named.unwrap_or_else(|| input.states.values().collect());
     let is_stable =
         |since: Option<NaiveDateTime>| since.is_some_and(|since| input.has_lasted(since, input.stable_period));

@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 
 use galera_rca_document::cause::Cause;
 use galera_rca_document::incident::{EventKind, KeyEvent, select_events};
+use galera_rca_document::node_id::NodeId;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{Diagnosis, Document, Effect, Source};
 use galera_rca_model::state::OperationalState;
@@ -212,7 +213,7 @@ fn is_same_fault(first: &Diagnosis, other: &Diagnosis) -> bool {
         _ => first.rule == other.rule,
     };
 
-    let mentions = |node: &str| first.node.contains(node) || first.peers.iter().any(|peer| peer == node);
+    let mentions = |node: &NodeId| first.node.contains(node) || first.peers.contains(node);
     has_same_subject
         || (first.is_symptom() && other.is_symptom() && other.nodes().all(mentions))
         || have_tag(Tag::CopiedIdentity)
@@ -225,11 +226,11 @@ fn is_same_fault(first: &Diagnosis, other: &Diagnosis) -> bool {
 fn of_same_fault(document: &Document, first: &Diagnosis, further: &[&Diagnosis]) -> Cause {
     let mut cause = of_diagnosis(document, first);
     let nodes = BTreeSet::from_iter(further.iter().flat_map(|fault| fault.nodes()));
-    let new = Vec::from_iter(nodes.into_iter().filter(|node| !cause.nodes.iter().any(|known| known == node)));
-    cause.nodes.extend(new.iter().map(|node| (*node).to_owned()));
+    let new = Vec::from_iter(nodes.into_iter().filter(|node| !cause.nodes.contains(node)));
+    cause.nodes.extend(new.iter().copied().cloned());
     cause.nodes.sort();
     cause.further_diagnoses.extend(further.iter().map(|fault| fault.rank));
-    if new.iter().any(|node| !cause.statement.contains(node)) {
+    if new.iter().any(|node| !cause.statement.contains(node.name())) {
         cause.statement += &format!(" This also concerns {}.", format_name_list(&new));
     }
     cause
@@ -243,7 +244,7 @@ fn of_diagnosis(document: &Document, fault: &Diagnosis) -> Cause {
         fault.tags.contains(&Tag::QuorumArithmetic) || (fault.is_symptom() && fault.tags.contains(&Tag::NonPrimary));
     let statement = if is_loss || has_cost_quorum { fault.cause.clone() } else { fault.cause_without_quorum_reason() };
 
-    let nodes = fault.nodes().map(str::to_owned).collect();
+    let nodes = fault.nodes().cloned().collect();
     Cause {
         nodes,
         diagnosis: Some(fault.rank),
@@ -297,11 +298,12 @@ fn is_causal_loss(document: &Document, event: &KeyEvent, faults: &[&Diagnosis]) 
 }
 
 /// Returns whether `loss` has taken `node` out of service, it is still out, and none of `faults` explains that.
-fn is_loss_in_force(document: &Document, loss: &KeyEvent, node: &str, faults: &[&Diagnosis]) -> bool {
-    let has_returned = document.now.iter().any(|status| status.node == node && status.displayed_state().is_available());
+fn is_loss_in_force(document: &Document, loss: &KeyEvent, node: &NodeId, faults: &[&Diagnosis]) -> bool {
+    let has_returned =
+        document.now.iter().any(|status| status.node == *node && status.displayed_state().is_available());
 
     // The end of a server that was already out of service is a step of its repair, or of its failing start.
-    let mut events_of_node = chain_of(document).iter().filter(|event| event.nodes.iter().any(|name| name == node));
+    let mut events_of_node = chain_of(document).iter().filter(|event| event.nodes.contains(node));
     let previous = events_of_node.rfind(|event| event.at < loss.at && event.kind != EventKind::Unreachable);
     let was_out = previous.is_some_and(|event| {
         matches!(event.kind, EventKind::FailedStart | EventKind::FailedTransfer | EventKind::Vote)
@@ -313,7 +315,7 @@ fn is_loss_in_force(document: &Document, loss: &KeyEvent, node: &str, faults: &[
 
 /// Returns whether `fault` explains the `loss` of `node`. The peers see only that a node is gone, whereas a fault of
 /// that node, or of the network, shows why.
-fn explains_loss(fault: &Diagnosis, loss: &KeyEvent, node: &str) -> bool {
+fn explains_loss(fault: &Diagnosis, loss: &KeyEvent, node: &NodeId) -> bool {
     if loss.kind != EventKind::Unreachable {
         return loss.is_noticed_death && fault.node.contains(node) && fault.source == Source::Status;
     }
@@ -325,7 +327,7 @@ fn explains_loss(fault: &Diagnosis, loss: &KeyEvent, node: &str) -> bool {
 
 /// Returns the reason for the last loss of quorum, if a node is still non-Primary, one of the `lost` nodes was among
 /// those that it missed, and none of `faults` gives that reason.
-fn describe_quorum_loss(document: &Document, lost: &[String], faults: &[&Diagnosis]) -> Option<String> {
+fn describe_quorum_loss(document: &Document, lost: &[NodeId], faults: &[&Diagnosis]) -> Option<String> {
     let loss = document.history.quorum_losses.last()?;
 
     let is_non_primary = document.now.iter().any(|node| node.state == OperationalState::NonPrimary);
@@ -415,22 +417,22 @@ fn describe_idle_pacemaker(document: &Document) -> Option<String> {
         return None;
     }
 
-    let mut names = nodes_held_by_pacemaker(document);
-    names.retain(|name| of_agent.iter().all(|diagnosis| !diagnosis.node.contains(name)));
-    if document.has_every_node_left() && names.len() == nodes.len() {
+    let mut held = nodes_held_by_pacemaker(document);
+    held.retain(|node| of_agent.iter().all(|diagnosis| !diagnosis.node.contains(node)));
+    if document.has_every_node_left() && held.len() == nodes.len() {
         return Some(
             "All servers were stopped in order, and Pacemaker has started none again. If no restart is in progress, the \
              resource was probably disabled. Bans, standby or a stop of Pacemaker look the same; pcs status shows which."
                 .to_owned(),
         );
     }
-    if names.is_empty() {
+    if held.is_empty() {
         return None;
     }
 
-    let lacks_log = nodes.iter().any(|node| node.host.is_none() && names.contains(&node.name.as_str()));
+    let lacks_log = nodes.iter().any(|node| node.host.is_none() && held.contains(&&node.id));
     let retried = nodes.iter().find(|node| node.condition == Condition::Joining || node.runs.failed_starts > 1);
-    let names = format_name_list(&names);
+    let names = format_name_list(&held);
     Some(match retried {
         _ if lacks_log => format!(
             "{names} did not rejoin, although Pacemaker normally restarts a server. The starts may fail, which only the \
@@ -439,7 +441,7 @@ fn describe_idle_pacemaker(document: &Document) -> Option<String> {
         Some(other) => format!(
             "Pacemaker has not started the server on {names} again. That start may be waiting for the attempts on {}. If \
              not, pcs status shows a ban, standby, maintenance mode or a stopped Pacemaker.",
-            other.name
+            other.id
         ),
         None => format!(
             "Pacemaker has not started the server on {names} again. Pacemaker may be stopped or in maintenance mode, the \
@@ -457,25 +459,25 @@ fn may_agent_wait_for_positions(document: &Document) -> bool {
     nodes.iter().all(|node| !node.condition.accepts_connections()) && !have_all_stopped
 }
 
-/// Returns the names of the nodes whose servers Pacemaker may be keeping down.
-fn nodes_held_by_pacemaker(document: &Document) -> Vec<&str> {
+/// Returns the nodes whose servers Pacemaker may be keeping down.
+fn nodes_held_by_pacemaker(document: &Document) -> Vec<&NodeId> {
     let nodes = &document.repairs.state.nodes;
     let is_managed = nodes.iter().flat_map(|node| &node.host).any(|host| host.platform.restarts_servers());
     let departed = if is_managed && document.has_only_logs() { document.departed_members() } else { Vec::new() };
 
-    let held = nodes.iter().filter(|node| node.may_be_held() || departed.iter().any(|status| status.node == node.name));
-    held.map(|node| node.name.as_str()).collect()
+    let held = nodes.iter().filter(|node| node.may_be_held() || departed.iter().any(|status| status.node == node.id));
+    held.map(|node| &node.id).collect()
 }
 
 /// Names the nodes that have probably died although no line says so, because no event or diagnosis can cite that.
 fn describe_unlogged_deaths(document: &Document) -> Option<String> {
     let silent =
         document.now.iter().filter(|node| node.missed_loss().is_some() && node.available_state_at_log_end().is_some());
-    let names = Vec::from_iter(silent.map(|node| node.node.as_str()));
-    (!names.is_empty() && document.has_only_logs()).then(|| {
+    let nodes = Vec::from_iter(silent.map(|status| &status.node));
+    (!nodes.is_empty() && document.has_only_logs()).then(|| {
         format!(
             "{} stopped logging without a shutdown, as after a power loss, a kill or a freeze.",
-            format_name_list(&names)
+            format_name_list(&nodes)
         )
     })
 }
@@ -483,12 +485,12 @@ fn describe_unlogged_deaths(document: &Document) -> Option<String> {
 /// Names the servers whose start only their hosts show, if no node is in service.
 fn describe_unlogged_starts(document: &Document) -> Option<String> {
     let waiting = document.repairs.state.nodes.iter().filter(|node| node.awaits_primary);
-    let mut names = Vec::from_iter(waiting.map(|node| node.name.as_str()));
-    names.retain(|name| document.now.iter().any(|status| status.node == *name && !status.awaits_primary()));
-    (!names.is_empty()).then(|| {
+    let mut nodes = Vec::from_iter(waiting.map(|node| &node.id));
+    nodes.retain(|node| document.now.iter().any(|status| status.node == **node && !status.awaits_primary()));
+    (!nodes.is_empty()).then(|| {
         format!(
             "The server on {} went down and was started again, which its log does not show. It has joined no primary component.",
-            format_name_list(&names)
+            format_name_list(&nodes)
         )
     })
 }
@@ -499,7 +501,7 @@ fn hinders_recovery(document: &Document, diagnosis: &Diagnosis) -> bool {
         return false;
     }
     let is_rebuilt =
-        |name: &str| document.repairs.state.nodes.iter().any(|node| node.name == name && node.unique.is_some());
+        |id: &NodeId| document.repairs.state.nodes.iter().any(|node| node.id == *id && node.unique.is_some());
     let mut obstacles =
         document.repairs.obstacles.iter().filter(|obstacle| {
             obstacle.check_id == diagnosis.rule && diagnosis.nodes().all(|node| obstacle.is_on(node))
@@ -544,7 +546,7 @@ fn is_repeated_fault(event: &KeyEvent, explanation: Option<&Diagnosis>, faults: 
         EventKind::Abort | EventKind::Unreachable => is_after(fault),
         _ => false,
     };
-    let has_fault = |node: &String| faults.iter().any(|fault| fault.node.contains(node) && is_explained_by(fault));
+    let has_fault = |node: &NodeId| faults.iter().any(|fault| fault.node.contains(node) && is_explained_by(fault));
     let is_outdated =
         explanation.is_some_and(Diagnosis::is_resolved) && faults.iter().all(|fault| !fault.is_resolved());
     (event.reason.is_none() || is_outdated) && event.nodes.iter().all(has_fault)
@@ -572,7 +574,7 @@ fn combine_crashes(events: Vec<KeyEvent>, chain: &[KeyEvent]) -> Vec<KeyEvent> {
             let Some(node) = event.nodes.first() else { continue };
             event.at =
                 chain.iter().find(|first| is_cycle(first) && first.nodes.contains(node)).and_then(|first| first.at);
-            let names = format_name_list(&Vec::from_iter(event.nodes.iter().map(String::as_str)));
+            let names = format_name_list(&event.nodes);
             (event.description, event.count) = (format!("{names} kept starting and crashing"), event.count.max(2));
         }
         combined.push(event);
@@ -600,11 +602,10 @@ fn combine_shutdowns(events: Vec<KeyEvent>, is_separate: impl Fn(&KeyEvent) -> b
     for run in events.chunk_by(are_in_turn) {
         let mut event = run[0].clone();
         if run.len() > 1 {
-            let names = Vec::from_iter(run.iter().flat_map(|stop| &stop.nodes).map(String::as_str));
-            event.description = format!("{} were shut down", format_name_list(&names));
+            event.nodes = run.iter().flat_map(|stop| stop.nodes.clone()).collect();
+            event.description = format!("{} were shut down", format_name_list(&event.nodes));
             let last_of = |stop: &KeyEvent| stop.until.filter(|_| stop.count == 1).or(stop.at);
             (event.until, event.count) = (run.iter().filter_map(last_of).max(), 1);
-            event.nodes = run.iter().flat_map(|stop| stop.nodes.clone()).collect();
         }
         combined.push(event);
     }
@@ -627,7 +628,7 @@ fn is_restart_of_last_member(document: &Document, stop: &KeyEvent) -> bool {
     stop.kind == EventKind::Stop
         && document.cluster_outage.is_some_and(|outage| outage.to.is_none() && Some(outage.from) == stop.at)
         && nodes.iter().any(|node| {
-            stop.nodes == [node.name.as_str()]
+            stop.nodes.iter().eq([&node.id])
                 && node.last_service == LastService::LastMember
                 && node.runs.failed_starts > 0
                 && !node.runs.has_tried_bootstrap

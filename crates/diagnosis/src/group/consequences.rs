@@ -7,6 +7,7 @@
 //! [`crate::diagnose::effect`] decides whether a node has survived an error, and [`super::faults`] whether present facts have ended one.
 
 use galera_rca_document::Source;
+use galera_rca_document::node_id::NodeId;
 use galera_rca_model::thresholds::{MIN_ATTEMPTS_PER_START, SAME_EVENT_WINDOW};
 use galera_rca_rules::schema::{ResolvedBy, Role};
 use galera_rca_rules::tables::NodeCondition;
@@ -142,13 +143,13 @@ fn is_proven_cause(finding: &Finding<'_>) -> bool {
 }
 
 /// Returns whether a finding belongs to the open outage of `node`.
-fn keeps_out(finding: &Finding<'_>, node: &str) -> bool {
-    finding.scope.nodes_out.iter().any(|out| out == node)
+fn keeps_out(finding: &Finding<'_>, node: &NodeId) -> bool {
+    finding.scope.nodes_out.contains(node)
 }
 
 /// Returns whether `node` is at fault in a finding, has observed it, or is mentioned in its lines.
-fn takes_part(finding: &Finding<'_>, node: &str) -> bool {
-    finding.involves(node) || finding.observed.peers.iter().any(|peer| peer == node)
+fn takes_part(finding: &Finding<'_>, node: &NodeId) -> bool {
+    finding.involves(node) || finding.observed.peers.contains(node)
 }
 
 /// Returns whether `cause` is the lack of a resource that the failed operation or call of `effect` needs.
@@ -163,9 +164,9 @@ fn lacks_resource_for(cause: &Fault<'_>, effect: &Fault<'_>) -> bool {
         return false;
     }
 
-    let lacks_resource = |node: &str| shortage.nodes().any(|own| own == node);
+    let lacks_resource = |node: &NodeId| shortage.nodes().any(|own| own == node);
     let is_transfer_of_node = unexplained_operation(effect) == Some(Operation::Transfer)
-        && error.nodes().chain(error.observed.peers.iter().map(String::as_str)).any(lacks_resource);
+        && error.nodes().chain(&error.observed.peers).any(lacks_resource);
     let has_same_errno = error.scope.errors.iter().any(|errno| shortage.scope.errors.contains(errno));
     let has_no_reason = error.role == Some(Role::Symptom) || error.observed.follows_error;
     is_transfer_of_node || (error.nodes().all(lacks_resource) && (has_same_errno || has_no_reason))

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use chrono::NaiveDateTime;
 use galera_rca_document::check::CheckSpec;
 use galera_rca_document::id::{cluster_key, short_hash};
-use galera_rca_document::node_names::NodeNames;
+use galera_rca_document::node_id::{NodeId, NodeList};
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{CheckOutcome, CheckResult, ClusterInfo, Effect, Evidence, Resolution, Source};
 use galera_rca_model::thresholds::{MAX_CAUSE_TO_STALL_GAP, SAME_EVENT_WINDOW};
@@ -88,7 +88,7 @@ impl<'a> Fault<'a> {
     }
 
     /// Returns the nodes at fault or, if they are unknown, the nodes that observed the fault.
-    pub(crate) fn nodes(&self) -> NodeNames {
+    pub(crate) fn nodes(&self) -> NodeList {
         let Some(cause) = self.adopted_cause() else { return self.root.nodes().collect() };
         // Other nodes may fail the same check.
         let same = self.confirmations.iter().filter(|check| check.rule == cause.rule);
@@ -100,7 +100,7 @@ impl<'a> Fault<'a> {
             self.root.observed.resolved = None;
             // The files show which node is at fault, where the logs only show that two nodes disagree.
             let names_other_node =
-                |blamed: &NodeNames| is_mismatch_in_force(&check) && check.nodes().any(|node| !blamed.contains(node));
+                |blamed: &NodeList| is_mismatch_in_force(&check) && check.nodes().any(|node| !blamed.contains(node));
             self.is_overruled |=
                 check.source == Source::Check && self.root.observed.node.as_ref().is_none_or(names_other_node);
         }
@@ -272,7 +272,7 @@ fn compare_with_files(fault: &mut Fault<'_>, readiness: &Readiness, until: Optio
     }
 
     let Some(requirement) = &fault.root.scope.fails else { return };
-    let nodes: NodeNames = fault.root.nodes().collect();
+    let nodes: NodeList = fault.root.nodes().collect();
     fault.missing_fact = nodes.iter().find_map(|node| match readiness.status(node, requirement) {
         Status::Unknown(fact) => Some(fact),
         Status::Met | Status::Unmet(_) => None,
@@ -283,11 +283,11 @@ fn compare_with_files(fault: &mut Fault<'_>, readiness: &Readiness, until: Optio
 /// some of them may have it only because of an obstacle that is a fault of its own.
 fn is_corrected(logged: &Finding<'_>, readiness: &Readiness) -> bool {
     let failed = logged.scope.fails.as_ref();
-    let is_removed = |node: &str| {
+    let is_removed = |node: &NodeId| {
         failed.is_some_and(|failed| readiness.status(node, failed) == Status::Met)
             || readiness.has_removed_cause_of(node, logged.rule)
     };
-    let is_explained = |node: &str| {
+    let is_explained = |node: &NodeId| {
         failed.is_some_and(|failed| failed.condition().is_for_transfer) && readiness.has_obstacle_to_transfer(node)
     };
     logged.nodes().any(is_removed) && logged.nodes().all(|node| is_removed(node) || is_explained(node))
@@ -307,20 +307,20 @@ fn may_blame_stranger(logged: &Finding<'_>, readiness: &Readiness) -> bool {
 /// Returns whether an open fault in the logs, which no other obstacle explains, is a known symptom of `obstacle`.
 fn is_symptom_of_obstacle(fault: &Fault<'_>, obstacle: &Obstacle, readiness: &Readiness) -> bool {
     let logged = &fault.root;
-    let is_involved = |node: &String| logged.involves(node) || logged.observed.peers.contains(node);
+    let is_involved = |node: &NodeId| logged.involves(node) || logged.observed.peers.contains(node);
     let is_related =
         obstacle.repair.nodes.iter().chain(&obstacle.keeps_out).any(is_involved) || logged.observed.node.is_none();
 
     // Several nodes can log the same symptom for different reasons, and one of those may not be in the files.
-    let is_explained = |node: &str| {
+    let is_explained = |node: &NodeId| {
         readiness.obstacles.iter().any(|other| other.has_symptom(logged.rule) && other.affects(node))
             || (obstacle.blocks == Stage::Transfer && readiness.has_obstacle_to_transfer(node))
     };
-    let blamed = Vec::from_iter(logged.observed.node.iter().flat_map(NodeNames::iter));
+    let blamed = Vec::from_iter(logged.observed.node.iter().flat_map(NodeList::iter));
 
     // A later start that has failed for another reason does not show that an obstacle is gone.
     let is_hidden = logged.observed.resolved.is_some_and(|resolved| resolved.how == Resolution::LaterStart)
-        && logged.nodes().any(|node| obstacle.is_on(node) && logged.scope.nodes_out.iter().any(|out| out == node));
+        && logged.nodes().any(|node| obstacle.is_on(node) && logged.scope.nodes_out.contains(node));
 
     logged.source == Source::Log
         && (logged.is_open() || is_hidden)
@@ -469,9 +469,9 @@ fn is_split_by(loss: &Finding<'_>, refusal: &Finding<'_>) -> bool {
 }
 
 /// Returns the nodes that have not been in service since they logged a finding.
-fn observers_still_out(logged: &Finding<'_>, readiness: &Readiness) -> Vec<String> {
+fn observers_still_out(logged: &Finding<'_>, readiness: &Readiness) -> Vec<NodeId> {
     let Some((_, last_line)) = logged.observed.latest else { return Vec::new() };
-    let is_still_out = |node: &&String| readiness.trust.out_since.get(*node).is_some_and(|since| *since <= last_line);
+    let is_still_out = |node: &&NodeId| readiness.trust.out_since.get(*node).is_some_and(|since| *since <= last_line);
     logged.observed.observed_by.iter().filter(is_still_out).cloned().collect()
 }
 
@@ -494,7 +494,7 @@ fn explains_refusal(obstacle: &Obstacle, logged: &Finding<'_>, readiness: &Readi
 /// Returns whether a stall, or a difference between the catalogs, is the cause of an open finding on one of its nodes.
 fn causes(cause: &Finding<'_>, other: &Finding<'_>) -> bool {
     let is_on_its_node = match cause.source {
-        Source::Stall => cause.observed.observed_by.iter().any(|node| other.nodes().eq([node.as_str()])),
+        Source::Stall => cause.observed.observed_by.iter().any(|node| other.nodes().eq([node])),
         Source::Compare => other.nodes().all(|node| cause.nodes().any(|own| own == node)),
         _ => false,
     };
@@ -507,7 +507,7 @@ fn keeps_out_same_nodes(cause: &Finding<'_>, other: &Finding<'_>) -> bool {
     if !cause.scope.prevents_start || other.source != Source::Log || !other.is_open() {
         return false;
     }
-    let is_affected = |node: &String| cause.involves(node);
+    let is_affected = |node: &NodeId| cause.involves(node);
     let is_own = other.observed.observed_by.iter().any(is_affected);
     let is_symptom = cause.scope.obstacle.as_ref().is_some_and(|obstacle| obstacle.has_symptom(other.rule));
     if is_own && (is_symptom || cause.scope.explains.iter().any(|rule| rule == other.rule)) {
@@ -556,7 +556,7 @@ fn shows_in_catalogs(failure: &Finding<'_>, found: &Finding<'_>) -> bool {
 pub(crate) fn assign_ids(faults: &mut [Fault<'_>], cluster: &ClusterInfo) {
     let mut occurrences: BTreeMap<String, usize> = BTreeMap::new();
     for fault in faults {
-        let nodes = fault.root.nodes().collect::<NodeNames>().to_string();
+        let nodes = fault.root.nodes().collect::<NodeList>().to_string();
         let observed = &mut fault.root.observed;
         let onset = observed.onset.or(observed.first_seen).map(ReportTimestamp::format_date_time).unwrap_or_default();
         let key =

@@ -6,7 +6,7 @@ use std::rc::Rc;
 use chrono::NaiveDateTime;
 use galera_rca_document::history::LogPosition;
 use galera_rca_document::id::cluster_key;
-use galera_rca_document::node_names::NodeNames;
+use galera_rca_document::node_id::NodeId;
 use galera_rca_document::printable::printable;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{Evidence, EvidenceRole, FoldedSymptom};
@@ -223,7 +223,7 @@ impl<'a> FindingBuilder<'a> {
         let (confidence, maturity) = self.confidence(compiled, best, lacks_member_log);
         let observed = ObservedFault {
             confidence,
-            node: blamed.names.as_ref().map(NodeNames::escaped),
+            node: blamed.nodes.clone(),
             cluster: self.cluster_keys.get(&self.logs[best.log].cluster).cloned(),
             ..self.observations(group, rule, resolved)
         };
@@ -266,7 +266,7 @@ impl<'a> FindingBuilder<'a> {
         let bursts = members.iter().filter_map(|&id| self.rule_matches[id].burst(self.model));
 
         // A node that logged only an earlier occurrence may have been repaired since.
-        let mut observed_by = Vec::from_iter(recent().map(|rule_match| sanitize(self.logs[rule_match.log].name())));
+        let mut observed_by = Vec::from_iter(recent().map(|rule_match| self.logs[rule_match.log].node_id()));
         observed_by.sort();
         observed_by.dedup();
 
@@ -283,7 +283,7 @@ impl<'a> FindingBuilder<'a> {
 
         ObservedFault {
             observed_by,
-            peers: self.causality.parties(group.recent[0]).into_iter().flatten().map(sanitize).collect(),
+            peers: self.causality.parties(group.recent[0]).into_iter().flatten().map(NodeId::new).collect(),
             first_seen: first.and_then(|line| line.report_time(self.logs)).map(ReportTimestamp::from),
             last_seen: last.and_then(|line| line.report_time(self.logs)).map(ReportTimestamp::from),
             began: first.and_then(|line| line.at),
@@ -320,7 +320,7 @@ impl<'a> FindingBuilder<'a> {
             last_own_line: fault.last.at,
             is_on_stopped_nodes,
             incident: group.incident,
-            nodes_out: nodes_out.into_iter().map(|node| sanitize(node.name)).collect(),
+            nodes_out: nodes_out.into_iter().map(NodeHistory::id).collect(),
             resolved_by: Some(rule.resolved_by.unwrap_or_default()),
             prevents_bootstrap: rule.prevents_bootstrap,
             is_transfer: rule.transfer,
@@ -402,7 +402,7 @@ impl<'a> FindingBuilder<'a> {
         let rule = self.table.rule(self.rule_matches[id].rule).map(|compiled| &compiled.rule);
         let blames_settings =
             rule.is_some_and(|rule| rule.blame == Blame::Peer && rule.resolved_by == Some(ResolvedBy::Setting));
-        let name = self.causality.blamed[id].names.as_ref().and_then(NodeNames::single).filter(|_| blames_settings);
+        let name = self.causality.blamed[id].single_name().filter(|_| blames_settings);
         let peer = name.and_then(|name| self.model.node(self.logs[later.first.log].cluster, name));
         let outage = peer.and_then(|peer| peer.outages_from(later.first).next());
         outage.is_some_and(|outage| {
@@ -475,7 +475,7 @@ impl<'a> FindingBuilder<'a> {
         let (log, last_line) = (&self.logs[rule_match.log], self.silently_ended_process(rule_match)?.last_output()?);
         let LogPosition { input, time, .. } = log_position(log, last_line.position);
         let (node, text, note) =
-            (sanitize(log.name()), printable(&last_line.text), "last line that the server logged".to_owned());
+            (log.node_id(), printable(&last_line.text), "last line that the server logged".to_owned());
         Some(Evidence {
             input,
             line: last_line.position.line,
@@ -540,7 +540,7 @@ impl<'a> FindingBuilder<'a> {
         role: EvidenceRole,
     ) {
         let log = &self.logs[log];
-        let node = sanitize(log.name());
+        let node = log.node_id();
 
         for hit in hits {
             if lines.len() >= MAX_EVIDENCE_LINES {

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use chrono::{NaiveDateTime, TimeDelta};
-use galera_rca_document::node_names::NodeNames;
+use galera_rca_document::node_id::{NodeId, NodeList};
 use galera_rca_document::{Diagnosis, DiagnosisCheck, Source};
 use galera_rca_log::parse::event::GaleraId;
 use galera_rca_log::parse::vocabulary::ProcessEnding;
@@ -180,8 +180,8 @@ fn merge_event<'a>(
 
 /// Adds the nodes, counts, times, evidence and consequences of `other`. The merged fault is over only if both are.
 fn merge_into(into: &mut ObservedFault, other: ObservedFault) {
-    let nodes: BTreeSet<&str> = into.node.iter().chain(&other.node).flat_map(NodeNames::iter).collect();
-    into.observed_by = nodes.into_iter().map(String::from).collect();
+    let nodes: BTreeSet<&NodeId> = into.node.iter().chain(&other.node).flat_map(NodeList::iter).collect();
+    into.observed_by = nodes.into_iter().cloned().collect();
     into.node = Some(into.observed_by.iter().collect());
     into.count += other.count;
     into.first_seen = into.first_seen.min(other.first_seen);
@@ -210,10 +210,10 @@ struct LogText<'a> {
     rule: &'a Rule,
     maturity: Option<Maturity>,
     /// The node at fault that `values` are about.
-    node: Option<NodeNames>,
+    node: Option<NodeList>,
     values: MatchPlaceholders<'a>,
     /// The further nodes on which the event happened, each with its values.
-    others: Vec<(NodeNames, MatchPlaceholders<'a>)>,
+    others: Vec<(NodeList, MatchPlaceholders<'a>)>,
     answers: Rc<QuorumAnswers<'a>>,
     /// The lines of the event on all nodes, which select among the `answers`.
     lines: Vec<RuleLines<'a>>,
@@ -288,10 +288,9 @@ impl LogText<'_> {
     /// Rewrites the title and the cause so that both name the nodes of the event.
     fn name_nodes(&self, diagnosis: &mut Diagnosis) {
         let is_merged = !self.others.is_empty();
-        let nodes = Vec::from_iter(self.node.iter().flat_map(NodeNames::iter));
+        let nodes = Vec::from_iter(self.node.iter().flat_map(NodeList::iter));
         let also_on = diagnosis.node.iter().filter(|node| is_merged && !nodes.contains(node)).collect();
-        let observers =
-            if is_merged { nodes.clone() } else { diagnosis.observed_by.iter().map(String::as_str).collect() };
+        let observers = if is_merged { nodes.clone() } else { diagnosis.observed_by.iter().collect() };
         let subject = DiagnosisNodes { nodes, observers, also_on };
 
         let render = |text: &str| self.values.render_text(text);
@@ -301,13 +300,15 @@ impl LogText<'_> {
 }
 
 /// Adds the checks for another node of an event. Nodes that need the same command share one check.
-fn add_checks(checks: &mut Vec<DiagnosisCheck>, node: &NodeNames, added: Vec<DiagnosisCheck>) {
+fn add_checks(checks: &mut Vec<DiagnosisCheck>, node: &NodeList, added: Vec<DiagnosisCheck>) {
     for check in added {
+        // A check that is shown for a role, or for the host of the node, keeps its description.
+        let shown_on = node.single().filter(|node| **node == NodeId::new(&check.on));
         match checks.iter_mut().find(|known| known.run == check.run) {
-            Some(known) if *node == check.on.as_str() && !known.spec.nodes.contains(&check.on) => {
-                known.spec.nodes.push(check.on);
+            Some(known) if let Some(node) = shown_on.filter(|node| !known.spec.nodes.contains(node)) => {
+                known.spec.nodes.push(node.clone());
                 known.spec.nodes.sort();
-                known.on = known.spec.nodes.join(", ");
+                known.on = NodeList::from_iter(&known.spec.nodes).to_string();
             }
             Some(_) => {}
             None => checks.push(check),

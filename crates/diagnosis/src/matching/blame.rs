@@ -1,6 +1,6 @@
 //! Determines the node at fault for a rule match: the node that logged the line, or a peer identified by the evidence.
 
-use galera_rca_document::node_names::NodeNames;
+use galera_rca_document::node_id::{NodeId, NodeList};
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::cluster::correlate::resolve::name_of_host;
 use galera_rca_model::identity::id::host_of;
@@ -16,22 +16,54 @@ use galera_rca_model::transfer_peers::TransferPeers;
 /// The node at fault, as far as the logs identify it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct BlamedNode {
-    /// The names of the nodes, or `None` if they are unknown. Usually there is one.
-    pub names: Option<NodeNames>,
+    /// The nodes, or `None` if they are unknown. Usually there is one.
+    pub nodes: Option<NodeList>,
     /// The node's log. `None` if that log is not among the inputs or several logs are at fault.
     pub log: Option<LogId>,
+    /// The unescaped names under which the model knows the `nodes`.
+    names: Vec<String>,
 }
 
 impl BlamedNode {
+    fn new(names: &[&str], log: Option<LogId>) -> Self {
+        let nodes = Some(names.iter().copied().map(NodeId::new).collect());
+        Self { nodes, log, names: names.iter().copied().map(str::to_owned).collect() }
+    }
+
     fn named(model: &ClusterModel<'_>, name: &str) -> Self {
-        Self { names: Some(name.into()), log: model.names().first_log(name) }
+        Self::new(&[name], model.names().first_log(name))
+    }
+
+    /// Returns whether the logs identify any node.
+    pub(crate) fn is_known(&self) -> bool {
+        self.nodes.is_some()
+    }
+
+    /// Iterates over the unescaped names under which the model knows the nodes.
+    pub(crate) fn names(&self) -> impl Iterator<Item = &str> {
+        self.names.iter().map(String::as_str)
+    }
+
+    /// Returns whether the node that the model calls `name` is at fault.
+    pub(crate) fn has_name(&self, name: &str) -> bool {
+        self.names().any(|own| own == name)
+    }
+
+    /// Returns the model's name of the only node at fault, or `None` if there are several or none.
+    pub(crate) fn single_name(&self) -> Option<&str> {
+        self.names().next().filter(|_| self.names.len() == 1)
+    }
+
+    /// Returns the unescaped names joined by commas, or `None` if the nodes are unknown.
+    pub(crate) fn joined_names(&self) -> Option<String> {
+        self.is_known().then(|| self.names.join(", "))
     }
 }
 
 /// Returns the node at fault for a rule match. This is the node that logged it, unless the rule blames another one.
 pub(crate) fn node_at_fault(model: &ClusterModel<'_>, table: &RuleTable, rule_match: &RuleMatch) -> BlamedNode {
     let logs = model.logs();
-    let observer = BlamedNode { names: Some(logs[rule_match.log].name().into()), log: Some(rule_match.log) };
+    let observer = BlamedNode::new(&[logs[rule_match.log].name()], Some(rule_match.log));
     match table.rule(rule_match.rule).map(|compiled| compiled.rule.blame).unwrap_or_default() {
         Blame::Own => observer,
         Blame::Peer => peer_at_fault(model, table, rule_match),
@@ -67,7 +99,7 @@ fn peer_at_fault(model: &ClusterModel<'_>, table: &RuleTable, rule_match: &RuleM
     }
     if !names.is_empty() {
         let log = if rule_match.blamed_logs.len() == 1 { rule_match.blamed_logs.first().copied() } else { None };
-        return BlamedNode { names: Some(names.into_iter().collect()), log };
+        return BlamedNode::new(&names, log);
     }
 
     let name = captured

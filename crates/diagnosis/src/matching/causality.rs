@@ -62,7 +62,7 @@ impl<'a> Causality<'a> {
         }
 
         let left_at = |id: RuleMatchId| {
-            let (line, name) = (self.span(id)?.first, self.blamed[id].names.as_ref()?.iter().next()?);
+            let (line, name) = (self.span(id)?.first, self.blamed[id].names().next()?);
             let node = self.model.node(self.model.logs()[line.log].cluster, name)?;
             self.model.outage_of(node, line)?.start.at
         };
@@ -84,7 +84,7 @@ impl<'a> Causality<'a> {
         let ended = self.last_line(effect).and_then(|line| line.at);
 
         let is_earlier = alive_at.zip(ended).is_some_and(|(alive_at, ended)| alive_at - ended > CLOCK_SKEW);
-        let is_about_others = self.blamed[effect].names.as_ref().is_some_and(|names| !names.contains(log.name()));
+        let is_about_others = self.blamed[effect].is_known() && !self.blamed[effect].has_name(log.name());
         is_earlier && is_about_others && self.rule(effect).is_some_and(|rule| rule.severity >= Severity::Error)
     }
 
@@ -94,15 +94,15 @@ impl<'a> Causality<'a> {
         let is_lost_contact = self.rule(cause).is_some_and(|rule| rule.resolved_by == Some(ResolvedBy::Reconnect));
         let is_peer_failure =
             self.rule(effect).is_some_and(|rule| rule.role == Role::Cause && rule.blame == Blame::Peer);
-        let (Some(names), Some(span)) = (&self.blamed[effect].names, self.span(cause)) else { return false };
+        let (at_fault, lost) = (&self.blamed[cause], &self.blamed[effect]);
+        let Some(span) = self.span(cause).filter(|_| lost.is_known()) else { return false };
         let (cluster, Some(began)) = (self.model.logs()[span.first.log].cluster, span.first.at) else { return false };
         let was_out = |name: &str| {
             let outage = self.model.node(cluster, name).and_then(|node| node.outages_from(span.first).next());
             outage.and_then(|outage| outage.start.at).is_some_and(|start| began - start > EARLY_SYMPTOM)
         };
-        let at_fault = &self.blamed[cause].names;
-        let is_other = |name: &str| at_fault.as_ref().is_some_and(|own| !own.contains(name));
-        is_lost_contact && is_peer_failure && names.iter().all(|name| is_other(name) && was_out(name))
+        let is_other = |name: &str| at_fault.is_known() && !at_fault.has_name(name);
+        is_lost_contact && is_peer_failure && lost.names().all(|name| is_other(name) && was_out(name))
     }
 
     /// Returns whether `effect` is a fault that another log shows, or that another node has, and that began before the
@@ -166,24 +166,27 @@ impl<'a> Causality<'a> {
 
     /// Returns false if `effect` is known to be about a node that has no part in `cause`.
     fn concerns_same_nodes(&self, cause: RuleMatchId, effect: RuleMatchId) -> bool {
-        let Some(at_fault) = &self.blamed[cause].names else { return true };
+        let at_fault = &self.blamed[cause];
+        if !at_fault.is_known() {
+            return true;
+        }
         let parties @ [donor, joiner, _] = self.parties(cause);
 
         // The peers know a joiner by its present wsrep_node_name, which may have been copied from another node.
         let log = &self.model.logs()[self.rule_matches[cause].log];
-        let is_own_transfer = at_fault.contains(log.name()) && self.rule(cause).is_some_and(|rule| rule.transfer);
+        let is_own_transfer = at_fault.has_name(log.name()) && self.rule(cause).is_some_and(|rule| rule.transfer);
         let is_alias = |name: &str| {
             (is_own_transfer && log.identity.own_names().any(|own| own.value == name))
-                || self.model.node_that_copied_name(log, name).is_some_and(|node| at_fault.contains(node))
+                || self.model.node_that_copied_name(log, name).is_some_and(|node| at_fault.has_name(node))
         };
-        let takes_part = |name: &str| at_fault.contains(name) || parties.contains(&Some(name)) || is_alias(name);
+        let takes_part = |name: &str| at_fault.has_name(name) || parties.contains(&Some(name)) || is_alias(name);
 
         let observer = self.observer(effect);
         if takes_part(observer) {
             return true;
         }
 
-        let mut subjects: Vec<&str> = self.blamed[effect].names.iter().flat_map(|names| names.iter()).collect();
+        let mut subjects: Vec<&str> = self.blamed[effect].names().collect();
         subjects.extend(self.mentioned[effect].as_deref());
         // Every member logs the result of a transfer.
         subjects.extend(self.transfers[effect].joiner);
@@ -227,7 +230,7 @@ impl<'a> Causality<'a> {
         Some(FaultScope {
             rule: self.rule(last)?,
             cluster,
-            at_fault: self.blamed[last].names.iter().flat_map(|names| names.iter()).filter_map(node).collect(),
+            at_fault: self.blamed[last].names().filter_map(node).collect(),
             named_peer: peer.and_then(|(_, name)| node(name)),
             last: self.last_line(last)?,
             process: burst.process + usize::from(burst.precedes_next_start),
@@ -249,7 +252,7 @@ impl<'a> Causality<'a> {
         let mut involved = Vec::new();
         for &id in members.iter().chain(consequences.iter().filter(is_failure)) {
             let Some(line) = self.last_line(id) else { continue };
-            let blamed = self.blamed[id].names.iter().flat_map(|names| names.iter());
+            let blamed = self.blamed[id].names();
             for name in blamed.chain([self.observer(id)]).chain(self.transfers[id].joiner) {
                 involved.extend(self.model.node(cluster, name).map(|node| Involvement { node, line }));
             }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use galera_rca_document::Document;
 use galera_rca_model::platform::container_platforms;
 use galera_rca_node::container::Container;
+use galera_rca_text::node_id::NodeId;
 
 use crate::check::compare::Comparison;
 use crate::diagnose::diagnose_without_model;
@@ -18,9 +19,9 @@ impl Comparison {
     }
 
     /// Returns the result like [`Self::document`], without the rules that `options` ignore. `containers` has the
-    /// container or pod of each node that runs in one, by the node's escaped name.
-    pub fn document_with(&self, options: &AnalysisOptions, containers: &BTreeMap<String, Container>) -> Document {
-        let described = Vec::from_iter(containers.iter().map(|(node, container)| (node.as_str(), container)));
+    /// container or pod of each node that runs in one.
+    pub fn document_with(&self, options: &AnalysisOptions, containers: &BTreeMap<NodeId, Container>) -> Document {
+        let described = Vec::from_iter(containers.iter().map(|(node, container)| (node.name(), container)));
         let platforms = container_platforms(&[], &described, false);
 
         let (document, state) = self.describe(&platforms);

@@ -11,7 +11,6 @@ use galera_rca_model::state::OperationalState;
 use galera_rca_model::thresholds::LATE_LOG_START;
 use galera_rca_rules::schema::Severity;
 
-use super::history::node_name;
 use super::missing::{foreign_cluster_logs, misordered_logs, missing_member_logs, suppressed};
 
 /// Requests the logs and lines that could change the ranked diagnoses of `document`.
@@ -54,18 +53,18 @@ fn discarded_history(logs: &[Log], coverage: &[Coverage]) -> Option<MissingEvide
 
 /// Says in one sentence that the log of a node lacks the end of its last run, if it does.
 pub(crate) fn describe_lost_tail(model: &ClusterModel<'_>, node: &NodeHistory<'_>) -> Option<String> {
-    let (tail, name) = (node.final_lost_tail()?, node_name(model.log_of(node)?));
+    let (tail, id) = (node.final_lost_tail()?, model.log_of(node)?.node_id());
     let [from, seen] = [tail.from, tail.last_seen].map(|time| ReportTimestamp::from(time).format_time());
     let role =
         if model.was_last_member(node) { "the last member".to_owned() } else { format!("still a member at {seen}") };
-    Some(format!("{name} was {role}, but the end of its log, after {from}, is missing."))
+    Some(format!("{id} was {role}, but the end of its log, after {from}, is missing."))
 }
 
 /// Reports a log that begins after the fault although its server may already have been running.
 fn late_start_gap(log: &Log, covered: &Coverage, fault_start: NaiveDateTime) -> Option<MissingEvidence> {
     let begins = covered.late_start?;
     (begins > fault_start + LATE_LOG_START).then(|| MissingEvidence {
-        what: format!("the log of {} before {}", node_name(log), ReportTimestamp::from(begins).format_date_time()),
+        what: format!("the log of {} before {}", log.node_id(), ReportTimestamp::from(begins).format_date_time()),
         why: format!(
             "this log starts after the first event of the incident, at {}",
             ReportTimestamp::from(fault_start).format_date_time()
@@ -75,7 +74,7 @@ fn late_start_gap(log: &Log, covered: &Coverage, fault_start: NaiveDateTime) -> 
 
 /// Reports a log that stops without a shutdown while the logs of its peers continue, unless its server is known to run.
 fn early_end_gap(log: &Log, covered: &Coverage, states: &[NodeStatus]) -> Option<MissingEvidence> {
-    let (node, last_entry) = (node_name(log), ReportTimestamp::from(covered.early_end?));
+    let (node, last_entry) = (log.node_id(), ReportTimestamp::from(covered.early_end?));
     let status = states.iter().find(|status| status.node == node)?;
     (status.alive.is_none() && status.state != OperationalState::Killed).then(|| MissingEvidence {
         what: format!(
@@ -96,5 +95,5 @@ fn rotation_gaps(log: &Log, covered: &Coverage) -> Vec<MissingEvidence> {
         return Vec::new();
     }
     let why = "the rotated files have a gap, so events in that period are unknown".to_owned();
-    vec![MissingEvidence { what: format!("the rotated log of {} ({})", node_name(log), list.join(", ")), why }]
+    vec![MissingEvidence { what: format!("the rotated log of {} ({})", log.node_id(), list.join(", ")), why }]
 }

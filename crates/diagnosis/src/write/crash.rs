@@ -82,7 +82,7 @@ fn add_release_advice(
     crash: Option<&DiagnosedCrash<'_>>,
     model: &ClusterModel<'_>,
 ) {
-    let node = sanitize(log.name());
+    let node = log.node_id();
     let cited = diagnosis.evidence.iter().filter(|line| line.node == node && line.role == EvidenceRole::Decisive);
     let messages = Vec::from_iter(cited.map(|line| line.text.as_bytes()));
     let defects = describe_defects(release, messages, crash.map(|crash| crash.record));
@@ -150,7 +150,7 @@ impl DiagnosedCrash<'_> {
     /// Cites the error before the signal, for which no rule reports a failure. It comes first if it caused the signal.
     fn cite_error(&self, diagnosis: &mut Diagnosis, error: &EvidenceLine) {
         let LogPosition { input, line, time, .. } = log_position(self.log, error.position);
-        let (node, text) = (sanitize(self.log.name()), printable(&error.text));
+        let (node, text) = (self.log.node_id(), printable(&error.text));
         let (note, deciding) = ("last error before the crash".to_owned(), String::new());
         let evidence = Evidence { input, line, node, time, text, role: EvidenceRole::Supports, note, deciding };
         if self.record.is_caused_by_error() {
@@ -164,7 +164,7 @@ impl DiagnosedCrash<'_> {
 
     /// Puts what keeps the crash from recurring before the start of the server, and adds what the vendor needs.
     fn add_remedies(&self, diagnosis: &mut Diagnosis, model: &ClusterModel<'_>) {
-        let (node, is_shared) = (sanitize(self.log.name()), !self.recurrence.other_nodes.is_empty());
+        let (node, is_shared) = (self.log.node_id(), !self.recurrence.other_nodes.is_empty());
         let fix = match self.record.thread {
             _ if is_shared => Some("Pause the job or application that wrote at the time of the crash, so that it cannot repeat its statement.".to_owned()),
             _ if !self.recurrence.is_loop => None,

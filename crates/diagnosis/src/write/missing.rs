@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 
 use chrono::TimeDelta;
+use galera_rca_document::node_id::NodeId;
 use galera_rca_document::printable::printable;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{Diagnosis, MissingEvidence};
@@ -13,8 +14,8 @@ use galera_rca_model::ids::ClusterId;
 use galera_rca_model::log::{Log, LogFileStats};
 use galera_rca_model::thresholds::LOG_REQUEST_MARGIN_MINUTES;
 
-/// Returns the escaped names of the cluster members whose log is not among the inputs, except the arbitrator.
-pub(crate) fn absent_members(logs: &[Log]) -> Vec<String> {
+/// Returns the cluster members whose log is not among the inputs, except the arbitrator.
+pub(crate) fn absent_members(logs: &[Log]) -> Vec<NodeId> {
     let mut names_with_log = BTreeSet::new();
     for log in logs {
         names_with_log.extend([log.name(), log.stem.as_str()]);
@@ -22,19 +23,19 @@ pub(crate) fn absent_members(logs: &[Log]) -> Vec<String> {
     }
     let members: BTreeSet<&str> = logs.iter().flat_map(|log| log.identity.member_names()).collect();
     let absent = members.difference(&names_with_log).filter(|name| !is_arbitrator(name, None));
-    absent.map(|name| printable(name.as_bytes())).collect()
+    absent.copied().map(NodeId::new).collect()
 }
 
 /// Requests the logs of the [`absent_members`] for the time of the `first` diagnosis.
 pub(crate) fn missing_member_logs(logs: &[Log], first: &Diagnosis) -> Vec<MissingEvidence> {
     let (mut absent, span) = (absent_members(logs), requested_period(first));
     // The first screen has space for one request, and a node that the diagnosis concerns is most likely to decide it.
-    absent.sort_by_key(|name| (!first.node.contains(name), !first.peers.contains(name)));
+    absent.sort_by_key(|node| (!first.node.contains(node), !first.peers.contains(node)));
     absent
         .into_iter()
-        .map(|name| MissingEvidence {
-            what: format!("the error log of {name}{span}"),
-            why: format!("{name} was a cluster member, and a fault may appear only in its log"),
+        .map(|node| MissingEvidence {
+            what: format!("the error log of {node}{span}"),
+            why: format!("{node} was a cluster member, and a fault may appear only in its log"),
         })
         .collect()
 }
@@ -82,7 +83,7 @@ pub(crate) fn suppressed(logs: &[Log], coverage: &[Coverage]) -> Vec<MissingEvid
                 format!(" before {}", ReportTimestamp::from(timestamp).truncated_to_second())
             });
             missing.push(MissingEvidence {
-                what: format!("another log of {}, such as a syslog file", printable(logs[log].name().as_bytes())),
+                what: format!("another log of {}, such as a syslog file", logs[log].node_id()),
                 why: format!("journald's rate limit suppressed {total} lines{before}"),
             });
         }

@@ -3,6 +3,7 @@
 use chrono::NaiveDateTime;
 use galera_rca_document::MissingEvidence;
 use galera_rca_document::history::{LogPosition, QuotedLine};
+use galera_rca_document::node_id::NodeId;
 use galera_rca_document::node_status::{Liveness, NodeStatus, STATE_QUERY, ShutdownInitiator, StateRemark};
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_log::parse::vocabulary::ProcessEnding;
@@ -45,7 +46,7 @@ pub(crate) fn node_states(model: &ClusterModel<'_>, exits: &ExitsByNode<'_>) -> 
 
         let is_unproven = state == OperationalState::Unknown && alive.is_none();
         let missed = model.log_of(node).filter(|_| is_unproven).and_then(|log| model.missed_loss(log));
-        let missed_loss = missed.map(|member| StateRemark::MissedLoss { peer: sanitize(member.name) });
+        let missed_loss = missed.map(|member| StateRemark::MissedLoss { peer: NodeId::new(member.name) });
         let alone = model.is_alone_after_bootstrap(node).then_some(StateRemark::AloneAfterBootstrap);
         let remark = status.remark.clone().or(missed_loss).or(alone);
 
@@ -91,24 +92,24 @@ fn status_from_interval(model: &ClusterModel<'_>, node: &NodeHistory<'_>, interv
         OperationalState::Down => true,
         _ => false,
     };
-    NodeStatus { may_have_begun_earlier, ..NodeStatus::new(sanitize(node.name), interval.state, Some(proof)) }
+    NodeStatus { may_have_begun_earlier, ..NodeStatus::new(node.id(), interval.state, Some(proof)) }
 }
 
 /// Returns a status that cites the observation from which the model has the node's present state.
 fn status_from_observation(node: &NodeHistory<'_>, state: OperationalState) -> NodeStatus {
-    let name = sanitize(node.name);
+    let id = node.id();
     let proof = node.live.present.and_then(|observation| observation.citation.as_ref()).map(|line| QuotedLine {
-        node: name.clone(),
+        node: id.to_string(),
         place: LogPosition { input: sanitize(&line.input), line: line.line, time: None, at: None },
         text: sanitize(&line.text),
     });
-    NodeStatus::new(name, state, proof)
+    NodeStatus::new(id, state, proof)
 }
 
 /// Returns the line that shows the last state of a node whose server log is `log`, and how its server ended.
 fn status_with_log(model: &ClusterModel<'_>, node: &NodeHistory<'_>, log: &Log, exits: &[ExitEvidence]) -> NodeStatus {
     let Some(current) = node.reliable_state(log) else {
-        return NodeStatus::new(sanitize(node.name), OperationalState::Unknown, None);
+        return NodeStatus::new(node.id(), OperationalState::Unknown, None);
     };
     let status = status_from_interval(model, node, current);
     let source = &model.logs()[current.start.log];

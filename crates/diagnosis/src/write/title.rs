@@ -1,5 +1,6 @@
 //! Renders the title and cause of a diagnosis so that both name the affected nodes, even if the rule text does not.
 
+use galera_rca_document::node_id::{NodeId, NodeList};
 use galera_rca_model::log::UNNAMED_NODE;
 use galera_rca_rules::placeholder::{TemplateSegment, parse_template};
 use galera_rca_text::prose::format_name_list;
@@ -11,11 +12,11 @@ const IRREGULAR_PLURALS: [(&str, &str); 5] =
 /// The nodes that a diagnosis is about.
 pub(crate) struct DiagnosisNodes<'a> {
     /// The nodes at fault, or an empty list if the logs do not identify them.
-    pub nodes: Vec<&'a str>,
+    pub nodes: Vec<&'a NodeId>,
     /// The nodes that logged the evidence.
-    pub observers: Vec<&'a str>,
+    pub observers: Vec<&'a NodeId>,
     /// The further nodes on which the same event happened at the same time.
-    pub also_on: Vec<&'a str>,
+    pub also_on: Vec<&'a NodeId>,
 }
 
 impl DiagnosisNodes<'_> {
@@ -67,14 +68,15 @@ impl DiagnosisNodes<'_> {
     fn join_names(&self, mut text: String) -> String {
         let mut lists = [&self.nodes, &self.observers];
         lists.sort_by_key(|names| std::cmp::Reverse(names.len()));
-        let [longer, shorter] = lists.map(|names| (names.join(", "), format_name_list(names)));
+        let [longer, shorter] =
+            lists.map(|nodes| (NodeList::from_iter(nodes.iter().copied()).to_string(), format_name_list(nodes)));
         text = text.replace(&longer.0, &longer.1);
         // The shorter list may be part of the longer one, which is already rewritten.
         if longer.1.contains(&shorter.0) { text } else { text.replace(&shorter.0, &shorter.1) }
     }
 
     /// Returns the nodes at fault or, if they are unknown, the observers.
-    fn subject_nodes(&self) -> &[&str] {
+    fn subject_nodes(&self) -> &[&NodeId] {
         if self.nodes.is_empty() { &self.observers } else { &self.nodes }
     }
 
@@ -85,13 +87,15 @@ impl DiagnosisNodes<'_> {
             let count = |piece| if let TemplateSegment::Text(text) = piece { text.matches(name).count() } else { 0 };
             parse_template(template).into_iter().map(count).sum()
         };
-        matches!(self.subject_nodes(), [] | [UNNAMED_NODE])
-            || self.subject_nodes().iter().any(|name| filled.matches(name).count() > count_in_template(name))
+        let nodes = self.subject_nodes();
+        nodes.is_empty()
+            || matches!(nodes, [only] if **only == UNNAMED_NODE)
+            || nodes.iter().any(|node| filled.matches(node.name()).count() > count_in_template(node.name()))
     }
 }
 
 /// Makes the verb after a placeholder plural if the placeholder starts a clause and stands for several names.
-fn pluralize_verb(template: &str, placeholder: &str, names: &[&str]) -> String {
+fn pluralize_verb(template: &str, placeholder: &str, nodes: &[&NodeId]) -> String {
     let plural = || {
         let start = template.find(&format!("{{{placeholder}"))?;
         let (subject, rest) = template.split_at(start + template[start..].find("} ")? + 2);
@@ -102,5 +106,5 @@ fn pluralize_verb(template: &str, placeholder: &str, names: &[&str]) -> String {
         };
         (start == 0 || template[..start].ends_with(": ")).then(|| format!("{subject}{verb} {rest}"))
     };
-    plural().filter(|_| names.len() > 1).unwrap_or_else(|| template.to_owned())
+    plural().filter(|_| nodes.len() > 1).unwrap_or_else(|| template.to_owned())
 }

@@ -7,7 +7,7 @@ use std::path::Path;
 
 use std::collections::BTreeSet;
 
-use galera_rca_document::node_names::NodeNames;
+use galera_rca_document::node_id::NodeId;
 use galera_rca_document::run_on_label;
 use galera_rca_log::parse::version::Version;
 use galera_rca_model::burst::Burst;
@@ -61,7 +61,7 @@ impl Placeholders for MatchPlaceholders<'_> {
         let node = |name: &str| Some((name.to_owned(), CaptureType::Node));
 
         match name {
-            "node" => text(self.blamed.names.as_ref()?.to_string()),
+            "node" => text(self.blamed.joined_names()?),
             "observer" => node(self.observer()),
             "observers" => text(self.observers.clone()),
             "cluster_name_option" => text(self.cluster_name_option()?.to_owned()),
@@ -107,7 +107,7 @@ impl Placeholders for MatchPlaceholders<'_> {
             "donor_release" => Some((self.running_versions()?.donor()?.to_string(), CaptureType::Word)),
             _ if let Some(capture) = self.typed_capture(name) => Some(capture),
             "peer_address" => Some((with_group_port(self.peer_host()?), CaptureType::Address)),
-            "peer" => Some((self.peer()?.to_string(), CaptureType::Node)),
+            "peer" => Some((self.peer()?.join(", "), CaptureType::Node)),
             "donor" | "joiner" => node(self.node_in_role(name)?),
             _ => self.typed_fact(name, log?),
         }
@@ -132,25 +132,24 @@ impl Placeholders for MatchPlaceholders<'_> {
     }
 
     fn platform(&self) -> Platform {
-        let label = self.blamed.names.as_ref().map(NodeNames::to_string);
-        self.target_node(&label.unwrap_or_default()).platform
+        self.target_node(&self.blamed.joined_names().unwrap_or_default()).platform
     }
 
     fn command_target(&self, on: RunOn) -> CommandTarget {
         let node_names = match on {
-            RunOn::This => Some(NodeNames::from(self.observer())),
+            RunOn::This => Some(vec![self.observer().to_owned()]),
             RunOn::Peer => self.peer(),
-            RunOn::Donor | RunOn::Joiner => self.node_in_role(run_on_label(on)).map(NodeNames::from),
+            RunOn::Donor | RunOn::Joiner => self.node_in_role(run_on_label(on)).map(|name| vec![name.to_owned()]),
             RunOn::Every => None,
             RunOn::Client => return self.client_target(),
         };
 
-        let nodes: Vec<&str> = node_names.iter().flat_map(NodeNames::iter).collect();
+        let nodes: Vec<&str> = node_names.iter().flatten().map(String::as_str).collect();
         let targets = if nodes.is_empty() { self.candidate_nodes(on) } else { nodes.clone() };
         let description = match on {
             RunOn::Peer if nodes.is_empty() && !targets.is_empty() => targets.join(" or "),
             RunOn::Peer if nodes.is_empty() => self.unnamed_peer_host().unwrap_or(run_on_label(on)).to_owned(),
-            _ => node_names.as_ref().map_or_else(|| run_on_label(on).to_owned(), NodeNames::to_string),
+            _ => node_names.as_ref().map_or_else(|| run_on_label(on).to_owned(), |names| names.join(", ")),
         };
 
         let mut target_nodes: Vec<TargetNode> =
@@ -165,7 +164,7 @@ impl Placeholders for MatchPlaceholders<'_> {
 
         CommandTarget {
             description: sanitize(&description),
-            nodes: nodes.into_iter().map(sanitize).collect(),
+            nodes: nodes.into_iter().map(NodeId::new).collect(),
             primary,
             others: target_nodes,
             has_all_logs,
@@ -180,7 +179,7 @@ impl<'a> MatchPlaceholders<'a> {
         compiled: &'a CompiledRule,
         rule_match: &'a RuleMatch,
         blamed: &'a BlamedNode,
-        observers: &[String],
+        observers: &[NodeId],
     ) -> Self {
         let transfer = rule_match
             .burst(model)
@@ -193,7 +192,7 @@ impl<'a> MatchPlaceholders<'a> {
             compiled,
             rule_match,
             blamed,
-            observers: observers.join(", "),
+            observers: Vec::from_iter(observers.iter().map(NodeId::name)).join(", "),
             transfer,
         }
     }
@@ -223,7 +222,7 @@ impl<'a> MatchPlaceholders<'a> {
 
     /// Returns the option that sets the cluster name on the node at fault.
     fn cluster_name_option(&self) -> Option<&'static str> {
-        let name = self.blamed.names.as_ref()?.to_string();
+        let name = self.blamed.joined_names()?;
         let log = self.blamed.log.map(|log| &self.logs[log]);
         Some(if is_arbitrator(&name, log) { "the group option" } else { "wsrep_cluster_name" })
     }
@@ -269,7 +268,7 @@ impl<'a> MatchPlaceholders<'a> {
         if own_address.is_some() && self.capture("peer_address").map(host_of) == own_address {
             return Some("its own address, which points to its own firewall".to_owned());
         }
-        Some(self.peer()?.to_string())
+        Some(self.peer()?.join(", "))
     }
 
     /// Returns the predicate for an observer whose death is likely but not proven.
@@ -339,7 +338,7 @@ impl<'a> MatchPlaceholders<'a> {
         if platform.supervisor == Supervisor::Kubernetes && is_stateful_set_pod(name) {
             platform.target.get_or_insert_with(|| name.to_owned());
         }
-        TargetNode { name: sanitize(name), log, platform }
+        TargetNode { id: NodeId::new(name), log, platform }
     }
 
     /// Returns the node with the role `donor` or `joiner`: from the captures of the line, else from the transfer at
@@ -359,9 +358,9 @@ impl<'a> MatchPlaceholders<'a> {
 
     /// Returns the peer's name: the node at fault if the rule blames a peer, else the node that the line identifies,
     /// else the other side of the state transfer.
-    fn peer(&self) -> Option<NodeNames> {
+    fn peer(&self) -> Option<Vec<String>> {
         if self.compiled.rule.blame == Blame::Peer {
-            return self.blamed.names.clone();
+            return self.blamed.is_known().then(|| self.blamed.names().map(str::to_owned).collect());
         }
         let from_capture =
             self.typed_capture("peer").filter(|(_, kind)| *kind == CaptureType::Node).map(|(name, _)| name);
@@ -371,7 +370,7 @@ impl<'a> MatchPlaceholders<'a> {
         };
         let opposite = self.transfer.counterpart(self.observer()).filter(|_| self.compiled.rule.transfer);
         let name = from_capture.or_else(at_address).or(opposite.map(str::to_owned))?;
-        (name != self.observer()).then(|| NodeNames::from(name.as_str()))
+        (name != self.observer()).then(|| vec![name])
     }
 
     /// Returns the path of the file that contains the rule match or, for another log, of its latest server file.
@@ -404,11 +403,11 @@ impl<'a> MatchPlaceholders<'a> {
     /// If no log shows an address for the peer, its name is used, because the node name defaults to the host name.
     fn peer_host(&self) -> Option<&str> {
         let (names, logs, observer) = (self.names, self.logs, self.rule_match.log);
-        match (self.capture("peer"), &self.blamed.names) {
-            (Some(address), _) if address.contains("://") => Some(host_of(address)),
-            (Some(id), _) => host_of_node(names, logs, observer, id).or_else(|| names.name_of_id(&logs[observer], id)),
-            (None, Some(blamed)) if self.compiled.rule.blame == Blame::Peer => {
-                let name = blamed.single()?;
+        match self.capture("peer") {
+            Some(address) if address.contains("://") => Some(host_of(address)),
+            Some(id) => host_of_node(names, logs, observer, id).or_else(|| names.name_of_id(&logs[observer], id)),
+            None if self.blamed.is_known() && self.compiled.rule.blame == Blame::Peer => {
+                let name = self.blamed.single_name()?;
                 host_of_node(names, logs, observer, name).or(Some(name)).filter(|host| !host.contains([' ', ',']))
             }
             _ => {
@@ -450,7 +449,7 @@ impl<'a> MatchPlaceholders<'a> {
 
     /// Returns a sentence about a node at fault that its peers have seen join several times in its present outage.
     fn describe_repeated_joins(&self) -> Option<String> {
-        let name = self.blamed.names.as_ref()?.to_string();
+        let name = self.blamed.joined_names()?;
         let node = self.model.node(self.logs[self.rule_match.log].cluster, &name)?;
         let intervals = node.intervals_of(node.open_outage()?).iter();
         let joins = intervals.filter(|interval| interval.state == OperationalState::Joining).count();

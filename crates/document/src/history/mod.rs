@@ -9,6 +9,7 @@ use galera_rca_log::parse::vocabulary::{
 };
 use galera_rca_model::cluster::Basis;
 use galera_rca_model::state::OperationalState;
+use galera_rca_text::node_id::NodeId;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -180,7 +181,7 @@ pub struct QuorumLoss {
     /// The number of those members in the non-primary component with the most weight.
     pub remained: usize,
     /// The other members, except those that left gracefully.
-    pub lost: Vec<String>,
+    pub lost: Vec<NodeId>,
     /// `minority`, `even-split`, `decisive-weight`, `successive-losses` or `disagreement`.
     #[serde(default)]
     pub kind: String,

@@ -11,8 +11,8 @@
 //! [`ClusterModel::observe`] then adds the [`live`] evidence from hosts and servers.
 //!
 //! The [`incidents`], [`operations`], [`views`], state [`transfers`], [`votes`], losses of [`quorum`], [`waiting`]
-//! nodes, the [`coverage`] of the evidence, the [`data_history`] of the data, its [`local_changes`] and the events of each [`chain`] are
-//! reconstructed on demand.
+//! nodes, the [`coverage`] of the evidence, the [`data_history`], the [`local_changes`] and the events of each
+//! [`chain`] are reconstructed on demand.
 //!
 //! All durations are in [`thresholds`]. The model borrows the logs, whose size is bounded.
 

@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 
 use chrono::{NaiveDateTime, TimeDelta};
+use galera_rca_text::node_id::NodeId;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -105,6 +106,11 @@ impl<'a> NodeHistory<'a> {
             lost_tails: Vec::new(),
             live: LiveEvidence::default(),
         }
+    }
+
+    /// Returns the id by which findings, plans and documents refer to this node.
+    pub fn id(&self) -> NodeId {
+        NodeId::new(self.name)
     }
 
     /// Returns the state at the end of the evidence. Unlike [`Self::current`], it covers a node that only a status

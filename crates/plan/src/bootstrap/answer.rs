@@ -1,7 +1,7 @@
 //! Presents the recovery plan as the answer of `galera-rca bootstrap`.
 
 use galera_rca_rules::tables::RunbookStage;
-use galera_rca_text::printable::printable;
+use galera_rca_text::node_id::NodeId;
 use galera_rca_text::quote::node_argument;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -30,9 +30,9 @@ pub struct BootstrapAnswer {
 impl BootstrapAnswer {
     /// Combines a decision with the plan for the same inputs. The node of the decision is named only if the plan
     /// bootstraps it without a decision of a person. `damaged` are the nodes whose servers cannot start with their files.
-    pub fn new(mut decision: BootstrapDecision, plan: Option<Plan>, damaged: &[String]) -> Self {
-        let chosen = decision.bootstrap.as_ref().map(|name| printable(name.as_bytes()));
-        if let Some(refusal) = chosen.and_then(|name| objection_of_plan(&name, plan.as_ref(), damaged)) {
+    pub fn new(mut decision: BootstrapDecision, plan: Option<Plan>, damaged: &[NodeId]) -> Self {
+        let chosen = decision.bootstrap.as_deref().map(NodeId::new);
+        if let Some(refusal) = chosen.and_then(|node| objection_of_plan(&node, plan.as_ref(), damaged)) {
             decision.refuse(refusal);
         }
 
@@ -51,35 +51,35 @@ impl BootstrapAnswer {
         Self { decision, appear_running: Vec::new(), compare, steps, plan }
     }
 
-    /// Adds the nodes that appear to be running. `in_service` has the escaped names of those whose last state is available.
-    pub fn with_states(mut self, in_service: &[&str]) -> Self {
+    /// Adds the nodes that appear to be running. `in_service` has those whose last state is available.
+    pub fn with_states(mut self, in_service: &[NodeId]) -> Self {
         for node in self.decision.nodes.iter().filter(|node| node.stopped.is_none()) {
-            let name = printable(node.name.as_bytes());
-            if in_service.contains(&name.as_str()) {
-                self.appear_running.push(name);
+            let id = NodeId::new(&node.name);
+            if in_service.contains(&id) {
+                self.appear_running.push(id.to_string());
             }
         }
         self
     }
 }
 
-/// Returns why the most advanced node, whose escaped name is `name`, must not be recommended. Returns `None` if `plan`
-/// bootstraps it without a decision of a person. `damaged` are the nodes whose servers cannot start with their files.
-pub fn objection_of_plan(name: &str, plan: Option<&Plan>, damaged: &[String]) -> Option<Refusal> {
-    if damaged.iter().any(|node| node == name) {
+/// Returns why `node`, which is the most advanced one, must not be recommended. Returns `None` if `plan` bootstraps it
+/// without a decision of a person. `damaged` are the nodes whose servers cannot start with their files.
+pub fn objection_of_plan(node: &NodeId, plan: Option<&Plan>, damaged: &[NodeId]) -> Option<Refusal> {
+    if damaged.contains(node) {
         let ask = format!(
             "a node with usable data, by excluding this one with --without {}. If there is none, restore a backup with \
              galera-rca runbook restore-cluster",
-            node_argument(name)
+            node_argument(node.name())
         );
-        return Some(Refusal::new(format!("{name} is the most advanced node, but its files are damaged"), ask));
+        return Some(Refusal::new(format!("{node} is the most advanced node, but its files are damaged"), ask));
     }
 
     let Some(plan) = plan else {
-        let doubt = format!("{name} has the highest known position, but the logs show no outage");
+        let doubt = format!("{node} has the highest known position, but the logs show no outage");
         return Some(Refusal::new(doubt, "fresh copies of the logs and state files of all nodes"));
     };
-    if plan.bootstrapped_node() == Some(name) {
+    if plan.bootstrapped_node() == Some(node) {
         return None;
     }
 
@@ -88,5 +88,5 @@ pub fn objection_of_plan(name: &str, plan: Option<&Plan>, damaged: &[String]) ->
         Some(Action::Collect) => ("the recovery plan needs more evidence", "the evidence that the plan asks for"),
         _ => ("the recovery plan restores the cluster in another way", "new evidence if the steps of the plan fail"),
     };
-    Some(Refusal::new(format!("{name} has the highest known position, but {reason}"), ask))
+    Some(Refusal::new(format!("{node} has the highest known position, but {reason}"), ask))
 }

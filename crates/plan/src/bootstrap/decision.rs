@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 
 use galera_rca_node::state_file::NIL_STATE_UUID;
 use galera_rca_rules::tables::platform::Operation;
+use galera_rca_text::node_id::NodeId;
 use galera_rca_text::printable::printable;
 use galera_rca_text::timestamp::ReportTimestamp;
 use schemars::JsonSchema;
@@ -123,7 +124,7 @@ impl BootstrapDecision {
             format!("all nodes are down, and none is ahead of its seqno, {} (see {})", position.seqno, position.proof)
         });
         let reasons = justification.iter().chain(self.refusals.iter().map(|refusal| &refusal.doubt));
-        BootstrapAdvice { node: self.bootstrap.as_ref().map(escape), reasons: reasons.map(escape).collect() }
+        BootstrapAdvice { node: self.bootstrap.as_deref().map(NodeId::new), reasons: reasons.map(escape).collect() }
     }
 }
 

@@ -18,6 +18,7 @@ use galera_rca_model::log::Log;
 use galera_rca_node::container::Container;
 use galera_rca_node::state_file::{NIL_STATE_UUID, SavedState};
 use galera_rca_rules::command::platform::Platform;
+use galera_rca_text::node_id::NodeId;
 use galera_rca_text::printable::printable;
 use galera_rca_text::timestamp::ReportTimestamp;
 
@@ -53,7 +54,7 @@ pub struct BootstrapInputs<'a> {
 
 impl BootstrapInputs<'_> {
     fn is_excluded(&self, name: &str) -> bool {
-        self.excluded_nodes.iter().any(|excluded| excluded == name)
+        self.excluded_nodes.iter().any(|excluded| NodeId::new(excluded) == NodeId::new(name))
     }
 }
 
@@ -95,7 +96,7 @@ struct PositionSource {
 impl PositionSource {
     fn from_state_file(file: &NodeStateFile) -> Self {
         Self {
-            node: BootstrapCandidate::from_state_file(&file.state, file.node_name.clone(), &file.path),
+            node: BootstrapCandidate::from_state_file(&file.state, printable(file.node_name.as_bytes()), &file.path),
             path: file.path.clone(),
             recovered_at: None,
             recovery_pid: None,

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use galera_rca_model::cluster::ClusterModel;
+use galera_rca_text::node_id::NodeId;
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -58,7 +59,12 @@ pub fn excluded_nodes(
 /// Gathers the evidence about one node, as if it had not been excluded.
 fn describe(model: &ClusterModel<'_>, inputs: &BootstrapInputs<'_>, name: &str) -> BootstrapCandidate {
     let gather = |without: &[String]| {
-        let saved = inputs.state_files.iter().filter(|saved| saved.node_name == name).cloned().collect();
+        let saved = inputs
+            .state_files
+            .iter()
+            .filter(|saved| NodeId::new(&saved.node_name) == NodeId::new(name))
+            .cloned()
+            .collect();
         let node_inputs = BootstrapInputs {
             state_files: saved,
             cluster_size: None,

@@ -17,6 +17,7 @@ use galera_rca_log::parse::event::Gtid;
 use galera_rca_model::cluster::data_history::splits::Side;
 use galera_rca_node::state_file::SavedState;
 use galera_rca_rules::command::platform::{Platform, Supervisor};
+use galera_rca_text::node_id::NodeId;
 use galera_rca_text::timestamp::ReportTimestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -35,7 +36,7 @@ const NAME_KEPT_NODE: &str = "Then run galera-rca runbook --keep NODE, whose pla
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct BootstrapAdvice {
     /// The node that has all committed write-sets. Absent if there is any doubt.
-    pub node: Option<String>,
+    pub node: Option<NodeId>,
     /// The evidence for choosing that node, or the reasons why none can be chosen.
     pub reasons: Vec<String>,
 }

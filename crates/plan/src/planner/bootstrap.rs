@@ -4,13 +4,13 @@ use std::ops::ControlFlow::{self, Break, Continue};
 
 use galera_rca_model::cluster::data_history::Reason;
 use galera_rca_rules::tables::RunbookStage;
-use galera_rca_text::prose::capitalized;
+use galera_rca_text::prose::{capitalized, format_name_list};
 
 use super::situation::Situation;
-use super::{Planner, is_trusted, names};
+use super::{Planner, ids, is_trusted};
 use crate::bootstrap::NO_NODE_TO_BOOTSTRAP;
 use crate::state::{Condition, Node, Position};
-use crate::steps::{Steps, list};
+use crate::steps::Steps;
 use crate::{NodeRole, Step};
 
 impl Planner<'_> {
@@ -21,8 +21,8 @@ impl Planner<'_> {
             _ if self.is_left_to_manager() => self.defer_to_manager(),
             Situation::QuorumLost | Situation::Recovering => self.restore_quorum(),
             Situation::HostsMissing => {
-                let hosts = names(&self.select(|node| node.is_host_unreachable));
-                self.obstacles.push(format!("The state of the data on {} is unknown.", list(&hosts)));
+                let hosts = ids(&self.select(|node| node.is_host_unreachable));
+                self.obstacles.push(format!("The state of the data on {} is unknown.", format_name_list(&hosts)));
                 self.ask_for_positions(self.steps.await_hosts(&hosts, &[]))
             }
             Situation::EvidenceMissing => {
@@ -83,17 +83,16 @@ impl Planner<'_> {
             return self.ask_for_backup();
         }
 
-        let name = state.choices.keep.as_ref().or(state.bootstrap.as_ref());
-        let chosen = self.nodes.iter().find(|node| Some(&node.name) == name).cloned();
+        let id = state.choices.keep.as_ref().or(state.bootstrap.as_ref());
+        let chosen = self.nodes.iter().find(|node| Some(&node.id) == id).cloned();
         self.stop_for_bootstrap(chosen.as_ref());
 
         let Some(chosen) = chosen else { return self.gather_positions() };
         if !is_trusted(&chosen) {
-            let obstacle = format!("{} is the most advanced node, but its data may be wrong.", chosen.name);
+            let obstacle = format!("{} is the most advanced node, but its data may be wrong.", chosen.id);
             return self.ask_for_source(&obstacle);
         }
-        let had_newer_data =
-            |node: &&Node| node.name != chosen.name && node.is_replaced_data_on(&chosen) == Some(false);
+        let had_newer_data = |node: &&Node| node.id != chosen.id && node.is_replaced_data_on(&chosen) == Some(false);
         if state.choices.keep.is_none()
             && let Some(restored) = state.nodes.iter().find(had_newer_data)
         {
@@ -135,7 +134,7 @@ impl Planner<'_> {
         let (state, steps) = (self.state, self.steps);
         // Each attempt of a manager to bootstrap the chosen node moves it further ahead, which does not change the choice.
         let is_in_bootstrap_loop = |node: &Node| {
-            node.name == chosen.name
+            node.id == chosen.id
                 && (node.is_in_bootstrap_loop || (node.runs.has_tried_bootstrap && node.is_refused_by_supervisor))
         };
 
@@ -161,7 +160,7 @@ impl Planner<'_> {
 
     /// Edits the `grastate.dat` of the chosen node, if its bootstrap needs that.
     fn prepare_state_file(&mut self, chosen: &Node) {
-        let is_proven = self.state.bootstrap.as_ref() == Some(&chosen.name);
+        let is_proven = self.state.bootstrap.as_ref() == Some(&chosen.id);
         if chosen.has_nil_state_uuid && is_proven && matches!(chosen.position, Position::Recovered(_)) {
             self.push(self.steps.restore_state_uuid(chosen));
         }
@@ -189,7 +188,7 @@ impl Planner<'_> {
         }
 
         let in_files = self.recover_positions(&unproven);
-        let unreachable_hosts = names(&self.select(|node| node.is_host_unreachable));
+        let unreachable_hosts = ids(&self.select(|node| node.is_host_unreachable));
         let request = if unreachable_hosts.is_empty() {
             steps.collect_positions(&in_files)
         } else {
@@ -217,7 +216,7 @@ impl Planner<'_> {
         if damaged.is_empty() {
             steps.choose_source(self.are_other_histories_empty(&best).then_some(&best))
         } else {
-            steps.choose_without_damaged_data(&names(&damaged), &best)
+            steps.choose_without_damaged_data(&ids(&damaged), &best)
         }
     }
 
@@ -226,10 +225,10 @@ impl Planner<'_> {
         let mut in_files = Vec::new();
         for node in nodes.iter().filter(|node| node.condition == Condition::Down) {
             // The log of a node that has none among the inputs may already show its position.
-            if node.host.is_some() || self.state.platforms.contains_key(&node.name) {
+            if node.host.is_some() || self.state.platforms.contains_key(&node.id) {
                 self.push(self.steps.recover_position(node));
                 // `collect` finds the result on a host, but not that of a temporary container.
-                in_files.extend((!self.steps.shell(&node.name).is_host()).then(|| node.clone()));
+                in_files.extend((!self.steps.shell(&node.id).is_host()).then(|| node.clone()));
             }
         }
         in_files

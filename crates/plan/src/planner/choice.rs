@@ -4,11 +4,12 @@ use std::ops::ControlFlow::{self, Break};
 
 use galera_rca_model::cluster::data_history::Reason;
 use galera_rca_rules::tables::RunbookStage;
+use galera_rca_text::prose::format_name_list;
 
 use super::isolation::was_bootstrapped_beside;
-use super::{Planner, is_trusted, names};
+use super::{Planner, ids, is_trusted};
 use crate::state::{Condition, Node};
-use crate::steps::{Advantage, list};
+use crate::steps::Advantage;
 
 impl Planner<'_> {
     /// Returns one node for each set of data that a person may choose: one that runs, or else the most advanced one.
@@ -33,14 +34,14 @@ impl Planner<'_> {
     /// Ends the plan with the choice between the saved sides, or with the request for the positions that it depends on.
     pub(super) fn ask_which_data(&mut self) -> ControlFlow<()> {
         let steps = self.steps;
-        let contested = names(&self.select(Node::is_contested));
+        let contested = ids(&self.select(Node::is_contested));
         if contested.is_empty() {
             return self.ask_for_source("No member has data that is known to be right.");
         }
 
         let sides = self.sides();
         let compare = self.compare_sides();
-        let mut obstacle = format!("Only you can decide whether to keep the data on {}.", list(&contested));
+        let mut obstacle = format!("Only you can decide whether to keep the data on {}.", format_name_list(&contested));
         if !compare.is_empty() {
             obstacle.push_str(" If you already know, as after a restore, skip the steps that dump and compare data.");
         }
@@ -60,7 +61,7 @@ impl Planner<'_> {
                 steps.recommend(choice, &sides, best, *advantage)
             } else {
                 let recovered = self.recover_positions(&unknown);
-                steps.collect_before_choice(choice, &names(&unknown), &recovered)
+                steps.collect_before_choice(choice, &ids(&unknown), &recovered)
             };
         }
         self.push(choice);
@@ -71,7 +72,7 @@ impl Planner<'_> {
     fn best_side(&self, sides: &[Node]) -> Option<(Node, Advantage)> {
         let differences = self.faults.iter().filter_map(|fault| fault.difference.as_ref());
         let mut complete = differences.flat_map(|difference| &difference.complete);
-        if let Some(best) = complete.find_map(|name| sides.iter().find(|side| side.name == *name)) {
+        if let Some(best) = complete.find_map(|id| sides.iter().find(|side| side.id == *id)) {
             return Some((best.clone(), Advantage::HasSkippedChanges));
         }
 
@@ -85,7 +86,7 @@ impl Planner<'_> {
         }
 
         let main = sides.iter().find(|side| side.unique.is_none())?;
-        if sides.iter().all(|side| side.name == main.name || self.is_superseded(side, main)) {
+        if sides.iter().all(|side| side.id == main.id || self.is_superseded(side, main)) {
             let is_fork = has_reason(sides, Reason::AheadOfBootstrap);
             return Some((main.clone(), if is_fork { Advantage::HasMoreWrites } else { Advantage::StayedPrimary }));
         }
@@ -98,7 +99,7 @@ impl Planner<'_> {
         if !has_reason(sides, Reason::OtherComponent)
             && let Some(ahead) = self.nodes.iter().filter(is_ahead).max_by_key(|node| node.seqno())
         {
-            let is_only_member = self.nodes.iter().all(|node| node.name == member.name || !node.condition.is_member());
+            let is_only_member = self.nodes.iter().all(|node| node.id == member.id || !node.condition.is_member());
             // Once the member has passed that position, its own writes may matter more.
             let is_newest = member.seqno().is_some() && self.nodes.iter().all(|node| node.seqno() <= ahead.seqno());
             return (is_only_member && is_newest).then(|| (ahead.clone(), Advantage::HasNewerData));
@@ -120,7 +121,7 @@ impl Planner<'_> {
             Some(Reason::OtherComponent) => own.condition == Condition::Member,
             _ => false,
         };
-        let is_alone = self.nodes.iter().all(|node| node.name == side.name || node.side() != side.side());
+        let is_alone = self.nodes.iter().all(|node| node.id == side.id || node.side() != side.side());
         has_ended || (is_alone && was_bootstrapped_beside(side, own, self.state))
     }
 }

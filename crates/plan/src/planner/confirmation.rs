@@ -3,6 +3,7 @@
 use galera_rca_model::cluster::data_history::Reason;
 use galera_rca_rules::schema::{RemedyKind, Risk};
 use galera_rca_rules::tables::RunbookStage;
+use galera_rca_text::node_id::NodeId;
 
 use super::situation::Situation;
 use super::{Planner, is_absent, is_trusted, must_rejoin};
@@ -15,12 +16,12 @@ impl Planner<'_> {
     /// Returns the node that the plan bootstraps, if the repairs of other nodes can wait until then. The pods of a
     /// StatefulSet share their definition, so their repairs cannot.
     pub(super) fn node_that_restores_service(&self) -> Option<Node> {
-        let name = self.state.choices.keep.as_ref().or(self.state.bootstrap.as_ref());
+        let id = self.state.choices.keep.as_ref().or(self.state.bootstrap.as_ref());
         let can_wait = self.situation == Situation::Stopped
             && !self.steps.has_stateful_set()
             && !self.is_left_to_manager()
             && !self.can_use_recovery_play();
-        self.nodes.iter().find(|node| can_wait && Some(&node.name) == name && is_trusted(node)).cloned()
+        self.nodes.iter().find(|node| can_wait && Some(&node.id) == id && is_trusted(node)).cloned()
     }
 
     /// Returns whether the plan restores the quorum, and a fault asks only for an investigation.
@@ -34,15 +35,15 @@ impl Planner<'_> {
 
     /// Returns whether a fault may keep `first` from starting, or keep another node's position from being checked.
     pub(super) fn is_needed_to_bootstrap(&self, fault: &OpenFault, first: &Node) -> bool {
-        let runs_server = |name: &String| {
+        let runs_server = |id: &NodeId| {
             let repeats_recovery =
                 |node: &Node| matches!(node.position, Position::Recovered(_)) && !node.runs.ends_with_recovery;
             // A frozen server must be resumed before it can be shut down.
             let is_affected = |node: &Node| repeats_recovery(node) || node.condition == Condition::Unreachable;
-            *name == first.name || self.nodes.iter().any(|node| node.name == *name && is_affected(node))
+            *id == first.id || self.nodes.iter().any(|node| node.id == *id && is_affected(node))
         };
 
-        let is_on_first = fault.nodes.is_empty() || fault.nodes.contains(&first.name);
+        let is_on_first = fault.nodes.is_empty() || fault.nodes.contains(&first.id);
         let mut fixes = fault.remedies.iter().filter(|remedy| remedy.kind == RemedyKind::Fix && !remedy.is_online);
         fixes.any(|fix| if fix.nodes.is_empty() { is_on_first } else { fix.nodes.iter().any(runs_server) })
             || (is_on_first && first.runs.failed_starts > 0)
@@ -67,7 +68,7 @@ impl Planner<'_> {
     /// Returns that node if the evidence suggests that neither it nor any other one is Primary.
     fn doubtful_primary(&self) -> Option<&Node> {
         let node = self.presumed_primary().filter(|_| self.situation == Situation::PresumedRunning)?;
-        let mut others = self.nodes.iter().filter(|other| other.name != node.name);
+        let mut others = self.nodes.iter().filter(|other| other.id != node.id);
         let is_out = |other: &Node| match other.host {
             Some(_) => {
                 is_absent(other)
@@ -89,7 +90,7 @@ impl Planner<'_> {
         let Some(doubtful) = self.doubtful_primary() else { return false };
         let needs_cluster =
             |fix: &RemedyStep| fix.kind == RemedyKind::Fix && (fix.is_online || fix.risk == Risk::DataLoss);
-        self.nodes.iter().all(|node| node.name == doubtful.name || node.condition == Condition::Down)
+        self.nodes.iter().all(|node| node.id == doubtful.id || node.condition == Condition::Down)
             && !faults.iter().flat_map(|fault| &fault.remedies).any(needs_cluster)
     }
 
@@ -108,7 +109,7 @@ impl Planner<'_> {
     }
 
     pub(super) fn confirm(&mut self, faults: &[&OpenFault]) {
-        let mut investigated: Vec<String> = Vec::new();
+        let mut investigated: Vec<NodeId> = Vec::new();
         for fault in faults {
             if !self.needs_confirmation(fault) {
                 continue;
@@ -145,7 +146,7 @@ impl Planner<'_> {
 
     /// Plans the searches for the cause of a fault, and returns the nodes that they examine. `investigated` are the
     /// nodes that are examined for earlier faults.
-    fn investigate(&mut self, fault: &OpenFault, investigated: &[String]) -> Vec<String> {
+    fn investigate(&mut self, fault: &OpenFault, investigated: &[NodeId]) -> Vec<NodeId> {
         let steps = self.steps;
         let mut examined = Vec::new();
 
@@ -174,7 +175,7 @@ impl Planner<'_> {
     /// is based on its result.
     fn is_settled_by_vote(&self, fault: &OpenFault, investigation: &RemedyStep) -> bool {
         let has_lost_vote = |node: &Node| matches!(node.reason(), Some(Reason::LostVote { .. }));
-        let is_on_loser = self.nodes.iter().any(|node| investigation.nodes.contains(&node.name) && has_lost_vote(node));
+        let is_on_loser = self.nodes.iter().any(|node| investigation.nodes.contains(&node.id) && has_lost_vote(node));
 
         fault.is_inconsistency && !investigation.is_online && is_on_loser
     }
@@ -185,11 +186,11 @@ impl Planner<'_> {
             return false;
         }
 
-        let can_simply_start = |name: &String| {
-            let node = self.state.nodes.iter().find(|node| node.name == *name);
+        let can_simply_start = |id: &NodeId| {
+            let node = self.state.nodes.iter().find(|node| node.id == *id);
             node.is_some_and(|node| !node.needs.is_failing_to_start && node.needs.data == Suspicion::None)
         };
-        let has_absent_node = self.nodes.iter().any(|node| fault.nodes.contains(&node.name) && is_absent(node));
+        let has_absent_node = self.nodes.iter().any(|node| fault.nodes.contains(&node.id) && is_absent(node));
         has_absent_node && fault.nodes.iter().all(can_simply_start)
     }
 
@@ -197,16 +198,16 @@ impl Planner<'_> {
     fn confirmation(&self, fault: &OpenFault, check: &Check) -> Vec<Step> {
         // The first fault is the title of the plan.
         let other_title = (self.faults.first().map(|first| first.rank) != Some(fault.rank)).then_some(&*fault.title);
-        let confirm = |name: Option<&str>| {
-            let node = self.nodes.iter().find(|node| Some(node.name.as_str()) == name);
-            fault.repair_decided_by(check, node).map(|fix| Steps::confirm(other_title, check, name, fix))
+        let confirm = |id: Option<&NodeId>| {
+            let node = self.nodes.iter().find(|node| Some(&node.id) == id);
+            fault.repair_decided_by(check, node).map(|fix| Steps::confirm(other_title, check, id, fix))
         };
 
         // A check for several nodes is written for a server, and not for garbd.
-        let is_for_servers = self.nodes.iter().any(|node| check.nodes.contains(&node.name));
-        let works_on = |name: &&String| {
-            let Some(node) = self.nodes.iter().find(|node| node.name == **name) else {
-                return !(is_for_servers && self.arbitrators.iter().any(|node| node.name == **name));
+        let is_for_servers = self.nodes.iter().any(|node| check.nodes.contains(&node.id));
+        let works_on = |id: &&NodeId| {
+            let Some(node) = self.nodes.iter().find(|node| node.id == **id) else {
+                return !(is_for_servers && self.arbitrators.iter().any(|node| node.id == **id));
             };
             check.works_on(node)
         };
@@ -215,6 +216,6 @@ impl Planner<'_> {
             let works = check.requires == Requirement::Host || !self.donors().is_empty();
             return Vec::from_iter(confirm(None).filter(|_| works));
         }
-        check.nodes.iter().filter(works_on).filter_map(|name| confirm(Some(name))).collect()
+        check.nodes.iter().filter(works_on).filter_map(|id| confirm(Some(id))).collect()
     }
 }

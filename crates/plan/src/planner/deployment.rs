@@ -16,7 +16,7 @@ use crate::steps::Steps;
 impl Planner<'_> {
     /// Returns whether a unit may start the node's container at any time, although the evidence shows it as exited.
     pub(super) fn is_restarted_by_unit(&self, node: &Node) -> bool {
-        self.steps.shell(&node.name).host.platform.is_kolla() && !node.is_host_unreachable
+        self.steps.shell(&node.id).host.platform.is_kolla() && !node.is_host_unreachable
     }
 
     /// Returns whether the plan stops all such units in order to bootstrap the cluster.
@@ -93,7 +93,7 @@ impl Planner<'_> {
 
     /// Returns whether a remedy only guesses at the bootstrap setting of a container that the plan replaces.
     pub(super) fn is_settled_by_replacement(&self, remedy: &RemedyStep) -> bool {
-        let is_replaced = |node: &Node| node.has_bootstrap_container && remedy.nodes.contains(&node.name);
+        let is_replaced = |node: &Node| node.has_bootstrap_container && remedy.nodes.contains(&node.id);
         remedy.repair.is_none()
             && remedy.option.as_deref() == Some("wsrep_cluster_address")
             && self.nodes.iter().any(is_replaced)

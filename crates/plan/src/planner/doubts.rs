@@ -49,10 +49,10 @@ fn add_doubts(node: &mut Node, side: Side, state: &ClusterState) {
 
 /// Judges the data of a node against that of `kept`. `observed` is the same node without the planner's doubts.
 fn apply_choice(node: &mut Node, observed: &Node, kept: &Node, state: &ClusterState) {
-    let is_unproven_bootstrap = needs_bootstrap(kept) && state.bootstrap.as_ref() != Some(&kept.name);
+    let is_unproven_bootstrap = needs_bootstrap(kept) && state.bootstrap.as_ref() != Some(&kept.id);
     let has_other_history = kept.unique.is_some() || kept.needs.data == Suspicion::MayHaveDiverged;
 
-    if node.name == kept.name {
+    if node.id == kept.id {
         node.unique = None;
         node.needs.data = Suspicion::None;
     } else if kept.unique.is_some() && kept.runs_with(observed) {

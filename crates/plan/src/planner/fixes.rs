@@ -2,6 +2,7 @@
 
 use galera_rca_rules::schema::{RemedyKind, Risk};
 use galera_rca_rules::tables::RunbookStage;
+use galera_rca_text::node_id::NodeId;
 
 use super::situation::Situation;
 use super::{Planner, append, is_trusted, must_rejoin};
@@ -22,7 +23,7 @@ impl Planner<'_> {
 
         for fault in faults {
             let fixes = self.fixes_of(fault);
-            let changed: Vec<String> = fixes.iter().flat_map(|fix| fix.nodes.clone()).collect();
+            let changed: Vec<NodeId> = fixes.iter().flat_map(|fix| fix.nodes.clone()).collect();
             for fix in fixes {
                 self.schedule_fix(fix);
             }
@@ -45,7 +46,7 @@ impl Planner<'_> {
         // The correction of a setting starts no server, and is needed whichever data is kept. The same is true of space
         // on a node that has left the cluster.
         let has_left =
-            |name: &String| state.nodes.iter().any(|node| node.name == *name && node.condition == Condition::Detached);
+            |id: &NodeId| state.nodes.iter().any(|node| node.id == *id && node.condition == Condition::Detached);
         let is_needed =
             |fault: &&OpenFault| fault.difference.is_some() || (fault.is_shortage && fault.nodes.iter().all(has_left));
 
@@ -60,7 +61,7 @@ impl Planner<'_> {
 
     /// Appends a fix, or postpones it to the part of the plan in which it is safe and can work.
     fn schedule_fix(&mut self, fix: Step) {
-        let is_arbitrator = |name: &String| self.state.arbitrators.iter().any(|node| node.name == *name);
+        let is_arbitrator = |id: &NodeId| self.state.arbitrators.iter().any(|node| node.id == *id);
         let repairs_arbitrator =
             fix.action == Action::Fix && !fix.nodes.is_empty() && fix.nodes.iter().all(is_arbitrator);
 
@@ -77,16 +78,16 @@ impl Planner<'_> {
     }
 
     /// Makes the running servers among `changed` load the TLS files that the fixes of `fault` have replaced.
-    fn reload_tls_files(&mut self, fault: &OpenFault, changed: &[String]) {
+    fn reload_tls_files(&mut self, fault: &OpenFault, changed: &[NodeId]) {
         let keeps_running = |node: &Node| node.condition.is_member() || node.condition == Condition::NonPrimary;
-        for node in self.select(|node| keeps_running(node) && changed.contains(&node.name)) {
+        for node in self.select(|node| keeps_running(node) && changed.contains(&node.id)) {
             self.push_fix(self.steps.reload_tls(&node));
         }
 
         // The reloads after a typed repair are planned together with all others.
         if fault.remedies.iter().all(|remedy| remedy.repair.is_none()) {
             for arbitrator in &mut self.arbitrators {
-                arbitrator.needs.restart |= changed.contains(&arbitrator.name);
+                arbitrator.needs.restart |= changed.contains(&arbitrator.id);
             }
         }
     }
@@ -103,17 +104,17 @@ impl Planner<'_> {
     /// Appends a repair of files that a server uses, after the stop of that server. On a member, it is postponed.
     fn push_offline_fix(&mut self, fix: Step) {
         let mut remaining = fix.nodes.clone();
-        for node in self.select(|node| fix.nodes.contains(&node.name)) {
+        for node in self.select(|node| fix.nodes.contains(&node.id)) {
             match node.condition {
                 Condition::Member | Condition::PresumedMember if is_trusted(&node) => {
-                    remaining.retain(|name| *name != node.name);
+                    remaining.retain(|id| *id != node.id);
                     self.offline_fixes
-                        .push(Step { stage: RunbookStage::Rejoin, ..fix.clone() }.on(fix.role, &[node.name]));
+                        .push(Step { stage: RunbookStage::Rejoin, ..fix.clone() }.on(fix.role, &[node.id]));
                 }
                 Condition::Joining if node.has_running_transfer() && is_trusted(&node) => {
-                    remaining.retain(|name| *name != node.name);
+                    remaining.retain(|id| *id != node.id);
                     self.fixes_after_failed_transfer
-                        .push(Step { stage: RunbookStage::Rejoin, ..fix.clone() }.on(fix.role, &[node.name]));
+                        .push(Step { stage: RunbookStage::Rejoin, ..fix.clone() }.on(fix.role, &[node.id]));
                 }
                 Condition::Unknown => {}
                 Condition::Down => self.ensure_stopped(&node, RunbookStage::Fix),
@@ -147,14 +148,13 @@ impl Planner<'_> {
 
     /// Returns whether a fix changes the files of nodes that lack tables, and whose data the plan saves as it is.
     fn changes_files_to_save(&self, fix: &Step) -> bool {
-        let is_rebuilt = |name: &String| {
-            self.nodes.iter().any(|node| node.name == *name && node.needs.lacks_tables && !is_trusted(node))
-        };
+        let is_rebuilt =
+            |id: &NodeId| self.nodes.iter().any(|node| node.id == *id && node.needs.lacks_tables && !is_trusted(node));
         fix.precondition == Precondition::NodeStopped && !fix.nodes.is_empty() && fix.nodes.iter().all(is_rebuilt)
     }
 
-    fn endangers_unique_data(&self, risk: Risk, names: &[String]) -> bool {
-        risk == Risk::DataLoss && self.nodes.iter().any(|node| node.unique.is_some() && names.contains(&node.name))
+    fn endangers_unique_data(&self, risk: Risk, ids: &[NodeId]) -> bool {
+        risk == Risk::DataLoss && self.nodes.iter().any(|node| node.unique.is_some() && ids.contains(&node.id))
     }
 
     /// Returns the fixes of a fault, with their alternatives as branches. Those that need a primary component are
@@ -201,20 +201,18 @@ impl Planner<'_> {
         fixes
     }
 
-    /// Returns the stop of the only node in `names`, if it is a member and the primary component has another one.
-    fn stop_of_member(&self, names: &[String]) -> Option<Step> {
+    /// Returns the stop of the only node in `ids`, if it is a member and the primary component has another one.
+    fn stop_of_member(&self, ids: &[NodeId]) -> Option<Step> {
         let donors = self.donors();
-        let node = self.nodes.iter().find(|node| names == [node.name.as_str()] && donors.contains(&node.name))?;
+        let node = self.nodes.iter().find(|node| ids == std::slice::from_ref(&node.id) && donors.contains(&node.id))?;
         (donors.len() > 1).then(|| self.steps.stop_member(node, RunbookStage::Fix))
     }
 
     /// Returns whether the planner cannot generate the steps for a remedy, because the evidence does not name its nodes
     /// or, for a rebuild, does not show their state.
     fn lacks_nodes_for(&self, remedy: &RemedyStep) -> bool {
-        let is_unknown = |name: &String| {
-            self.nodes
-                .iter()
-                .any(|node| node.name == *name && node.condition == Condition::Unknown && !must_rejoin(node))
+        let is_unknown = |id: &NodeId| {
+            self.nodes.iter().any(|node| node.id == *id && node.condition == Condition::Unknown && !must_rejoin(node))
         };
         match remedy.kind {
             RemedyKind::Rebuild if !remedy.nodes.is_empty() => remedy.nodes.iter().all(is_unknown),

@@ -15,7 +15,7 @@ use crate::{Action, Outline, Step};
 /// would have to be merged by hand, but a majority of the nodes stays in service.
 pub(super) fn stops_writes_for_choice(node: &Node, state: &ClusterState) -> bool {
     let nodes = &state.nodes;
-    let component_size = nodes.iter().filter(|other| other.name == node.name || node.runs_with(other)).count();
+    let component_size = nodes.iter().filter(|other| other.id == node.id || node.runs_with(other)).count();
 
     // A side that is no larger is not worth an outage if it has closed its provider, or is the one that has split off.
     let other_side = Vec::from_iter(nodes.iter().filter(|other| has_rival_history(other)));
@@ -145,7 +145,7 @@ impl Planner<'_> {
         }
 
         if let Some(member) = dependent_member {
-            let peers = self.select(|node| node.name != member.name);
+            let peers = self.select(|node| node.id != member.id);
             // `push` would treat the wait as a rejoin.
             append(&mut self.planned, steps.keep_quorum(&member, &peers));
         }
@@ -205,7 +205,7 @@ impl Planner<'_> {
             other.condition == Condition::Member || exact_seqno.is_some_and(|seqno| other.seqno() > Some(seqno))
         };
 
-        let is_chosen = self.state.choices.keep.as_ref().or(self.state.bootstrap.as_ref()) == Some(&node.name);
+        let is_chosen = self.state.choices.keep.as_ref().or(self.state.bootstrap.as_ref()) == Some(&node.id);
         let is_flagged = node.is_marked_safe && node.condition == Condition::Down && node.unique.is_none();
         is_flagged && !is_chosen && self.nodes.iter().any(is_ahead)
     }

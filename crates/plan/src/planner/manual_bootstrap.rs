@@ -120,7 +120,7 @@ impl Planner<'_> {
         may_run.iter().for_each(|node| self.push(steps.check_not_primary(node)));
         self.planned.extend(steps.release_resource(Ban::All));
         for node in &may_run {
-            let node = self.state.nodes.iter().find(|observed| observed.name == node.name).unwrap_or(node);
+            let node = self.state.nodes.iter().find(|observed| observed.id == node.id).unwrap_or(node);
             let stop = if node.condition.accepts_connections() { Steps::stop } else { Steps::stop_starting };
             self.push(stop(steps, node, Rejoin, ", so that its position is final"));
         }

@@ -4,6 +4,7 @@ use galera_rca_readiness::repair::Change;
 use galera_rca_readiness::{Obstacle, Stage};
 use galera_rca_rules::schema::{RemedyKind, Risk};
 use galera_rca_rules::tables::{RunbookStage, TakesEffect};
+use galera_rca_text::node_id::NodeId;
 
 use super::situation::Situation;
 use super::{Planner, append, must_rejoin};
@@ -63,7 +64,7 @@ fn insert_repairs(repairs: &Repairs, earlier: &[Step], planned: Vec<Step>) -> Ve
 /// Returns `repair` without the nodes on which the steps `earlier` have made its change.
 fn without_repaired_nodes(repair: Step, earlier: &[Step]) -> Step {
     let is_repaired =
-        |node: &String| earlier.iter().any(|step| step.change() == repair.change() && step.nodes.contains(node));
+        |node: &NodeId| earlier.iter().any(|step| step.change() == repair.change() && step.nodes.contains(node));
     let remaining = Vec::from_iter(repair.nodes.iter().filter(|node| !is_repaired(node)).cloned());
 
     let role = repair.role;
@@ -73,7 +74,7 @@ fn without_repaired_nodes(repair: Step, earlier: &[Step]) -> Step {
 /// Returns the steps that remove `obstacle`, if that is due before `step` and the steps `earlier` have not done it.
 fn removal_before(step: &Step, obstacle: &Obstacle, repairs: &Repairs, earlier: &[Step]) -> Vec<Step> {
     let is_serving =
-        |node: &&Node| obstacle.is_on(&node.name) && !step.nodes.contains(&node.name) && is_member(node, earlier);
+        |node: &&Node| obstacle.is_on(&node.id) && !step.nodes.contains(&node.id) && is_member(node, earlier);
     let members = Vec::from_iter(repairs.state.nodes.iter().filter(is_serving));
     let is_last_chance = step.action == Action::Verify && repeats_fault(obstacle, repairs, earlier);
     if !is_last_chance && !is_in_the_way(obstacle, step, !members.is_empty()) {
@@ -127,7 +128,7 @@ fn repeats_fault(obstacle: &Obstacle, repairs: &Repairs, earlier: &[Step]) -> bo
         (obstacle.is_latent && !other.is_latent)
             || earlier.iter().any(|step| step.change() == Some(&other.repair.change))
     };
-    repairs.state.nodes.iter().any(|node| obstacle.is_on(&node.name) && node.condition.accepts_connections())
+    repairs.state.nodes.iter().any(|node| obstacle.is_on(&node.id) && node.condition.accepts_connections())
         && matches!(obstacle.repair.change, Change::SetOption(_))
         && (repairs.obstacles.iter().any(|other| other.check_id == obstacle.check_id && is_repaired(other))
             || repairs.state.nodes.iter().any(Node::is_unseen_and_out))
@@ -135,7 +136,7 @@ fn repeats_fault(obstacle: &Obstacle, repairs: &Repairs, earlier: &[Step]) -> bo
 
 /// Returns whether a node is in the primary component after the steps `earlier`.
 fn is_member(node: &Node, earlier: &[Step]) -> bool {
-    for step in earlier.iter().rev().filter(|step| step.nodes.contains(&node.name)) {
+    for step in earlier.iter().rev().filter(|step| step.nodes.contains(&node.id)) {
         match step.action {
             Action::Stop => return false,
             Action::Start | Action::Restart | Action::Bootstrap | Action::ForcePrimary | Action::Wait => return true,
@@ -179,7 +180,7 @@ pub(super) fn postponed_repairs(repairs: &Repairs, planned: &[Step]) -> Vec<Step
     let stage = RunbookStage::Fix;
     let open = repairs.faults.iter().filter(|fault| !fault.is_corrected);
     let is_needed =
-        |obstacle: &&Obstacle| repairs.state.nodes.iter().any(|node| obstacle.is_on(&node.name) && must_rejoin(node));
+        |obstacle: &&Obstacle| repairs.state.nodes.iter().any(|node| obstacle.is_on(&node.id) && must_rejoin(node));
     let removals = repairs.obstacles.iter().filter(is_needed).map(|obstacle| steps.repair(&obstacle.repair, stage));
 
     let mut postponed = Vec::new();
@@ -198,7 +199,7 @@ impl Planner<'_> {
         let steps = self.steps;
         let [member] = &self.select(|node| node.condition.is_member())[..] else { return };
         let needs_restart = |obstacle: &Obstacle| {
-            obstacle.is_on(&member.name)
+            obstacle.is_on(&member.id)
                 && !obstacle.keeps_out.is_empty()
                 && obstacle.repair.takes_effect == TakesEffect::AtNextStart
         };
@@ -208,7 +209,7 @@ impl Planner<'_> {
         }
 
         self.planned.retain(|step| (step.action, step.precondition) != (Action::Protect, Precondition::NodeRunning));
-        for node in self.select(|node| node.name != member.name && node.condition != Condition::Down) {
+        for node in self.select(|node| node.id != member.id && node.condition != Condition::Down) {
             self.push(steps.stop_starting(&node, RunbookStage::Rejoin, ""));
         }
         self.push(steps.stop_only_member(member));

@@ -6,6 +6,7 @@ use galera_rca_node::supervision::Hold;
 use galera_rca_rules::schema::RemedyKind;
 use galera_rca_rules::tables::platform::Operation;
 use galera_rca_rules::tables::{RunbookStage, TakesEffect};
+use galera_rca_text::node_id::NodeId;
 
 use super::situation::Situation;
 use super::{Planner, is_trusted, must_rejoin};
@@ -58,7 +59,7 @@ impl Planner<'_> {
     }
 
     pub(super) fn is_restarted_by_manager(&self, node: &Node) -> bool {
-        self.steps.shell(&node.name).host.platform.restarts_servers()
+        self.steps.shell(&node.id).host.platform.restarts_servers()
             && !node.holds.contains(&Hold::PacemakerStopped)
             && !node.is_host_unreachable
     }
@@ -66,7 +67,7 @@ impl Planner<'_> {
     /// Adds the commands without which Pacemaker would not start the server of a step, or could not stop it. They are
     /// not steps of their own, because they start the server, and the safety check must treat them so.
     pub(super) fn with_holds_released(&self, step: Step) -> Step {
-        match self.nodes.iter().find(|node| step.nodes == [node.name.as_str()]) {
+        match self.nodes.iter().find(|node| step.nodes == std::slice::from_ref(&node.id)) {
             Some(node) => self.steps.releasing_holds(step, node),
             None => step,
         }
@@ -79,9 +80,9 @@ impl Planner<'_> {
 
     /// Ends the plan with the manager's own procedure.
     pub(super) fn defer_to_manager(&mut self) -> ControlFlow<()> {
-        let name = self.state.choices.keep.as_ref().or(self.state.bootstrap.as_ref());
+        let id = self.state.choices.keep.as_ref().or(self.state.bootstrap.as_ref());
         self.push(self.steps.show_positions());
-        self.push(self.steps.recover_cluster(name.map(String::as_str)));
+        self.push(self.steps.recover_cluster(id));
         Break(())
     }
 
@@ -109,7 +110,7 @@ impl Planner<'_> {
             let Some(check) = self.steps.check_own_volume(&node) else { continue };
 
             // The check has a repair as its branch, during which no other diverged node may rejoin.
-            if self.nodes.iter().any(|other| other.name != node.name && other.unique.is_some()) {
+            if self.nodes.iter().any(|other| other.id != node.id && other.unique.is_some()) {
                 self.stop_diverged_nodes(RunbookStage::Confirm, Condition::may_connect);
             }
             self.push(check);
@@ -164,14 +165,14 @@ impl Planner<'_> {
         let chosen = self.state.choices.keep.as_ref().or(self.state.bootstrap.as_ref());
         let will_start = |node: &Node| must_rejoin(node) || self.situation == Situation::Stopped;
         for node in self.select(|node| will_start(node) && is_selected(node)) {
-            let has_flag = steps.shell(&node.name).may_have_bootstrap_flag();
+            let has_flag = steps.shell(&node.id).may_have_bootstrap_flag();
             match self.situation {
                 Situation::Undecided if has_flag => self.push(steps.warn_of_bootstrap_flag(&node)),
                 // Until there is a node to bootstrap, nothing is started.
                 Situation::Undecided | Situation::HostsMissing | Situation::EvidenceMissing => {}
                 Situation::Stopped if chosen.is_none() || self.has_pods_without_claims() => {}
                 // The flag does no harm until the next start after the bootstrap.
-                Situation::Stopped if chosen == Some(&node.name) && !steps.has_stateful_set() => {
+                Situation::Stopped if chosen == Some(&node.id) && !steps.has_stateful_set() => {
                     self.remove_bootstrap_options(&node, RunbookStage::Fix);
                 }
                 _ => self.remove_bootstrap_flag(&node, RunbookStage::Fix),
@@ -181,7 +182,7 @@ impl Planner<'_> {
 
     /// Removes the bootstrap settings from the options of a node, unless that is already planned.
     fn remove_bootstrap_options(&mut self, node: &Node, stage: RunbookStage) {
-        for setting in self.steps.shell(&node.name).bootstrap_settings() {
+        for setting in self.steps.shell(&node.id).bootstrap_settings() {
             self.push_removal(self.steps.remove_bootstrap_setting(node, setting, stage), node);
         }
     }
@@ -190,7 +191,7 @@ impl Planner<'_> {
     fn push_removal(&mut self, step: Step, node: &Node) -> bool {
         // The pods of a StatefulSet share their template.
         let is_same = |earlier: &Step| {
-            earlier.subject == step.subject && (self.steps.has_stateful_set() || earlier.nodes.contains(&node.name))
+            earlier.subject == step.subject && (self.steps.has_stateful_set() || earlier.nodes.contains(&node.id))
         };
         let is_new = !self.planned.iter().any(is_same);
         match step.stage {
@@ -210,14 +211,14 @@ impl Planner<'_> {
             self.push_removal(step, node);
         }
 
-        let has_flag = steps.shell(&node.name).may_have_bootstrap_flag();
+        let has_flag = steps.shell(&node.id).may_have_bootstrap_flag();
         if !has_flag || !self.push_removal(steps.remove_bootstrap_flag(node, stage), node) {
             return;
         }
 
         // Each pod keeps the flag until it is deleted.
         for pod in self.nodes.iter_mut().filter(|_| steps.has_stateful_set()) {
-            pod.needs.has_pending_change |= steps.shell(&pod.name).may_have_bootstrap_flag();
+            pod.needs.has_pending_change |= steps.shell(&pod.id).may_have_bootstrap_flag();
         }
     }
 
@@ -228,8 +229,8 @@ impl Planner<'_> {
         self.push(step);
 
         let keeps_flag =
-            steps.has_stateful_set() || steps.shell(&chosen.name).host.platform.has_bootstrap_flag == Some(true);
-        for node in self.nodes.iter_mut().filter(|node| node.name == chosen.name) {
+            steps.has_stateful_set() || steps.shell(&chosen.id).host.platform.has_bootstrap_flag == Some(true);
+        for node in self.nodes.iter_mut().filter(|node| node.id == chosen.id) {
             node.needs.has_pending_change |= keeps_flag;
         }
     }
@@ -270,8 +271,8 @@ impl Planner<'_> {
     /// Returns the pods that the operator gave up, if the plan creates them again by scaling. Their data is not kept.
     pub(super) fn excluded_pods(&self) -> Vec<Node> {
         let unique = Some(UniqueData::contested(Origin::NotKept, Side::NotKept));
-        let pod = |name: &String| Node {
-            name: name.clone(),
+        let pod = |id: &NodeId| Node {
+            id: id.clone(),
             condition: Condition::Down,
             unique: unique.clone(),
             ..Node::default()
@@ -284,7 +285,7 @@ impl Planner<'_> {
         let steps = self.steps;
         let mut pods = self.select(must_rejoin);
         pods.extend(self.excluded_pods());
-        pods.sort_by_key(|pod| steps.shell(&pod.name).host.platform.stateful_set().map(|(_, ordinal)| ordinal));
+        pods.sort_by_key(|pod| steps.shell(&pod.id).host.platform.stateful_set().map(|(_, ordinal)| ordinal));
 
         if !self.stops_all_pods() {
             self.rejoin_in_order(&pods);
@@ -297,7 +298,7 @@ impl Planner<'_> {
     /// Turns rollouts on again if the plan has turned them off.
     pub(super) fn allow_rollouts(&mut self) {
         let steps = self.steps;
-        let removes_flag = |node: &Node| must_rejoin(node) && steps.shell(&node.name).may_have_bootstrap_flag();
+        let removes_flag = |node: &Node| must_rejoin(node) && steps.shell(&node.id).may_have_bootstrap_flag();
         let has_held_rollouts = self.stops_all_pods() || self.state.nodes.iter().any(removes_flag);
         if let Some(step) = steps.allow_rollouts().filter(|_| has_held_rollouts) {
             self.push(step);
@@ -308,7 +309,7 @@ impl Planner<'_> {
     /// start.
     pub(super) fn with_changes_applied(&self, step: Step) -> Step {
         let is_start = matches!(step.action, Action::Start | Action::Restart | Action::Bootstrap);
-        let Some(node) = self.nodes.iter().find(|node| is_start && step.nodes == [node.name.as_str()]) else {
+        let Some(node) = self.nodes.iter().find(|node| is_start && step.nodes == std::slice::from_ref(&node.id)) else {
             return step;
         };
         if self.has_unapplied_changes(node) { self.steps.applying_changes(step, node) } else { step }
@@ -317,14 +318,14 @@ impl Planner<'_> {
     /// Returns whether a person may have changed the definition of the node's container.
     pub(super) fn has_unapplied_changes(&self, node: &Node) -> bool {
         self.planned.iter().any(|earlier| {
-            let is_on_node = earlier.nodes.is_empty() || earlier.nodes.contains(&node.name);
+            let is_on_node = earlier.nodes.is_empty() || earlier.nodes.contains(&node.id);
             earlier.action == Action::Fix && earlier.run.is_empty() && is_on_node
         })
     }
 
     /// Names the manager at the beginning of the plan, and suspends it for as long as the plan starts and stops servers.
     /// `presumed_primary` is the node on which the plan checks that the cluster is running.
-    pub(super) fn respect_manager(&mut self, presumed_primary: Option<&String>) {
+    pub(super) fn respect_manager(&mut self, presumed_primary: Option<&NodeId>) {
         if !self.planned.iter().any(needs_manager_notice) {
             return;
         }
@@ -365,7 +366,7 @@ impl Planner<'_> {
             return;
         }
 
-        let is_frozen = |name: &String| state.nodes.iter().any(|node| node.name == *name && node.may_be_frozen());
+        let is_frozen = |id: &NodeId| state.nodes.iter().any(|node| node.id == *id && node.may_be_frozen());
         let resumes = self.planned.extract_if(.., |step| {
             let acts_at_once = step.repair.as_ref().is_some_and(|repair| repair.takes_effect == TakesEffect::AtOnce);
             acts_at_once && step.stage == RunbookStage::Fix && step.nodes.iter().any(is_frozen)
@@ -377,7 +378,7 @@ impl Planner<'_> {
     }
 
     /// Puts the checks that nodes are not Primary into `opening`, because a ban would stop one that has become so.
-    fn check_before_bans(&mut self, banned: &[String], opening: &mut Vec<Step>) {
+    fn check_before_bans(&mut self, banned: &[NodeId], opening: &mut Vec<Step>) {
         let checks = self.planned.extract_if(.., |step| step.question == Some(Question::IsNotPrimary));
         opening.extend(checks.map(|check| Step { stage: RunbookStage::Isolate, ..check }));
 
@@ -385,8 +386,7 @@ impl Planner<'_> {
         if nodes.iter().any(|node| node.condition == Condition::Member) {
             return;
         }
-        for node in nodes.iter().filter(|node| node.condition == Condition::Unreachable && banned.contains(&node.name))
-        {
+        for node in nodes.iter().filter(|node| node.condition == Condition::Unreachable && banned.contains(&node.id)) {
             let check = Step { stage: RunbookStage::Isolate, ..self.steps.check_not_primary(node) };
             if !opening.iter().any(|earlier| earlier.covers(&check)) {
                 opening.push(check);

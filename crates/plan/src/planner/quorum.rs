@@ -138,7 +138,7 @@ impl Planner<'_> {
     fn blocks_recovery(&self, node: &Node) -> bool {
         let blockers = self.state.recovery_blockers.as_deref().unwrap_or_default();
         // A node that had left earlier keeps pc.recovery from completing, or restores its own, older view.
-        self.is_recovering() && (blockers.contains(&node.name) || node.last_view == LastView::LeftEarlier)
+        self.is_recovering() && (blockers.contains(&node.id) || node.last_view == LastView::LeftEarlier)
     }
 
     /// Returns whether the plan brings a node back in order to restore the quorum.
@@ -279,9 +279,9 @@ impl Planner<'_> {
 
         let missing = self.select(is_missing);
         missing.iter().for_each(|node| append(&mut force, steps.check_stopped(node, NodeRole::Joiner)));
-        for observed in self.state.nodes.iter().filter(|node| missing.iter().any(|own| own.name == node.name)) {
+        for observed in self.state.nodes.iter().filter(|node| missing.iter().any(|own| own.id == node.id)) {
             if !observed.has_stopped_behind(best) && !observed.was_dropped() {
-                append(&mut force, steps.check_not_ahead(observed, best.seqno().unwrap_or(-1), &best.name));
+                append(&mut force, steps.check_not_ahead(observed, best.seqno().unwrap_or(-1), best.id.name()));
             }
         }
 

@@ -4,6 +4,7 @@ use std::ops::ControlFlow::{self, Break, Continue};
 
 use galera_rca_rules::schema::RemedyKind;
 use galera_rca_rules::tables::RunbookStage;
+use galera_rca_text::node_id::NodeId;
 
 use super::isolation::stops_writes_for_choice;
 use super::situation::Situation;
@@ -85,7 +86,7 @@ impl Planner<'_> {
 
         for node in &state.nodes {
             let was_read_only = stops_writes_for_choice(node, state);
-            if was_read_only && self.donors().contains(&node.name) {
+            if was_read_only && self.donors().contains(&node.id) {
                 self.push(self.steps.allow_writes(node));
             }
         }
@@ -108,7 +109,7 @@ impl Planner<'_> {
     fn merge_unique_data(&mut self, rebuilt: &[Node]) {
         for node in rebuilt.iter().filter(|node| node.unique.is_some()) {
             // The name of a dump depends on the state in which it was taken.
-            let observed = self.state.nodes.iter().find(|observed| observed.name == node.name);
+            let observed = self.state.nodes.iter().find(|observed| observed.id == node.id);
             let dumped = Node { condition: observed.unwrap_or(node).condition, ..node.clone() };
             self.push(self.steps.merge(&dumped, self.has_planned(Action::Dump, node)));
         }
@@ -116,8 +117,7 @@ impl Planner<'_> {
 
     /// Has a person look for what keeps a node out, if no input is from it and no step repairs or examines it.
     pub(super) fn examine_if_unexplained(&mut self, node: &Node) {
-        let is_unseen =
-            self.state.nodes.iter().any(|observed| observed.name == node.name && observed.is_unseen_and_out());
+        let is_unseen = self.state.nodes.iter().any(|observed| observed.id == node.id && observed.is_unseen_and_out());
 
         // A death does not explain why the server has not come back.
         let is_diagnosed = self.faults.iter().any(|fault| {
@@ -125,13 +125,12 @@ impl Planner<'_> {
                 matches!(remedy.kind, RemedyKind::Investigate | RemedyKind::Start | RemedyKind::Prevention)
             };
             !matches!(fault.basis, Basis::Effect | Basis::Comparison)
-                && fault.nodes.contains(&node.name)
+                && fault.nodes.contains(&node.id)
                 && !fault.remedies.iter().all(is_only_start)
         });
-        let is_repaired = self
-            .planned
-            .iter()
-            .any(|step| step.action == Action::Fix && step.repair.is_some() && step.nodes == [&*node.name]);
+        let is_repaired = self.planned.iter().any(|step| {
+            step.action == Action::Fix && step.repair.is_some() && step.nodes == std::slice::from_ref(&node.id)
+        });
 
         if is_unseen && !is_diagnosed && !is_repaired && node.holds.is_empty() {
             self.push(Steps::examine_unseen(node));
@@ -144,20 +143,20 @@ impl Planner<'_> {
         let is_left_behind = |node: &Node| has_member && node.condition == Condition::Unknown && node.host.is_none();
         for node in self.select(is_left_behind) {
             // The plan does not bring the node back, so its last check must not wait for that.
-            self.nodes.retain(|other| other.name != node.name);
+            self.nodes.retain(|other| other.id != node.id);
             let text = format!(
                 "Check {}, whose state no evidence shows. Unless it is Primary, keep it stopped: \
                  a runbook with its files checks for newer data, and plans its rejoin.",
-                node.name
+                node.id
             );
-            let step = Step::new(RunbookStage::Rejoin, Action::Protect, text).on(NodeRole::Joiner, &[node.name]);
+            let step = Step::new(RunbookStage::Rejoin, Action::Protect, text).on(NodeRole::Joiner, &[node.id]);
             self.push(Step { outline: Outline::Text, ..step });
         }
     }
 
     /// Appends a step after which its node must be in one cluster with all members so far.
     pub(super) fn push_join(&mut self, step: Step) {
-        let is_other_member = |node: &Node| node.condition == Condition::Member && !step.nodes.contains(&node.name);
+        let is_other_member = |node: &Node| node.condition == Condition::Member && !step.nodes.contains(&node.id);
         let others = self.nodes.iter().filter(|node| is_other_member(node) && is_trusted(node)).count();
         // A node that is already starting may be the only one.
         let size = if step.action == Action::Wait { others + 1 } else { others.max(1) + 1 };
@@ -165,7 +164,7 @@ impl Planner<'_> {
     }
 
     /// Returns the donors, or none if a node in an unknown state may be one too.
-    fn known_donors(&self) -> Vec<String> {
+    fn known_donors(&self) -> Vec<NodeId> {
         let has_unknown_nodes = self.nodes.iter().any(|node| node.condition == Condition::Unknown);
         if has_unknown_nodes { Vec::new() } else { self.donors() }
     }
@@ -244,10 +243,10 @@ impl Planner<'_> {
 
     /// Returns the wait for a start in progress. If a repair asks for a start, another one follows in case this one fails.
     fn wait_for_start(&mut self, node: &Node) -> Step {
-        let (steps, name) = (self.steps, &node.name);
-        let fixes = Vec::from_iter(self.fixes_after_failed_transfer.extract_if(.., |fix| fix.nodes.contains(name)));
+        let (steps, id) = (self.steps, &node.id);
+        let fixes = Vec::from_iter(self.fixes_after_failed_transfer.extract_if(.., |fix| fix.nodes.contains(id)));
         let asks_for_start = |fault: &OpenFault| {
-            fault.edits_options_of(name) || (fault.recurrence == Recurrence::Timeout && fault.nodes.contains(name))
+            fault.edits_options_of(id) || (fault.recurrence == Recurrence::Timeout && fault.nodes.contains(id))
         };
         if fixes.is_empty() && !node.needs.restart && !self.faults.iter().any(asks_for_start) {
             return steps.wait_for_join(node);
@@ -263,7 +262,7 @@ impl Planner<'_> {
     /// Stops a server that may still be starting unseen, if it has read files that the plan has changed since.
     fn stop_unseen_start(&mut self, node: &Node) {
         let may_be_starting = node.condition == Condition::Unreachable && node.host.is_none() && !node.is_observed;
-        if may_be_starting && self.faults.iter().any(|fault| fault.needs_new_start_of(&node.name)) {
+        if may_be_starting && self.faults.iter().any(|fault| fault.needs_new_start_of(&node.id)) {
             let reason = ", because a start that is still running does not read the corrected files";
             self.push(self.steps.stop_or_kill(node, RunbookStage::Rejoin, reason));
         }
@@ -273,7 +272,7 @@ impl Planner<'_> {
     pub(super) fn rebuild(&self, node: &Node) -> Vec<Step> {
         let steps = self.steps;
         let mut donors = self.donors();
-        donors.retain(|donor| *donor != node.name);
+        donors.retain(|donor| *donor != node.id);
 
         let mut rebuild = Vec::from_iter(steps.check_layout(node, RunbookStage::Rejoin));
         rebuild.push(steps.stop(node, RunbookStage::Rejoin, ""));
@@ -295,7 +294,7 @@ impl Planner<'_> {
     /// Restarts the members on which a fix has not taken effect yet, each while another member is known to run.
     pub(super) fn apply_pending_changes(&mut self) {
         for node in self.select(|node| node.condition.is_member()) {
-            let fixes = Vec::from_iter(self.offline_fixes.extract_if(.., |fix| fix.nodes.contains(&node.name)));
+            let fixes = Vec::from_iter(self.offline_fixes.extract_if(.., |fix| fix.nodes.contains(&node.id)));
             if !fixes.is_empty() || node.needs.has_pending_change {
                 self.restart_member(&node, fixes);
             } else if self.has_dangerous_bootstrap_flag(&node) {
@@ -307,8 +306,7 @@ impl Planner<'_> {
     /// Restarts a member, and makes `fixes` while it is stopped. Postpones both if no other member is known to run.
     fn restart_member(&mut self, node: &Node, fixes: Vec<Step>) {
         let steps = self.steps;
-        let is_only_member =
-            self.nodes.iter().all(|other| other.name == node.name || other.condition != Condition::Member);
+        let is_only_member = self.nodes.iter().all(|other| other.id == node.id || other.condition != Condition::Member);
         if is_only_member {
             let later = Steps::restart_later(node);
             self.push(if fixes.is_empty() { later } else { later.unless("During that restart:", fixes) });
@@ -328,7 +326,7 @@ impl Planner<'_> {
     /// Returns whether a member has or probably has a bootstrap flag, which becomes a danger once other nodes have
     /// joined.
     fn has_dangerous_bootstrap_flag(&self, member: &Node) -> bool {
-        let shell = self.steps.shell(&member.name);
+        let shell = self.steps.shell(&member.id);
         let has_flag = match shell.host.platform.has_bootstrap_flag {
             Some(has_flag) => has_flag,
             None => member.last_service == LastService::LastMember && shell.may_have_bootstrap_flag(),

@@ -35,7 +35,7 @@ impl Planner<'_> {
     pub(super) fn check_layouts(&mut self) {
         // A temporary container needs free space and a correct definition, so its check may have to wait for a fix.
         let is_short =
-            |node: &Node| self.faults.iter().any(|fault| fault.is_shortage && fault.nodes.contains(&node.name));
+            |node: &Node| self.faults.iter().any(|fault| fault.is_shortage && fault.nodes.contains(&node.id));
         let is_host = self.steps.platform().is_host();
         let can_be_checked = |node: &Node| is_host || (node.condition.accepts_connections() && !is_short(node));
         let is_early = self.situation.has_primary_component();
@@ -45,7 +45,7 @@ impl Planner<'_> {
     }
 
     fn check_layout(&mut self, node: &Node, stage: RunbookStage) {
-        let is_check = |step: &Step| step.subject == Some(Subject::Layout) && step.nodes.contains(&node.name);
+        let is_check = |step: &Step| step.subject == Some(Subject::Layout) && step.nodes.contains(&node.id);
         if let Some(check) = self.steps.check_layout(node, stage).filter(|_| !self.planned.iter().any(is_check)) {
             self.push(check);
         }
@@ -121,7 +121,7 @@ impl Planner<'_> {
     fn is_blocked_by_shortage(&self, node: &Node) -> bool {
         self.situation.has_primary_component()
             && node.condition == Condition::Detached
-            && self.faults.iter().any(|fault| fault.is_shortage && fault.nodes.contains(&node.name))
+            && self.faults.iter().any(|fault| fault.is_shortage && fault.nodes.contains(&node.id))
     }
 
     /// Makes the dumps that had to wait for the repairs.
@@ -185,7 +185,7 @@ impl Planner<'_> {
             !node.is_expendable() && !node.has_only_partial_sst() && steps.save_target(node).is_too_small()
         };
         if let Some(node) = nodes.iter().find(lacks_room) {
-            self.obstacles.push(format!("A place with enough room for the data of {}.", node.name));
+            self.obstacles.push(format!("A place with enough room for the data of {}.", node.id));
             self.push(steps.choose_save_target(node));
             return false;
         }

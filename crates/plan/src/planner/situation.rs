@@ -2,6 +2,7 @@
 
 use galera_rca_model::cluster::runs::LastRun;
 use galera_rca_rules::schema::RemedyKind;
+use galera_rca_text::node_id::NodeId;
 
 use super::{evidence, quorum};
 use super::{is_absent, is_trusted, needs_bootstrap};
@@ -95,7 +96,7 @@ fn may_be_running(state: &ClusterState, faults: &[OpenFault], nodes: &[Node]) ->
 
 /// Returns whether a node is starting, and nothing suggests that its start fails or finds no primary component.
 fn has_healthy_start(node: &Node, state: &ClusterState, nodes: &[Node]) -> bool {
-    let mut others = nodes.iter().filter(|other| other.name != node.name);
+    let mut others = nodes.iter().filter(|other| other.id != node.id);
     let waits_in_vain = node.awaits_primary && !state.has_unseen_members && others.all(is_proven_down);
 
     node.condition == Condition::Joining && !node.needs.is_failing_to_start && !node.is_waiting() && !waits_in_vain
@@ -143,7 +144,7 @@ fn can_recover(state: &ClusterState, nodes: &[Node]) -> bool {
         is_ready && is_trusted(node) && !node.has_bootstrap_container && node.starts_with_position(node.condition)
     };
     // A StatefulSet cannot keep a single pod stopped.
-    let can_unblock = |blockers: &Vec<String>| !blockers.is_empty() && !Steps::new(state).has_stateful_set();
+    let can_unblock = |blockers: &Vec<NodeId>| !blockers.is_empty() && !Steps::new(state).has_stateful_set();
 
     state.choices.without.is_empty()
         && state.recovery_blockers.as_ref().is_none_or(can_unblock)

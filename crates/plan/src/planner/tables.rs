@@ -28,7 +28,7 @@ impl Planner<'_> {
             return Vec::new();
         }
 
-        let is_joiner = |node: &Node| joiners.iter().any(|joiner| joiner.node.name == node.name);
+        let is_joiner = |node: &Node| joiners.iter().any(|joiner| joiner.node.id == node.id);
         let others = || self.nodes.iter().filter(|node| !is_joiner(node));
         // A node that has joined in the course of the plan may have received an SST too.
         let has_stayed = |node: &&Node| node.condition.is_member() && !self.has_planned(Action::Start, node);
@@ -42,10 +42,10 @@ impl Planner<'_> {
         let mut repairs = repairs.chain(self.planned.iter().flat_map(|step| &step.repair));
         let gets_other_method = repairs.any(|repair| {
             let Change::SetOption(edit) = &repair.change else { return false };
-            repair.nodes.contains(&node.name) && edit.new.starts_with("wsrep_sst_method") && !edit.new.contains("rsync")
+            repair.nodes.contains(&node.id) && edit.new.starts_with("wsrep_sst_method") && !edit.new.contains("rsync")
         });
 
-        let may_use_rsync = !gets_other_method && !self.steps.shell(&node.name).host.avoids_rsync;
+        let may_use_rsync = !gets_other_method && !self.steps.shell(&node.id).host.avoids_rsync;
         SstJoiner { node: node.clone(), is_cleared, may_use_rsync, has_merge: self.has_planned(Action::Merge, node) }
     }
 
@@ -58,6 +58,6 @@ impl Planner<'_> {
 
     /// Returns the `observed` node as it is after the steps so far.
     fn planned_node(&self, observed: &Node) -> Option<&Node> {
-        self.nodes.iter().find(|node| node.name == observed.name)
+        self.nodes.iter().find(|node| node.id == observed.id)
     }
 }

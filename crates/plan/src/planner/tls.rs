@@ -6,10 +6,12 @@
 use galera_rca_readiness::Obstacle;
 use galera_rca_readiness::repair::{Change, Repair};
 use galera_rca_rules::tables::{RunbookStage, TakesEffect};
+use galera_rca_text::node_id::NodeId;
+use galera_rca_text::prose::format_name_list;
 
 use super::append;
 use crate::state::{Condition, Node};
-use crate::steps::{Steps, list};
+use crate::steps::Steps;
 use crate::{Action, Outline, Repairs, Step};
 
 /// Returns `planned` with all these repairs at the place of the first one, or before the first start.
@@ -54,7 +56,7 @@ fn selected_obstacles(repairs: &Repairs) -> Vec<&Obstacle> {
     let is_in_handshake = |obstacle: &Obstacle| {
         obstacle.fails.condition().handshake.is_some() && obstacle.repair.takes_effect != TakesEffect::AtNextStart
     };
-    let is_reloaded = |node: &String| {
+    let is_reloaded = |node: &NodeId| {
         repairs
             .obstacles
             .iter()
@@ -78,7 +80,7 @@ fn add_repairs(repairs: &Repairs, due: &[&Obstacle], stage: RunbookStage, planne
 
     let servers = state.nodes.iter().map(|node| (node, false));
     for (node, is_arbitrator) in servers.chain(state.arbitrators.iter().map(|node| (node, true))) {
-        let has_new_files = due.iter().any(|obstacle| needs_reload(obstacle) && obstacle.is_on(&node.name));
+        let has_new_files = due.iter().any(|obstacle| needs_reload(obstacle) && obstacle.is_on(&node.id));
         let step = match condition_after(node, planned) {
             // Its start may have timed out by now.
             Condition::Joining | Condition::Detached if is_arbitrator && !due.is_empty() => {
@@ -95,7 +97,7 @@ fn add_repairs(repairs: &Repairs, due: &[&Obstacle], stage: RunbookStage, planne
 }
 
 fn condition_after(node: &Node, earlier: &[Step]) -> Condition {
-    for step in earlier.iter().rev().filter(|step| step.nodes.contains(&node.name)) {
+    for step in earlier.iter().rev().filter(|step| step.nodes.contains(&node.id)) {
         match step.action {
             Action::Stop => return Condition::Down,
             Action::Start | Action::Restart | Action::Bootstrap => return Condition::Member,
@@ -107,13 +109,13 @@ fn condition_after(node: &Node, earlier: &[Step]) -> Condition {
 
 /// Begins the plan with the servers that must keep running, unless it operates or protects them itself.
 fn warn_against_restarts(repairs: &Repairs, planned: &mut Vec<Step>) {
-    let is_left_alone = |name: &&String| {
+    let is_left_alone = |id: &&NodeId| {
         let is_handled = |step: &Step| matches!(step.action, Action::Stop | Action::Restart | Action::Protect);
-        !planned.iter().any(|step| is_handled(step) && step.nodes.contains(name))
+        !planned.iter().any(|step| is_handled(step) && step.nodes.contains(id))
     };
-    let names = Vec::from_iter(repairs.unsafe_to_restart.iter().filter(is_left_alone));
-    if !names.is_empty() {
-        let warning = format!("{} must not be stopped or restarted before the repair.", list(&names));
+    let ids = Vec::from_iter(repairs.unsafe_to_restart.iter().filter(is_left_alone));
+    if !ids.is_empty() {
+        let warning = format!("{} must not be stopped or restarted before the repair.", format_name_list(&ids));
         let text = format!("{warning} Existing connections keep working, but some new ones would be refused.");
         let step = Step::new(RunbookStage::Isolate, Action::Protect, text);
         planned.insert(0, Step { outline: Outline::Sentence(warning), ..step });

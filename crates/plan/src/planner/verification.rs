@@ -1,11 +1,13 @@
 //! Ends a plan with the checks of its result, and with what to do if one of them fails.
 
 use galera_rca_rules::tables::RunbookStage;
+use galera_rca_text::node_id::NodeId;
+use galera_rca_text::prose::format_name_list;
 
-use super::{Planner, append, names};
+use super::{Planner, append, ids};
 use crate::fault::OpenFault;
 use crate::state::{Condition, Node};
-use crate::steps::{Steps, list};
+use crate::steps::Steps;
 use crate::{Action, NodeRole, Step};
 
 impl Planner<'_> {
@@ -50,7 +52,7 @@ impl Planner<'_> {
 
     /// Returns whether nothing suggests that the next start of a node is a bootstrap.
     fn joins_at_start(&self, node: &Node) -> bool {
-        let shell = self.steps.shell(&node.name);
+        let shell = self.steps.shell(&node.id);
         !shell.may_have_bootstrap_flag() && shell.bootstrap_settings().is_empty()
     }
 
@@ -68,8 +70,10 @@ impl Planner<'_> {
             return check;
         }
 
-        let text =
-            format!("If the problem persists on {}, or a changed option needs a restart:", list(&names(&members)));
+        let text = format!(
+            "If the problem persists on {}, or a changed option needs a restart:",
+            format_name_list(&ids(&members))
+        );
         check.unless(text, members.iter().map(|node| self.steps.restart(node)).collect())
     }
 
@@ -78,23 +82,23 @@ impl Planner<'_> {
     fn offer_rebuilds(&self, mut check: Step) -> (Step, Option<Step>) {
         let is_doubtful = |node: &&Node| node.condition.is_member() && (node.is_damaged() || node.may_need_rebuild());
         let doubtful: Vec<&Node> = self.state.nodes.iter().filter(is_doubtful).collect();
-        let doubtful_names: Vec<String> = doubtful.iter().map(|node| node.name.clone()).collect();
+        let doubtful_ids: Vec<NodeId> = doubtful.iter().map(|node| node.id.clone()).collect();
         if doubtful.is_empty() {
             return (check, None);
         }
 
         if self.state.choices.keep.is_some() {
-            let is_left = |node: &Node| node.may_need_rebuild() && doubtful_names.contains(&node.name);
+            let is_left = |node: &Node| node.may_need_rebuild() && doubtful_ids.contains(&node.id);
             let can_rebuild = |node: &Node| self.joins_at_start(node) && !self.has_planned(Action::MoveDataAside, node);
             for node in self.select(|node| is_left(node) && can_rebuild(node)) {
-                let text = format!("If the problem persists on {}, rebuild it:", node.name);
+                let text = format!("If the problem persists on {}, rebuild it:", node.id);
                 check = check.unless(text, self.rebuild(&node));
             }
             return (check, None);
         }
 
-        let donor = self.donors().into_iter().find(|name| !doubtful_names.contains(name));
-        let option = self.steps.describe_rebuild_option(&doubtful_names, donor.as_ref());
+        let donor = self.donors().into_iter().find(|id| !doubtful_ids.contains(id));
+        let option = self.steps.describe_rebuild_option(&doubtful_ids, donor.as_ref());
         if doubtful.iter().any(|node| node.is_damaged()) {
             let text =
                 format!("Decide whether the damage is confirmed, because the server is still a member. {option}");
@@ -118,7 +122,7 @@ impl Planner<'_> {
         let has_start =
             self.planned.iter().any(|step| matches!(step.action, Action::Start | Action::Restart | Action::Bootstrap));
         let is_unknown =
-            |name: &String| self.nodes.iter().any(|node| node.name == *name && node.condition == Condition::Unknown);
+            |id: &NodeId| self.nodes.iter().any(|node| node.id == *id && node.condition == Condition::Unknown);
         let is_on_unknown_node = |fix: &Step| {
             fix.action == Action::Fix
                 && fix.role != NodeRole::Operator
@@ -148,7 +152,7 @@ impl Planner<'_> {
     fn check_known_difference(&mut self) {
         let Some(difference) = self.faults.iter().find_map(|fault| fault.difference.as_ref()) else { return };
 
-        let complete = self.select(|node| difference.complete.contains(&node.name));
+        let complete = self.select(|node| difference.complete.contains(&node.id));
         if !complete.is_empty() && complete.iter().all(|node| self.has_planned(Action::MoveDataAside, node)) {
             self.planned.push(Steps::repeat_skipped_changes(difference));
         }

@@ -12,6 +12,7 @@
 
 use galera_rca_model::cluster::last_view::LastView;
 use galera_rca_rules::tables::TakesEffect;
+use galera_rca_text::node_id::NodeId;
 
 use super::{SimulatedNode, Simulation};
 use crate::planner::append;
@@ -97,7 +98,7 @@ impl<'a> SimulatedArbitrator<'a> {
 
     /// Records the effect of a step on the arbitrator and its TLS files.
     fn record(&mut self, step: &Step) {
-        let is_target = step.nodes.contains(&self.node.name);
+        let is_target = step.nodes.contains(&self.node.id);
         match step.action {
             Action::ReloadTls => self.has_old_files |= !self.node.is_collected,
             _ if !is_target => {}
@@ -138,22 +139,22 @@ impl Safeguard<'_> {
     /// Returns a sentence that says why a plan must not continue without the safeguard.
     pub(super) fn describe_danger(self) -> String {
         match self {
-            Self::CheckPrimary(node) => format!("Nothing proves that {} is still Primary.", node.name),
-            Self::CheckNotPrimary(node) | Self::CheckStopped(node) => format!("{} may be Primary.", node.name),
+            Self::CheckPrimary(node) => format!("Nothing proves that {} is still Primary.", node.id),
+            Self::CheckNotPrimary(node) | Self::CheckStopped(node) => format!("{} may be Primary.", node.id),
             Self::CheckNotRunAlone(node)
             | Self::CheckSavedSeqno(node, _)
             | Self::CheckNotAhead(node, _)
             | Self::UnknownData(node) => {
                 format!(
                     "No evidence shows whether {} has been in another primary component, and has writes of its own.",
-                    node.name
+                    node.id
                 )
             }
-            Self::StopArbitrator(node) => format!("The arbitrator {} may still be in a primary component.", node.name),
+            Self::StopArbitrator(node) => format!("The arbitrator {} may still be in a primary component.", node.id),
             Self::RenewArbitratorFiles(node) | Self::RestartArbitrator(node) => {
                 format!(
                     "The arbitrator {} may refuse the new TLS files, and the quorum may depend on its vote.",
-                    node.name
+                    node.id
                 )
             }
         }
@@ -227,7 +228,7 @@ impl<'a> Simulation<'a> {
 
     /// Returns the first safeguard that `step` needs and no earlier step provides.
     pub(super) fn missing_safeguard(&self, step: &Step) -> Option<Safeguard<'a>> {
-        let is_target = |node: &SimulatedNode<'_>| step.nodes.contains(&node.node.name);
+        let is_target = |node: &SimulatedNode<'_>| step.nodes.contains(&node.node.id);
         let stops_servers = matches!(step.action, Action::Stop | Action::Restart);
         let stopped = self.nodes.iter().filter(|node| stops_servers && is_target(node));
         let before_stops = stopped.filter_map(|node| self.safeguard_for_stop(step, node));
@@ -251,7 +252,7 @@ impl<'a> Simulation<'a> {
 
     /// Returns whether stopping `target` may leave no server in service.
     pub(super) fn may_end_service(&self, step: &Step, target: &SimulatedNode<'_>) -> bool {
-        let mut others = self.nodes.iter().filter(|other| !step.nodes.contains(&other.node.name));
+        let mut others = self.nodes.iter().filter(|other| !step.nodes.contains(&other.node.id));
         let is_unmarked = self.is_known_not_to_be_alone(target);
         let is_kept_alive = |other: &SimulatedNode<'_>| {
             other.doubts.service == Service::Primary || (is_unmarked && other.condition == Condition::Member)
@@ -275,7 +276,7 @@ impl<'a> Simulation<'a> {
         }
 
         let mut members =
-            self.members().filter(|other| !step.nodes.contains(&other.node.name) && !other.has_unique_writes);
+            self.members().filter(|other| !step.nodes.contains(&other.node.id) && !other.has_unique_writes);
         // An operator who keeps the data of a member expects that member to stay in service.
         if target.condition.is_member() {
             return members.next().map(|member| Safeguard::CheckPrimary(member.node));
@@ -292,7 +293,7 @@ impl<'a> Simulation<'a> {
 
     /// Returns whether the data of `node` must be known before `step`, which can make it join a primary component.
     fn lets_join(&self, step: &Step, node: &SimulatedNode<'_>) -> bool {
-        let is_target = step.nodes.contains(&node.node.name);
+        let is_target = step.nodes.contains(&node.node.id);
         let is_running = |node: &SimulatedNode<'_>| node.condition.may_connect();
         match step.action {
             _ if node.has_unique_writes => false,
@@ -310,7 +311,7 @@ impl<'a> Simulation<'a> {
                 can_reconnect(step)
                     && !self.has_only_detached_targets(step)
                     && is_running(node)
-                    && self.nodes.iter().any(|other| other.node.name != node.node.name && is_running(other))
+                    && self.nodes.iter().any(|other| other.node.id != node.node.id && is_running(other))
             }
         }
     }
@@ -337,25 +338,24 @@ impl<'a> Simulation<'a> {
 
     /// Returns whether a step is done only on servers that run outside the cluster, and connect to no peer before a restart.
     fn has_only_detached_targets(&self, step: &Step) -> bool {
-        let is_detached = |name: &String| {
-            self.nodes.iter().any(|node| node.node.name == *name && node.condition == Condition::Detached)
-        };
+        let is_detached =
+            |id: &NodeId| self.nodes.iter().any(|node| node.node.id == *id && node.condition == Condition::Detached);
         !step.nodes.is_empty() && step.nodes.iter().all(is_detached)
     }
 
     /// Returns whether a step is done on a data node that is not a member.
     fn has_outside_target(&self, step: &Step) -> bool {
-        self.nodes.iter().any(|node| step.nodes.contains(&node.node.name) && !node.condition.is_member())
+        self.nodes.iter().any(|node| step.nodes.contains(&node.node.id) && !node.condition.is_member())
     }
 
     /// Returns whether `safe_to_bootstrap` would show any primary component that `node` has formed unseen. The flag is set
     /// only in a view of one member, so no other member may have been able to join it unseen.
     fn is_flag_conclusive(&self, node: &SimulatedNode<'_>) -> bool {
-        let (state, Node { name, host, last_service, .. }) = (self.state, node.node);
+        let (state, Node { id, host, last_service, .. }) = (self.state, node.node);
         let is_partner = |other: &Node| {
             let is_unwatched =
                 !other.has_current_evidence() && !other.condition.is_member() && other.condition != Condition::Unknown;
-            other.name != *name && (is_unwatched || (host.is_none() && other.unique.is_some()))
+            other.id != *id && (is_unwatched || (host.is_none() && other.unique.is_some()))
         };
         let has_member = state.nodes.iter().any(|other| other.condition.is_member());
         let is_seen = |arbitrator: &Node| {
@@ -373,7 +373,7 @@ impl<'a> Simulation<'a> {
             return None;
         }
 
-        let is_started = matches!(step.action, Action::Start | Action::Restart) && step.nodes.contains(&node.node.name);
+        let is_started = matches!(step.action, Action::Start | Action::Restart) && step.nodes.contains(&node.node.id);
         let joins_now = is_started || forms_primary_component(step);
         let departure = node.node.departure_seqno.filter(|_| self.state.state_uuid.is_some());
         if node.node.host.is_none() {
@@ -415,7 +415,7 @@ impl<'a> Simulation<'a> {
             }
             (_, Condition::Down) => None,
             _ if !(needs_quorum && arbitrator.has_old_files) => None,
-            _ if arbitrator.has_checked_files && step.nodes.contains(&arbitrator.node.name) => None,
+            _ if arbitrator.has_checked_files && step.nodes.contains(&arbitrator.node.id) => None,
             _ if arbitrator.has_checked_files => Some(Safeguard::RestartArbitrator(arbitrator.node)),
             _ => Some(Safeguard::RenewArbitratorFiles(arbitrator.node)),
         }
@@ -445,7 +445,7 @@ impl<'a> Simulation<'a> {
                 doubts.may_have_run_alone &= is_from_own_log && question != Some(&Question::IsSynced);
                 doubts.may_have_moved = false;
             }
-            if step.nodes.contains(&node.name) {
+            if step.nodes.contains(&node.id) {
                 doubts.record(step.action, question);
             }
         }
@@ -460,7 +460,7 @@ impl<'a> Simulation<'a> {
 /// step, unless a branch may skip it.
 fn settles_data(step: &Step, question: Option<&Question>, node: &Node) -> bool {
     let is_manual_bootstrap = forms_primary_component(step) && step.nodes.is_empty();
-    if !step.nodes.contains(&node.name) {
+    if !step.nodes.contains(&node.id) {
         return is_manual_bootstrap;
     }
 
@@ -487,7 +487,7 @@ pub(crate) fn must_stop_arbitrator(step: &Step, arbitrator: &Node, condition: Co
         && !arbitrator.was_dropped()
         && matches!(condition, Condition::Unknown | Condition::PresumedMember);
     let awaits_quorum = can_reconnect(step) || matches!(step.action, Action::Start | Action::Restart | Action::Wait);
-    was_left_behind && awaits_quorum && !has_member && !step.nodes.contains(&arbitrator.name)
+    was_left_behind && awaits_quorum && !has_member && !step.nodes.contains(&arbitrator.id)
 }
 
 /// Returns whether a step forms a primary component, or marks the node for that.

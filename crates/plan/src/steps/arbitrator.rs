@@ -10,7 +10,7 @@ use crate::{Action, NodeRole, Question, Step};
 
 impl Steps<'_> {
     pub(crate) fn stop_arbitrator(self, node: &Node) -> Step {
-        let shell = self.shell(&node.name);
+        let shell = self.shell(&node.id);
         let text = "Stop garbd. If it runs, it could stay in the old component, and never join the new one.";
         let step =
             Step::new(Rejoin, Action::Stop, text).outlined("Stop garbd on {nodes}.").on_node(NodeRole::Member, node);
@@ -41,14 +41,14 @@ impl Steps<'_> {
     pub(crate) fn restart_arbitrator(self, node: &Node) -> Step {
         let step = Step::new(Rejoin, Action::Restart, "Restart garbd, so that it joins the running cluster.")
             .outlined("Restart garbd on {nodes}.");
-        step.on_node(NodeRole::Member, node).performing(&self.shell(&node.name), Operation::Restart, Risk::Low)
+        step.on_node(NodeRole::Member, node).performing(&self.shell(&node.id), Operation::Restart, Risk::Low)
     }
 
     /// Starts garbd. `reason` is a further sentence, or empty.
     pub(crate) fn start_arbitrator(self, node: &Node, reason: &str) -> Step {
         let step = Step::new(Rejoin, Action::Start, format!("Start garbd if it is not running.{reason}"))
             .outlined("Start garbd on {nodes}.");
-        step.on_node(NodeRole::Member, node).performing(&self.shell(&node.name), Operation::Start, Risk::Low)
+        step.on_node(NodeRole::Member, node).performing(&self.shell(&node.id), Operation::Start, Risk::Low)
     }
 
     pub(crate) fn reload_arbitrator(self, node: &Node) -> Step {

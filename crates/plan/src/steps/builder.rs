@@ -5,6 +5,7 @@ use galera_rca_rules::command::platform::{chain, with_refusal};
 use galera_rca_rules::schema::Risk;
 use galera_rca_rules::tables::RunbookStage;
 use galera_rca_rules::tables::platform::Operation;
+use galera_rca_text::node_id::{NodeId, NodeList};
 
 use crate::shell::Shell;
 use crate::state::Node;
@@ -46,10 +47,10 @@ impl Step {
     }
 
     /// Places the step on `nodes`, or on whichever nodes have `role` if their names are unknown.
-    pub(crate) fn on(mut self, role: NodeRole, nodes: &[String]) -> Self {
+    pub(crate) fn on(mut self, role: NodeRole, nodes: &[NodeId]) -> Self {
         self.on = match role {
             NodeRole::Every if nodes.len() != 1 => "every node".to_owned(),
-            _ if !nodes.is_empty() => nodes.join(", "),
+            _ if !nodes.is_empty() => NodeList::from_iter(nodes).to_string(),
             NodeRole::Operator => String::new(),
             NodeRole::Peer => "the peer".to_owned(),
             NodeRole::Joiner => "the joiner".to_owned(),
@@ -65,7 +66,7 @@ impl Step {
     }
 
     pub(super) fn on_node(self, role: NodeRole, node: &Node) -> Self {
-        self.on(role, std::slice::from_ref(&node.name))
+        self.on(role, std::slice::from_ref(&node.id))
     }
 
     pub(super) fn running(self, commands: impl IntoIterator<Item = String>, risk: Risk) -> Self {
@@ -271,7 +272,7 @@ impl Step {
         if is_sequential || !is_same || self.nodes.is_empty() {
             return false;
         }
-        let added: Vec<String> = other.nodes.iter().filter(|node| !self.nodes.contains(node)).cloned().collect();
+        let added: Vec<NodeId> = other.nodes.iter().filter(|node| !self.nodes.contains(node)).cloned().collect();
         *self = self.clone().on(self.role, &[self.nodes.clone(), added].concat());
         true
     }

@@ -5,8 +5,10 @@ use galera_rca_model::cluster::runs::LastRun;
 use galera_rca_rules::schema::Risk;
 use galera_rca_rules::tables::RunbookStage::{Confirm, Rejoin, Verify};
 use galera_rca_rules::tables::platform::{Manager, Operation};
+use galera_rca_text::node_id::NodeId;
+use galera_rca_text::prose::format_name_list;
 
-use super::{Steps, list, offer_to_give_up, refer_to_bootstrap};
+use super::{Steps, offer_to_give_up, refer_to_bootstrap};
 use crate::fault::{Check, RemedyStep};
 use crate::fix::make_conditional;
 use crate::state::{Condition, Node, Position, Suspicion};
@@ -32,8 +34,8 @@ impl Steps<'_> {
             );
         }
 
-        let nodes = Vec::from_iter(node.map(|node| node.name.clone()));
-        let shell = self.shell(nodes.first().map_or("", String::as_str));
+        let nodes = Vec::from_iter(node.map(|node| node.id.clone()));
+        let shell = self.shell_of_first(&nodes);
         let step = Step::new(Confirm, Action::Inspect, text).on(NodeRole::Member, &nodes).until_synced(&shell);
         let mut step = step
             .summarized(summary)
@@ -56,11 +58,11 @@ impl Steps<'_> {
                 && !node.may_lack_galera_options
                 && !node.has_never_joined
         };
-        let unproven = Vec::from_iter(self.state.nodes.iter().filter(is_unproven).map(|node| &node.name));
+        let unproven = Vec::from_iter(self.state.nodes.iter().filter(is_unproven).map(|node| &node.id));
 
         // Pacemaker's agent compares the positions of all nodes before it bootstraps.
         let how = if self.platform().manager == Some(Manager::Pacemaker) { " by hand" } else { "" };
-        (!unproven.is_empty()).then(|| format!("{verb} bootstrapped{how} after {} left", list(&unproven)))
+        (!unproven.is_empty()).then(|| format!("{verb} bootstrapped{how} after {} left", format_name_list(&unproven)))
     }
 
     /// Returns the sentence with which FIX requires `clause`, and a cluster that has the data of the nodes outside it.
@@ -81,10 +83,10 @@ impl Steps<'_> {
     /// Checks a node that may still be Primary, although the evidence suggests that none is. `has_bootstrap` means that the
     /// plan has the steps for that case.
     pub(crate) fn check_doubtful_primary(self, node: &Node, has_bootstrap: bool) -> Step {
-        let name = &node.name;
+        let id = &node.id;
         let resume = if node.may_be_frozen() { " If it is frozen, first resume it (kill -CONT)." } else { "" };
         let summary = format!(
-            "Check that {name} is Primary.{resume} If no node is, start none: {name} may have the newest data, so bootstrap \
+            "Check that {id} is Primary.{resume} If no node is, start none: {id} may have the newest data, so bootstrap \
              the highest seqno{}.",
             refer_to_bootstrap(has_bootstrap)
         );
@@ -95,28 +97,28 @@ impl Steps<'_> {
     /// Says in brief how to check that the cluster is running on `node`, and what it means if it is not.
     fn summarize_primary_check(self, node: &Node) -> String {
         const NEXT_PLAN: &str = "Then get a new plan with its files.";
-        let name = &node.name;
-        let others = Vec::from_iter(self.state.nodes.iter().filter(|other| other.name != *name));
+        let id = &node.id;
+        let others = Vec::from_iter(self.state.nodes.iter().filter(|other| other.id != *id));
         let are_others_out = others.iter().all(|other| other.host.is_some() && !other.condition.is_member());
         let is_in_doubt =
             node.host.is_none() || node.has_missed_death || others.iter().any(|other| other.awaits_primary);
 
         let summary = match node.condition {
             _ if node.may_be_frozen() => format!(
-                "Check whether {name} is Primary. If it is frozen, resume it (kill -CONT). If no node is Primary, start none. {NEXT_PLAN}"
+                "Check whether {id} is Primary. If it is frozen, resume it (kill -CONT). If no node is Primary, start none. {NEXT_PLAN}"
             ),
             _ if node.is_in_bootstrap_loop => {
-                return self.require_running_cluster(&format!("{name} is Primary between its restarts"));
+                return self.require_running_cluster(&format!("{id} is Primary between its restarts"));
             }
             _ if !are_others_out && !node.has_missed_death => {
-                return self.require_running_cluster(&format!("{name} is Primary"));
+                return self.require_running_cluster(&format!("{id} is Primary"));
             }
-            Condition::Unreachable => format!("Check whether {name} is Primary. If not, start no node. {NEXT_PLAN}"),
+            Condition::Unreachable => format!("Check whether {id} is Primary. If not, start no node. {NEXT_PLAN}"),
             _ if is_in_doubt => format!(
-                "Check that {name} is Primary. If it is down too, start no other node, because {name} may have the newest \
+                "Check that {id} is Primary. If it is down too, start no other node, because {id} may have the newest \
                  data. {NEXT_PLAN}"
             ),
-            _ => return format!("Keep {name} running. {}", self.require_running_cluster("it is Primary")),
+            _ => return format!("Keep {id} running. {}", self.require_running_cluster("it is Primary")),
         };
         self.warn_of_unseen_bootstrap(summary)
     }
@@ -125,14 +127,14 @@ impl Steps<'_> {
     pub(crate) fn check_still_primary(self, node: &Node) -> Step {
         let text = "Check that the server is still Primary, so that the next step does not end the service.";
         let step = Step::new(Rejoin, Action::Inspect, text).on_node(NodeRole::Member, node);
-        step.until_synced(&self.shell(&node.name))
+        step.until_synced(&self.shell(&node.id))
     }
 
     /// Checks that a node has not become Primary after its log ends.
     pub(crate) fn check_not_primary(self, node: &Node) -> Step {
         let text = "Check that the server is not Primary. The evidence may not show its present state.";
         let step = Step::new(Rejoin, Action::Inspect, text).on_node(NodeRole::Joiner, node);
-        let step = step.asking(&self.shell(&node.name), Question::IsNotPrimary);
+        let step = step.asking(&self.shell(&node.id), Question::IsNotPrimary);
         step.or_else("If it is Primary, do not continue:", vec![self.collect()])
     }
 
@@ -142,7 +144,7 @@ impl Steps<'_> {
         // The seqno in a log is only a lower bound.
         let seqno = node.seqno().filter(|_| node.is_observed && matches!(node.position, Position::Current(_)));
         let step = Step::new(Rejoin, Action::Inspect, text).on_node(NodeRole::Member, node);
-        let step = step.asking(&self.shell(&node.name), Question::IsNonPrimary { seqno });
+        let step = step.asking(&self.shell(&node.id), Question::IsNonPrimary { seqno });
         step.or_else("If not, do not continue:", vec![self.collect()])
     }
 
@@ -170,13 +172,13 @@ impl Steps<'_> {
     pub(crate) fn check_unmoved(self, node: &Node, question: Question) -> Step {
         let step = Step::new(Rejoin, Action::Inspect, "Check that the position of the data has not moved.");
         let step = step.on_node(NodeRole::Joiner, node).requiring(Precondition::NodeStopped);
-        step.asking(&self.shell(&node.name), question)
+        step.asking(&self.shell(&node.id), question)
     }
 
     /// Confirms a cause with `check`, which is run on `node` or, if that is unknown, where the check says. `other_title`
     /// names the fault unless it is the one that the plan is named after, and `fix` is its first repair.
-    pub(crate) fn confirm(other_title: Option<&str>, check: &Check, node: Option<&str>, fix: &RemedyStep) -> Step {
-        let variant = check.variants.iter().find(|(name, _)| Some(name.as_str()) == node);
+    pub(crate) fn confirm(other_title: Option<&str>, check: &Check, node: Option<&NodeId>, fix: &RemedyStep) -> Step {
+        let variant = check.variants.iter().find(|(id, _)| Some(id) == node);
         let command = variant.map_or(&check.run, |(_, run)| run);
 
         let mut text = match other_title {
@@ -189,7 +191,7 @@ impl Steps<'_> {
 
         let step = Step::new(Confirm, Action::Inspect, text).running([command.clone()], Risk::None);
         let step = match node {
-            Some(node) => step.on(NodeRole::Faulty, &[node.to_owned()]),
+            Some(node) => step.on(NodeRole::Faulty, std::slice::from_ref(node)),
             None => Step { on: check.on.clone(), ..step },
         };
 
@@ -202,7 +204,7 @@ impl Steps<'_> {
     }
 
     pub(crate) fn check_stopped(self, node: &Node, role: NodeRole) -> Step {
-        let shell = self.shell(&node.name);
+        let shell = self.shell(&node.id);
         let text = "Check that no server is running. One may have been started after the evidence ended.";
         let mut step = Step::new(Rejoin, Action::Inspect, text).on_node(role, node);
         if role == NodeRole::Every {
@@ -218,6 +220,6 @@ impl Steps<'_> {
     pub(crate) fn verify(self, node: &Node) -> Step {
         let step = Step::new(Verify, Action::Verify, "Verify the cluster.").on_node(NodeRole::Every, node);
         let check = "every node is Primary and Synced".to_owned();
-        Step { check, ..step.until_synced(&self.shell(&node.name)) }
+        Step { check, ..step.until_synced(&self.shell(&node.id)) }
     }
 }

@@ -2,8 +2,10 @@
 
 use galera_rca_model::cluster::data_history::Reason;
 use galera_rca_rules::tables::RunbookStage::{Rejoin, Verify};
+use galera_rca_text::node_id::NodeId;
+use galera_rca_text::prose::format_name_list;
 
-use super::{Advantage, Steps, describe_divergence, list, rerun_without};
+use super::{Advantage, Steps, describe_divergence, rerun_without};
 use crate::fault::DataDifference;
 use crate::state::{Node, Position};
 use crate::{Action, Outline, Step};
@@ -30,7 +32,7 @@ impl Steps<'_> {
                 step.unless("`galera-rca compare --rows DB` shows which node has the most complete data.", Vec::new());
         }
         if let [only] = sides {
-            let text = format!("To keep the data of the nodes other than {}, run it with their logs too.", only.name);
+            let text = format!("To keep the data of the nodes other than {}, run it with their logs too.", only.id);
             step = step.unless(text, vec![self.collect()]);
         }
 
@@ -40,7 +42,9 @@ impl Steps<'_> {
     /// Returns the sentences with which FIX asks for the choice between the data of `sides`.
     fn summarize_choice(self, sides: &[Node]) -> String {
         if self.state.is_comparison {
-            let names = list(&Vec::from_iter(sides.iter().filter(|node| node.unique.is_some()).map(|node| &node.name)));
+            let names = format_name_list(&Vec::from_iter(
+                sides.iter().filter(|node| node.unique.is_some()).map(|node| &node.id),
+            ));
             return format!(
                 "Decide whether the data on {names} or on the other nodes is right, and run the comparison again with \
                  --keep NODE."
@@ -50,8 +54,8 @@ impl Steps<'_> {
             return COMPARE_UNVERIFIED_DATA.to_owned();
         }
 
-        let warning = warn_against_starts(&list(&self.nodes_at_risk(sides)));
-        let options = Vec::from_iter(sides.iter().map(|node| format!("`--keep {}`", node_argument(&node.name))));
+        let warning = warn_against_starts(&format_name_list(&self.nodes_at_risk(sides)));
+        let options = Vec::from_iter(sides.iter().map(|node| format!("`--keep {}`", node_argument(node.id.name()))));
         let options = options.join(" or ");
         let otherwise = advise_on_foreign_node(sides).map(|advice| format!(" {advice}")).unwrap_or_default();
         format!("{warning} Back up both sides, and get the runbook with {options}.{otherwise}")
@@ -59,10 +63,10 @@ impl Steps<'_> {
 
     /// Returns the nodes that may have data of their own. One of the `sides` can have further nodes, whose data is at risk
     /// as well.
-    fn nodes_at_risk(self, sides: &[Node]) -> Vec<String> {
-        let is_at_risk = |name: &str| sides.iter().any(|side| side.name == name && side.unique.is_some());
-        let nodes = self.state.nodes.iter().filter(|node| node.unique.is_some() || is_at_risk(&node.name));
-        nodes.map(|node| node.name.clone()).collect()
+    fn nodes_at_risk(self, sides: &[Node]) -> Vec<NodeId> {
+        let is_at_risk = |id: &NodeId| sides.iter().any(|side| side.id == *id && side.unique.is_some());
+        let nodes = self.state.nodes.iter().filter(|node| node.unique.is_some() || is_at_risk(&node.id));
+        nodes.map(|node| node.id.clone()).collect()
     }
 
     /// Adds to a `choice` between `sides` that the data of `best` is the one to keep, unless a person knows better.
@@ -71,22 +75,22 @@ impl Steps<'_> {
         const LATER_WRITES_ARE_SET_ASIDE: &str =
             "Writes that the others have committed since it left then remain only in their saved data.";
 
-        let name = &best.name;
-        let option = format!("`--keep {}`", node_argument(name));
-        let at_risk = list(&self.nodes_at_risk(sides));
+        let id = &best.id;
+        let option = format!("`--keep {}`", node_argument(id.name()));
+        let at_risk = format_name_list(&self.nodes_at_risk(sides));
         let warning = warn_against_starts(&at_risk);
 
         let (advice, summary) = match advantage {
             Advantage::HasSkippedChanges if best.is_contested() => (
                 format!(
-                    "We recommend {name}, because it has the changes that the other side lacks. {LATER_WRITES_ARE_SET_ASIDE}"
+                    "We recommend {id}, because it has the changes that the other side lacks. {LATER_WRITES_ARE_SET_ASIDE}"
                 ),
                 format!(
-                    "{name} has the good copy, so do not restart it yet. Run the runbook with {option}. {LATER_WRITES_ARE_SET_ASIDE}"
+                    "{id} has the good copy, so do not restart it yet. Run the runbook with {option}. {LATER_WRITES_ARE_SET_ASIDE}"
                 ),
             ),
             Advantage::HasSkippedChanges => (
-                format!("We recommend {name}, because it has the changes that the other side lacks."),
+                format!("We recommend {id}, because it has the changes that the other side lacks."),
                 format!(
                     "Run the runbook with {option}. It saves the data of the other side, and then rebuilds that side by SST."
                 ),
@@ -98,18 +102,18 @@ impl Steps<'_> {
             Advantage::StayedPrimary | Advantage::HasMoreWrites => {
                 let reason =
                     if advantage == Advantage::StayedPrimary { "stayed Primary" } else { "has more writes of its own" };
-                let advice = format!("Keep the data of {name}, whose side {reason}, unless you know it to be wrong.");
+                let advice = format!("Keep the data of {id}, whose side {reason}, unless you know it to be wrong.");
                 (advice.clone(), format!("{warning} {advice}"))
             }
             Advantage::HasNewerData => {
                 let members = self.state.nodes.iter().filter(|node| node.condition.is_member());
-                let members = list(&Vec::from_iter(members.map(|node| &node.name)));
-                let advice = format!("Unless clients have written on {members}, keep the newer data of {name}");
+                let members = format_name_list(&Vec::from_iter(members.map(|node| &node.id)));
+                let advice = format!("Unless clients have written on {members}, keep the newer data of {id}");
                 (format!("{advice}."), format!("{warning} {advice}. Otherwise back up both sides first."))
             }
             Advantage::IsInService => {
                 let advice =
-                    format!("The usual choice is {name}, whose side is in service; that plan rebuilds {at_risk}.");
+                    format!("The usual choice is {id}, whose side is in service; that plan rebuilds {at_risk}.");
                 let Outline::Sentence(summary) = &choice.outline else { return choice };
                 (advice.clone(), format!("{summary} {advice}"))
             }
@@ -117,15 +121,15 @@ impl Steps<'_> {
 
         // These two leave too much to weigh for the plan to go on.
         let is_usual = !matches!(advantage, Advantage::HasSkippedChanges | Advantage::IsInService);
-        let recommended = is_usual.then(|| name.clone());
+        let recommended = is_usual.then(|| id.clone());
         let text = format!("{} {advice}", choice.text);
         Step { text, recommended, ..choice }.summarized(summary)
     }
 
     /// Ends a plan with the request for the positions of the `unknown` nodes, without which no side of `choice` can be
     /// recommended. The positions of `recovered` are in files.
-    pub(crate) fn collect_before_choice(self, choice: Step, unknown: &[String], recovered: &[Node]) -> Step {
-        let (names, collect) = (list(unknown), self.collect_with(recovered));
+    pub(crate) fn collect_before_choice(self, choice: Step, unknown: &[NodeId], recovered: &[Node]) -> Step {
+        let (names, collect) = (format_name_list(unknown), self.collect_with(recovered));
         let lost = format!("If the files of {names} are lost, {}", rerun_without(unknown));
         let doubt = format!("Choose no data yet, and start no server: newer data may be on {names}.");
         let step = Step { text: format!("{doubt} {}", collect.text), ..collect }.unless(lost.clone(), Vec::new());
@@ -133,10 +137,10 @@ impl Steps<'_> {
         Step { branches: [step.branches.clone(), choice.branches].concat(), ..step }
     }
 
-    /// Says that the following steps are those for the decision to keep the data of the node `name`.
-    pub(crate) fn introduce_kept_data(name: &str) -> Step {
-        let condition = format!("Continue only if you have decided to keep the data of {name}.");
-        let text = format!("{condition} The remaining steps are the plan for `--keep {}`.", node_argument(name));
+    /// Says that the following steps are those for the decision to keep the data of the node `id`.
+    pub(crate) fn introduce_kept_data(id: &NodeId) -> Step {
+        let condition = format!("Continue only if you have decided to keep the data of {id}.");
+        let text = format!("{condition} The remaining steps are the plan for `--keep {}`.", node_argument(id.name()));
         Step::new(Rejoin, Action::Protect, text).summarized(condition)
     }
 
@@ -152,11 +156,11 @@ impl Steps<'_> {
     }
 
     /// Says how to obtain the steps that rebuild Synced members from `donor`. Only `--keep` allows that.
-    pub(crate) fn describe_rebuild_option(self, members: &[String], donor: Option<&String>) -> String {
-        let argument = donor.map_or_else(|| "NODE".to_owned(), |name| node_argument(name));
+    pub(crate) fn describe_rebuild_option(self, members: &[NodeId], donor: Option<&NodeId>) -> String {
+        let argument = donor.map_or_else(|| "NODE".to_owned(), |id| node_argument(id.name()));
         format!(
             "To replace the data on {} by an SST, run `{}` again with `--keep {argument}`.",
-            list(members),
+            format_name_list(members),
             self.command()
         )
     }
@@ -167,15 +171,15 @@ impl Steps<'_> {
                     command shows the positions of the stopped nodes, and what is missing.";
         let mut step = Step::new(Rejoin, Action::Decide, text);
         let mut keep = "If one node has the right data, run `galera-rca runbook` again with `--keep NODE`.".to_owned();
-        if let Some(Node { name, .. }) = best {
-            let argument = node_argument(name);
-            step.recommended = Some(name.clone());
+        if let Some(Node { id, .. }) = best {
+            let argument = node_argument(id.name());
+            step.recommended = Some(id.clone());
             keep = format!(
-                "With `--keep {argument}`, the plan bootstraps {name}, which has the highest known position. {keep}"
+                "With `--keep {argument}`, the plan bootstraps {id}, which has the highest known position. {keep}"
             );
             step = step.summarized(format!(
                 "Decide which node has the right data, and start none until then. This plan saves the data of the others, \
-                 and bootstraps {name}, which has the highest usable position:"
+                 and bootstraps {id}, which has the highest usable position:"
 ));
         }
         step = step.unless(keep, Vec::new());
@@ -201,48 +205,48 @@ impl Steps<'_> {
 
     /// Ends a plan because the data of `node` is older than its log, which no further recovery changes.
     pub(crate) fn choose_without_older_data(self, node: &Node, best: Option<&Node>) -> Step {
-        let (name, argument) = (&node.name, node_argument(&node.name));
+        let (id, argument) = (&node.id, node_argument(node.id.name()));
         let question = match best.filter(|best| node.is_replaced_data_on(best) == Some(true)) {
-            Some(Node { name: best, .. }) => {
+            Some(Node { id: best, .. }) => {
                 format!("{best} has its later transactions. Decide whether to continue with the data of {best}.")
             }
             None => "Decide whether to continue without its later transactions.".to_owned(),
         };
         let text = format!(
-            "Do not bootstrap {name}. Its data is older than its log indicates, for example after a restore from a \
+            "Do not bootstrap {id}. Its data is older than its log indicates, for example after a restore from a \
              snapshot. {question}"
         );
 
         let mut step = Step::new(Rejoin, Action::Decide, text);
-        if let Some(Node { name: best, .. }) = best {
+        if let Some(Node { id: best, .. }) = best {
             step.recommended = Some(best.clone());
             let option = format!(
                 "With `--keep {}`, the plan bootstraps {best}, which has the highest remaining position, and rebuilds \
                  the other nodes from it.",
-                node_argument(best)
+                node_argument(best.name())
             );
             step = step.unless(option, Vec::new());
         }
 
-        let option = format!("`--without {argument}` restores the cluster without {name}.");
+        let option = format!("`--without {argument}` restores the cluster without {id}.");
         step.unless(option, Vec::new())
-            .unless(format!("If the newer data of {name} still exists, put it back first:"), vec![self.collect()])
+            .unless(format!("If the newer data of {id} still exists, put it back first:"), vec![self.collect()])
     }
 
     /// Ends a plan because the `damaged` nodes cannot report their positions. `best` is the most advanced of the others.
-    pub(crate) fn choose_without_damaged_data(self, damaged: &[String], best: &Node) -> Step {
-        let (names, name) = (list(damaged), &best.name);
+    pub(crate) fn choose_without_damaged_data(self, damaged: &[NodeId], best: &Node) -> Step {
+        let (names, id) = (format_name_list(damaged), &best.id);
         let text = format!(
             "No position can be recovered from the damaged files of {names}. Decide whether you can put them back, because \
              they may have later commits."
         );
         let keep = format!(
-            "get the plan for `--keep {}`, which bootstraps {name}, saves the other data, and rebuilds {names} by SST.",
-            node_argument(name)
+            "get the plan for `--keep {}`, which bootstraps {id}, saves the other data, and rebuilds {names} by SST.",
+            node_argument(id.name())
         );
-        Step { recommended: Some(name.clone()), ..Step::new(Rejoin, Action::Decide, text) }
+        Step { recommended: Some(id.clone()), ..Step::new(Rejoin, Action::Decide, text) }
             .summarized(format!(
-                "Unless you can put back the files of {names}, which may have later commits, keep the data of {name}."
+                "Unless you can put back the files of {names}, which may have later commits, keep the data of {id}."
             ))
             .unless(format!("If you cannot, {keep}"), Vec::new())
             .unless("If you have put them back:", vec![self.collect()])
@@ -260,9 +264,9 @@ fn warn_against_starts(nodes: &str) -> String {
 fn describe_keep_option(node: &Node) -> String {
     let seqno = if matches!(node.position, Position::AtLeast(_)) { None } else { node.seqno() };
     let position = seqno.map(|seqno| format!(" (seqno {seqno})")).unwrap_or_default();
-    let name = &node.name;
-    let argument = node_argument(name);
-    let text = format!("Use `--keep {argument}` to keep the data on {name}{position}.");
+    let id = &node.id;
+    let argument = node_argument(id.name());
+    let text = format!("Use `--keep {argument}` to keep the data on {id}{position}.");
 
     if node.needs.lacks_tables {
         format!("{text} Note that an SST has left it without some tables.")
@@ -275,8 +279,8 @@ fn describe_keep_option(node: &Node) -> String {
 
 /// Returns the alternative to a choice if one of its `sides` has another state UUID than the cluster.
 fn advise_on_foreign_node(sides: &[Node]) -> Option<String> {
-    let name = &sides.iter().find(|node| node.reason() == Some(Reason::OtherUuid))?.name;
-    Some(format!("If {name} belongs to another cluster, correct its wsrep_cluster_address instead."))
+    let id = &sides.iter().find(|node| node.reason() == Some(Reason::OtherUuid))?.id;
+    Some(format!("If {id} belongs to another cluster, correct its wsrep_cluster_address instead."))
 }
 
 /// Returns whether one of the `sides` has joined without a position or a state transfer.

@@ -29,7 +29,7 @@ impl Steps<'_> {
         if step.action != Action::Fix || (option.is_none() && !remedy.edits_options) {
             return step;
         }
-        let generated = self.shell(remedy.nodes.first().map_or("", String::as_str)).host.generated;
+        let generated = self.shell_of_first(&remedy.nodes).host.generated;
         let file = generated.file_for(option.as_deref());
         step.lasting_change = generated.describe_lasting_change(file);
         if step.lasting_change.is_some() {
@@ -81,17 +81,17 @@ impl Steps<'_> {
 
     /// Lets the deployment tool replace the bootstrap container of `node` by an ordinary one, which it starts.
     pub(crate) fn replace_bootstrap_container(self, node: &Node) -> Step {
-        let name = &node.name;
+        let id = &node.id;
         let effect = format!(
-            "It replaces the bootstrap container that an interrupted recovery has left on {name}, and keeps its volume. \
+            "It replaces the bootstrap container that an interrupted recovery has left on {id}, and keeps its volume. \
              It also restarts each node whose configuration has changed, one at a time. If the recovery is still running, \
              let it finish instead. Remove any lost host from the inventory first."
         );
         let action = if node.condition == Condition::Down { Action::Start } else { Action::Restart };
         let summary =
-            format!("Replace the bootstrap container of {name}. {}", self.platform().note(Operation::ReplaceContainer));
+            format!("Replace the bootstrap container of {id}. {}", self.platform().note(Operation::ReplaceContainer));
         let step = self.play(action, Operation::ReplaceContainer, &effect).requiring(Precondition::PrimaryComponent);
-        Step { nodes: vec![name.clone()], removes_bootstrap_setting: true, ..step.summarized(summary) }
+        Step { nodes: vec![id.clone()], removes_bootstrap_setting: true, ..step.summarized(summary) }
     }
 
     fn play(self, action: Action, operation: Operation, effect: &str) -> Step {

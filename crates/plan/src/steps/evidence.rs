@@ -4,8 +4,10 @@ use galera_rca_model::log::UNNAMED_NODE;
 use galera_rca_rules::schema::{RemedyKind, Risk};
 use galera_rca_rules::tables::RunbookStage::{self, Isolate, Rejoin};
 use galera_rca_rules::tables::platform::Operation;
+use galera_rca_text::node_id::NodeId;
+use galera_rca_text::prose::format_name_list;
 
-use super::{Steps, list, rerun_without};
+use super::{Steps, rerun_without};
 use crate::bootstrap::decision::RECOVERY_FILE_SUFFIX;
 use crate::fault::RemedyStep;
 use crate::planner::OpenQuestion;
@@ -39,14 +41,14 @@ impl Steps<'_> {
 
         let mut summary = "Do not start any server yet. Get a new plan from the logs of all nodes.".to_owned();
         if let Some(node) = self.state.nodes.iter().find(|node| node.last_service == LastService::Standalone) {
-            summary = format!("{summary} Save the data on {} before it joins a cluster.", node.name);
+            summary = format!("{summary} Save the data on {} before it joins a cluster.", node.id);
         }
         let last_members = self.state.nodes.iter().filter(|node| node.last_service == LastService::LastMember);
         if let [last] = Vec::from_iter(last_members)[..]
             && last.seqno_before_restore.is_none()
             && self.state.nodes.len() > 1
         {
-            summary = format!("{summary} {} was the last member, so it is probably the one to bootstrap.", last.name);
+            summary = format!("{summary} {} was the last member, so it is probably the one to bootstrap.", last.id);
         }
 
         self.offer_single_node(Step { text, ..collect }.summarized(summary))
@@ -55,13 +57,13 @@ impl Steps<'_> {
     /// Adds the way to continue if the evidence shows a single node, which may be the whole cluster.
     pub(super) fn offer_single_node(self, step: Step) -> Step {
         let [only] = &self.state.nodes[..] else { return step };
-        let (name, argument) = (&only.name, node_argument(&only.name));
-        if name == UNNAMED_NODE {
+        let (id, argument) = (&only.id, node_argument(only.id.name()));
+        if *id == UNNAMED_NODE {
             return step
                 .unless("If there is no other node, run `galera-rca runbook` again with `--size 1`.", Vec::new());
         }
         step.unless(
-            format!("If {name} is the only node, run `galera-rca runbook` again with `--keep {argument}`."),
+            format!("If {id} is the only node, run `galera-rca runbook` again with `--keep {argument}`."),
             Vec::new(),
         )
     }
@@ -81,20 +83,21 @@ impl Steps<'_> {
         let text = "Check that no client has created a table on this server, because an SST would delete it.";
         let query = "SELECT COUNT(*) FROM information_schema.tables WHERE table_schema NOT IN \
                      ('mysql','sys','performance_schema','information_schema')";
-        let (run, expected_words) = (self.shell(&node.name).sql(query), vec!["0".to_owned()]);
+        let (run, expected_words) = (self.shell(&node.id).sql(query), vec!["0".to_owned()]);
         let postcondition = Some(Postcondition { run, expected_words, forbidden_words: Vec::new() });
         let step = Step::new(Rejoin, Action::Inspect, text).on_node(NodeRole::Joiner, node);
         Step { check: "it prints 0".to_owned(), postcondition, ..step.into_safeguard("no user table is on {nodes}") }
     }
 
     /// Ends a plan that depends on hosts that could not be reached.
-    pub(crate) fn await_hosts(self, hosts: &[String], recovered: &[Node]) -> Step {
-        let (names, lost) =
-            (list(hosts), format!("If {} cannot be brought back, {}", list(hosts), rerun_without(hosts)));
+    pub(crate) fn await_hosts(self, hosts: &[NodeId], recovered: &[Node]) -> Step {
+        let (names, lost) = (
+            format_name_list(hosts),
+            format!("If {} cannot be brought back, {}", format_name_list(hosts), rerun_without(hosts)),
+        );
         let nodes = &self.state.nodes;
         let has_other_last_member = self.state.last_member.as_ref().is_some_and(|last| !hosts.contains(last));
-        let text = if has_other_last_member
-            || nodes.iter().all(|node| node.was_dropped() || !hosts.contains(&node.name))
+        let text = if has_other_last_member || nodes.iter().all(|node| node.was_dropped() || !hosts.contains(&node.id))
         {
             format!("Restore access to {names}, whose files were not collected.")
         } else {
@@ -114,13 +117,13 @@ impl Steps<'_> {
 
     /// Ends a plan that cannot choose a node to bootstrap, because there may be nodes that the inputs do not show.
     pub(crate) fn count_nodes(self) -> Step {
-        let names: Vec<&str> = self.state.nodes.iter().map(|node| node.name.as_str()).collect();
+        let ids = Vec::from_iter(self.state.nodes.iter().map(|node| &node.id));
         let text = format!(
             "Do not bootstrap any node yet. Check whether wsrep_cluster_address lists nodes other than {}.",
-            list(&names)
+            format_name_list(&ids)
         );
         let more = "If it does, run `galera-rca runbook` again with the logs and grastate.dat of those nodes as well.";
-        let same = format!("If it does not, run `galera-rca runbook` again with `--size {}`.", names.len());
+        let same = format!("If it does not, run `galera-rca runbook` again with `--size {}`.", ids.len());
         Step::new(Rejoin, Action::Decide, text).unless(more, Vec::new()).unless(same, Vec::new())
     }
 
@@ -132,7 +135,7 @@ impl Steps<'_> {
     }
 
     pub(crate) fn recover_position(self, node: &Node) -> Step {
-        let shell = self.shell(&node.name);
+        let shell = self.shell(&node.id);
         let step = Step::new(Rejoin, Action::RecoverPosition, "Recover the position of the data.");
         let file = paths([("file", &shell.file_name(RECOVERY_FILE_SUFFIX))]);
         let step = step.on_node(NodeRole::Joiner, node).running(None, Risk::Low);
@@ -155,7 +158,7 @@ impl Steps<'_> {
     /// Returns the step that ends a plan whose next step is not safe.
     pub(crate) fn close_gap(self) -> Step {
         match self.state.gaps.first() {
-            Some(EvidenceGap::SeveralClusters { recommended: Some(name), .. }) => Self::recommend_cluster(name),
+            Some(EvidenceGap::SeveralClusters { recommended: Some(id), .. }) => Self::recommend_cluster(id),
             Some(EvidenceGap::SeveralClusters { clusters, may_be_one, .. }) => {
                 let text = "Collect the logs of one cluster at a time, and run `galera-rca runbook` on them.";
                 let step = Step::new(Rejoin, Action::Collect, text);
@@ -168,29 +171,28 @@ impl Steps<'_> {
         }
     }
 
-    /// Ends a plan with the choice among several clusters, of which that of the node `name` was in service first.
-    fn recommend_cluster(name: &str) -> Step {
+    /// Ends a plan with the choice among several clusters, of which that of the node `id` was in service first.
+    fn recommend_cluster(id: &NodeId) -> Step {
         let text = format!(
             "If these nodes are meant to be one cluster, find out which side has your data (SHOW DATABASES). If it is \
-             on no other side, keep the data of {name}, whose side was in service first. Otherwise, name another \
+             on no other side, keep the data of {id}, whose side was in service first. Otherwise, name another \
              node with `--keep`."
         );
         let step = Step::new(Rejoin, Action::Decide, text.clone()).summarized(text);
-        Step { recommended: Some(name.to_owned()), ..step }
+        Step { recommended: Some(id.clone()), ..step }
     }
 
     /// Adds the way to continue if the nodes of `clusters` are meant to be one cluster.
-    fn offer_to_merge_clusters(self, step: Step, clusters: &[Vec<String>]) -> Step {
+    fn offer_to_merge_clusters(self, step: Step, clusters: &[Vec<NodeId>]) -> Step {
         // A node that has left one cluster and founded another is listed in both.
-        let is_unique = |name: &String| clusters.iter().filter(|nodes| nodes.contains(name)).count() == 1;
+        let is_unique = |id: &NodeId| clusters.iter().filter(|nodes| nodes.contains(id)).count() == 1;
         // A node that is out of service may be a joiner that has never received the data of its cluster.
-        let is_member =
-            |name: &String| self.state.nodes.iter().any(|node| node.name == *name && node.condition.is_member());
+        let is_member = |id: &NodeId| self.state.nodes.iter().any(|node| node.id == *id && node.condition.is_member());
 
         let mut options = Vec::new();
-        for names in clusters {
-            if let Some(name) = names.iter().min_by_key(|&name| (!is_unique(name), !is_member(name))) {
-                options.push(format!("`--keep {}`", node_argument(name)));
+        for nodes in clusters {
+            if let Some(id) = nodes.iter().min_by_key(|&id| (!is_unique(id), !is_member(id))) {
+                options.push(format!("`--keep {}`", node_argument(id.name())));
             }
         }
 
@@ -221,8 +223,8 @@ impl Steps<'_> {
         let mut files = String::new();
         let mut downloads = Vec::new();
         for node in recovered {
-            let file = self.shell(&node.name).file_name(RECOVERY_FILE_SUFFIX);
-            files += &format!(" --node {}={file}", node_argument(&node.name));
+            let file = self.shell(&node.id).file_name(RECOVERY_FILE_SUFFIX);
+            files += &format!(" --node {}={file}", node_argument(node.id.name()));
             if let Some(login) = self.ssh_login(node) {
                 downloads.push(format!("ssh {login} cat {file} > {file}.new && mv {file}.new {file}"));
             }
@@ -250,13 +252,15 @@ impl Steps<'_> {
                         remaining steps."
             .to_owned();
 
-        let names = data_node_names(self.state);
+        let nodes = data_nodes(self.state);
         let has_placeholder_name = self.state.nodes.iter().any(|node| node.has_placeholder_name);
         if has_placeholder_name && self.platform().is_host() && selection.is_none() {
             text = format!("{text} For hosts, the command is `galera-rca collect HOST1 HOST2 HOST3`.");
-        } else if !names.is_empty() && self.may_have_more_nodes_than(names.len()) {
-            text =
-                format!("{text} If wsrep_cluster_address lists hosts other than {}, include them too.", list(&names));
+        } else if !nodes.is_empty() && self.may_have_more_nodes_than(nodes.len()) {
+            text = format!(
+                "{text} If wsrep_cluster_address lists hosts other than {}, include them too.",
+                format_name_list(&nodes)
+            );
         }
 
         if self.platform().is_remote {
@@ -282,18 +286,18 @@ impl Steps<'_> {
     fn options_for_next_plan(self, recovered: &[Node]) -> String {
         let choices = &self.state.choices;
         let mut options = String::new();
-        if let Some(name) = &choices.keep
+        if let Some(id) = &choices.keep
             && self.state.is_keep_chosen()
         {
-            options += &format!(" --keep {}", node_argument(name));
+            options += &format!(" --keep {}", node_argument(id.name()));
         }
-        for name in &choices.without {
-            options += &format!(" --without {}", node_argument(name));
+        for id in &choices.without {
+            options += &format!(" --without {}", node_argument(id.name()));
         }
 
         // The logs that show the size of the cluster are deleted with their pods.
         let loses_size = !recovered.is_empty() && self.has_stateful_set() && !self.state.may_lack_nodes;
-        let known_size = data_node_names(self.state).len() + self.state.arbitrators.len();
+        let known_size = data_nodes(self.state).len() + self.state.arbitrators.len();
         if let Some(size) = choices.size.or(loses_size.then_some(known_size)) {
             options += &format!(" --size {size}");
         }
@@ -328,13 +332,13 @@ impl Steps<'_> {
         let (step, next) = (self.collect_with(recovered), self.describe_next_plan());
         let step = Step { text: format!("{} {next}", step.text), ..step };
 
-        let is_unseen = |node: &&Node| node.host.is_none() && !self.state.platforms.contains_key(&node.name);
-        let unseen = Vec::from_iter(self.state.nodes.iter().filter(is_unseen).map(|node| node.name.clone()));
+        let is_unseen = |node: &&Node| node.host.is_none() && !self.state.platforms.contains_key(&node.id);
+        let unseen = Vec::from_iter(self.state.nodes.iter().filter(is_unseen).map(|node| node.id.clone()));
         if unseen.is_empty() {
             return step.summarized(format!("Get a new plan from the positions. {next}"));
         }
 
-        let names = list(&unseen);
+        let names = format_name_list(&unseen);
         let lost = format!("If the files of {names} are lost, {}", rerun_without(&unseen));
         let summary = format!("Add the files of {names}, and get a new plan. {next} {lost}");
         step.summarized(summary).unless(lost, Vec::new())
@@ -344,8 +348,12 @@ impl Steps<'_> {
     fn describe_next_plan(self) -> String {
         let nodes = &self.state.nodes;
         let likely_node = self.describe_likely_bootstrap_node();
-        let damaged = Vec::from_iter(nodes.iter().filter(|node| node.is_damaged()).map(|node| &node.name));
-        let rebuild = if damaged.is_empty() { String::new() } else { format!(", with an SST for {}", list(&damaged)) };
+        let damaged = Vec::from_iter(nodes.iter().filter(|node| node.is_damaged()).map(|node| &node.id));
+        let rebuild = if damaged.is_empty() {
+            String::new()
+        } else {
+            format!(", with an SST for {}", format_name_list(&damaged))
+        };
         format!("That plan bootstraps the one with the highest seqno.{likely_node} It then starts the others{rebuild}.")
     }
 
@@ -357,7 +365,7 @@ impl Steps<'_> {
     }
 }
 
-/// Returns the names of the data nodes, and then of those that the operator gave up.
-fn data_node_names(state: &ClusterState) -> Vec<&String> {
-    state.nodes.iter().map(|node| &node.name).chain(&state.choices.without).collect()
+/// Returns the data nodes, and then those that the operator gave up.
+fn data_nodes(state: &ClusterState) -> Vec<&NodeId> {
+    state.nodes.iter().map(|node| &node.id).chain(&state.choices.without).collect()
 }

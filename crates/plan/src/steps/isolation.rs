@@ -3,8 +3,10 @@
 use galera_rca_rules::schema::Risk;
 use galera_rca_rules::tables::RunbookStage::{self, Isolate, Rejoin};
 use galera_rca_rules::tables::platform::Operation;
+use galera_rca_text::node_id::NodeId;
+use galera_rca_text::prose::format_name_list;
 
-use super::{Steps, describe_divergence, list, offer_to_give_up, role_of};
+use super::{Steps, describe_divergence, offer_to_give_up, role_of};
 use crate::host::{BootstrapSetting, BootstrapSettingKind};
 use crate::state::{Condition, Node};
 use crate::{Action, NodeRole, Postcondition, Precondition, Question, Step, Subject};
@@ -33,7 +35,7 @@ impl<'a> Steps<'a> {
         step.outlined("Is it intended that Galera is off on {nodes}? If so, stop here; if not, continue.")
     }
 
-    pub(crate) fn give_up(self, lost: &[String]) -> Step {
+    pub(crate) fn give_up(self, lost: &[NodeId]) -> Step {
         let text = "Make sure that the server is stopped or the host is powered off. Transactions that exist only \
                     there will be lost. Before it starts again, move its data aside so that it receives an SST.";
         Step::new(Isolate, Action::Protect, text)
@@ -47,7 +49,7 @@ impl<'a> Steps<'a> {
                     of other nodes.";
         let role = if node.unique.is_some() { role_of(node) } else { NodeRole::Member };
         let step = Step::new(Isolate, Action::StopWrites, text).on_node(role, node);
-        let shell = self.shell(&node.name);
+        let shell = self.shell(&node.id);
         // Only a restart undoes that statement, so it is for a node whose data is certain to be replaced.
         let tool = shell.host.generated.tool.filter(|_| self.state.kept_node().is_some());
         let command =
@@ -61,12 +63,12 @@ impl<'a> Steps<'a> {
         let step = Step::new(Rejoin, Action::Fix, text)
             .outlined("Allow writes on {nodes} again.")
             .on_node(NodeRole::Member, node);
-        let command = self.shell(&node.name).sql("SET GLOBAL read_only=OFF");
+        let command = self.shell(&node.id).sql("SET GLOBAL read_only=OFF");
         step.running([command], Risk::Low).requiring(Precondition::NodeRunning)
     }
 
     pub(crate) fn stop(self, node: &Node, stage: RunbookStage, reason: &str) -> Step {
-        let shell = self.shell(&node.name);
+        let shell = self.shell(&node.id);
         let step = Step::new(stage, Action::Stop, format!("Stop the server{reason}.")).on_node(role_of(node), node);
         let step = step.performing(&shell, Operation::Stop, Risk::Restart).asking(&shell, Question::IsStopped);
         let step = match node.condition {
@@ -102,7 +104,7 @@ impl<'a> Steps<'a> {
     /// Stops a server that may be starting. While it waits for a primary component, or after a failed SST, a server can
     /// ignore SIGTERM (seen on 10.11 and 11.8). `systemctl stop` then blocks for 15 minutes and leaves it running.
     pub(crate) fn stop_starting(self, node: &Node, stage: RunbookStage, reason: &str) -> Step {
-        let shell = self.shell(&node.name);
+        let shell = self.shell(&node.id);
         let stop = self.stop(node, stage, reason);
         let run = shell.commands(Operation::StopWithTimeout);
         if run.is_empty() {
@@ -116,7 +118,7 @@ impl<'a> Steps<'a> {
         if let Some(only) = self.member_at_risk_from_kill() {
             text += &format!(
                 " First wait until wsrep_cluster_size is 1 on {}, which would lose its quorum if its only peer died.",
-                only.name
+                only.id
             );
         }
 
@@ -132,13 +134,13 @@ impl<'a> Steps<'a> {
 
         let is_credible = only.condition == Condition::Member || !only.has_missed_death;
         let has_evidence = |node: &Node| node.host.is_some() || node.condition == Condition::Member;
-        let is_known_data_node = self.state.nodes.iter().any(|node| node.name == only.name && has_evidence(node));
+        let is_known_data_node = self.state.nodes.iter().any(|node| node.id == only.id && has_evidence(node));
         (is_credible && is_known_data_node).then_some(only)
     }
 
     /// Stops a server that may be starting like [`Self::stop_starting`], in one step that can be part of a branch.
     pub(crate) fn stop_or_kill(self, node: &Node, stage: RunbookStage, reason: &str) -> Step {
-        let (shell, mut stop) = (self.shell(&node.name), self.stop_starting(node, stage, reason));
+        let (shell, mut stop) = (self.shell(&node.id), self.stop_starting(node, stage, reason));
         if let Some(kill) = shell.commands(Operation::Kill).pop().filter(|_| shell.supports(Operation::StopWithTimeout))
         {
             stop.run.last_mut().into_iter().for_each(|last| *last = format!("{last} || {kill}"));
@@ -149,14 +151,14 @@ impl<'a> Steps<'a> {
 
     /// Removes a setting with which the next start of `node` would form a new cluster.
     pub(crate) fn remove_bootstrap_setting(self, node: &Node, setting: &BootstrapSetting, stage: RunbookStage) -> Step {
-        let shell = self.shell(&node.name);
+        let shell = self.shell(&node.id);
         let place = setting.file.as_deref().unwrap_or("the container's command");
         let change = match setting.kind {
             BootstrapSettingKind::NewCluster => format!("Remove wsrep_new_cluster from {place}"),
             BootstrapSettingKind::EmptyAddress => {
-                let names = list(&Vec::from_iter(self.state.nodes.iter().map(|node| node.name.as_str())));
-                let name = &node.name;
-                format!("List the addresses of {names} after gcomm:// in wsrep_cluster_address of {name}, in {place}")
+                let names = format_name_list(&Vec::from_iter(self.state.nodes.iter().map(|node| &node.id)));
+                let id = &node.id;
+                format!("List the addresses of {names} after gcomm:// in wsrep_cluster_address of {id}, in {place}")
             }
         };
 

@@ -7,6 +7,7 @@ use galera_rca_rules::schema::{CaptureType, Risk};
 use galera_rca_rules::tables::RunbookStage::{self, Confirm, Isolate, Rejoin, Verify};
 use galera_rca_rules::tables::platform::Operation;
 use galera_rca_text::fill::{CommandValues, fill_with};
+use galera_rca_text::node_id::NodeId;
 
 use super::{Ban, Steps, role_of};
 use crate::shell::Shell;
@@ -28,14 +29,14 @@ const RESOURCE_RELEASES: [(Hold, Operation, &str); 4] = [
 impl Step {
     /// Marks a step whose commands affect `nodes`, but are run once and not for each of them.
     fn once_for(self, nodes: &[Node]) -> Self {
-        Self { role: NodeRole::Operator, nodes: nodes.iter().map(|node| node.name.clone()).collect(), ..self }
+        Self { role: NodeRole::Operator, nodes: nodes.iter().map(|node| node.id.clone()).collect(), ..self }
     }
 }
 
 impl Steps<'_> {
     /// Returns the commands for the cluster as a whole, which are those of its first node.
     pub(crate) fn cluster_shell(self) -> Shell {
-        self.shell(self.state.nodes.first().map_or("", |node| &node.name))
+        self.shell(self.state.nodes.first().map_or(&NodeId::default(), |node| &node.id))
     }
 
     pub(crate) fn platform(self) -> Platform {
@@ -58,18 +59,18 @@ impl Steps<'_> {
         let mut text =
             "Run the commands of a step on the host of the node that it names, in your home directory.".to_owned();
         for node in &self.state.nodes {
-            let login = self.ssh_login(node).filter(|login| login.rsplit('@').next() != Some(&node.name));
-            text.extend(login.map(|login| format!(" {} runs on {login}.", node.name)));
+            let login = self.ssh_login(node).filter(|login| login.rsplit('@').next() != Some(node.id.name()));
+            text.extend(login.map(|login| format!(" {} runs on {login}.", node.id)));
         }
         text
     }
 
     /// Returns the SSH host of a node's container as a shell word. A host that was not reached gives its name to its node.
     pub(super) fn ssh_login(self, node: &Node) -> Option<String> {
-        let platform = self.shell(&node.name).host.platform;
+        let platform = self.shell(&node.id).host.platform;
         // Kolla names each node after its host.
         let is_host_name = node.is_host_unreachable || (platform.is_kolla() && !node.has_placeholder_name);
-        let by_name = || shell_word(&node.name, CaptureType::Host).filter(|_| is_host_name);
+        let by_name = || shell_word(node.id.name(), CaptureType::Host).filter(|_| is_host_name);
         platform.ssh_login.or_else(by_name).filter(|_| platform.is_remote)
     }
 
@@ -85,8 +86,8 @@ impl Steps<'_> {
 
     /// Returns the names of all containers or pods as shell words, or `None` if one is unknown.
     fn targets(self) -> Option<String> {
-        let names = self.state.nodes.iter().map(|node| &node.name).chain(self.state.excluded_pods());
-        let targets = names.map(|name| self.shell(name).host.platform.target);
+        let ids = self.state.nodes.iter().map(|node| &node.id).chain(self.state.excluded_pods());
+        let targets = ids.map(|id| self.shell(id).host.platform.target);
         Some(targets.collect::<Option<Vec<String>>>()?.join(" "))
     }
 
@@ -164,8 +165,8 @@ impl Steps<'_> {
     /// Returns the hosts of the nodes and arbitrators as shell words, or `None` if that of a data node is unknown.
     fn known_hosts(self) -> Option<String> {
         let host = |node: &Node| {
-            let is_host = self.shell(&node.name).is_host() && !node.has_placeholder_name;
-            shell_word(&node.name, CaptureType::Host).filter(|_| is_host)
+            let is_host = self.shell(&node.id).is_host() && !node.has_placeholder_name;
+            shell_word(node.id.name(), CaptureType::Host).filter(|_| is_host)
         };
         let mut hosts = self.state.nodes.iter().map(host).collect::<Option<Vec<String>>>()?;
 
@@ -179,7 +180,7 @@ impl Steps<'_> {
         let mut addresses = Vec::new();
         for node in &self.state.nodes {
             let login = self.ssh_login(node)?;
-            let container = self.shell(&node.name).host.platform.target?;
+            let container = self.shell(&node.id).host.platform.target?;
             addresses.push(format!("{login}:{container}"));
         }
         Some(addresses.join(" "))
@@ -189,7 +190,7 @@ impl Steps<'_> {
     fn local_containers(self) -> Option<String> {
         let mut containers = self.targets()?;
         for arbitrator in &self.state.arbitrators {
-            let platform = self.state.platforms.get(&arbitrator.name);
+            let platform = self.state.platforms.get(&arbitrator.id);
             if let Some(name) = platform.and_then(|platform| platform.target.as_ref()) {
                 containers += &format!(" {name}");
             }
@@ -211,7 +212,7 @@ impl Steps<'_> {
     /// Checks that a pod that was down has not come back.
     pub(crate) fn check_not_ready(self, pod: &Node) -> Step {
         let text = "Check that the pod has not become Ready since the logs were collected.";
-        let run = self.shell(&pod.name).commands(Operation::IsReady).concat();
+        let run = self.shell(&pod.id).commands(Operation::IsReady).concat();
         let postcondition = Postcondition { run, expected_words: Vec::new(), forbidden_words: vec!["True".to_owned()] };
         let step = Step::new(Confirm, Action::Inspect, text).on_node(NodeRole::Joiner, pod);
         let step = Step {
@@ -225,9 +226,9 @@ impl Steps<'_> {
 
     /// Scales the StatefulSet up after a bootstrap, which creates `pods`.
     pub(crate) fn start_cluster(self, pods: &[Node], needs_sst: bool) -> Step {
-        let names = self.state.nodes.iter().map(|node| &node.name).chain(self.state.excluded_pods());
-        let ordinal = |name: &String| self.shell(name).host.platform.stateful_set().map(|(_, ordinal)| ordinal);
-        let ordinals: Vec<usize> = names.filter_map(ordinal).map(usize::from).collect();
+        let ids = self.state.nodes.iter().map(|node| &node.id).chain(self.state.excluded_pods());
+        let ordinal = |id: &NodeId| self.shell(id).host.platform.stateful_set().map(|(_, ordinal)| ordinal);
+        let ordinals: Vec<usize> = ids.filter_map(ordinal).map(usize::from).collect();
         let mut values = CommandValues::new();
         if let Some((first, last)) = ordinals.iter().min().zip(ordinals.iter().max()) {
             for (name, number) in [("first_ordinal", *first), ("replicas", last - first + 1)] {
@@ -248,7 +249,7 @@ impl Steps<'_> {
 
     pub(crate) fn await_start(self, pod: &Node) -> Step {
         let step = self.wait(pod, "Wait for the pod to join. Do not interrupt its state transfer.").joining(2);
-        step.performing(&self.shell(&pod.name), Operation::AwaitStart, Risk::None)
+        step.performing(&self.shell(&pod.id), Operation::AwaitStart, Risk::None)
     }
 
     /// Returns `None` if the StatefulSet had no rollouts before the plan.
@@ -270,7 +271,7 @@ impl Steps<'_> {
 
     /// Returns `None` on a platform where a bootstrap affects only one start.
     pub(crate) fn end_bootstrap(self, node: &Node) -> Option<Step> {
-        let shell = self.shell(&node.name);
+        let shell = self.shell(&node.id);
         let text = "Remove the bootstrap setting immediately; otherwise, a later start would form a second cluster.";
         let step = Step::new(Rejoin, Action::Fix, text).omitted_from_outline().on_node(NodeRole::MostAdvanced, node);
         shell.supports(Operation::EndBootstrap).then(|| step.performing(&shell, Operation::EndBootstrap, Risk::Low))
@@ -279,7 +280,7 @@ impl Steps<'_> {
     /// Returns the steps that start a container at the position that has just been recovered, and then remove that
     /// setting. Returns `None` if there is no such position, or if the platform or a manager passes it by itself.
     pub(crate) fn start_at_position(self, node: &Node) -> Option<[Step; 2]> {
-        let shell = self.shell(&node.name);
+        let shell = self.shell(&node.id);
         let has_position = matches!(node.position, Position::Recovered(_));
         if !has_position || shell.host.platform.manager.is_some() || !shell.supports(Operation::StartAtPosition) {
             return None;
@@ -292,10 +293,10 @@ impl Steps<'_> {
     }
 
     pub(crate) fn remove_bootstrap_flag(self, node: &Node, stage: RunbookStage) -> Step {
-        let shell = self.shell(&node.name);
+        let shell = self.shell(&node.id);
         let is_trusted_member = |observed: &Node| observed.condition.is_member() && observed.unique.is_none();
         let keeps_running =
-            self.state.nodes.iter().any(|observed| observed.name == node.name && is_trusted_member(observed))
+            self.state.nodes.iter().any(|observed| observed.id == node.id && is_trusted_member(observed))
                 && node.condition.is_member()
                 && !node.needs.has_pending_change;
 
@@ -333,7 +334,7 @@ impl Steps<'_> {
 
     /// Returns `None` if the container is known to have a volume of its own, or the platform has no such check.
     pub(crate) fn check_own_volume(self, node: &Node) -> Option<Step> {
-        let shell = self.shell(&node.name);
+        let shell = self.shell(&node.id);
         if shell.host.platform.has_own_volume || !shell.supports(Operation::CheckOwnVolume) {
             return None;
         }
@@ -357,7 +358,7 @@ impl Steps<'_> {
 
     /// Returns `None` on a host, where a leftover script may really be running.
     pub(crate) fn remove_sst_pid_file(self, node: &Node) -> Option<Step> {
-        let shell = self.shell(&node.name);
+        let shell = self.shell(&node.id);
         let text = "Remove wsrep_sst.pid, which an interrupted SST leaves behind. Process IDs are reused in a \
                     container, so the next SST script could mistake itself for the interrupted one and wait forever.";
         let step = Step::new(Rejoin, Action::Fix, text)
@@ -378,7 +379,7 @@ impl Steps<'_> {
 
     /// Makes a step recreate the node's container before it starts it. On other platforms, every start applies changes.
     pub(crate) fn applying_changes(self, step: Step, node: &Node) -> Step {
-        let shell = self.shell(&node.name);
+        let shell = self.shell(&node.id);
         if shell.host.platform.is_outside_compose {
             return step.with_note(&shell, Operation::ApplyChangesByHand);
         }
@@ -403,7 +404,7 @@ impl Steps<'_> {
     /// Surrounds the steps that use the volume of a stopped pod with those that start and delete a temporary pod on it.
     /// That pod is deleted before any server starts, and before the plan ends.
     pub(crate) fn with_open_volumes(self, steps: Vec<Step>) -> Vec<Step> {
-        let (mut result, mut open): (Vec<Step>, Vec<String>) = Default::default();
+        let (mut result, mut open): (Vec<Step>, Vec<NodeId>) = Default::default();
         for mut step in steps {
             for branch in &mut step.branches {
                 branch.steps = self.with_open_volumes(std::mem::take(&mut branch.steps));
@@ -412,11 +413,11 @@ impl Steps<'_> {
             if matches!(step.action, Start | Restart | Bootstrap | Collect | Decide | Verify) {
                 self.close_volumes(std::mem::take(&mut open), &mut result);
             }
-            if let Some(name) = step.nodes.first().filter(|name| step.needs_open_volume && !open.contains(name)) {
+            if let Some(id) = step.nodes.first().filter(|id| step.needs_open_volume && !open.contains(id)) {
                 let start = Step::new(step.stage, Action::OpenVolume, "Start a temporary pod on the volume.");
-                let start = start.on(step.role, std::slice::from_ref(name));
-                result.push(start.performing(&self.shell(name), Operation::OpenVolume, Risk::Low));
-                open.push(name.clone());
+                let start = start.on(step.role, std::slice::from_ref(id));
+                result.push(start.performing(&self.shell(id), Operation::OpenVolume, Risk::Low));
+                open.push(id.clone());
             }
             result.push(step);
         }
@@ -424,16 +425,16 @@ impl Steps<'_> {
         result
     }
 
-    fn close_volumes(self, names: Vec<String>, steps: &mut Vec<Step>) {
-        let Some(last) = steps.last().filter(|_| !names.is_empty()) else { return };
-        let commands = names.iter().flat_map(|name| self.shell(name).commands(Operation::CloseVolume));
-        let text = if names.len() == 1 { "Delete the temporary pod." } else { "Delete the temporary pods." };
+    fn close_volumes(self, nodes: Vec<NodeId>, steps: &mut Vec<Step>) {
+        let Some(last) = steps.last().filter(|_| !nodes.is_empty()) else { return };
+        let commands = nodes.iter().flat_map(|id| self.shell(id).commands(Operation::CloseVolume));
+        let text = if nodes.len() == 1 { "Delete the temporary pod." } else { "Delete the temporary pods." };
         let close = Step::new(last.stage, Action::CloseVolume, text).running(commands, Risk::Low);
-        steps.push(Step { nodes: names, ..close });
+        steps.push(Step { nodes, ..close });
     }
 
     pub(crate) fn manager_notice(self) -> Option<Step> {
-        let manager = self.state.nodes.iter().find_map(|node| self.shell(&node.name).host.platform.manager_table())?;
+        let manager = self.state.nodes.iter().find_map(|node| self.shell(&node.id).host.platform.manager_table())?;
         let mut text = self.platform().insert_names(&manager.notice);
         if manager.is_untested {
             text.push_str(" These steps follow its documentation, and we have not tested them.");
@@ -451,7 +452,7 @@ impl Steps<'_> {
     /// Puts the commands that undo the holds of `node` before those that start it. A stop also ends a server that somebody
     /// has started with its unit.
     pub(crate) fn releasing_holds(self, step: Step, node: &Node) -> Step {
-        let shell = self.shell(&node.name);
+        let shell = self.shell(&node.id);
         let run = [release_commands(&shell, step.action, node), step.run.clone()].concat();
         let mut step = Step { run, ..step };
         if step.action != Action::Start {
@@ -495,7 +496,7 @@ impl Steps<'_> {
     /// Returns the step that removes the setting with which a host has bootstrapped a second cluster. Returns `None` if it
     /// has bootstrapped none, or if its unit and its option files were collected, because they show that setting.
     pub(crate) fn look_for_bootstrap_setting(self, node: &Node, stage: RunbookStage) -> Option<Step> {
-        let shell = self.shell(&node.name);
+        let shell = self.shell(&node.id);
         let is_second_cluster = matches!(node.reason(), Some(Reason::OtherUuid | Reason::OtherComponent));
         let is_unexamined = shell.is_host()
             && shell.host.platform.manager.is_none()
@@ -524,7 +525,7 @@ impl Steps<'_> {
             for node in &self.state.nodes {
                 if node.holds.contains(&hold) || (is_assumed && node.host.is_some()) {
                     first_held.get_or_insert(node);
-                    releases.extend(self.shell(&node.name).commands(operation));
+                    releases.extend(self.shell(&node.id).commands(operation));
                     changes.push(change);
                 }
             }
@@ -546,8 +547,8 @@ impl Steps<'_> {
 
         let banned_nodes = self.nodes_to_ban(ban);
         let mut commands = Vec::new();
-        for name in &banned_nodes {
-            commands.extend(self.shell(name).commands(Operation::Ban));
+        for id in &banned_nodes {
+            commands.extend(self.shell(id).commands(Operation::Ban));
         }
         commands.extend(releases);
         Some(Step { banned_nodes, ..step }.running(commands, Risk::Low).chained())
@@ -568,26 +569,26 @@ impl Steps<'_> {
         self.platform().restarts_servers() && is_any_down && are_all_out && !is_state_shown
     }
 
-    /// Returns the names of the data nodes that `ban` selects.
-    fn nodes_to_ban(self, ban: Ban<'_>) -> Vec<String> {
-        let mut names = Vec::new();
+    /// Returns the data nodes that `ban` selects.
+    fn nodes_to_ban(self, ban: Ban<'_>) -> Vec<NodeId> {
+        let mut banned = Vec::new();
         for node in &self.state.nodes {
             let is_outside = !node.condition.is_member() && node.condition != Condition::Unknown;
             let is_banned = match ban {
                 Ban::All => true,
-                Ban::OutOfService { except } => is_outside && except != Some(&node.name),
+                Ban::OutOfService { except } => is_outside && except != Some(&node.id),
             };
             if is_banned {
-                names.push(node.name.clone());
+                banned.push(node.id.clone());
             }
         }
-        names
+        banned
     }
 
     /// Checks that a manager runs and monitors every server. Returns `None` if the platform cannot show that.
     pub(crate) fn verify_roles(self) -> Option<Step> {
         let first = self.state.nodes.first()?;
-        let run = self.shell(&first.name).commands(Operation::ShowRoles).pop()?;
+        let run = self.shell(&first.id).commands(Operation::ShowRoles).pop()?;
         let mut forbidden =
             vec!["Unpromoted:", "FAILED", "(unmanaged)", "(unmanaged):", "(maintenance)", "(maintenance):"];
         // The instance for a host that was given up stays stopped.
@@ -603,7 +604,7 @@ impl Steps<'_> {
 
     /// Returns `None` on a platform that ends these programs together with their server.
     pub(crate) fn stop_sst_scripts(self, node: &Node) -> Option<Step> {
-        let shell = self.shell(&node.name);
+        let shell = self.shell(&node.id);
         let text =
             "End any script that is left of the last SST. It can outlive the server, and would block the next one.";
         let step = Step::new(Rejoin, Action::Fix, text)
@@ -633,11 +634,11 @@ impl Steps<'_> {
         step.once_for(first).running(self.cluster_commands(Operation::ShowPositions), Risk::None)
     }
 
-    /// Ends a plan with the manager's way to bootstrap the node `name`, or else the one that a person finds.
-    pub(crate) fn recover_cluster(self, name: Option<&str>) -> Step {
-        let shell = self.shell(name.unwrap_or_default());
-        let choice = match name {
-            Some(name) => format!("Do this only for {name}."),
+    /// Ends a plan with the manager's way to bootstrap `node`, or else the one that a person finds.
+    pub(crate) fn recover_cluster(self, node: Option<&NodeId>) -> Step {
+        let shell = self.shell(node.unwrap_or(&NodeId::default()));
+        let choice = match node {
+            Some(node) => format!("Do this only for {node}."),
             None => {
                 "Do this only for the pod with the highest seqno, once the positions of all pods are known.".to_owned()
             }

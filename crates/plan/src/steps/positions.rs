@@ -7,8 +7,9 @@ use galera_rca_node::supervision::Hold;
 use galera_rca_rules::schema::Risk;
 use galera_rca_rules::tables::RunbookStage::Rejoin;
 use galera_rca_rules::tables::platform::Operation;
+use galera_rca_text::prose::format_name_list;
 
-use super::{Steps, list};
+use super::Steps;
 use crate::bootstrap::decision::RECOVERY_FILE_SUFFIX;
 use crate::shell::Shell;
 use crate::state::{Node, Position};
@@ -21,7 +22,7 @@ impl Steps<'_> {
         let uuid = self.state.state_uuid.as_deref().unwrap_or_default().into();
         let text = format!("Check that the data is not ahead of {limit}, which is at seqno {seqno}.");
         let step = Step::new(Rejoin, Action::Inspect, text).on_node(NodeRole::Joiner, node);
-        let step = step.asking(&self.shell(&node.name), Question::IsNotAheadOf(Gtid { uuid, seqno }));
+        let step = step.asking(&self.shell(&node.id), Question::IsNotAheadOf(Gtid { uuid, seqno }));
         step.requiring(Precondition::NodeStopped)
     }
 
@@ -30,7 +31,7 @@ impl Steps<'_> {
         let text = "Check that the node has not run alone since it left the cluster. grastate.dat would then have \
                     safe_to_bootstrap: 1, and the node could have writes that the cluster lacks.";
         let step = Step::new(Rejoin, Action::Inspect, text).on_node(NodeRole::Joiner, node);
-        let step = step.asking(&self.shell(&node.name), Question::HasNotRunAlone);
+        let step = step.asking(&self.shell(&node.id), Question::HasNotRunAlone);
         let lost = "If the files of a node are lost, run `galera-rca runbook` again with `--without NODE`.";
         if node.host.is_none() { step.unless(lost, Vec::new()) } else { step }
     }
@@ -51,7 +52,7 @@ impl Steps<'_> {
 
     /// Prints the position of a stopped node. `is_recovered` means that an earlier step has recovered it.
     pub(crate) fn show_position(self, node: &Node, is_recovered: bool) -> Step {
-        let shell = self.shell(&node.name);
+        let shell = self.shell(&node.id);
         let run = match is_recovered && !shell.is_host() {
             true => vec![format!("grep 'Recovered position' {}", shell.file_name(RECOVERY_FILE_SUFFIX))],
             false => shell.commands(Operation::PrintRecoveredPosition),
@@ -100,9 +101,9 @@ impl Steps<'_> {
 
         let damaged =
             self.state.nodes.iter().filter(|node| node.is_damaged() && node.last_view != LastView::LeftEarlier);
-        let damaged = Vec::from_iter(damaged.map(|node| &node.name));
+        let damaged = Vec::from_iter(damaged.map(|node| &node.id));
         if !damaged.is_empty() {
-            let names = list(&damaged);
+            let names = format_name_list(&damaged);
             text += &format!(" Any later commits in the damaged files of {names} will be only in a saved copy.");
         }
 
@@ -124,7 +125,7 @@ impl Steps<'_> {
             "wsrep_cluster_address lists a further data node".to_owned(),
         ];
         if !left_earlier.is_empty() && !are_all_restored {
-            let names = Vec::from_iter(left_earlier.iter().map(|node| node.name.as_str()));
+            let names = Vec::from_iter(left_earlier.iter().map(|node| node.id.name()));
             doubts.push(format!("only a node that had left earlier ({}) has the highest seqno", names.join(", ")));
         }
         step.unless(format!("If {}, do not continue:", doubts.join(", or ")), vec![self.collect()])
@@ -137,14 +138,14 @@ impl Steps<'_> {
         let highest = nodes.iter().max_by_key(|node| (node.seqno(), is_exact(node))).filter(|node| {
             is_exact(node) && node.last_view != LastView::LeftEarlier && node.seqno_before_restore.is_none()
         });
-        let last = nodes.iter().find(|node| Some(&node.name) == self.state.last_member.as_ref());
-        match (last, highest.and_then(|node| Some((&node.name, node.seqno()?)))) {
+        let last = nodes.iter().find(|node| Some(&node.id) == self.state.last_member.as_ref());
+        match (last, highest.and_then(|node| Some((&node.id, node.seqno()?)))) {
             (Some(last), _) => {
                 let seqno = last.position.at_stop().map(|gtid| format!(" (seqno {})", gtid.seqno)).unwrap_or_default();
-                format!(" {} was the last member{seqno}, so it probably has the newest data.", last.name)
+                format!(" {} was the last member{seqno}, so it probably has the newest data.", last.id)
             }
-            (None, Some((name, seqno @ 1..))) if nodes.iter().all(|node| node.seqno().is_some()) => {
-                format!(" So far, {name} has the highest known seqno, {seqno}.")
+            (None, Some((id, seqno @ 1..))) if nodes.iter().all(|node| node.seqno().is_some()) => {
+                format!(" So far, {id} has the highest known seqno, {seqno}.")
             }
             _ => String::new(),
         }

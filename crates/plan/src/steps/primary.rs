@@ -3,8 +3,9 @@
 use galera_rca_rules::schema::Risk;
 use galera_rca_rules::tables::RunbookStage::{Isolate, Rejoin, Verify};
 use galera_rca_rules::tables::platform::Operation;
+use galera_rca_text::prose::format_name_list;
 
-use super::{Steps, list, offer_to_resume, refer_to_bootstrap};
+use super::{Steps, offer_to_resume, refer_to_bootstrap};
 use crate::fault::DataDifference;
 use crate::state::{Condition, Node};
 use crate::{Action, NodeRole, Outline, Precondition, Step};
@@ -15,21 +16,21 @@ impl Steps<'_> {
     /// back to `pc.bootstrap`.
     pub(crate) fn wait_for_quorum(self, survivor: &Node, absent: Option<&Node>, can_force: bool) -> Step {
         let mut step = self.wait(survivor, "Wait for the primary component to recover.");
-        let mut summary = format!("Wait until {} is Primary.", survivor.name);
+        let mut summary = format!("Wait until {} is Primary.", survivor.id);
         if can_force {
             summary.push_str(" If it stays non-Primary, use pc.bootstrap (see the runbook).");
-        } else if let Some(Node { name, .. }) = absent {
+        } else if let Some(Node { id, .. }) = absent {
             let is_only_one =
-                self.state.nodes.iter().all(|node| node.name == *name || node.condition == Condition::NonPrimary);
+                self.state.nodes.iter().all(|node| node.id == *id || node.condition == Condition::NonPrimary);
             let exclusion = format!(
                 "If a node is permanently lost, run `galera-rca runbook` again and exclude it, as in `--without {}`.",
-                node_argument(name)
+                node_argument(id.name())
             );
             step = step.unless(exclusion, Vec::new());
             let outcome = if is_only_one { " for pc.bootstrap" } else { "" };
             summary = format!(
-                "{summary} If {name} is lost, get the runbook with `--without {}`{outcome}.",
-                node_argument(name)
+                "{summary} If {id} is lost, get the runbook with `--without {}`{outcome}.",
+                node_argument(id.name())
             );
         }
         step.summarized(summary)
@@ -49,7 +50,7 @@ impl Steps<'_> {
     pub(crate) fn mark_safe(self, node: &Node) -> Step {
         let text = "Set safe_to_bootstrap: 1 in grastate.dat, on this node only.";
         let step = Step::new(Rejoin, Action::MarkSafe, text).on_node(NodeRole::MostAdvanced, node);
-        step.performing_while_stopped(&self.shell(&node.name), Operation::MarkSafe).requiring(Precondition::AllStopped)
+        step.performing_while_stopped(&self.shell(&node.id), Operation::MarkSafe).requiring(Precondition::AllStopped)
     }
 
     /// Writes the recovered UUID into a state file that has lost it. A bootstrap would otherwise begin a new history, and
@@ -57,20 +58,20 @@ impl Steps<'_> {
     pub(crate) fn restore_state_uuid(self, node: &Node) -> Step {
         let text = "Write the recovered UUID into grastate.dat, so that the other nodes can join without an SST.";
         let step = Step::new(Rejoin, Action::MarkSafe, text).on_node(NodeRole::MostAdvanced, node);
-        step.performing_while_stopped(&self.shell(&node.name), Operation::SetStateUuid)
+        step.performing_while_stopped(&self.shell(&node.id), Operation::SetStateUuid)
             .requiring(Precondition::AllStopped)
     }
 
     pub(crate) fn bootstrap(self, node: &Node) -> Step {
-        let shell = self.shell(&node.name);
+        let shell = self.shell(&node.id);
         let is_kept = self.state.choices.keep.is_some();
         let reason = if is_kept { "You chose to keep its data" } else { "No other node has newer data" };
         let text = format!("Bootstrap the cluster from this node. {reason}.");
         let step = Step::new(Rejoin, Action::Bootstrap, text).on_node(NodeRole::MostAdvanced, node);
         let mut step = step.performing(&shell, Operation::Bootstrap, Risk::Restart);
         if let Some(seqno) = node.position.at_stop().and(node.seqno()).filter(|seqno| !is_kept && *seqno > 0) {
-            let name = &node.name;
-            step = step.summarized(format!("Bootstrap {name} (seqno {seqno})."));
+            let id = &node.id;
+            step = step.summarized(format!("Bootstrap {id} (seqno {seqno})."));
         }
         if let Some(end) = self.end_bootstrap(node) {
             step = step.or_else("If the bootstrap fails, undo it:", vec![end, self.collect()]);
@@ -80,7 +81,7 @@ impl Steps<'_> {
 
     /// Asks for the changes that only the `rebuilt` nodes had. No comparison of the members shows them any more.
     pub(crate) fn repeat_skipped_changes(difference: &DataDifference) -> Step {
-        let rebuilt = list(&difference.complete);
+        let rebuilt = format_name_list(&difference.complete);
         let text = if difference.incomplete.is_empty() {
             format!(
                 "All members now lack the skipped statements, whose result is in the saved data of {rebuilt}. Dump the \
@@ -113,7 +114,7 @@ impl Steps<'_> {
 
         // The server reports Primary until `evs.suspect_timeout` has passed, but with the size of its old view.
         let size = 1 + peers.iter().chain(&self.state.arbitrators).filter(|peer| peer.condition.is_member()).count();
-        let mut wait = Step::new(Isolate, Action::Wait, text).until_synced(&self.shell(&member.name));
+        let mut wait = Step::new(Isolate, Action::Wait, text).until_synced(&self.shell(&member.id));
         wait.postcondition.iter_mut().for_each(|output| output.expected_words.push(size.to_string()));
         Step { check: format!("{}, with a cluster size of {size}", wait.check), ..wait }
             .outlined("If {nodes} then becomes non-Primary, and no other node is Primary, set pc.bootstrap on it.")
@@ -122,7 +123,7 @@ impl Steps<'_> {
     }
 
     pub(crate) fn force_primary(self, node: &Node) -> Step {
-        let shell = self.shell(&node.name);
+        let shell = self.shell(&node.id);
         let text = "Make this node's component primary. It is the most advanced of the running nodes. Check first that \
                     no node is Primary, because two primary components are a split brain and lose data.";
         let step = Step::new(Rejoin, Action::ForcePrimary, text).on_node(NodeRole::MostAdvanced, node);
@@ -139,11 +140,8 @@ impl Steps<'_> {
         };
 
         let step = Step { outline, ..Step::new(Rejoin, Action::Start, text) }.on_node(NodeRole::Joiner, node);
-        let step = offer_to_resume(step, node).performing(
-            &self.shell(&node.name),
-            Operation::StartInBackground,
-            Risk::Restart,
-        );
+        let step =
+            offer_to_resume(step, node).performing(&self.shell(&node.id), Operation::StartInBackground, Risk::Restart);
         step.requiring(Precondition::NoPrimaryComponent)
     }
 }

@@ -3,6 +3,7 @@
 use galera_rca_rules::schema::Risk;
 use galera_rca_rules::tables::RunbookStage::Rejoin;
 use galera_rca_rules::tables::platform::Operation;
+use galera_rca_text::node_id::NodeId;
 
 use super::{Steps, offer_to_give_up, offer_to_resume, role_of};
 use crate::sizes::describe_progress;
@@ -12,7 +13,7 @@ use galera_rca_text::fill::CommandValues;
 
 impl Steps<'_> {
     pub(crate) fn wait(self, node: &Node, text: &str) -> Step {
-        Step::new(Rejoin, Action::Wait, text).on_node(NodeRole::Joiner, node).until_synced(&self.shell(&node.name))
+        Step::new(Rejoin, Action::Wait, text).on_node(NodeRole::Joiner, node).until_synced(&self.shell(&node.id))
     }
 
     /// Waits for a node that is starting, and says how far its SST is.
@@ -51,12 +52,12 @@ impl Steps<'_> {
         let text =
             "Wait until any earlier state transfer from this node has ended, because it would disturb the next one.";
         let step = Step::new(Rejoin, Action::Wait, text).omitted_from_outline().on_node(NodeRole::Member, member);
-        step.until_synced(&self.shell(&member.name))
+        step.until_synced(&self.shell(&member.id))
     }
 
     /// Starts a node. `donors` are the members from which it receives an SST, if it is known to need one.
-    pub(crate) fn start(self, node: &Node, donors: Option<&[String]>) -> Step {
-        let shell = self.shell(&node.name);
+    pub(crate) fn start(self, node: &Node, donors: Option<&[NodeId]>) -> Step {
+        let shell = self.shell(&node.id);
         let action = match node.condition {
             Condition::Unreachable => "Start the server if it is not running.",
             _ => "Start the server.",
@@ -99,7 +100,7 @@ impl Steps<'_> {
     }
 
     pub(crate) fn restart(self, node: &Node) -> Step {
-        let shell = self.shell(&node.name);
+        let shell = self.shell(&node.id);
         let action = "Restart the server.";
         let mut step = Step::new(Rejoin, Action::Restart, action).on_node(role_of(node), node);
         if node.host.is_none() && !node.condition.is_member() {
@@ -124,7 +125,7 @@ const SAVE_UNSEEN_DATA: &str = "Its log is missing. If the server has run withou
 
 const KEEP_CLIENTS_AWAY: &str = "Keep clients away from it until you have compared its tables.";
 
-fn describe_sst(donors: Option<&[String]>) -> String {
+fn describe_sst(donors: Option<&[NodeId]>) -> String {
     match donors {
         None => String::new(),
         Some([donor]) => format!(" An SST replaces its data. The donor is {donor}. {KEEP_CLIENTS_AWAY}"),

@@ -4,6 +4,7 @@ use galera_rca_readiness::repair::Change;
 use galera_rca_rules::schema::{RemedyKind, Risk};
 use galera_rca_rules::tables::RunbookStage;
 use galera_rca_rules::tables::platform::Operation;
+use galera_rca_text::node_id::NodeId;
 
 use super::Steps;
 use crate::fault::RemedyStep;
@@ -44,8 +45,8 @@ impl Steps<'_> {
     }
 
     /// Places the `step` of a remedy on `nodes`, with the commands and the example for the first of them.
-    fn place_remedy(self, step: Step, remedy: &RemedyStep, nodes: &[String], risk: Risk) -> Step {
-        let shell = self.shell(nodes.first().map_or("", String::as_str));
+    fn place_remedy(self, step: Step, remedy: &RemedyStep, nodes: &[NodeId], risk: Risk) -> Step {
+        let shell = self.shell_of_first(nodes);
         let mut step = step.on(remedy.role, nodes).running(shell.remedy(&remedy.run, &remedy.values), risk);
         step.example =
             if step.paste.is_empty() { shell.example(&remedy.example, &remedy.values) } else { String::new() };
@@ -67,12 +68,12 @@ impl Steps<'_> {
         let step = Step::new(RunbookStage::Fix, Action::ReloadTls, text).on_node(NodeRole::Member, node);
         let outcome = "If the server rejects this, it keeps its old files. Correct the file that its log names, and repeat \
                        the statement. An older provider loads the files only at its next start.";
-        let step = step.running([self.shell(&node.name).reload_tls(node.condition == Condition::Member)], Risk::Low);
+        let step = step.running([self.shell(&node.id).reload_tls(node.condition == Condition::Member)], Risk::Low);
         step.requiring(Precondition::NodeRunning).unless(outcome, Vec::new())
     }
 
     pub(crate) fn reset_desync(self, node: &Node) -> Step {
-        let shell = self.shell(&node.name);
+        let shell = self.shell(&node.id);
         let text = "Unless a backup is running, reset wsrep_desync. A desynced node cannot be a donor.";
         let step = Step::new(RunbookStage::Fix, Action::Fix, text).on_node(NodeRole::Member, node);
         let step = step.running([shell.sql("SET GLOBAL wsrep_desync=OFF")], Risk::Low);
@@ -87,8 +88,8 @@ impl Steps<'_> {
         let step = Step::new(RunbookStage::Fix, Action::Fix, text).on_node(NodeRole::Joiner, node);
         let alternative = format!(
             "If the node must stay down, run `galera-rca runbook` again with `--without {}`.",
-            node_argument(&node.name)
+            node_argument(node.id.name())
         );
-        step.performing(&self.shell(&node.name), Operation::Unmask, Risk::Low).unless(alternative, Vec::new())
+        step.performing(&self.shell(&node.id), Operation::Unmask, Risk::Low).unless(alternative, Vec::new())
     }
 }

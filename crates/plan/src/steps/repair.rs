@@ -7,8 +7,9 @@ use galera_rca_readiness::repair::{Change, Direction, OptionEdit, PacketFilter, 
 use galera_rca_rules::schema::{CaptureType, Risk};
 use galera_rca_rules::tables::RunbookStage;
 use galera_rca_rules::tables::platform::Operation;
+use galera_rca_text::prose::format_name_list;
 
-use super::{Steps, list};
+use super::Steps;
 use crate::shell::{Shell, paths};
 use crate::{Action, NodeRole, Step, Subject};
 use galera_rca_text::fill::CommandValues;
@@ -26,11 +27,11 @@ impl Steps<'_> {
         let mut sources =
             Vec::from_iter(repair.nodes.iter().filter_map(|node| self.shell(node).host.bind_mount_source(file)));
         sources.dedup();
-        (!sources.is_empty()).then(|| format!(" The file is mounted from {}.", list(&sources)))
+        (!sources.is_empty()).then(|| format!(" The file is mounted from {}.", format_name_list(&sources)))
     }
 
     pub(crate) fn repair(self, repair: &Repair, stage: RunbookStage) -> Step {
-        let (mut repair, shell) = (repair.clone(), self.shell(repair.nodes.first().map_or("", String::as_str)));
+        let (mut repair, shell) = (repair.clone(), self.shell_of_first(&repair.nodes));
         if shell.host.platform.is_kolla() {
             repair.change.move_to_kolla_host();
         }

@@ -12,9 +12,10 @@ use galera_rca_rules::schema::{CaptureType, Risk};
 use galera_rca_rules::tables::RunbookStage::{self, Isolate, Rejoin, Verify};
 use galera_rca_rules::tables::platform::Operation;
 use galera_rca_text::fill::CommandValues;
+use galera_rca_text::prose::format_name_list;
 use galera_rca_text::quote::shell_word;
 
-use super::{Steps, describe_divergence, list, role_of};
+use super::{Steps, describe_divergence, role_of};
 use crate::host::usable_directory;
 use crate::layout::{DataLayout, FileKind, FileSet};
 use crate::shell::{DumpScope, Shell, paths};
@@ -180,7 +181,10 @@ impl Saver<'_> {
     fn describe_save(&self) -> String {
         let mut text = String::new();
         if let Some(files) = self.layout().foreign_files.as_ref().filter(|files| !files.is_empty()) {
-            text = format!(" It includes files that are not the server's, and that an SST deletes: {}.", list(files));
+            text = format!(
+                " It includes files that are not the server's, and that an SST deletes: {}.",
+                format_name_list(files)
+            );
         }
         match self.node.unique {
             Some(_) => format!(
@@ -200,7 +204,7 @@ impl Saver<'_> {
             let names = Vec::from_iter(self.layout().outside_tables.iter().flatten());
             nouns.push(match names.is_empty() {
                 true => "any tables with a DATA DIRECTORY".to_owned(),
-                false => format!("the files that DATA DIRECTORY names for {}", list(&names)),
+                false => format!("the files that DATA DIRECTORY names for {}", format_name_list(&names)),
             });
         }
         if nouns.is_empty() { String::new() } else { format!(" {lead_in} {}.", nouns.join(", ")) }
@@ -336,8 +340,10 @@ impl Saver<'_> {
 
         step = self.emptying(step, &kept_logs).then(shell, Operation::RecordDeletion, values);
         if let Some(files) = self.layout().foreign_files.as_ref().filter(|files| !files.is_empty()) {
-            step.text +=
-                &format!(" It also deletes files that are not the server's, so move those first: {}.", list(files));
+            step.text += &format!(
+                " It also deletes files that are not the server's, so move those first: {}.",
+                format_name_list(files)
+            );
         }
         step.outlined("Clear the data of {nodes} for an SST.").chained()
     }
@@ -345,7 +351,7 @@ impl Saver<'_> {
     /// Returns the values that identify a deletion: the file that records it, and the host on which it must run.
     fn deletion_values(&self) -> CommandValues {
         let login = self.shell.host.platform.ssh_login.as_deref();
-        let host_name = login.and_then(|login| login.rsplit('@').next()).unwrap_or(&self.node.name);
+        let host_name = login.and_then(|login| login.rsplit('@').next()).unwrap_or(self.node.id.name());
 
         let mut values = paths([("marker", &self.target.path("deleted"))]);
         values.insert("host_name".to_owned(), (host_name.to_owned(), CaptureType::Node));
@@ -440,7 +446,7 @@ impl Saver<'_> {
             step.text += &format!(
                 " It removes the symbolic links ({}), and leaves their targets. An SST with mariabackup puts that data into \
                  the data directory itself.",
-                list(&layout.links)
+                format_name_list(&layout.links)
             );
         }
 
@@ -657,7 +663,7 @@ fn exceptions(patterns: &[String], values: &mut CommandValues) -> String {
 
 impl<'a> Steps<'a> {
     pub(crate) fn saver<'n>(self, node: &'n Node) -> Saver<'n> {
-        let shell = self.shell(&node.name);
+        let shell = self.shell(&node.id);
         let files = BTreeSet::from_iter(self.layouts().flat_map(|layout| &layout.outside_table_files));
         let is_stray = |file: &&String| {
             let is_usable =
@@ -707,8 +713,8 @@ impl<'a> Steps<'a> {
         if let Some(files) = known.filter(|files| !files.is_empty()) {
             let text = format!(
                 "Move the files that you need out of the data directory of {}, because an SST deletes them: {}.",
-                node.name,
-                list(files)
+                node.id,
+                format_name_list(files)
             );
             steps.push(Step { outline: Outline::Text, ..saver.step(Rejoin, Action::Protect, text) });
         }

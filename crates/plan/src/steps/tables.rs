@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use galera_rca_rules::schema::Risk;
 use galera_rca_rules::tables::RunbookStage::Verify;
 use galera_rca_rules::tables::platform::Operation;
+use galera_rca_text::node_id::NodeId;
 
 use super::Steps;
 use crate::layout::DataLayout;
@@ -81,20 +82,20 @@ impl Steps<'_> {
 
     /// Runs `query` on `donor`, or on whichever node is the donor if that is unknown.
     fn query_donor(self, donor: Option<&Node>, text: &str, query: &str) -> Step {
-        let names = Vec::from_iter(donor.map(|node| node.name.clone()));
-        self.query_tables(text, query, NodeRole::Donor, &names)
+        let nodes = Vec::from_iter(donor.map(|node| node.id.clone()));
+        self.query_tables(text, query, NodeRole::Donor, &nodes)
     }
 
     /// Runs `query` on `joiner`, where it must print the same as on `donor`.
     fn query_joiner(self, joiner: &SstJoiner, donor: Option<&Node>, text: &str, query: &str) -> Step {
-        let donor_name = donor.map_or("the donor", |node| &node.name);
-        let step = self.query_tables(text, query, NodeRole::Joiner, std::slice::from_ref(&joiner.node.name));
+        let donor_name = donor.map_or("the donor", |node| node.id.name());
+        let step = self.query_tables(text, query, NodeRole::Joiner, std::slice::from_ref(&joiner.node.id));
         Step { check: format!("it prints the same as on {donor_name}"), ..step }
     }
 
-    fn query_tables(self, text: &str, query: &str, role: NodeRole, names: &[String]) -> Step {
-        let command = self.shell(names.first().map_or("", String::as_str)).sql(query);
-        Step::new(Verify, Action::Verify, text).about(Subject::Tables).on(role, names).running([command], Risk::None)
+    fn query_tables(self, text: &str, query: &str, role: NodeRole, nodes: &[NodeId]) -> Step {
+        let command = self.shell_of_first(nodes).sql(query);
+        Step::new(Verify, Action::Verify, text).about(Subject::Tables).on(role, nodes).running([command], Risk::None)
     }
 
     /// Checks that the joiner has every table of its save.
@@ -114,7 +115,7 @@ impl Steps<'_> {
 
     /// Returns whether the joiner may have kept the old file of an outside table, which no list of tables shows.
     fn may_have_old_rows(self, joiner: &SstJoiner) -> bool {
-        let layout = self.shell(&joiner.node.name).host.layout;
+        let layout = self.shell(&joiner.node.id).host.layout;
         let is_unlisted = layout.outside_tables.is_none() && !joiner.is_cleared;
         // The lists of tables are from hosts, and the query is for MariaDB.
         let is_possible = is_unlisted && self.platform().is_host() && !self.platform().is_mysql;

@@ -13,7 +13,7 @@ mod tls;
 
 pub use files::{add_access_subjects, decide_readable};
 use galera_rca_rules::tables::{Decider, NodeCondition, node_conditions};
-use galera_rca_text::printable::sanitize;
+use galera_rca_text::node_id::NodeId;
 use galera_rca_text::timestamp::ReportTimestamp;
 pub use node::{ExaminedNode, ServerState, Subjects, TlsProbe};
 
@@ -207,7 +207,8 @@ impl Readiness {
         let own = definition.decided_by.map(|decider| condition.decide_on(decider, node, circumstances));
         let names_option = definition.arguments.first().is_some_and(|name| name == "OPTION");
         let subject = condition.value(0).filter(|_| names_option).unwrap_or_default();
-        let status = Requirement::new(condition.id, subject).map(|needed| self.status(&sanitize(node.name()), &needed));
+        let id = NodeId::new(node.name());
+        let status = Requirement::new(condition.id, subject).map(|needed| self.status(&id, &needed));
 
         match (own, status) {
             (Some(Decision::Unmet(observation)), _) => Decision::Unmet(observation),

@@ -87,7 +87,7 @@ fn set_provider_options_fixes(node: &NodeConfig, findings: &mut [CheckFinding]) 
 /// the whole setting, so the second would undo the first.
 pub fn share_pasted_provider_options(node: &NodeConfig, findings: &mut [CheckFinding]) {
     let is_own = |finding: &&mut CheckFinding| {
-        finding.node.single() == Some(&node.name) && finding.is_error() && !finding.changes.is_empty()
+        finding.node.single() == Some(&node.id()) && finding.is_error() && !finding.changes.is_empty()
     };
     let own = Vec::from_iter(findings.iter_mut().filter(is_own));
     if !own.iter().any(|finding| matches!(finding.change, Some(Change::Manual { .. }))) {

@@ -9,6 +9,7 @@ use galera_rca_model::state::OperationalState;
 use galera_rca_node::configuration::load::FileLine;
 use galera_rca_node::ip::Address;
 use galera_rca_rules::tables::StartupOutcome;
+use galera_rca_text::node_id::NodeId;
 use galera_rca_text::prose::format_name_list;
 use galera_rca_text::quote::node_argument;
 
@@ -128,7 +129,7 @@ fn check_partition(member: &Member<'_>, members: &[Member<'_>]) -> Option<CheckF
         let awaits_saved_view =
             state == Some(OperationalState::Joining) && peer.log.is_some_and(|log| log.quorum.awaits_saved_view());
         if member.is_serving || awaits_saved_view || state == Some(OperationalState::NonPrimary) {
-            finding.keeps_out.push(peer.name().to_owned());
+            finding.keeps_out.push(peer.config.id());
         }
     }
     (!names.is_empty()).then(|| finding.with_text("port", port).with_text("peers", format_name_list(&names)))
@@ -160,14 +161,13 @@ fn describe(member: &Member<'_>, direction: Direction, filter: PacketFilter, blo
         .joiners
         .union(&blocked.hindered_joiners)
         .filter(|name| **name != member.name())
-        .map(|name| (*name).to_owned())
+        .map(|name| NodeId::new(name))
         .collect();
     finding.startup = (!blocked.joiners.contains(member.name())).then_some(StartupOutcome::Joins);
     let ports = Vec::from_iter(blocked.ports.iter().copied());
     let peers = Vec::from_iter(blocked.peers.iter().map(Address::to_string));
-    let names = Vec::from_iter(peers.iter().map(String::as_str));
     finding
         .with_text("ports", crate::repair::describe_ports(&ports))
-        .with_text("peers", format!("{} {}", direction.preposition(), format_name_list(&names)))
+        .with_text("peers", format!("{} {}", direction.preposition(), format_name_list(&peers)))
         .with_repair(Change::OpenPorts { ports, peers, direction, filter })
 }

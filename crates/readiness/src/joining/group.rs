@@ -4,6 +4,7 @@ use galera_rca_model::facts::LogFact;
 use galera_rca_model::state::OperationalState;
 use galera_rca_node::configuration::address::{DEFAULT_GROUP_PORT, HostAndPort, is_ipv6, is_loopback};
 use galera_rca_rules::tables::config_check;
+use galera_rca_text::node_id::NodeId;
 
 use super::member::{Member, format_address, has_address, is_same_address, possible_donors, resolve};
 use crate::CheckFinding;
@@ -186,9 +187,9 @@ fn check_multicast(member: &Member<'_>, members: &[Member<'_>]) -> Option<CheckF
 }
 
 /// Returns the nodes out of service if `member` is the only one that they could join, or if none is in service.
-fn joiners_of_only_member(member: &Member<'_>, members: &[Member<'_>]) -> Vec<String> {
+fn joiners_of_only_member(member: &Member<'_>, members: &[Member<'_>]) -> Vec<NodeId> {
     if member.peers(members).any(|peer| peer.is_serving) {
         return Vec::new();
     }
-    member.peers(members).map(|peer| peer.name().to_owned()).collect()
+    member.peers(members).map(|peer| peer.config.id()).collect()
 }

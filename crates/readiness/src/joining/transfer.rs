@@ -53,7 +53,7 @@ fn check_programs(member: &Member<'_>, joiners: &[&Member<'_>]) -> Vec<CheckFind
         let needs_it = |node: &&Member<'_>| required_programs(node.config).contains(&program) && !has_substitute;
         let Some(user) = [member].iter().chain(joiners).copied().find(needs_it) else { continue };
         let mut finding = member.finding("sst-program-missing").with_line(&item.line).with_text("program", program);
-        finding.keeps_out = joiners.iter().copied().filter(needs_it).map(|joiner| joiner.name().to_owned()).collect();
+        finding.keeps_out = joiners.iter().copied().filter(needs_it).map(|joiner| joiner.config.id()).collect();
         finding.startup = (!needs_it(&member)).then_some(StartupOutcome::Joins);
         let change = Change::Install { program: program.to_owned(), package: package.to_owned() };
         findings.push(finding.with_text("method", sst_method(user.config).as_str()).with_repair(change));
@@ -74,7 +74,7 @@ fn check_account(donor: &Member<'_>, joiners: &[&Member<'_>], members: &[Member<
     }
     let kept_out = joiners.iter().filter(|joiner| uses_backup(joiner) && joiner.needs_sst);
     let finding = |check_id| CheckFinding {
-        keeps_out: kept_out.clone().map(|joiner| joiner.name().to_owned()).collect(),
+        keeps_out: kept_out.clone().map(|joiner| joiner.config.id()).collect(),
         ..donor.finding(check_id).with_settings(donor.config.server.get("wsrep_sst_auth")).with_text("user", user)
     };
     if !account.exists {

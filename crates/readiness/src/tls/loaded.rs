@@ -6,6 +6,7 @@
 use chrono::TimeDelta;
 use galera_rca_node::certificate::{Certificate, validate_chain};
 use galera_rca_rules::schema::CaptureType;
+use galera_rca_text::node_id::NodeId;
 
 use super::member::{LoggedRefusal, Member};
 use super::settings::group_address;
@@ -28,7 +29,10 @@ pub(super) fn add_findings(
 ) -> Vec<(usize, usize)> {
     let is_at_fault = |findings: &[CheckFinding], member: &Member<'_>| {
         let is_about_group = |finding: &&CheckFinding| finding.tls_purpose == Some(TlsPurpose::Group);
-        findings.iter().filter(is_about_group).any(|finding| finding.is_error() && finding.node.contains(member.name))
+        findings
+            .iter()
+            .filter(is_about_group)
+            .any(|finding| finding.is_error() && finding.node.contains(&NodeId::new(member.name)))
     };
     // The repair of a file includes its reload, and a wrong file must not be loaded before.
     let without_fault = Vec::from_iter(members.iter().filter(|member| !is_at_fault(findings, member)));

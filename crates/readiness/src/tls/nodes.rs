@@ -83,7 +83,7 @@ fn combine(findings: Vec<CheckFinding>) -> Vec<CheckFinding> {
             combined.push(finding);
             continue;
         };
-        finding.node.iter().for_each(|node| known.node.push(node));
+        finding.node.iter().for_each(|node| known.node.push(node.clone()));
         for line in finding.evidence {
             if !known.evidence.contains(&line) {
                 known.evidence.push(line);

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use chrono::{DateTime, NaiveDateTime, Utc};
 use galera_rca_node::certificate::{CertError, Certificate, validate_chain};
-use galera_rca_text::printable::sanitize;
+use galera_rca_text::node_id::NodeId;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -13,34 +13,34 @@ use super::member::Member;
 use super::settings::Encryption;
 use crate::configuration::sst::SstEncryption;
 
-/// Who would accept whom in a new connection. Existing connections outlive every change. All names are escaped.
+/// Who would accept whom in a new connection. Existing connections outlive every change.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct TrustTable {
     /// One entry for each channel that some member encrypts.
     pub channels: Vec<ChannelTable>,
     /// The running members that would not join again after a restart, or without which the others would be split.
-    pub unsafe_to_restart: Vec<String>,
+    pub unsafe_to_restart: Vec<NodeId>,
     /// The running members whose restart is known to be safe as far as TLS is concerned.
-    pub safe_to_restart: Vec<String>,
+    pub safe_to_restart: Vec<NodeId>,
     /// The cluster time since which each member that is not in service has been out.
     #[serde(skip)]
-    pub out_since: BTreeMap<String, NaiveDateTime>,
+    pub out_since: BTreeMap<NodeId, NaiveDateTime>,
     /// Whether some server is a member of a component and answers queries, so that the cluster needs no bootstrap.
     #[serde(skip)]
     pub has_running_server: bool,
     /// The members whose certificate file and CA file for group communication were read.
     #[serde(skip)]
-    pub(crate) with_files: BTreeSet<String>,
+    pub(crate) with_files: BTreeSet<NodeId>,
     /// Those of them that are stopped, or that present the certificate on disk.
     #[serde(skip)]
-    pub(crate) using_files: BTreeSet<String>,
+    pub(crate) using_files: BTreeSet<NodeId>,
 }
 
 /// The answers for one channel.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ChannelTable {
     pub channel: Channel,
-    pub members: Vec<String>,
+    pub members: Vec<NodeId>,
     /// `rows[i][j]` is the answer of `members[i]` to the certificate of `members[j]`, as TLS client and as TLS server.
     pub rows: Vec<Vec<Acceptance>>,
 }
@@ -131,32 +131,32 @@ impl Handshakes<'_> {
             let indexes = Vec::from_iter((0..members.len()).filter(|index| self.takes_part(channel, *index)));
             if indexes.iter().any(|index| self.encryption(channel, *index, None) > Some(Encryption::Off)) {
                 let row = |verifier| indexes.iter().map(|owner| self.answer(channel, verifier, *owner, None)).collect();
-                let names = indexes.iter().map(|index| sanitize(members[*index].name)).collect();
+                let ids = indexes.iter().map(|index| NodeId::new(members[*index].name)).collect();
                 table.channels.push(ChannelTable {
                     channel,
-                    members: names,
+                    members: ids,
                     rows: indexes.iter().copied().map(row).collect(),
                 });
             }
         }
         for (index, member) in members.iter().enumerate() {
-            let name = sanitize(member.name);
-            table.out_since.extend(member.out_since.map(|since| (name.clone(), since)));
+            let id = NodeId::new(member.name);
+            table.out_since.extend(member.out_since.map(|since| (id.clone(), since)));
             table.has_running_server |= !member.is_arbitrator && member.running_options.is_some();
             if member.is_serving() {
                 let answers = self.answers_after_restart(index);
                 if answers.iter().any(|answer| answer.is_refusal()) || self.pair_relayed_by(index).is_some() {
-                    table.unsafe_to_restart.push(name.clone());
+                    table.unsafe_to_restart.push(id.clone());
                 } else if !answers.is_empty() && !answers.contains(&Acceptance::Unknown) {
-                    table.safe_to_restart.push(name.clone());
+                    table.safe_to_restart.push(id.clone());
                 }
             }
             if member.group.is_some() {
                 let presents_file = member.presented.is_some() && member.outdated_chain().is_none();
                 if presents_file || member.state.is_some_and(|state| state.has_ended()) {
-                    table.using_files.insert(name.clone());
+                    table.using_files.insert(id.clone());
                 }
-                table.with_files.insert(name);
+                table.with_files.insert(id);
             }
         }
         table

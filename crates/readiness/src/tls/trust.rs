@@ -9,7 +9,7 @@ use chrono::{DateTime, Utc};
 use galera_rca_node::certificate::{CertError, Certificate, build_path, validate_chain};
 use galera_rca_rules::schema::CaptureType;
 use galera_rca_rules::tables::TakesEffect;
-use galera_rca_text::node_names::NodeNames;
+use galera_rca_text::node_id::{NodeId, NodeList};
 use galera_rca_text::printable::sanitize;
 use galera_rca_text::prose::format_name_list;
 
@@ -186,7 +186,7 @@ fn trust_error(verifier: &ParsedTlsFiles, owner: &ParsedTlsFiles, now: DateTime<
 /// Lists the subjects of certificates in quotes, because they contain commas.
 fn subjects<'a>(certificates: impl Iterator<Item = &'a Certificate>) -> String {
     let quoted = Vec::from_iter(certificates.map(|certificate| format!("'{}'", certificate.subject)));
-    format_name_list(&Vec::from_iter(quoted.iter().map(String::as_str)))
+    format_name_list(&quoted)
 }
 
 /// Reports a CA rotation that is in progress: some node trusts a root CA that is newer than the oldest root in use.
@@ -206,7 +206,7 @@ fn check_ca_rotation(nodes: &[&ParsedTlsFiles], window: ValidityWindow) -> Optio
         return None;
     }
     let names_where = |wanted: bool, predicate: &dyn Fn(&ParsedTlsFiles) -> bool| {
-        node_names(nodes.iter().copied().filter(|node| predicate(node) == wanted))
+        node_list(nodes.iter().copied().filter(|node| predicate(node) == wanted))
     };
     let has_new = |node: &ParsedTlsFiles| node.ca_certificates.contains(newest);
     let uses_new = |node: &ParsedTlsFiles| root(node).as_ref() == Some(newest);
@@ -234,7 +234,7 @@ fn check_ca_rotation(nodes: &[&ParsedTlsFiles], window: ValidityWindow) -> Optio
     }
     preparations.push(manual_repair(nodes, "Run FLUSH SSL again; any garbd needs a restart."));
     let finding = holder.files.finding("certificate-authority-change");
-    let finding = CheckFinding { node: node_names(nodes.iter().copied()), preparations, ..finding }
+    let finding = CheckFinding { node: node_list(nodes.iter().copied()), preparations, ..finding }
         .with_value("old", &oldest.subject, CaptureType::Text)
         .with_value("new", &newest.subject, CaptureType::Text)
         .with_value("with", names_where(true, &has_new), CaptureType::Text)
@@ -246,7 +246,7 @@ fn check_ca_rotation(nodes: &[&ParsedTlsFiles], window: ValidityWindow) -> Optio
 }
 
 fn repair_on(nodes: &[&ParsedTlsFiles], change: Change) -> Repair {
-    let nodes = nodes.iter().map(|node| sanitize(&node.files.node)).collect();
+    let nodes = nodes.iter().map(|node| NodeId::new(&node.files.node)).collect();
     Repair { nodes, change, takes_effect: TakesEffect::AtOnce }
 }
 
@@ -254,6 +254,6 @@ fn manual_repair(nodes: &[&ParsedTlsFiles], instruction: &str) -> Repair {
     repair_on(nodes, Change::Manual { text: sanitize(instruction), paste: String::new() })
 }
 
-fn node_names<'a>(nodes: impl Iterator<Item = &'a ParsedTlsFiles<'a>>) -> NodeNames {
-    nodes.map(|node| node.files.node.as_str()).collect()
+fn node_list<'a>(nodes: impl Iterator<Item = &'a ParsedTlsFiles<'a>>) -> NodeList {
+    nodes.map(|node| NodeId::new(&node.files.node)).collect()
 }

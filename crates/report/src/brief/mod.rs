@@ -11,6 +11,7 @@ use std::io::{self, Write};
 
 use galera_rca_document::data::DataPosition;
 use galera_rca_document::incident::select_events;
+use galera_rca_document::node_id::NodeId;
 use galera_rca_document::{CheckResult, Diagnosis, Document, Source, Verdict};
 use galera_rca_log::parse::line_prefix::Level;
 use galera_rca_plan::FixOutline;
@@ -228,7 +229,7 @@ fn unproven_statements(document: &Document, selected: Option<&Diagnosis>) -> Vec
     if document.verdict == Verdict::Unknown {
         caveats.push("No problems were found, but the input does not prove that the cluster is healthy.".to_owned());
     }
-    let silent = Vec::from_iter(document.now.iter().filter(|node| node.may_be_dead()).map(|node| node.node.as_str()));
+    let silent = Vec::from_iter(document.now.iter().filter(|node| node.may_be_dead()).map(|node| node.node.name()));
     if !silent.is_empty() {
         caveats.push(format!("The logs cannot prove that the server is still running on {}.", silent.join(", ")));
     }
@@ -277,6 +278,6 @@ pub fn missing_inputs(document: &Document) -> Vec<String> {
 /// logs the report asks for.
 fn missing_donor(document: &Document) -> Option<String> {
     let donor = document.history.transfers.last().filter(|last| last.first_failure.is_some())?.donor.as_ref()?;
-    let has_log = document.now.iter().any(|status| status.node == *donor && status.own_log);
+    let has_log = document.now.iter().any(|status| status.node == NodeId::new(donor) && status.own_log);
     (!has_log).then(|| format!("the error log of {donor}: this node was the donor of the failed state transfer"))
 }

@@ -6,6 +6,7 @@ use std::io::{self, Write};
 
 use galera_rca_document::Document;
 use galera_rca_document::incident::{Incident, IncidentTotals};
+use galera_rca_document::node_id::NodeId;
 use galera_rca_document::timestamp::ReportTimestamp;
 use serde::Serialize;
 
@@ -86,7 +87,7 @@ pub fn write_csv(out: &mut dyn Write, document: &Document) -> io::Result<()> {
             incident.is_lower_bound.to_string(),
             incident.cluster_outages.iter().map(|outage| outage.seconds).sum::<i64>().to_string(),
             csv_text(&wording::impact(incident)),
-            csv_text(&incident.nodes.join(" ")),
+            csv_text(&Vec::from_iter(incident.nodes.iter().map(NodeId::name)).join(" ")),
             wording::data(incident).to_owned(),
             csv_text(rule_of(document, incident).unwrap_or_default()),
             csv_text(&incident.title),

@@ -2,6 +2,7 @@
 
 use galera_rca_document::data::DataAnswer;
 use galera_rca_document::incident::{Availability, EventKind, Incident, IncidentKind, KeyEvent, NodeOutage};
+use galera_rca_document::node_id::NodeList;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{ClusterOutage, Document};
 use galera_rca_log::parse::version::Version;
@@ -98,7 +99,7 @@ fn total(periods: &[ClusterOutage]) -> String {
 
 /// Says in a few words what clients felt: a split brain, an outage of the cluster, or which nodes were out.
 pub(crate) fn impact(incident: &Incident) -> String {
-    let names = incident.nodes.join(", ");
+    let names = NodeList::from_iter(&incident.nodes).to_string();
     if incident.split_brain {
         "split brain".to_owned()
     } else if incident.cluster_outages.iter().any(|outage| outage.to.is_none()) {
@@ -273,7 +274,7 @@ fn describe_node_impact(incident: &Incident) -> Option<String> {
             }
             Some(total) => format!("{node} was out of service for {}.", seconds(total)),
             None if incident.is_open && outages.iter().any(|outage| outage.to.is_none()) => {
-                still_out.push(node.as_str());
+                still_out.push(node);
                 continue;
             }
             None => format!("{node} was out of service."),

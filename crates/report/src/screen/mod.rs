@@ -629,7 +629,7 @@ impl<'a> FirstScreen<'a> {
         }
 
         if let Some(merge) = fix_items(document).find(|item| item.action == Action::Merge) {
-            let names = format_name_list(&Vec::from_iter(merge.nodes.iter().map(String::as_str)));
+            let names = format_name_list(&merge.nodes);
             let text = format!("An SST would delete any rows that are only on {names}.");
             let priority = if statements.is_empty() || self.has_several_causes { Fact } else { Explanation };
             self.layout.add_text("DATA", priority, text);
@@ -772,7 +772,7 @@ impl<'a> FirstScreen<'a> {
         self.layout.add("FIX", Fact, indent_lines(TextKind::Verbatim, margin, options));
 
         if has_runbook && let Some(node) = &item.recommended {
-            let command = self.document.invocation.runbook(&format!("--keep {}", node_argument(node)));
+            let command = self.document.invocation.runbook(&format!("--keep {}", node_argument(node.name())));
             self.layout.add("FIX", Fact, indent_lines(TextKind::Command, margin, &[command]));
         }
     }
@@ -939,7 +939,8 @@ fn list_incident(incident: &Incident, number_width: usize) -> Vec<Paragraph> {
 
 /// Completes the `statement` of a fault with its node, the time of a server's death and its cause in the option files.
 fn state_fault(fault: &Diagnosis, statement: &str, time_of_death: Option<&str>) -> String {
-    let is_named = !fault.node_known || fault.nodes().any(|node| node == UNNAMED_NODE || statement.contains(node));
+    let is_named =
+        !fault.node_known || fault.nodes().any(|node| *node == UNNAMED_NODE || statement.contains(node.name()));
     let node = if is_named { String::new() } else { format!("On {}: ", fault.node) };
     let time = time_of_death.map(|time| format!(" {time}")).unwrap_or_default();
     let setting = fault.cause_in_files.as_ref().map(|setting| format!(" {setting}")).unwrap_or_default();

@@ -14,6 +14,7 @@ use std::collections::BTreeSet;
 
 use galera_rca_document::headline::VerdictLabel;
 use galera_rca_document::incident::IncidentKind;
+use galera_rca_document::node_id::NodeId;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{CheckOutcome, Diagnosis, Document, Evidence, OptionFilePatch, Source};
 use galera_rca_rules::schema::{Risk, Severity};
@@ -316,7 +317,7 @@ fn details_section<'a>(document: &'a Document, detail: Detail<'a>) -> Section<'a
             blocks.extend(diagnosis::details(document, first, detail));
         }
         None => {
-            let check = document.node_to_check().map(|node| diagnosis::command_on(&node.node, &node.run));
+            let check = document.node_to_check().map(|node| diagnosis::command_on(node.node.name(), &node.run));
             blocks.push(field("CHECK", check.into_iter().flatten()));
         }
     }
@@ -378,7 +379,7 @@ fn diagnosis_sections<'a>(document: &'a Document, detail: Detail<'a>) -> Vec<Sec
 }
 
 /// Returns the diagnoses without those that repeat earlier advice, each with the nodes of its repetitions.
-fn merge_same_advice(diagnoses: &[Diagnosis]) -> Vec<(&Diagnosis, Vec<&str>)> {
+fn merge_same_advice(diagnoses: &[Diagnosis]) -> Vec<(&Diagnosis, Vec<&NodeId>)> {
     let mut distinct = Vec::new();
     let mut merged_ranks = BTreeSet::new();
 

@@ -1,5 +1,6 @@
 //! Shows the table of who accepts whom as one matrix for each channel on which a pair fails.
 
+use galera_rca_document::node_id::{NodeId, NodeList};
 use galera_rca_document::{Acceptance, Channel, TrustTable};
 
 use super::{Block, Cell, CellKind, Section, SectionKind, Table, text_field};
@@ -20,14 +21,15 @@ pub(super) fn section(trust: &TrustTable) -> Section<'_> {
         };
         let (table, mut rows) = (equal[0], Vec::new());
         for (member, answers) in table.members.iter().zip(&table.rows) {
-            let cells = [member.as_str()].into_iter().chain(answers.iter().map(|answer| describe(*answer)));
+            let cells = [member.name()].into_iter().chain(answers.iter().map(|answer| describe(*answer)));
             rows.push(cells.map(|text| Cell(text.to_owned(), CellKind::Text)).collect());
         }
-        let header = [corner].into_iter().chain(table.members.iter().map(String::as_str)).collect();
+        let header = [corner].into_iter().chain(table.members.iter().map(NodeId::name)).collect();
         blocks.push(Block::Table(Table { noun: "members", header, rows, keeps_last_rows: false }));
     }
-    let sentence =
-        |lead_in: &str, names: &[String]| (!names.is_empty()).then(|| format!("{lead_in} {}.", names.join(", ")));
+    let sentence = |lead_in: &str, nodes: &[NodeId]| {
+        (!nodes.is_empty()).then(|| format!("{lead_in} {}.", NodeList::from_iter(nodes)))
+    };
     blocks.push(text_field("AVOID", sentence("Before the repair, do not stop or restart", &trust.unsafe_to_restart)));
     blocks.push(text_field("NOTE", sentence("The TLS files allow a restart of", &trust.safe_to_restart)));
     Section::new(SectionKind::Trust, "Who accepts whom", blocks)

@@ -249,7 +249,8 @@ fn build_row(
 fn insert_diagnoses(logs: &[&Log], document: &Document, entries: &mut [Vec<TimelineEntry>]) {
     for diagnosis in &document.diagnoses {
         let Some(evidence) = diagnosis.evidence.first() else { continue };
-        let Some((log, entries)) = logs.iter().zip(&mut *entries).find(|(log, _)| log.name() == evidence.node) else {
+        let Some((log, entries)) = logs.iter().zip(&mut *entries).find(|(log, _)| log.node_id() == evidence.node)
+        else {
             continue;
         };
         let printed = evidence.time;
@@ -259,7 +260,7 @@ fn insert_diagnoses(logs: &[&Log], document: &Document, entries: &mut [Vec<Timel
         let row = TimelineRow {
             at: cluster_time.map(ReportTimestamp::from),
             printed,
-            node: evidence.node.clone(),
+            node: evidence.node.to_string(),
             kind: RowKind::Diagnosis,
             text: format!("#{} {}", diagnosis.rank, diagnosis.title),
             from: None,

@@ -5,11 +5,11 @@ use galera_rca_document::headline::VerdictLabel;
 use ratatui_core::buffer::Buffer;
 use ratatui_core::layout::Rect;
 
+use super::Viewer;
 use super::paint::{
     ACCENT, BOLD, DIM, ERROR, HEALTHY, PLAIN, StyledRow, WARNING, draw_rows, take_left, take_top, title_bar,
 };
 use super::pane::{LogPane, highlight_message};
-use super::{Viewer, node_name};
 use crate::summary;
 
 /// On a narrower terminal, the list is hidden while a log has the focus.
@@ -155,7 +155,7 @@ impl Viewer<'_> {
             format!(" {}:{}", summary::short_file_name(&self.document, &lines.file_name(line.file)), line.number);
         let style = if is_main && self.log_has_focus { ACCENT.bold() } else { BOLD };
         let title = StyledRow::new(&format!("{} ", log + 1), ACCENT)
-            .with_text(&node_name(lines), style)
+            .with_text(lines.log.node_id().name(), style)
             .with_text(&position, DIM);
         draw_rows(buffer, top, &[title_bar(title, &self.pane_status(&pane, hidden_peers), top.width)]);
         let filled = pane.render(self.cursor.rows_above.filter(|_| is_main));
@@ -189,8 +189,11 @@ impl Viewer<'_> {
     /// contain passwords.
     fn quoted_evidence_rows(&self, quote: &Evidence, area: Rect) -> Vec<StyledRow> {
         let position = format!(" {}:{}", summary::short_file_name(&self.document, &quote.input), quote.line);
-        let mut rows =
-            vec![title_bar(StyledRow::new(&quote.node, BOLD).with_text(&position, DIM), "cited line only", area.width)];
+        let mut rows = vec![title_bar(
+            StyledRow::new(quote.node.name(), BOLD).with_text(&position, DIM),
+            "cited line only",
+            area.width,
+        )];
         let text = highlight_message(&quote.text, 0, PLAIN, Some(quote), None);
         rows.extend(text.wrap_with_prefix(StyledRow::new("> ", ACCENT.bold()), area.width.into(), area.height.into()));
         rows

@@ -8,7 +8,7 @@ use galera_rca_document::printable::printable;
 
 use super::overlay::{OverlayContent, TextOverlay};
 use super::prompt::InputPrompt;
-use super::{CitationIndex, Viewer, node_name};
+use super::{CitationIndex, Viewer};
 use crate::explain;
 
 /// Number of columns that one key press scrolls horizontally.
@@ -165,13 +165,13 @@ impl Viewer<'_> {
 
     /// Hides or shows a log. If it has the cursor, the cursor moves to another log first.
     fn toggle_log(&mut self, log: usize) {
-        let Some(name) = self.logs.get(log).map(node_name) else { return };
+        let Some(node) = self.logs.get(log).map(|lines| lines.log.node_id()) else { return };
         if log == self.cursor.log {
             self.switch_to_log(self.visible_peers().first().copied());
         }
         if log != self.cursor.log && !self.hidden_logs.remove(&log) {
             self.hidden_logs.insert(log);
-            self.show_notice(&format!("{name} is hidden; press {} to show it", log + 1));
+            self.show_notice(&format!("{node} is hidden; press {} to show it", log + 1));
         }
     }
 

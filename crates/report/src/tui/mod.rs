@@ -172,7 +172,7 @@ impl<'a> Viewer<'a> {
         // Logs from the same export share an input name and may share line numbers, so try the evidence's own node
         // first.
         let (same_node, others): (Vec<_>, Vec<_>) =
-            (0..self.logs.len()).partition(|log| node_name(&self.logs[*log]) == evidence.node);
+            (0..self.logs.len()).partition(|log| self.logs[*log].log.node_id() == evidence.node);
         match same_node
             .into_iter()
             .chain(others)
@@ -205,7 +205,7 @@ impl<'a> Viewer<'a> {
         let Some(second) = second else { return 0 };
         let is_same_second = |evidence: &&Evidence| {
             let at = evidence.time.map(|time| lines.log.clock.correct(time.instant()));
-            evidence.node == node_name(lines) && at.is_some_and(|at| (at - second).num_seconds() == 0)
+            evidence.node == lines.log.node_id() && at.is_some_and(|at| (at - second).num_seconds() == 0)
         };
         self.selected_topic()
             .citations()
@@ -222,8 +222,4 @@ fn line_readers(mut logs: Vec<Log>) -> Vec<IndexedLineReader> {
     }
     logs.sort_by_cached_key(|log| (log.cluster, log.name().to_owned()));
     logs.into_iter().map(IndexedLineReader::new).collect()
-}
-
-fn node_name(lines: &IndexedLineReader) -> String {
-    printable(lines.log.name().as_bytes())
 }

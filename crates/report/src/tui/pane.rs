@@ -11,7 +11,6 @@ use galera_rca_log::parse::line_prefix::{Level, LinePrefix, parse_line_prefix};
 use ratatui_core::style::Style;
 use regex::bytes::Regex;
 
-use super::node_name;
 use super::paint::{ACCENT, BOLD, DIM, ERROR, PLAIN, StyledRow, WARNING};
 use super::topic::ListTopic;
 use crate::highlight::decisive_range;
@@ -111,7 +110,7 @@ impl LogPane<'_> {
     fn evidence_for(&self, line: &DisplayLine) -> Option<&Evidence> {
         self.topic.citations().filter(|evidence| file_line_number(evidence.line) == line.number).find(|evidence| {
             let (text, quoted) = (line.text.trim(), evidence.text.trim_end_matches('…').trim());
-            let is_same = text.contains(quoted) || (quoted.contains(text) && evidence.node == node_name(self.lines));
+            let is_same = text.contains(quoted) || (quoted.contains(text) && evidence.node == self.lines.log.node_id());
             is_same && evidence.input == self.lines.file_name(line.file)
         })
     }

@@ -5,7 +5,7 @@ use crossterm::event::KeyCode;
 use galera_rca_document::printable::is_invisible;
 use regex::bytes::{Regex, RegexBuilder};
 
-use super::{Viewer, node_name};
+use super::Viewer;
 
 /// Number of blocks (about 12 MB) that are searched before the keyboard is checked again.
 const BLOCKS_PER_STEP: usize = 128;
@@ -37,7 +37,7 @@ impl Viewer<'_> {
             let from = (search.row + step) % row_count;
             let block = self.current_log().search_block(from, &search.pattern);
             let Some((rows, matches)) = block.filter(|_| search.rows_searched < row_count) else {
-                let node = node_name(self.current_log());
+                let node = self.current_log().log.node_id();
                 self.show_notice(&format!("not found in the log of {node}; press Tab for the next node"));
                 return true;
             };

@@ -1,6 +1,7 @@
 //! Builds the topics in the viewer's list: the diagnoses, the unexplained messages and the current state of the nodes.
 
 use galera_rca_document::incident::Incident;
+use galera_rca_document::node_id::NodeId;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{Diagnosis, Document, Evidence, EvidenceRole, UnexplainedSummary};
 use galera_rca_rules::schema::Severity;
@@ -189,7 +190,7 @@ fn supporting_evidence(node: &str, (input, line): (&str, u64), time: Option<Repo
     Evidence {
         input: input.to_owned(),
         line,
-        node: node.to_owned(),
+        node: NodeId::new(node),
         time,
         text: text.to_owned(),
         role: EvidenceRole::Supports,

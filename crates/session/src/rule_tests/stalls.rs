@@ -7,6 +7,7 @@ use galera_rca_diagnosis::check::node_files::{NodeFiles, StatusInput, UnknownHos
 use galera_rca_diagnosis::inputs::AnalysisOptions;
 use galera_rca_diagnosis::pipeline::analyze_node_files;
 use galera_rca_document::Source;
+use galera_rca_document::node_id::NodeId;
 use galera_rca_rules::lint::LintDiagnostic;
 use galera_rca_rules::tables::stall::{StallRule, StallRuleSet};
 
@@ -31,9 +32,10 @@ fn example_failure(rule: &StallRule, rules: &StallRuleSet) -> Option<String> {
     let (statuses, stalls) = (rule.example.iter().map(status).collect(), Some(Arc::new(rules.clone())));
     let files = NodeFiles { statuses, stalls, ..NodeFiles::default() };
     let document = analyze_node_files(&files, &UnknownHost, &AnalysisOptions::default());
+    let expected_node = rule.example.keys().next().map(|name| NodeId::new(name));
     match document.diagnoses.iter().find(|diagnosis| diagnosis.source == Source::Stall) {
         None => Some("its example produces no diagnosis".to_owned()),
-        Some(first) if first.rule != rule.id || Some(&first.node.to_string()) != rule.example.keys().next() => {
+        Some(first) if first.rule != rule.id || first.node.single() != expected_node.as_ref() => {
             Some(format!("its example produces '{}' on {}", first.rule, first.node))
         }
         Some(first) => first.evidence.is_empty().then(|| "it cites no line of its example".to_owned()),

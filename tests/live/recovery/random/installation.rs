@@ -1,6 +1,7 @@
 //! Makes the mistakes of a first installation, and compares the first plan with them.
 
 use galera_rca_plan::{Action, Step};
+use galera_rca_text::node_id::NodeId;
 use regex::Regex;
 
 use super::catalog::{Catalog, Mistake};
@@ -87,10 +88,10 @@ pub(super) fn invented_fixes(steps: &[Step], mistakes: &[PlacedMistake<'_>]) -> 
     let mut invented = Vec::new();
     for step in steps.iter().filter(|step| step.action == Action::Fix) {
         let text = format!("{} {} {} {}", step.text, step.paste, step.example, step.run.join(" "));
-        let mut hosts: Vec<String> = Vec::new();
+        let mut hosts: Vec<NodeId> = Vec::new();
         for placed in mistakes {
             if Regex::new(&placed.mistake.when_asked).expect("a regex").is_match(&text) {
-                hosts.extend_from_slice(&placed.hosts);
+                hosts.extend(placed.hosts.iter().map(|host| NodeId::new(host)));
             }
         }
         if hosts.is_empty() || step.nodes.iter().any(|node| !hosts.contains(node)) {

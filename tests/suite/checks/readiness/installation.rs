@@ -5,6 +5,7 @@ use std::process::Command;
 
 use galera_rca_plan::{Action, Step};
 use galera_rca_readiness::repair::{Change, OptionEdit};
+use galera_rca_text::node_id::NodeId;
 
 use super::{Collection, GALERA_OPTIONS, edits};
 use crate::support::wait::TimedCommand as _;
@@ -41,7 +42,7 @@ fn assert_fixes(steps: &[Step], expected: &[(&str, &str)]) {
 }
 
 fn position(steps: &[Step], action: Action, node: &str) -> Option<usize> {
-    steps.iter().position(|step| step.action == action && step.nodes.iter().any(|name| name == node))
+    steps.iter().position(|step| step.action == action && step.nodes.contains(&NodeId::new(node)))
 }
 
 #[test]
@@ -62,9 +63,8 @@ fn the_first_plan_has_the_faults_that_others_hide() {
     for (node, change) in [("db2", "binlog_format = ROW"), ("db2", "gcache.size"), ("db3", "Install mariadb-backup")] {
         let earlier = &steps[..position(&steps, Action::Start, node).expect("a start")];
         assert!(
-            earlier
-                .iter()
-                .any(|step| step.nodes == [node] && (step.text.clone() + &step.diff().concat()).contains(change)),
+            earlier.iter().any(|step| step.nodes == [NodeId::new(node)]
+                && (step.text.clone() + &step.diff().concat()).contains(change)),
             "{change}"
         );
     }

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use super::Collection;
 use crate::support::pki::{CertificateSpec, TestPki};
-use crate::support::{Sandbox, run_command};
+use crate::support::{Sandbox, join_names, run_command};
 
 const CERTIFICATE: &str = "/etc/mysql/ssl/server-cert.pem";
 const CA_FILE: &str = "/etc/mysql/ssl/ca.pem";
@@ -26,7 +26,7 @@ impl Collection {
                 Some(Change::AcceptPlaintext { .. }) => "socket.dynamic".to_owned(),
                 _ => format!("{:?}", step.action),
             };
-            changes.push(format!("{what} {}", step.nodes.join(" ")));
+            changes.push(format!("{what} {}", join_names(&step.nodes, " ")));
         }
         changes.join(", ")
     }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use galera_rca_document::comparison::{ComparisonScope, Difference, DifferingObject};
 use galera_rca_document::data::{DataAnswer, DataScope, DataStatement};
-use galera_rca_document::node_names::NodeNames;
+use galera_rca_document::node_id::{NodeId, NodeList};
 use galera_rca_document::node_status::{Liveness, NodeStatus};
 use galera_rca_document::recovery::InconsistencyOrigin;
 use galera_rca_document::{
@@ -42,7 +42,7 @@ const MAX_UNCONFIRMED_CONFIDENCE: f64 = 0.85;
 impl Comparison {
     /// Returns a document that says what was compared but has no diagnoses yet, and the nodes for the planner.
     /// `platforms` has the platform of each node that runs in a container or pod.
-    pub(crate) fn describe(&self, platforms: &BTreeMap<String, Platform>) -> (Document, ClusterState) {
+    pub(crate) fn describe(&self, platforms: &BTreeMap<NodeId, Platform>) -> (Document, ClusterState) {
         let nodes = distinct_nodes(&self.catalogs);
         let mut document = Document::empty(ToolInfo::with_rules(compare_rules().len()));
         for node in &nodes {
@@ -50,9 +50,9 @@ impl Comparison {
         }
 
         // The plan must know the nodes that are at fault because they refused the login.
-        for name in self.findings.iter().flat_map(|finding| &finding.blame.nodes).map(|name| sanitize(name)) {
-            if document.now.iter().all(|status| status.node != name) {
-                let status = NodeStatus::new(name, OperationalState::Running, None);
+        for id in self.findings.iter().flat_map(|finding| to_ids(&finding.blame.nodes)) {
+            if document.now.iter().all(|status| status.node != id) {
+                let status = NodeStatus::new(id, OperationalState::Running, None);
                 document.now.push(NodeStatus { alive: Some(Liveness::Status), ..status });
             }
         }
@@ -86,13 +86,13 @@ impl Comparison {
 
     /// Returns one finding of the pipeline for each rule and each assignment of roles to the nodes. `platforms` has the
     /// platform of each node that runs in a container or pod.
-    pub(crate) fn to_findings<'a>(&'a self, platforms: &'a BTreeMap<String, Platform>) -> Vec<Finding<'a>> {
+    pub(crate) fn to_findings<'a>(&'a self, platforms: &'a BTreeMap<NodeId, Platform>) -> Vec<Finding<'a>> {
         let mut groups: BTreeMap<(&str, &Blame), Vec<&Observation>> = BTreeMap::new();
         for finding in &self.findings {
             groups.entry((finding.rule, &finding.blame)).or_default().push(finding);
         }
 
-        let names = Vec::from_iter(self.node_names().iter().map(|name| sanitize(name)));
+        let nodes = to_ids(&self.node_names());
         let is_collected = self.catalogs.iter().any(|catalog| self.options.collection.has(catalog));
         let is_unconfirmed = self.reading_count == 1 && self.row_count == 0 && !is_collected;
         let mut results = Vec::new();
@@ -101,7 +101,7 @@ impl Comparison {
             let confidence =
                 if is_unconfirmed { rule.confidence.min(MAX_UNCONFIRMED_CONFIDENCE) } else { rule.confidence };
             let group = FindingGroup { rule, blame, findings, platforms, options: &self.options };
-            results.push(group.into_finding(confidence, &names));
+            results.push(group.into_finding(confidence, &nodes));
         }
         results
     }
@@ -111,12 +111,12 @@ impl Comparison {
         &self,
         compared: &[Node<'_>],
         statuses: &[NodeStatus],
-        platforms: BTreeMap<String, Platform>,
+        platforms: BTreeMap<NodeId, Platform>,
     ) -> ClusterState {
         let mut nodes = Vec::new();
         for status in statuses {
             let platform = platforms.get(&status.node);
-            let host = compared.iter().find(|node| sanitize(&node.name) == status.node).map(|node| Host {
+            let host = compared.iter().find(|node| NodeId::new(&node.name) == status.node).map(|node| Host {
                 platform: platform.cloned().unwrap_or_default(),
                 layout: DataLayout::from_catalog(node.catalog),
                 ..Host::default()
@@ -125,7 +125,7 @@ impl Comparison {
             nodes.push(PlannedNode { supervisor, ..PlannedNode::from_status(status.node.clone(), status.state, host) });
         }
         let mut state = ClusterState { nodes, platforms, is_comparison: true, ..ClusterState::default() };
-        state.choices.keep = self.options.keep.as_deref().map(sanitize);
+        state.choices.keep.clone_from(&self.options.keep);
         state
     }
 }
@@ -151,23 +151,27 @@ fn list_differences(findings: &[Observation]) -> Vec<DifferingObject> {
 
 /// Adds a node's input and state.
 fn add_node(document: &mut Document, node: &Node<'_>) {
-    let (catalog, name) = (node.catalog, sanitize(&node.name));
+    let (catalog, id) = (node.catalog, NodeId::new(&node.name));
     let state = OperationalState::from_status(|name| Some(catalog.value(name)).filter(|value| !value.is_empty()));
-    document.now.push(NodeStatus { alive: Some(Liveness::Status), ..NodeStatus::new(name.clone(), state, None) });
+    document.now.push(NodeStatus { alive: Some(Liveness::Status), ..NodeStatus::new(id.clone(), state, None) });
     document.inputs.push(InputSummary {
         name: sanitize(&catalog.input),
-        node: name,
+        node: id.to_string(),
         format: "catalog".to_owned(),
         lines: catalog.facts.last().map_or(0, |fact| fact.line),
         ..InputSummary::default()
     });
 }
 
+fn to_ids(names: &[String]) -> Vec<NodeId> {
+    names.iter().map(|name| NodeId::new(name)).collect()
+}
+
 fn to_evidence(citation: &Citation) -> Evidence {
     Evidence {
         input: sanitize(&citation.input),
         line: citation.line,
-        node: sanitize(&citation.node),
+        node: NodeId::new(&citation.node),
         time: None,
         text: sanitize(&citation.text),
         role: EvidenceRole::Decisive,
@@ -182,16 +186,16 @@ struct FindingGroup<'a> {
     blame: &'a Blame,
     findings: Vec<&'a Observation>,
     /// The platform of each node that runs in a container or pod.
-    platforms: &'a BTreeMap<String, Platform>,
+    platforms: &'a BTreeMap<NodeId, Platform>,
     options: &'a CompareOptions,
 }
 
 impl<'a> FindingGroup<'a> {
-    /// Returns the finding for the pipeline. `nodes` are the names of all compared nodes.
-    fn into_finding(self, confidence: f64, nodes: &[String]) -> Finding<'a> {
+    /// Returns the finding for the pipeline. `nodes` are all compared nodes.
+    fn into_finding(self, confidence: f64, nodes: &[NodeId]) -> Finding<'a> {
         let observed = ObservedFault {
             confidence,
-            node: (!self.blame.nodes.is_empty()).then(|| NodeNames::from_iter(self.blame.nodes.clone()).escaped()),
+            node: (!self.blame.nodes.is_empty()).then(|| NodeList::from_iter(to_ids(&self.blame.nodes))),
             observed_by: nodes.to_vec(),
             count: self.findings.len() as u64,
             evidence: self.evidence(),
@@ -255,7 +259,7 @@ impl<'a> FindingGroup<'a> {
 
     /// Returns which node has the complete data, if the kind of the difference shows that.
     fn known_difference(&self) -> Option<DataDifference> {
-        let complete = vec![sanitize(&self.blame.source)];
+        let complete = vec![NodeId::new(&self.blame.source)];
         (self.rule.id == EMPTIED_RULE).then(|| DataDifference { complete, ..DataDifference::default() })
     }
 
@@ -264,7 +268,7 @@ impl<'a> FindingGroup<'a> {
         let is_difference = self.findings.iter().any(|finding| finding.is_difference);
         (is_difference && self.rule.severity >= Severity::Error).then(|| DataStatement {
             answer: DataAnswer::MayDiffer,
-            nodes: self.blame.nodes.iter().map(|node| sanitize(node)).collect(),
+            nodes: to_ids(&self.blame.nodes),
             text: "Data differs between Synced nodes, and an SST would discard the joiner's version.".to_owned(),
             evidence: Vec::new(),
             is_current: true,
@@ -303,18 +307,17 @@ impl FindingText for FindingGroup<'_> {
 
 impl Placeholders for FindingGroup<'_> {
     fn get(&self, name: &str, _: Option<LogId>) -> Option<(String, CaptureType)> {
-        let list = |names: &[String]| format_name_list(&Vec::from_iter(names.iter().map(String::as_str)));
         let text = match name {
-            "node" => list(&self.blame.nodes),
+            "node" => format_name_list(&self.blame.nodes),
             "source" => self.blame.source.clone(),
-            "others" => list(&self.blame.others),
-            "joiner" => list(self.blame.to_rebuild()),
+            "others" => format_name_list(&self.blame.others),
+            "joiner" => format_name_list(self.blame.to_rebuild()),
             "donor" => self.blame.donor.clone(),
-            "where" => list(&self.blame.run_on),
+            "where" => format_name_list(&self.blame.run_on),
             "objects" => {
                 let mut objects: Vec<String> = self.findings.iter().map(|finding| finding.object.clone()).collect();
                 objects.dedup();
-                list(&objects)
+                format_name_list(&objects)
             }
             "detail" => self.findings.first()?.detail.clone(),
             "count" => self.findings.len().to_string(),
@@ -337,7 +340,7 @@ impl Placeholders for FindingGroup<'_> {
             RunOn::Joiner => self.blame.to_rebuild(),
             _ => &self.blame.nodes[..],
         };
-        let nodes: Vec<String> = nodes.iter().map(|node| sanitize(node)).collect();
-        CommandTarget { description: nodes.join(", "), nodes, ..CommandTarget::default() }
+        let nodes = to_ids(nodes);
+        CommandTarget { description: NodeList::from_iter(&nodes).to_string(), nodes, ..CommandTarget::default() }
     }
 }

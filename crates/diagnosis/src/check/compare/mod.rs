@@ -27,6 +27,7 @@ use observation::{Gap, Node, Observation, Reading};
 use table::TableSelector;
 
 use galera_rca_readiness::NodeConfig;
+use galera_rca_text::node_id::NodeId;
 
 use crate::check::node_files::NodeFiles;
 
@@ -60,7 +61,7 @@ pub enum Disclosure {
 #[derive(Clone, Debug, Default)]
 pub struct CompareOptions {
     /// The node whose version is taken to be right, instead of that of the majority.
-    pub keep: Option<String>,
+    pub keep: Option<NodeId>,
     pub disclosure: Disclosure,
     /// The option files that were collected with a catalog, by the name of its input.
     pub option_files: BTreeMap<String, NodeConfig>,
@@ -95,10 +96,10 @@ impl Comparison {
     /// taken to be right, and the cluster has `known_nodes` data nodes.
     ///
     /// The findings have names but no definitions, because the report of an analysis may be redacted later.
-    pub fn of_members(files: &NodeFiles, keep: Option<&str>, known_nodes: usize) -> Self {
+    pub fn of_members(files: &NodeFiles, keep: Option<&NodeId>, known_nodes: usize) -> Self {
         let collection = Collection::new(files);
         let catalogs = collection::catalogs_of_members(files, &collection);
-        let (keep, disclosure) = (keep.map(str::to_owned), Disclosure::Names);
+        let (keep, disclosure) = (keep.cloned(), Disclosure::Names);
         let options = CompareOptions { keep, disclosure, collection, known_nodes, ..CompareOptions::default() };
 
         let mut comparison = Self::new(catalogs, options);

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use galera_rca_log::parse::sensitive::NameKind;
 use galera_rca_node::catalog::{Catalog, Fact};
+use galera_rca_text::node_id::NodeId;
 
 use super::collection::Changes;
 use super::{CompareOptions, Disclosure};
@@ -165,7 +166,7 @@ impl<'a> Reading<'a> {
             let others = nodes.iter().zip(versions).filter(|(_, version)| **version != versions[index]);
             others.map(|(node, _)| node.name.clone()).collect()
         };
-        let kept = nodes.iter().position(|node| Some(&node.name) == self.options.keep.as_ref());
+        let kept = nodes.iter().position(|node| self.options.keep == Some(NodeId::new(&node.name)));
         let majority = kept.or((0..nodes.len()).find(|index| 2 * support(*index) > nodes.len()));
         let best = (0..nodes.len()).rev().max_by_key(|index| (is_preferred(&versions[*index]), support(*index)));
         let source = kept.or(best)?;

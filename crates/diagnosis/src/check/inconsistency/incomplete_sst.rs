@@ -27,10 +27,11 @@ use galera_rca_readiness::collected_path;
 use galera_rca_rules::schema::{CaptureType, RemedyKind, ResolvedBy, Risk, Role, Severity, StepTarget};
 use galera_rca_rules::tables::config_check;
 use galera_rca_rules::tag::Tag;
+use galera_rca_text::node_id::NodeId;
 use galera_rca_text::printable::sanitize;
 use galera_rca_text::prose::format_name_list;
 
-use super::{SETTING_CHECK, Sources, absorb};
+use super::{SETTING_CHECK, Sources, absorb, to_ids};
 use crate::check::compare::differences_between;
 use crate::check::{self, CheckFinding, NodeConfig};
 use crate::finding::{Finding, FindingText, ObservedFault};
@@ -77,8 +78,8 @@ pub(super) fn trace(findings: &mut Vec<Finding<'_>>, sources: &Sources<'_>) {
 
     // Without host facts, only the error of the joiner shows that rsync has left out a table.
     for finding in findings.iter_mut().filter(|own| own.is_open() && own.has_tag(Tag::IncompleteSst)) {
-        let incomplete = Vec::from_iter(finding.nodes().map(str::to_owned));
-        let mut complete = escape(&omissions.complete);
+        let incomplete = Vec::from_iter(finding.nodes().cloned());
+        let mut complete = to_ids(&omissions.complete);
         complete.retain(|node| !incomplete.contains(node));
         finding.scope.difference =
             Some(DataDifference { complete, outdated: incomplete.clone(), incomplete, ..DataDifference::default() });
@@ -290,7 +291,7 @@ impl<'a> OmissionGroup<'_, 'a> {
                 OmissionCause::FailedMove(error) => lines.push(to_evidence(*error, model)),
                 OmissionCause::Filter(_) => {
                     lines.extend(origin.skipped.values().map(|line| to_evidence(*line, model)));
-                    observed.observed_by.push(sanitize(origin.sst.donor));
+                    observed.observed_by.push(NodeId::new(origin.sst.donor));
                 }
                 OmissionCause::OutsideTables(_) => {}
             }
@@ -326,7 +327,7 @@ impl<'a> OmissionGroup<'_, 'a> {
             rules.extend(explained_by(SETTING_CHECK));
         }
 
-        let nodes = escape(&self.lacking);
+        let nodes = to_ids(&self.lacking);
         let is_symptom = |finding: &mut Finding<'_>| {
             let is_later = finding.observed.latest.is_some_and(|(_, end)| Some(end) >= since);
             // A vote also concerns the nodes that have the tables.
@@ -351,7 +352,7 @@ impl<'a> OmissionGroup<'_, 'a> {
         let has_files = |name: &str| sources.nodes.iter().any(|node| node.name == name && node.files.is_some());
         let has_all_files = sources.model.data_nodes_of(ClusterId::MAIN).all(|node| has_files(node.name));
         match self.latest().cause {
-            OmissionCause::FailedMove(_) => Fixes::On(escape(&joiners)),
+            OmissionCause::FailedMove(_) => Fixes::On(to_ids(&joiners)),
             OmissionCause::Filter(_) if !has_all_files => Fixes::OnEveryNode,
             OmissionCause::OutsideTables(_) if !self.lacking.iter().all(|node| has_files(node)) => Fixes::OnEveryNode,
             OmissionCause::Filter(_) | OmissionCause::OutsideTables(_) => Fixes::InObstacles,
@@ -393,7 +394,7 @@ impl<'a> OmissionGroup<'_, 'a> {
             ),
         };
 
-        let (nodes, text) = (escape(nodes), sanitize(&text));
+        let (nodes, text) = (to_ids(nodes), sanitize(&text));
         DataStatement { answer, scope: Default::default(), nodes, text, evidence: Vec::new(), is_current: true }
     }
 
@@ -405,9 +406,9 @@ impl<'a> OmissionGroup<'_, 'a> {
 
     fn difference(&self) -> DataDifference {
         DataDifference {
-            complete: escape(self.complete),
-            outdated: escape(&self.lacking),
-            incomplete: escape(&self.lacking),
+            complete: to_ids(self.complete),
+            outdated: to_ids(&self.lacking),
+            incomplete: to_ids(&self.lacking),
             with_local_rows: Vec::new(),
             rows_to_compare: self.rows_to_compare().map(sanitize),
         }
@@ -416,8 +417,8 @@ impl<'a> OmissionGroup<'_, 'a> {
 
 /// Where the cause of an omission must be removed.
 enum Fixes {
-    /// On the nodes with these escaped names.
-    On(Vec<String>),
+    /// On these nodes.
+    On(Vec<NodeId>),
     OnEveryNode,
     /// Wherever the checks of the files still find it. They confirm the finding, and add their exact edits.
     InObstacles,
@@ -472,15 +473,11 @@ fn to_evidence(message: LoggedMessage<'_>, model: &ClusterModel<'_>) -> Evidence
     Evidence {
         input: place.input,
         line: place.line,
-        node: sanitize(log.name()),
+        node: log.node_id(),
         time: place.time,
         text: sanitize(message.text),
         role: EvidenceRole::Decisive,
         note: String::new(),
         deciding: String::new(),
     }
-}
-
-fn escape(names: &[&str]) -> Vec<String> {
-    names.iter().copied().map(sanitize).collect()
 }

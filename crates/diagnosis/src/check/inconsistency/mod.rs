@@ -20,7 +20,7 @@ use galera_rca_model::thresholds::SAME_EVENT_WINDOW;
 use galera_rca_rules::command::platform::Platform;
 use galera_rca_rules::schema::{Role, Severity};
 use galera_rca_rules::tables::{SettingEffect, config_check};
-use galera_rca_text::printable::sanitize;
+use galera_rca_text::node_id::NodeId;
 
 use crate::check::compare::{CatalogDifferences, differences_between};
 use crate::check::setting_differences::{Difference, NodeSettings, may_change_definitions};
@@ -43,8 +43,8 @@ const MAX_CANDIDATES: usize = 3;
 pub(crate) struct Sources<'a> {
     pub model: &'a ClusterModel<'a>,
     pub nodes: &'a [NodeSettings<'a>],
-    /// The platform of each node by its name, if any node is a container or pod.
-    pub platforms: BTreeMap<String, Platform>,
+    /// The platform of each node, if any node is a container or pod.
+    pub platforms: BTreeMap<NodeId, Platform>,
 }
 
 /// What is known about the origin of the present inconsistency. Names are not escaped.
@@ -135,7 +135,7 @@ pub(crate) fn trace<'a>(findings: &mut Vec<Finding<'a>>, differences: &mut Vec<D
 
 /// Returns whether a finding is about a node of the main cluster.
 fn is_in_main_cluster(finding: &Finding<'_>, model: &ClusterModel<'_>) -> bool {
-    model.nodes_of(ClusterId::MAIN).any(|node| finding.involves(&sanitize(node.name)))
+    model.nodes_of(ClusterId::MAIN).any(|node| finding.involves(&node.id()))
 }
 
 /// Removes and returns the worst finding that `is_related` accepts. If `trace` has found an origin, the other related
@@ -254,7 +254,7 @@ impl<'a> Trace<'a> {
         names.dedup();
 
         let has_logged_error =
-            |name: &str| open.iter().any(|finding| finding.observed.observed_by.contains(&sanitize(name)));
+            |name: &str| open.iter().any(|finding| finding.observed.observed_by.contains(&NodeId::new(name)));
         let voters = self.vote.as_ref().map(|vote| display_names(model, vote.voters(false))).unwrap_or_default();
         for name in names {
             let has_failed = if voters.is_empty() { has_logged_error(name) } else { voters.contains(&name) };
@@ -407,7 +407,7 @@ impl<'a> Trace<'a> {
             .chain(&self.succeeding)
             .map(String::as_str)
             .chain(copies)
-            .any(|node| finding.involves(&sanitize(node)))
+            .any(|node| finding.involves(&NodeId::new(node)))
     }
 }
 
@@ -420,6 +420,10 @@ fn is_named_in_errors(difference: &Difference, errors: &[(Option<u32>, String)])
 fn count_shared_words(name: &str, texts: &[String]) -> usize {
     let words = name.split('_').filter(|word| word.len() > 3);
     words.filter(|word| texts.iter().any(|text| text.contains(word.trim_end_matches('s')))).count()
+}
+
+fn to_ids<S: AsRef<str>>(names: &[S]) -> Vec<NodeId> {
+    names.iter().map(|name| NodeId::new(name.as_ref())).collect()
 }
 
 fn to_strings(names: &[&str]) -> Vec<String> {

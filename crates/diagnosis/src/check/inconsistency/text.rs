@@ -16,7 +16,7 @@ use galera_rca_rules::tables::{SettingEffect, settings};
 use galera_rca_text::printable::sanitize;
 use galera_rca_text::prose::format_name_list;
 
-use super::{Proof, SETTING_CHECK, Sources, Trace, is_follow_up};
+use super::{Proof, SETTING_CHECK, Sources, Trace, is_follow_up, to_ids};
 use crate::check::compare::CatalogDifferences;
 use crate::check::setting_differences::Difference;
 use crate::check::{self, CheckFinding};
@@ -173,7 +173,7 @@ fn new_event(kind: EventKind, nodes: &[&str], description: &str, input: String, 
         kind,
         at: None,
         until: None,
-        nodes: nodes.iter().copied().map(sanitize).collect(),
+        nodes: to_ids(nodes),
         seqno: None,
         lost_seqnos: None,
         count: 1,
@@ -363,7 +363,7 @@ fn data_statement(trace: &Trace<'_>) -> Option<DataStatement> {
     } else {
         return None;
     };
-    let nodes = nodes.into_iter().map(sanitize).collect();
+    let nodes = to_ids(&nodes);
     Some(DataStatement {
         answer,
         scope: Default::default(),
@@ -385,14 +385,12 @@ fn may_have_wrong_rows(trace: &Trace<'_>) -> bool {
 
 /// Tells the planner which nodes have every change, and which must be rebuilt although they are members.
 fn difference(trace: &Trace<'_>) -> DataDifference {
-    let escape = |names: &[&str]| Vec::from_iter(names.iter().copied().map(sanitize));
-    let escape_owned = |names: &[String]| Vec::from_iter(names.iter().map(|name| sanitize(name)));
     let (complete, lacking) = match &trace.change {
         Some(LocalChange { kind: LocalChangeKind::Imported { .. }, affected_now, .. }) => {
-            (escape(affected_now), Vec::new())
+            (to_ids(affected_now), Vec::new())
         }
-        Some(change) => (escape(&change.unaffected_now), escape(&change.affected_now)),
-        None if trace.has_skipped_rows => (escape_owned(&trace.succeeding), escape_owned(&trace.failing)),
+        Some(change) => (to_ids(&change.unaffected_now), to_ids(&change.affected_now)),
+        None if trace.has_skipped_rows => (to_ids(&trace.succeeding), to_ids(&trace.failing)),
         None => Default::default(),
     };
     let filtered = trace.causes.iter().find_map(|cause| cause.excluded_databases().first().copied());
@@ -403,7 +401,7 @@ fn difference(trace: &Trace<'_>) -> DataDifference {
         complete,
         outdated: if may_have_wrong_rows(trace) && trace.is_failure() { lacking } else { Vec::new() },
         incomplete: Vec::new(),
-        with_local_rows: local_rows(trace).map(|(nodes, _)| escape(&nodes)).unwrap_or_default(),
+        with_local_rows: local_rows(trace).map(|(nodes, _)| to_ids(&nodes)).unwrap_or_default(),
         rows_to_compare: filtered.or(table).map(sanitize),
     }
 }

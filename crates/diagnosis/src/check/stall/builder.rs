@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use chrono::{NaiveDateTime, TimeDelta};
 use galera_rca_document::history::{LogPosition, QuotedLine};
-use galera_rca_document::node_names::NodeNames;
+use galera_rca_document::node_id::{NodeId, NodeList};
 use galera_rca_document::node_status::NodeStatus;
 use galera_rca_document::printable::printable;
 use galera_rca_document::stall::{BlockingConnection, StallDetails};
@@ -40,8 +40,8 @@ const MAX_OTHER_SUSPECTS: usize = 3;
 pub(crate) struct StallDiagnosisBuilder<'a> {
     matched: &'a StallMatch<'a>,
     evaluator: &'a StallEvaluator<'a>,
-    /// The platform of each node by its name, if any node is a container or pod.
-    containers: &'a BTreeMap<String, Platform>,
+    /// The platform of each node, if any node is a container or pod.
+    containers: &'a BTreeMap<NodeId, Platform>,
     /// The first of the matched nodes.
     node: &'a NodeSample,
     /// The nodes whose commits are held up, including `node`. Empty if the rule affects only some clients.
@@ -56,7 +56,7 @@ impl<'a> StallDiagnosisBuilder<'a> {
     pub(crate) fn new(
         matched: &'a StallMatch<'a>,
         evaluator: &'a StallEvaluator<'a>,
-        containers: &'a BTreeMap<String, Platform>,
+        containers: &'a BTreeMap<NodeId, Platform>,
         blamed_nodes: &BTreeSet<&str>,
     ) -> Option<Self> {
         let node = *matched.nodes.first()?;
@@ -82,7 +82,7 @@ impl<'a> StallDiagnosisBuilder<'a> {
         let (began, now) = (self.start_time(), self.node.sampled_at());
         let confidence =
             if self.is_aimed_at_suspect() { rule.confidence.min(MAX_SUSPECT_CONFIDENCE) } else { rule.confidence };
-        let observed_by = Vec::from_iter(self.matched.nodes.iter().map(|node| escape(&node.name)));
+        let observed_by = Vec::from_iter(self.matched.nodes.iter().map(|node| NodeId::new(&node.name)));
         let observed = ObservedFault {
             confidence,
             node: self.matched.blames_nodes().then(|| observed_by.iter().collect()),
@@ -111,13 +111,13 @@ impl<'a> StallDiagnosisBuilder<'a> {
         };
         let lines = Vec::from_iter(self.citations().iter().map(to_evidence));
         for status in statuses.iter_mut().filter(|status| status.state.is_available()) {
-            let is_victim = self.victims.iter().any(|victim| escape(victim) == status.node);
-            if !is_victim && self.matched.nodes.iter().all(|node| escape(&node.name) != status.node) {
+            let is_victim = self.victims.iter().any(|victim| NodeId::new(victim) == status.node);
+            if !is_victim && self.matched.nodes.iter().all(|node| NodeId::new(&node.name) != status.node) {
                 continue;
             }
             let line = lines.iter().find(|line| line.node == status.node).or(lines.first());
             status.proof = line.map(|line| QuotedLine {
-                node: line.node.clone(),
+                node: line.node.to_string(),
                 place: LogPosition { input: line.input.clone(), line: line.line, time: None, at: None },
                 text: line.text.clone(),
             });
@@ -140,13 +140,13 @@ impl FindingText for StallDiagnosisBuilder<'_> {
         let adapted = if rule.command.is_empty() {
             String::new()
         } else {
-            values.platform_of(&self.node.name).adapt(&rule.command).run
+            values.platform_of(&NodeId::new(&self.node.name)).adapt(&rule.command).run
         };
         let command = fill::fill_command(&adapted, &lookup);
 
         let mut result = build_diagnosis(&template(rule, &rule.known_tags()), observed, &values);
         let nodes = result.node.iter().filter(|_| result.node_known).collect();
-        let observers = result.observed_by.iter().map(String::as_str).collect();
+        let observers = result.observed_by.iter().collect();
         let subject = DiagnosisNodes { nodes, observers, also_on: Vec::new() };
         let render = |text: &str| values.render_text(text);
         result.title = subject.title(&rule.title, render);
@@ -258,7 +258,7 @@ impl<'a> StallDiagnosisBuilder<'a> {
 
     /// Returns a finding that only carries the values of the placeholders in the rule text.
     fn placeholder_values(&self, lines: &[StallCitation], connection: Option<&BlockingConnection>) -> CheckFinding {
-        let names: NodeNames = self.matched.nodes.iter().map(|node| node.name.as_str()).collect();
+        let names: NodeList = self.matched.nodes.iter().map(|node| NodeId::new(&node.name)).collect();
         let BlockingConnection { id, user, statement, .. } = connection.cloned().unwrap_or_default();
         let measured = |kind| node_metric(kind, self.node, self.evaluator.nodes).map(|value| value.text);
         let worked_on =
@@ -362,7 +362,7 @@ fn to_evidence(line: &StallCitation) -> Evidence {
     Evidence {
         input: escape(&line.position.input),
         line: line.position.line,
-        node: escape(&line.node),
+        node: NodeId::new(&line.node),
         time: None,
         text: escape(&line.text),
         role: EvidenceRole::Decisive,

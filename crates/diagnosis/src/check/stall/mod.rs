@@ -23,6 +23,7 @@ use sample::NodeSample;
 
 use crate::check::node_files::NodeFiles;
 use crate::finding::Finding;
+use galera_rca_text::node_id::NodeId;
 use galera_rca_text::prose::format_name_list;
 
 /// The stall rules that hold on the sampled nodes.
@@ -32,13 +33,13 @@ pub(crate) struct StallAnalysis<'a> {
     matches: Vec<StallMatch<'a>>,
     /// A sampled node lacks the data that would show whether its commits succeed.
     is_undecided: bool,
-    /// The platform of each node by its name, if any node is a container or pod.
-    containers: BTreeMap<String, Platform>,
+    /// The platform of each node, if any node is a container or pod.
+    containers: BTreeMap<NodeId, Platform>,
 }
 
 impl<'a> StallAnalysis<'a> {
     /// Evaluates the stall rules of `files` on the samples that were taken from them.
-    pub(crate) fn new(files: &'a NodeFiles, nodes: &'a [NodeSample], containers: BTreeMap<String, Platform>) -> Self {
+    pub(crate) fn new(files: &'a NodeFiles, nodes: &'a [NodeSample], containers: BTreeMap<NodeId, Platform>) -> Self {
         // Parsing the built-in rules takes longer than analyzing a short log, and without samples none can match.
         static NO_RULES: LazyLock<StallRuleSet> = LazyLock::new(StallRuleSet::default);
         let rules = match files.stalls.as_deref() {

@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use galera_rca_node::state_file::NIL_STATE_UUID;
 use galera_rca_node::status::StatusSnapshot;
 use galera_rca_rules::schema::CaptureType;
+use galera_rca_text::node_id::NodeId;
 use galera_rca_text::prose::format_name_list;
 
 use crate::check::CheckFinding;
@@ -131,7 +132,7 @@ fn check_ist_possible(stopped: &NodePosition, members: &[&StatusSnapshot]) -> Op
     let oldest = donors.iter().filter_map(oldest_cached).min()?;
     (stopped.seqno + 1 < oldest).then(|| {
         let finding = joint_finding("status-ist-impossible", &donors, "wsrep_local_cached_downto");
-        CheckFinding { node: stopped.node.as_str().into(), ..finding }
+        CheckFinding { node: NodeId::new(&stopped.node).into(), ..finding }
             .with_value("seqno", stopped.seqno, CaptureType::Seqno)
             .with_value("oldest", oldest, CaptureType::Seqno)
     })

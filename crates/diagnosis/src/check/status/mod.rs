@@ -13,6 +13,7 @@ use std::collections::BTreeMap;
 pub(crate) use cluster::NodePosition;
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_node::status::StatusSnapshot;
+use galera_rca_text::node_id::NodeId;
 
 use super::CheckFinding;
 
@@ -67,7 +68,7 @@ pub(crate) fn qualify_standalone(
     nodes: &[super::NodeConfig],
     model: &ClusterModel<'_>,
 ) -> bool {
-    let node = nodes.iter().find(|node| node.is_collected() && finding.node.contains(&node.name));
+    let node = nodes.iter().find(|node| node.is_collected() && finding.node.contains(&NodeId::new(&node.name)));
     let Some(node) = node.filter(|_| finding.check_id == "status-replication-off") else { return true };
     finding.check_id = "status-options-not-loaded";
     let live = model.nodes().find(|known| known.name == node.name).map(|known| &known.live);

@@ -19,6 +19,7 @@ use galera_rca_model::state::OperationalState;
 use galera_rca_model::thresholds::{CLOCK_SKEW, EvsTimeouts, SAME_EVENT_WINDOW};
 use galera_rca_rules::schema::Severity;
 use galera_rca_rules::tag::Tag;
+use galera_rca_text::node_id::NodeId;
 use galera_rca_text::printable::sanitize;
 
 use super::{prevention, sentences};
@@ -78,8 +79,8 @@ fn outage_events<'a>(
 ) -> Vec<ChainEvent<'a>> {
     let mut events = Vec::new();
     for node in model.nodes_of(incident.cluster) {
-        let name = sanitize(node.name);
-        let own = incident.outages.iter().filter(|outage| outage.node == name);
+        let id = node.id();
+        let own = incident.outages.iter().filter(|outage| outage.node == id);
         for outage in own.filter_map(|outage| node.outages.get(outage.index)) {
             events.extend(known.of_outage(node, outage));
         }
@@ -106,7 +107,7 @@ fn find_incident(incidents: &[Incident], cluster: ClusterId, event: &ChainEvent<
 
     let has_node_out = |incident: &Incident| {
         incident.outages.iter().any(|outage| {
-            let is_own = event.nodes.iter().any(|node| sanitize(node) == outage.node);
+            let is_own = event.nodes.iter().any(|node| NodeId::new(node) == outage.node);
             is_own && has_begun(outage.from) && (outage.to.is_none() || has_not_ended(outage.to))
         })
     };
@@ -263,9 +264,12 @@ fn find_explanation<'a>(event: &ChainEvent<'_>, diagnoses: &[&'a Diagnosis]) -> 
 
 /// Returns whether a diagnosis is about a node of the event, and about the kind of thing that happened to it.
 fn may_explain(diagnosis: &Diagnosis, event: &ChainEvent<'_>) -> bool {
-    let is_at_fault = |name: &str| diagnosis.node.contains(&sanitize(name));
+    let is_at_fault = |name: &str| diagnosis.node.contains(&NodeId::new(name));
     let is_about_node = event.nodes.iter().any(|name| is_at_fault(name));
-    let is_involved = |name: &&str| diagnosis.observed_by.iter().chain(&diagnosis.peers).any(|known| known == name);
+    let is_involved = |name: &&str| {
+        let id = NodeId::new(name);
+        diagnosis.observed_by.contains(&id) || diagnosis.peers.contains(&id)
+    };
     let has_tag = |tag| diagnosis.tags.contains(&tag);
     let is_about_component = has_tag(Tag::Membership) || has_tag(Tag::Bootstrap);
     let is_error = diagnosis.severity >= Severity::Error;
@@ -436,7 +440,7 @@ fn write(model: &ClusterModel<'_>, link: &Link<'_>) -> KeyEvent {
         kind: sentences::kind_of(&event.change),
         at: event.line.at.map(Into::into),
         until: event.until.map(Into::into),
-        nodes: event.nodes.iter().copied().map(sanitize).collect(),
+        nodes: event.nodes.iter().copied().map(NodeId::new).collect(),
         seqno: event.seqno,
         lost_seqnos: lost_seqnos(&event.change),
         count: *count,
@@ -493,8 +497,7 @@ fn has_only_met_fault(model: &ClusterModel<'_>, event: &ChainEvent<'_>, fault: &
     let process =
         model.node_of_log(event.line.log).and_then(|node| model.process_of(node.interval_at(event.line.at?)?));
     let logged = || model.nodes().filter(|node| node.log.is_some());
-    let is_other_node =
-        |name: &str| logged().any(|node| sanitize(node.name) == name && !event.nodes.contains(&node.name));
+    let is_other_node = |id: &NodeId| logged().any(|node| node.id() == *id && !event.nodes.contains(&node.name));
     process.is_some_and(|own| own.availability.awaits_first_primary && own.availability.has_non_primary_view)
         && fault.nodes().all(is_other_node)
         && logged().all(|node| {
@@ -535,7 +538,7 @@ fn fault_event(diagnosis: &Diagnosis, incident: &Incident) -> Option<KeyEvent> {
         kind: EventKind::Fault,
         at: at.map(Into::into),
         until: None,
-        nodes: diagnosis.nodes().map(str::to_owned).collect(),
+        nodes: diagnosis.nodes().cloned().collect(),
         seqno: None,
         lost_seqnos: None,
         count: 1,

@@ -25,7 +25,7 @@ use galera_rca_rules::tag::Tag;
 use super::effect::ClusterEffects;
 use crate::group::faults::Fault;
 use crate::inputs::Detail;
-use galera_rca_text::printable::sanitize;
+use galera_rca_text::node_id::NodeId;
 use galera_rca_text::prose::format_name_list;
 
 /// An incident of the model that reports list.
@@ -116,7 +116,7 @@ pub(super) fn incident_of(fault: &Fault<'_>, listed: &[ListedIncident<'_>]) -> O
 /// Makes the outages of each incident those that count as downtime: a first start is none, and a death counts from the
 /// last sign of life. The chains and the answers about the data need the outages of the model, and must be complete.
 pub(super) fn keep_downtime(model: &ClusterModel<'_>, incidents: &mut [Incident]) {
-    let nodes = BTreeMap::from_iter(model.nodes().map(|node| ((node.cluster, sanitize(node.name)), node)));
+    let nodes = BTreeMap::from_iter(model.nodes().map(|node| ((node.cluster, node.id()), node)));
 
     for incident in incidents {
         incident.outages.retain_mut(|written| {
@@ -125,7 +125,7 @@ pub(super) fn keep_downtime(model: &ClusterModel<'_>, incidents: &mut [Incident]
             written.from = model.earliest_start(node, outage).map(Into::into);
             !node.is_first_start(outage)
         });
-        incident.nodes.retain(|name| incident.outages.iter().any(|outage| outage.node == *name));
+        incident.nodes.retain(|node| incident.outages.iter().any(|outage| outage.node == *node));
     }
 }
 
@@ -250,8 +250,8 @@ impl ListedIncident<'_> {
         let root = diagnoses.iter().find(|diagnosis| diagnosis.severity >= Severity::Error).or(diagnoses.first());
 
         let outages = Vec::from_iter(self.outages.iter().map(|(node, outage)| write_outage(node, outage)));
-        let nodes: BTreeSet<&str> = outages.iter().map(|outage| outage.node.as_str()).collect();
-        let nodes = Vec::from_iter(nodes);
+        let nodes: BTreeSet<&NodeId> = outages.iter().map(|outage| &outage.node).collect();
+        let nodes = Vec::from_iter(nodes.into_iter().cloned());
 
         let logged = diagnoses.iter().filter(|diagnosis| diagnosis.source == Source::Log);
         let symptoms = Vec::from_iter(logged.flat_map(|diagnosis| &diagnosis.explains));
@@ -270,7 +270,7 @@ impl ListedIncident<'_> {
             root: root.map(|root| root.rank),
             title: root.map_or_else(|| self.title_without_cause(&nodes), |root| root.title.clone()),
             diagnoses: diagnoses.iter().map(|diagnosis| diagnosis.rank).collect(),
-            nodes: nodes.into_iter().map(str::to_owned).collect(),
+            nodes,
             is_split_unproven: false,
             cluster_outages: cluster_outages.iter().filter(|outage| self.has_cluster_outage(outage)).copied().collect(),
             blocked_commits: Vec::new(),
@@ -293,7 +293,7 @@ impl ListedIncident<'_> {
         self.cluster == ClusterId::MAIN && self.outages.iter().any(|(_, outage)| outage.start.at == start)
     }
 
-    fn title_without_cause(&self, nodes: &[&str]) -> String {
+    fn title_without_cause(&self, nodes: &[NodeId]) -> String {
         let names = format_name_list(nodes);
         match self.kind() {
             IncidentKind::Planned if self.is_open => format!("Planned shutdown of {names}"),
@@ -307,7 +307,7 @@ impl ListedIncident<'_> {
 /// Writes an outage of `node`, with its index among the outages of that node.
 fn write_outage(node: &NodeHistory<'_>, outage: &Outage) -> NodeOutage {
     NodeOutage {
-        node: sanitize(node.name),
+        node: node.id(),
         from: outage.start.at.map(Into::into),
         to: outage.end.and_then(|end| end.at).map(Into::into),
         index: node.outages.iter().position(|other| std::ptr::eq(other, outage)).unwrap_or_default(),
@@ -351,7 +351,7 @@ pub(super) fn blocked_commits(
     for diagnosis in incident.diagnoses.iter().filter_map(|rank| diagnoses.get(rank - 1)) {
         let is_blocking = table.rule_by_id(&diagnosis.rule).is_some_and(|compiled| compiled.rule.blocks_commits);
         let Some((from, last)) = diagnosis.latest.filter(|_| is_blocking) else { continue };
-        let mut nodes = diagnosis.nodes().filter_map(|name| model.node(incident.cluster, name));
+        let mut nodes = diagnosis.nodes().filter_map(|id| model.node(incident.cluster, id.name()));
         let Some(node) = nodes.find(|node| node.interval_at(from).is_some_and(|known| known.state.is_available()))
         else {
             continue;

@@ -13,7 +13,7 @@ use galera_rca_model::ids::ClusterId;
 use galera_rca_rules::table::RuleTable;
 
 use crate::inputs::ReadSummary;
-use crate::write::history::node_name;
+use galera_rca_text::node_id::NodeId;
 use galera_rca_text::printable::sanitize;
 use galera_rca_text::prose::format_name_list;
 
@@ -89,12 +89,12 @@ fn node_availability(node: &NodeHistory<'_>, incidents: &[&Incident], period: Pe
         return None;
     }
 
-    let name = sanitize(node.name);
-    let outages = incidents.iter().flat_map(|incident| &incident.outages).filter(|outage| outage.node == name);
+    let id = node.id();
+    let outages = incidents.iter().flat_map(|incident| &incident.outages).filter(|outage| outage.node == id);
     let downtimes = Vec::from_iter(outages.filter_map(|outage| Some(downtime(outage.from?, outage.to))));
 
     let availability = availability(period, first_service(node), &downtimes)?;
-    Some(NodeAvailability { node: name, availability })
+    Some(NodeAvailability { node: id, availability })
 }
 
 fn downtime(from: ReportTimestamp, to: Option<ReportTimestamp>) -> Downtime {
@@ -186,26 +186,26 @@ fn describe_gaps(model: &ClusterModel<'_>, forgotten_until: Option<NaiveDateTime
     for coverage in model.coverage() {
         let log = &model.logs()[coverage.log];
         if log.cluster == ClusterId::MAIN {
-            gaps.extend(describe_gaps_in_log(&node_name(log), coverage));
+            gaps.extend(describe_gaps_in_log(&log.node_id(), coverage));
         }
     }
     gaps
 }
 
-/// Returns a sentence for each part that is missing from the log of the node `name`.
-fn describe_gaps_in_log(name: &str, coverage: &Coverage) -> Vec<String> {
+/// Returns a sentence for each part that is missing from the log of `node`.
+fn describe_gaps_in_log(node: &NodeId, coverage: &Coverage) -> Vec<String> {
     let mut gaps = Vec::new();
     if let Some(start) = coverage.late_start {
-        gaps.push(format!("The log of {name} begins at {}, when its server was already running.", format_time(start)));
+        gaps.push(format!("The log of {node} begins at {}, when its server was already running.", format_time(start)));
     }
     if let Some(end) = coverage.early_end {
-        gaps.push(format!("The log of {name} ends at {}, earlier than the others.", format_time(end)));
+        gaps.push(format!("The log of {node} ends at {}, earlier than the others.", format_time(end)));
     }
     if !coverage.missing_rotations.is_empty() {
-        gaps.push(format!("A rotated file is missing from the log of {name}."));
+        gaps.push(format!("A rotated file is missing from the log of {node}."));
     }
     if coverage.suppressed_lines > 0 {
-        gaps.push(format!("journald dropped {} lines from the log of {name}.", coverage.suppressed_lines));
+        gaps.push(format!("journald dropped {} lines from the log of {node}.", coverage.suppressed_lines));
     }
     gaps
 }

@@ -46,7 +46,7 @@ pub(super) fn find(failure: &Failure<'_>) -> Vec<Lead> {
         let statement = format!("Since {} last started well{time}: {}.", node.name, changes.join("; "));
         leads.push(new_lead(
             LeadKind::Change,
-            node.name,
+            node.id(),
             &statement,
             Some((&place.input, place.line, "the last good start")),
         ));

@@ -11,7 +11,6 @@ use galera_rca_readiness::NodeConfig;
 use galera_rca_readiness::joining::has_lost_its_data;
 use galera_rca_rules::schema::{CaptureType, RemedyKind, Risk};
 use galera_rca_text::fill::bind;
-use galera_rca_text::printable::sanitize;
 
 use super::{Failure, new_lead};
 use crate::write::history::log_position;
@@ -34,7 +33,7 @@ pub(super) fn find(failure: &Failure<'_>) -> (Vec<Lead>, Vec<RemedyStep>) {
             let statement =
                 format!("The data directory of {} is empty, although its log shows it with data.", node.name);
             let source = (listing.line.file.as_str(), listing.line.line, listing.line.text.as_str());
-            leads.push(new_lead(LeadKind::Contradiction, node.name, &statement, Some(source)));
+            leads.push(new_lead(LeadKind::Contradiction, node.id(), &statement, Some(source)));
         }
     }
     (leads, checks)
@@ -73,7 +72,7 @@ fn log_that_has_stopped(model: &ClusterModel<'_>, node: &NodeHistory<'_>) -> Opt
         node.name,
         peer.name()
     );
-    Some(new_lead(LeadKind::Contradiction, node.name, &statement, Some((&place.input, place.line, "a later view"))))
+    Some(new_lead(LeadKind::Contradiction, node.id(), &statement, Some((&place.input, place.line, "a later view"))))
 }
 
 /// Returns a read-only step on `node`, whose `command` has the placeholder `{path}`.
@@ -81,5 +80,5 @@ pub(super) fn inspection(node: &NodeHistory<'_>, text: &str, command: &str, path
     let run = vec![command.to_owned()];
     let values = bind(&run, &|_| Some((path.to_owned(), CaptureType::Path)));
     let step = RemedyStep::new(RemedyKind::Investigate, Risk::None, text.to_owned());
-    RemedyStep { nodes: vec![sanitize(node.name)], role: NodeRole::Faulty, run, values, ..step }
+    RemedyStep { nodes: vec![node.id()], role: NodeRole::Faulty, run, values, ..step }
 }

@@ -152,7 +152,7 @@ fn to_lead(failure: &Failure<'_>, source: &str, items: &[String]) -> Option<Lead
     let further = items.len().saturating_sub(MAX_ITEMS);
     let further = if further > 0 { format!("; and {further} more") } else { String::new() };
     let statement = format!("The {source} differ: {}{further}.", items[..items.len().min(MAX_ITEMS)].join("; "));
-    Some(new_lead(LeadKind::Difference, node.name, &statement, None))
+    Some(new_lead(LeadKind::Difference, node.id(), &statement, None))
 }
 
 /// Returns the provider options that the last start has logged, without the last one, which the server may have truncated.
@@ -186,9 +186,9 @@ fn changed_defaults(failure: &Failure<'_>) -> Option<Lead> {
     let mut options = provider_options(failure, node)?;
     options.retain(|key, _| prefixes.iter().any(|prefix| key.starts_with(prefix)));
     let items = Vec::from_iter(options.iter().take(MAX_ITEMS).map(|(key, value)| format!("{key}={value}")));
-    let items = format_name_list(&Vec::from_iter(items.iter().map(String::as_str)));
+    let items = format_name_list(&items);
     let statement = format!("These provider options of {} differ from their defaults: {items}.", node.name);
-    (!options.is_empty()).then(|| new_lead(LeadKind::Difference, node.name, &statement, None))
+    (!options.is_empty()).then(|| new_lead(LeadKind::Difference, node.id(), &statement, None))
 }
 
 fn server_settings(failure: &Failure<'_>) -> Vec<(String, String)> {

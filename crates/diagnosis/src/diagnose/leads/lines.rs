@@ -13,7 +13,7 @@ use galera_rca_model::state::OperationalState;
 use galera_rca_model::thresholds::SAME_EVENT_WINDOW;
 use galera_rca_model::unusual::{LineClass, UnusualLine, UnusualLines};
 use galera_rca_rules::tag::Tag;
-use galera_rca_text::printable::sanitize;
+use galera_rca_text::node_id::NodeId;
 
 use super::{Failure, MAX_LEADS, new_lead};
 use crate::write::history::log_position;
@@ -89,7 +89,7 @@ pub(super) fn of_unknown_errors(document: &Document) -> Vec<Lead> {
     errors.sort_by_key(|error| std::cmp::Reverse(error.time));
     let to_lead = |error: &UnexplainedSummary| {
         let source = (error.input.as_str(), error.line, &*without_password(&error.text));
-        new_lead(LeadKind::UnusualLine, &error.node, "", Some(source))
+        new_lead(LeadKind::UnusualLine, NodeId::new(&error.node), "", Some(source))
     };
     errors.into_iter().take(MAX_LEADS).map(to_lead).collect()
 }
@@ -104,13 +104,13 @@ pub(super) fn doubt_failures_beside_unknown_errors(
     let mut nodes_with_unknown_error = Vec::new();
     for node in model.nodes().filter(|node| !node.is_serving()) {
         if has_unexplained_error(document, model, node, unusual) {
-            nodes_with_unknown_error.push(sanitize(node.name));
+            nodes_with_unknown_error.push(node.id());
         }
     }
 
     let is_outage = |found: &Diagnosis| found.effect.is_some_and(|effect| effect != Effect::DataAtRisk);
     for diagnosis in document.diagnoses.iter_mut().filter(|found| is_outage(found) && found.source == Source::Log) {
-        let is_affected = |node: &String| diagnosis.node.contains(node) || diagnosis.peers.contains(node);
+        let is_affected = |node: &NodeId| diagnosis.node.contains(node) || diagnosis.peers.contains(node);
         let is_sure =
             diagnosis.confidence_level == ConfidenceLevel::High && !diagnosis.tags.contains(&Tag::ServerDeath);
 
@@ -137,9 +137,9 @@ fn has_unexplained_error(
     let has_crashed = log.last_process().is_some_and(|last| last.crash.is_some());
 
     // That a server has died does not explain the errors in its own log.
-    let name = sanitize(node.name);
+    let id = node.id();
     let mut failures =
-        document.diagnoses.iter().filter(|diagnosis| diagnosis.effect.is_some() && diagnosis.node.contains(&name));
+        document.diagnoses.iter().filter(|diagnosis| diagnosis.effect.is_some() && diagnosis.node.contains(&id));
     let is_only_dead = failures.all(|diagnosis| diagnosis.tags.contains(&Tag::ServerDeath));
 
     first_error.is_some_and(|line| line.class == LineClass::Unknown || is_only_dead) || (is_only_dead && has_crashed)
@@ -147,8 +147,8 @@ fn has_unexplained_error(
 
 /// Returns the cluster time from which lines can belong to the failure of a node, or `None` if all lines can.
 fn start_of_failure(model: &ClusterModel<'_>, node: &NodeHistory<'_>, document: &Document) -> Option<NaiveDateTime> {
-    let name = sanitize(node.name);
-    let own = document.diagnoses.iter().filter(|found| found.effect.is_some() && found.node.contains(&name));
+    let id = node.id();
+    let own = document.diagnoses.iter().filter(|found| found.effect.is_some() && found.node.contains(&id));
     let first_line = own.filter_map(|found| Some(found.latest?.0)).min();
     let began = node.open_outage().map_or(first_line, |outage| outage.start.at).map(|at| at - SAME_EVENT_WINDOW);
 
@@ -165,7 +165,7 @@ fn start_of_failure(model: &ClusterModel<'_>, node: &NodeHistory<'_>, document: 
 fn to_lead(log: &Log, found: &UnusualLine) -> Lead {
     let place = log_position(log, found.line.position);
     let text = without_password(&String::from_utf8_lossy(&found.line.text));
-    let mut lead = new_lead(LeadKind::UnusualLine, log.name(), "", Some((&place.input, place.line, &text)));
+    let mut lead = new_lead(LeadKind::UnusualLine, log.node_id(), "", Some((&place.input, place.line, &text)));
     lead.source.iter_mut().for_each(|source| source.time = place.time);
     lead
 }

@@ -23,6 +23,7 @@ use galera_rca_readiness::NodeConfig;
 use galera_rca_rules::schema::{RemedyKind, Risk, Role};
 use galera_rca_rules::table::RuleTable;
 use galera_rca_rules::tag::Tag;
+use galera_rca_text::node_id::NodeId;
 use galera_rca_text::printable::sanitize;
 use galera_rca_text::prose::format_name_list;
 
@@ -134,8 +135,8 @@ fn describe_missing_cause(document: &Document, failure: &Failure<'_>) -> String 
         Some(first) if first.role == Some(Role::Cause) => "; an unrecognized error may be the cause".to_owned(),
         Some(_) => "; the cause is not known".to_owned(),
         None => {
-            let names = Vec::from_iter(failure.nodes.iter().map(|node| sanitize(node.name)));
-            format!("; no cause is known for {}", format_name_list(&Vec::from_iter(names.iter().map(String::as_str))))
+            let nodes = Vec::from_iter(failure.nodes.iter().map(|node| node.id()));
+            format!("; no cause is known for {}", format_name_list(&nodes))
         }
     }
 }
@@ -150,8 +151,8 @@ fn step_to_examine(leads: &[Lead]) -> RemedyStep {
 
 /// Returns whether a diagnosis reports a failure without its reason. A death, a bootstrap or a clean shutdown is a reason.
 fn is_unproven(document: &Document, diagnosis: &Diagnosis) -> bool {
-    let has_reason = |name: &str| {
-        let state = document.now.iter().find(|status| status.node == name).map(|status| status.state);
+    let has_reason = |node: &NodeId| {
+        let state = document.now.iter().find(|status| status.node == *node).map(|status| status.state);
         matches!(state, Some(OperationalState::Stopped | OperationalState::Killed | OperationalState::Down))
     };
     let reports_only_state = matches!(diagnosis.source, Source::Model | Source::Status)
@@ -181,7 +182,7 @@ fn find_failure<'a>(
 
     let is_transfer = nodes.iter().any(|node| model.is_refused_a_donor(node) || model.has_requested_transfer(node));
     let is_partner = |node: &&NodeHistory<'_>| {
-        let is_mentioned = unproven.iter().any(|diagnosis| mentions(diagnosis, &sanitize(node.name)));
+        let is_mentioned = unproven.iter().any(|diagnosis| mentions(diagnosis, &node.id()));
         let may_be_donor = is_transfer && model.service_of(node).serves >= Answer::Probably;
         nodes.iter().all(|failed| failed.name != node.name) && (is_mentioned || may_be_donor)
     };
@@ -207,13 +208,13 @@ fn nodes_without_cause<'a>(
 
     let mut nodes = Vec::new();
     for node in model.nodes() {
-        let name = sanitize(node.name);
-        let is_explained = proven.iter().any(|diagnosis| is_cause(diagnosis) && mentions(diagnosis, &name));
+        let id = node.id();
+        let is_explained = proven.iter().any(|diagnosis| is_cause(diagnosis) && mentions(diagnosis, &id));
         if is_explained || node.present_state() == Some(OperationalState::Stopped) {
             continue;
         }
 
-        let is_reported = unproven.iter().any(|diagnosis| diagnosis.node.contains(&name));
+        let is_reported = unproven.iter().any(|diagnosis| diagnosis.node.contains(&id));
         let lacks_donor = model.is_refused_a_donor(node) && model.nodes().any(NodeHistory::is_serving);
         if (is_reported && (is_headline_unproven || !has_cause)) || (lacks_donor && !has_cause) {
             nodes.push(node);
@@ -222,10 +223,9 @@ fn nodes_without_cause<'a>(
     nodes
 }
 
-/// Returns whether the node with the escaped `name` is at fault in a diagnosis, has observed it, or is one of its
-/// peers.
-fn mentions(diagnosis: &Diagnosis, name: &str) -> bool {
-    diagnosis.node.contains(name) || diagnosis.observed_by.iter().chain(&diagnosis.peers).any(|node| node == name)
+/// Returns whether `node` is at fault in a diagnosis, has observed it, or is one of its peers.
+fn mentions(diagnosis: &Diagnosis, node: &NodeId) -> bool {
+    diagnosis.node.contains(node) || diagnosis.observed_by.contains(node) || diagnosis.peers.contains(node)
 }
 
 /// Returns the failure of the headline, if its rule only names the usual cause of a message, and the collected files do not
@@ -246,24 +246,23 @@ fn find_failure_with_likely_cause<'a>(
         return None;
     }
 
-    let is_collected =
-        |node: &&NodeHistory<'_>| first.node.contains(&sanitize(node.name)) && node.live.collection.is_some();
+    let is_collected = |node: &&NodeHistory<'_>| first.node.contains(&node.id()) && node.live.collection.is_some();
     let nodes = Vec::from_iter(model.nodes().filter(is_collected));
     let failure = Failure { model, evidence, nodes, partners: Vec::new(), is_transfer: false, has_likely_cause: true };
     Some(failure).filter(|failure| !failure.nodes.is_empty())
 }
 
 /// Creates a lead from unescaped text. `source` is the input, the number and the text of the line that shows it.
-fn new_lead(kind: LeadKind, node: &str, statement: &str, source: Option<(&str, u64, &str)>) -> Lead {
+fn new_lead(kind: LeadKind, node: NodeId, statement: &str, source: Option<(&str, u64, &str)>) -> Lead {
     let source = source.map(|(input, line, text)| Evidence {
         input: sanitize(input),
         line,
-        node: sanitize(node),
+        node: node.clone(),
         time: None,
         text: sanitize(text),
         role: EvidenceRole::Supports,
         note: String::new(),
         deciding: String::new(),
     });
-    Lead { kind, nodes: vec![sanitize(node)], statement: sanitize(statement), source }
+    Lead { kind, nodes: vec![node], statement: sanitize(statement), source }
 }

@@ -6,12 +6,14 @@ use galera_rca_document::incident::{EventKind, KeyEvent};
 use galera_rca_model::thresholds::{MAX_RETRY_TIME, NEXT_STEP_DELAY};
 use galera_rca_plan::{Action, OutlineItem};
 use galera_rca_rules::schema::Severity;
+use galera_rca_text::node_id::NodeId;
+use galera_rca_text::prose::format_name_list;
 use serde::{Deserialize, Serialize};
 
 use super::super::event::{
     Change, FollowEvent, Impact, IncidentEvent, IncidentNotice, IncidentStatus, Resolution, SCHEMA, event_time,
 };
-use super::super::observed::{Level, ObservedIncident, describe_nodes_out, instant, name_list};
+use super::super::observed::{Level, ObservedIncident, describe_nodes_out, instant};
 use super::TrackerInput;
 
 /// Limits the events and the causes that are remembered. It is far more than one chain holds.
@@ -28,7 +30,7 @@ pub(super) struct OpenIncident {
     updates: u64,
     worst_effect: Impact,
     /// The node, kind and time of each event of the chain that has been reported.
-    events: Vec<(String, EventKind, Option<NaiveDateTime>)>,
+    events: Vec<(NodeId, EventKind, Option<NaiveDateTime>)>,
     /// The keys of the causes that have been reported.
     causes: Vec<String>,
     /// Whether a followed node served clients at the latest update.
@@ -152,7 +154,7 @@ impl OpenIncident {
         if has_outage_ended && !observed.serving.is_empty() {
             let outage = if was_down { "" } else { "The cluster was down. " };
             let rest = if is_worse { String::new() } else { describe_effect(observed) };
-            let news = format!("{outage}Service is restored on {}. {rest}", name_list(&observed.serving));
+            let news = format!("{outage}Service is restored on {}. {rest}", format_name_list(&observed.serving));
             Some(news.trim_end().to_owned())
         } else if has_changed && !is_worse {
             let end = if before == Impact::SplitBrain { "The split brain has ended. " } else { "" };
@@ -237,7 +239,7 @@ impl OpenIncident {
     fn report_event(&mut self, event: &KeyEvent, now: NaiveDateTime) -> Option<FollowEvent> {
         // The chain counts the attempts of a restart loop under the first one, so their starts are left out too.
         let has_failed =
-            |node: &String| self.events.iter().any(|(name, kind, _)| name == node && *kind == EventKind::FailedStart);
+            |node: &NodeId| self.events.iter().any(|(id, kind, _)| id == node && *kind == EventKind::FailedStart);
         let is_retry = event.kind == EventKind::Start && event.nodes.iter().all(has_failed);
         // A fault is reported as a cause.
         if !self.record_event(event) || is_retry || event.kind == EventKind::Fault {
@@ -260,8 +262,8 @@ impl OpenIncident {
         let kind = if event.kind == EventKind::Kill { EventKind::Unreachable } else { event.kind };
         let (at, mut is_new) = (instant(event.at), false);
         for node in &event.nodes {
-            let is_known = self.events.iter().any(|(name, known, time)| {
-                name == node
+            let is_known = self.events.iter().any(|(id, known, time)| {
+                id == node
                     && *known == kind
                     && time.zip(at).is_none_or(|(old, new)| (new - old).abs() <= MAX_EVENT_SHIFT)
             });

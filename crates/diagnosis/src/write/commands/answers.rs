@@ -166,7 +166,7 @@ impl<'t, 'a> FaultLogSearch<'t, 'a> {
                 1 => "1 matching line".to_owned(),
                 many => format!("{many} matching lines"),
             };
-            format!("{count} in the {part}log of {}", sanitize(searched.log.name()))
+            format!("{count} in the {part}log of {}", searched.log.node_id())
         };
         let lines_per_log = (MAX_ANSWER_LINES / matches.len().max(1)).max(1);
         let output = matches.iter().flat_map(|(_, lines)| self.select_lines(lines, lines_per_log)).collect();
@@ -238,11 +238,8 @@ impl<'t, 'a> FaultLogSearch<'t, 'a> {
             };
             covers_start && log.end_time().is_some_and(|end| end >= to) && lines.iter().all(is_far)
         };
-        let names: Vec<&str> = matches.iter().map(|(searched, _)| searched.log.name()).collect();
-        matches
-            .iter()
-            .all(has_no_related_line)
-            .then(|| (false, format!("not logged on {}", sanitize(&format_name_list(&names)))))
+        let nodes = Vec::from_iter(matches.iter().map(|(searched, _)| searched.log.node_id()));
+        matches.iter().all(has_no_related_line).then(|| (false, format!("not logged on {}", format_name_list(&nodes))))
     }
 
     /// Rules out a version mismatch if the logs of all relevant nodes show one and the same Galera version.

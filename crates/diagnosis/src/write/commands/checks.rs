@@ -6,6 +6,7 @@
 
 use galera_rca_document::check::{CheckSpec, NodeCommand};
 use galera_rca_document::command::PendingCommand;
+use galera_rca_document::node_id::NodeId;
 use galera_rca_document::{AlternativeCause, CommandKind, DiagnosisCheck};
 use galera_rca_log::parse::version::Version;
 use galera_rca_model::ids::LogId;
@@ -67,8 +68,8 @@ pub(crate) trait Placeholders {
 pub(crate) struct CommandTarget {
     /// The target as shown to the user: node names, or a role if the names are unknown.
     pub description: String,
-    /// The node names, or an empty list if the logs do not identify the nodes.
-    pub nodes: Vec<String>,
+    /// The nodes, or an empty list if the logs do not identify them.
+    pub nodes: Vec<NodeId>,
     /// The node for which the command is written.
     pub primary: TargetNode,
     /// Further target nodes, which may need a different form of the command.
@@ -80,7 +81,7 @@ pub(crate) struct CommandTarget {
 /// A single node on which a command should run.
 #[derive(Default)]
 pub(crate) struct TargetNode {
-    pub name: String,
+    pub id: NodeId,
     /// The node's log, if it is among the inputs.
     pub log: Option<LogId>,
     pub platform: Platform,
@@ -226,7 +227,7 @@ fn build_check(definition: &schema::Verify, values: &dyn Placeholders) -> Diagno
 
     let on_node = |node: &TargetNode| {
         let source = node.command(&definition.run, values);
-        NodeCommand { on: node.name.clone(), run: fill_pending(&source).text, source }
+        NodeCommand { on: node.id.to_string(), run: fill_pending(&source).text, source }
     };
     let node_variants = target.others.iter().map(on_node).filter(|other| other.run != run.text).collect();
 

@@ -1,5 +1,6 @@
 //! Builds the remedy steps of a rule.
 
+use galera_rca_document::node_id::NodeId;
 use galera_rca_plan::fault::{RemedyStep, Start};
 use galera_rca_rules::schema::{Remedy, RemedyKind, RunOn, StepTarget};
 use galera_rca_text::fill::bind;
@@ -35,7 +36,7 @@ pub(crate) fn build_remedy(remedy: &Remedy, values: &dyn Placeholders) -> Remedy
 }
 
 /// Returns the nodes that have the roles among `targets`.
-fn target_nodes(targets: &[StepTarget], values: &dyn Placeholders) -> Vec<String> {
+fn target_nodes(targets: &[StepTarget], values: &dyn Placeholders) -> Vec<NodeId> {
     let mut nodes = Vec::new();
     for target in targets {
         let on = match target {

@@ -6,6 +6,7 @@
 
 use galera_rca_document::check::{CheckSpec, NodeCommand};
 use galera_rca_document::command::PendingCommand;
+use galera_rca_document::node_id::NodeId;
 use galera_rca_document::{Diagnosis, DiagnosisCheck, Document};
 use galera_rca_rules::command::platform::AdaptedCommand;
 use galera_rca_rules::schema::{CaptureType, RunOn};
@@ -54,7 +55,7 @@ pub(crate) fn make_commands_runnable(
 /// Writes the checks of one document.
 struct CommandWriter<'a> {
     /// The nodes whose server is not running.
-    stopped: Vec<&'a String>,
+    stopped: Vec<&'a NodeId>,
     /// The inputs that are copies of logs, which the user who supplied them can read.
     copies: Vec<&'a String>,
 }
@@ -76,7 +77,7 @@ impl CommandWriter<'_> {
             check.run = self.write(&check.spec.source, &check.spec, node);
             check.lookup_command = self.write_lookups(&check.spec, node);
             for variant in &mut check.node_variants {
-                variant.run = self.write(&variant.source, &check.spec, Some(&variant.on));
+                variant.run = self.write(&variant.source, &check.spec, Some(&NodeId::new(&variant.on)));
             }
 
             if is_mariadb_on_host {
@@ -114,14 +115,14 @@ impl CommandWriter<'_> {
     }
 
     /// Writes one form of the check `spec` for `node`.
-    fn write(&self, command: &PendingCommand, spec: &CheckSpec, node: Option<&String>) -> String {
+    fn write(&self, command: &PendingCommand, spec: &CheckSpec, node: Option<&NodeId>) -> String {
         let text = fill_with(self.template_for(&command.template, node), &command.values).text;
         let reads_copy = spec.reads_log && command.values.get("log").is_some_and(|(log, _)| self.copies.contains(&log));
         if spec.target == RunOn::Client || reads_copy { text } else { with_sudo(&text) }
     }
 
     /// Writes the commands that print the missing values of a check, joined by semicolons.
-    fn write_lookups(&self, spec: &CheckSpec, node: Option<&String>) -> String {
+    fn write_lookups(&self, spec: &CheckSpec, node: Option<&NodeId>) -> String {
         let mut commands = Vec::new();
         for (_, template) in &spec.lookups {
             commands.push(with_sudo(&fill_with(self.template_for(template, node), &CommandValues::new()).text));
@@ -129,7 +130,7 @@ impl CommandWriter<'_> {
         commands.join("; ")
     }
 
-    fn template_for<'t>(&self, template: &'t AdaptedCommand, node: Option<&String>) -> &'t str {
+    fn template_for<'t>(&self, template: &'t AdaptedCommand, node: Option<&NodeId>) -> &'t str {
         let is_stopped = node.is_some_and(|node| self.stopped.contains(&node));
         template.when_stopped.as_ref().filter(|_| is_stopped).unwrap_or(&template.run)
     }
@@ -137,7 +138,7 @@ impl CommandWriter<'_> {
 
 /// Returns the node for which a check is written. A command for every node is written for the node that logged the
 /// fault.
-fn node_to_write_for<'a>(spec: &'a CheckSpec, observed_by: &'a [String]) -> Option<&'a String> {
+fn node_to_write_for<'a>(spec: &'a CheckSpec, observed_by: &'a [NodeId]) -> Option<&'a NodeId> {
     let observer = observed_by.first().filter(|_| spec.target == RunOn::Every);
     spec.nodes.first().or(observer)
 }
@@ -183,8 +184,11 @@ fn in_copy_of_pod(command: &PendingCommand) -> Option<NodeCommand> {
 
 /// Takes the values that a check lacks from the option files of its nodes, if all of those have the same.
 fn add_configured_values(check: &mut DiagnosisCheck, configurations: &[NodeConfig]) {
-    let is_target = |node: &&NodeConfig| {
-        node.name == check.on || check.spec.nodes.contains(&node.name) || check.spec.target == RunOn::Every
+    // A check for any peer has no nodes, but it is shown with the name of the peer if there is only one.
+    let shown_on = NodeId::new(&check.on);
+    let is_target = |config: &&NodeConfig| {
+        let node = NodeId::new(&config.name);
+        node == shown_on || check.spec.nodes.contains(&node) || check.spec.target == RunOn::Every
     };
     let nodes = Vec::from_iter(configurations.iter().filter(is_target));
     let Some((first, others)) = nodes.split_first().filter(|_| nodes.len() >= check.spec.nodes.len()) else { return };

@@ -8,6 +8,7 @@ use galera_rca_model::cluster::views::ClusterView;
 
 use super::common::{confirmations, log_position, node_name, sanitize_all};
 use crate::write::quorum::sentences;
+use galera_rca_text::node_id::NodeId;
 use galera_rca_text::printable::sanitize;
 
 /// Number of most recent views that are reported.
@@ -54,7 +55,7 @@ fn describe_quorum_loss(model: &ClusterModel<'_>, loss: &quorum::QuorumLoss<'_>)
         nodes,
         of: loss.members.len(),
         remained: loss.members_with(Fate::NonPrimary(0)).count(),
-        lost: loss.lost_members().map(|member| sanitize(member.voter.name)).collect(),
+        lost: loss.lost_members().map(|member| NodeId::new(member.voter.name)).collect(),
         kind: <&str>::from(&loss.kind).to_owned(),
         weight: loss.weight_of(Fate::NonPrimary(0)),
         total_weight: loss.total_weight,

@@ -9,6 +9,7 @@ pub(crate) mod sentences;
 use std::collections::BTreeSet;
 
 use chrono::NaiveDateTime;
+use galera_rca_document::node_id::NodeId;
 use galera_rca_document::{Diagnosis, RemedyStep};
 use galera_rca_model::cluster::quorum::QuorumLoss;
 use galera_rca_model::cluster::votes::Ballot;
@@ -17,7 +18,6 @@ use galera_rca_model::cluster::{ClusterModel, Moment, NodeHistory, Span};
 use galera_rca_model::thresholds::{CLOCK_SKEW, EvsTimeouts, VOTE_TRIGGER_WINDOW};
 use galera_rca_rules::schema::{RemedyKind, Risk, Rule, Severity};
 use galera_rca_rules::tag::Tag;
-use galera_rca_text::printable::sanitize;
 use galera_rca_text::prose::format_name_list;
 
 use super::coverage::describe_lost_tail;
@@ -121,7 +121,7 @@ impl<'a> QuorumAnswers<'a> {
         // A member that had died before the last primary view has no part in the arithmetic.
         let is_death = diagnosis.node_known && diagnosis.tags.contains(&Tag::ServerDeath);
         let counts_node = |loss: &&QuorumLoss<'_>| {
-            !is_death || loss.members.iter().any(|member| diagnosis.node.contains(&sanitize(member.voter.name)))
+            !is_death || loss.members.iter().any(|member| diagnosis.node.contains(&NodeId::new(member.voter.name)))
         };
 
         self.losses_near(diagnosis, non_primary).iter().filter(is_related).rfind(counts_node)
@@ -168,7 +168,7 @@ impl<'a> QuorumAnswers<'a> {
         }
         let log = &self.model.logs()[death.span.first.log];
         let mut names = self.model.members_restarted_with(log, death.process);
-        names.retain(|name| !diagnosis.node.contains(&sanitize(name)));
+        names.retain(|name| !diagnosis.node.contains(&NodeId::new(name)));
         names.sort_unstable();
         (!names.is_empty())
             .then(|| format!("The views show that {} died too, then or later.", format_name_list(&names)))
@@ -194,7 +194,9 @@ impl<'a> QuorumAnswers<'a> {
         start <= at + CLOCK_SKEW
             && at <= end + slack
             && lines.iter().any(|lines| self.model.logs()[lines.span.first.log].cluster == loss.cluster)
-            && loss.lost_members().any(|member| member.fate.is_down() && diagnosis.node.contains(member.voter.name))
+            && loss
+                .lost_members()
+                .any(|member| member.fate.is_down() && diagnosis.node.contains(&NodeId::new(member.voter.name)))
     }
 }
 

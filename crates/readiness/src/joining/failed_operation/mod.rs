@@ -13,6 +13,7 @@ use galera_rca_log::block::file_line_number;
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::cluster::failed_operation::FailedOperation;
 use galera_rca_rules::tables::StartupOutcome;
+use galera_rca_text::node_id::NodeId;
 use galera_rca_text::prose::format_name_list;
 pub use path_fault::has_broken_option_link;
 pub use subjects::{add_error_subjects, add_start_subjects, add_unit_subjects, failed_calls_in};
@@ -52,14 +53,14 @@ pub fn add_causes_of_errors(
         let Some(operation) = operations.iter().find(|operation| operation.node == member.name()) else { continue };
         let Some(mut finding) = service.explain(operation) else { continue };
         finding.first_error = operation.began.map(|began| (cite_first_error(operation), began));
-        finding.keeps_out.extend(operation.joiner.map(str::to_owned));
+        finding.keeps_out.extend(operation.joiner.map(NodeId::new));
         finding.startup = operation.joiner.map(|_| StartupOutcome::MayNotJoin);
 
         let is_in_transfer =
             !finding.keeps_out.is_empty() || member.history.is_some_and(|node| model.has_requested_transfer(node));
+        let id = member.config.id();
         let is_better = |other: &CheckFinding| {
-            let is_on_node =
-                other.node.contains(member.name()) || other.keeps_out.iter().any(|name| name == member.name());
+            let is_on_node = other.node.contains(&id) || other.keeps_out.contains(&id);
             let is_obstacle = other.is_error() && other.condition().is_some() && !finding.supersedes(other);
             is_on_node && is_obstacle && (is_in_transfer || other.prevents_galera_start())
         };

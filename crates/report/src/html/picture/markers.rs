@@ -8,6 +8,7 @@ use std::fmt::Write as _;
 use galera_rca_document::Document;
 use galera_rca_document::history::Transfer;
 use galera_rca_document::incident::{EventKind, Incident, IncidentKind, KeyEvent};
+use galera_rca_document::node_id::NodeId;
 use galera_rca_log::parse::vocabulary::{TransferKind, TransferOutcome};
 use maud::{Markup, html};
 
@@ -95,8 +96,8 @@ struct Marker<'a> {
 /// Draws the markers of the node `name` above its band, whose upper edge is at `top`.
 pub(super) fn draw_lane(document: &Document, name: &str, axis: TimeAxis, top: f64, labels: &mut LabelLayout) -> Markup {
     let events = document.incidents.iter().flat_map(|incident| &incident.events);
-    let mut markers =
-        Vec::from_iter(events.filter(|event| event.nodes.iter().any(|node| node == name)).filter_map(event_marker));
+    let node = NodeId::new(name);
+    let mut markers = Vec::from_iter(events.filter(|event| event.nodes.contains(&node)).filter_map(event_marker));
     markers.sort_by_key(|marker| marker.class != "danger");
     let transfers = document.history.transfers.iter().filter(|transfer| transfer.joiner == name);
     markers.extend(transfers.filter_map(transfer_marker));
