@@ -443,14 +443,15 @@ impl<'a> FirstScreen<'a> {
     }
 
     /// Returns the cause of a fault with its node, and the line that proves it with its time. In a long list of faults,
-    /// only that of the headline has a quotation, and each of the others refers to the step that repairs it.
+    /// only the most important one has a quotation. The others have their place, and the step that repairs them.
     fn describe_fault(&self, fault: &Diagnosis, cause: &Cause) -> Vec<Paragraph> {
         let document = self.document;
         let time_of_death = summary::describe_time_of_death(document, fault);
         let statement = state_fault(fault, &cause.statement, time_of_death.as_deref());
         let line = summary::quoted_line(fault);
 
-        let is_brief = document.causes.len() > MAX_QUOTED_FAULTS && document.headline.diagnosis != Some(fault.rank);
+        let first_rank = document.causes.iter().filter_map(|cause| cause.diagnosis).min();
+        let is_brief = document.causes.len() > MAX_QUOTED_FAULTS && first_rank != Some(fault.rank);
         if is_brief && let Some(step) = cause.fix_step {
             let place = line.map(|line| format!("{}; ", summary::cite(document, line))).unwrap_or_default();
             return vec![Paragraph::prose(format!("{statement} ({place}FIX {step})"))];
@@ -463,7 +464,7 @@ impl<'a> FirstScreen<'a> {
             _ => place,
         };
         // FIX shows the line of an option file that it changes, with its place.
-        if is_in_fix_diff(document, line) || !document.is_quotation(fault, line) {
+        if is_brief || is_in_fix_diff(document, line) || !document.is_quotation(fault, line) {
             return vec![Paragraph::prose(format!("{statement} ({source})"))];
         }
 
