@@ -84,7 +84,7 @@ fn ssh_nodes_are_collected_even_if_one_is_unreachable() {
     let options =
         home.0.write("my.cnf", format!("[mysqld]\nlog_error={}\nsocket=/none\n", home.0.path("node1.log").display()));
     let nodes = "[nodes]\nnode1.ssh = 'admin@up'\nnode2.ssh = 'down'\nnode3.log = '~/node3.log'";
-    fs::write(home.settings_path(), format!("{nodes}\n[collect]\ndefaults-file = {options:?}"))
+    fs::write(home.settings_path(), format!("{nodes}\n[collect]\nconfig = {options:?}"))
         .expect("the sandbox is writable");
     let ssh = "#!/bin/sh\ncase $* in *'-l admin -- up sh') exec sh;; esac\necho no route >&2; exit 255";
     chmod(&home.0.write("bin/ssh", ssh), 0o755);
