@@ -100,17 +100,44 @@ impl FactSelection {
 
     /// Adds what conditions have `asked` for.
     pub(crate) fn add_subjects(&mut self, asked: &Scope) {
+        // Each field is named, so that a new one cannot be forgotten here. No condition sets those that are ignored.
+        let Scope {
+            needs_addresses,
+            ports,
+            hosts,
+            programs,
+            users,
+            paths,
+            accessed_paths,
+            measured_paths,
+            mounted_paths,
+            allocated_files,
+            datadir: _,
+            option_directories: _,
+            log_directory: _,
+            units: _,
+            process_id: _,
+            needs_firewall: _,
+            needs_mounts: _,
+            cluster_ports: _,
+            peers: _,
+            dials_with_socat: _,
+            handshakes: _,
+            markers: _,
+            protected_paths: _,
+        } = asked;
+
         let scope = &mut self.scope;
-        scope.needs_addresses |= asked.needs_addresses;
-        scope.ports.extend(&asked.ports);
-        scope.hosts.extend(safe_names(&asked.hosts));
-        scope.programs.extend(safe_names(&asked.programs));
-        scope.users.extend(safe_names(&asked.users));
-        scope.paths.extend(absolute_paths(&asked.paths));
-        scope.accessed_paths.extend(absolute_paths(&asked.accessed_paths));
-        scope.measured_paths.extend(absolute_paths(&asked.measured_paths));
-        scope.mounted_paths.extend(absolute_paths(&asked.mounted_paths));
-        scope.allocated_files.extend(absolute_paths(&asked.allocated_files));
+        scope.needs_addresses |= *needs_addresses;
+        scope.ports.extend(ports);
+        scope.hosts.extend(safe_names(hosts));
+        scope.programs.extend(safe_names(programs));
+        scope.users.extend(safe_names(users));
+        scope.paths.extend(absolute_paths(paths));
+        scope.accessed_paths.extend(absolute_paths(accessed_paths));
+        scope.measured_paths.extend(absolute_paths(measured_paths));
+        scope.mounted_paths.extend(absolute_paths(mounted_paths));
+        scope.allocated_files.extend(absolute_paths(allocated_files));
     }
 
     /// Adds the paths that a start of `node` uses, and those of the `calls` that have failed in its log.
