@@ -73,36 +73,16 @@ pub fn learn_paths(problems: &[String], withheld: &[(PathBuf, &str)], redactor: 
 impl Index<'_> {
     /// Returns the text of the index. Paths and messages are untrusted, so they are in code blocks.
     pub fn to_markdown(&self) -> String {
-        let mut directories: BTreeMap<&str, Vec<(&str, FileKind)>> = BTreeMap::new();
-        for (name, kind) in self.files {
-            directories.entry(name.split('/').next().unwrap_or_default()).or_default().push((name, *kind));
-        }
-        let width = self.files.iter().map(|(name, _)| name.len()).max().unwrap_or_default();
-        let (mut contents, mut absent) = (Vec::new(), Vec::new());
-        for (directory, files) in &directories {
-            // Disk usage and load are analyzed with the status, but are not the status of the server.
-            let is_of_host = |name: &str| name.ends_with("/disk.txt") || name.ends_with("/host.txt");
-            let files = Vec::from_iter(
-                files.iter().map(|&(name, kind)| (name, if is_of_host(name) { FileKind::HostInfo } else { kind })),
-            );
-            contents.extend(files.iter().map(|(name, kind)| format!("{name:width$}  {}", describe(*kind))));
-            // A journal can be the only log of a server.
-            let has = |expected: FileKind| {
-                files.iter().any(|(_, kind)| *kind == expected || (kind.is_log() && expected.is_log()))
-            };
-            let missing = Vec::from_iter(EXPECTED_KINDS.into_iter().filter(|kind| !has(*kind)).map(describe));
-            if directory.ends_with(NODE_DIR_SUFFIX) && !missing.is_empty() {
-                absent.push(format!("{directory}: {}", missing.join(", ")));
-            }
-        }
+        let directories = group_by_directory(self.files);
         let redact = |line: String| self.redactor.map_or_else(|| line.clone(), |redactor| redactor.redact(&line));
         let withheld =
             self.withheld.iter().map(|(path, reason)| format!("{}: {reason}", redact(path.display().to_string())));
         let missing_evidence = self.ticket.document.missing_evidence.iter().map(|evidence| evidence.summary());
+
         [
             INTRODUCTION.to_owned(),
             if self.redactor.is_some() { REDACTED } else { NOT_REDACTED }.to_owned(),
-            section("Files of the nodes", WHOLE_LOGS, contents),
+            section("Files of the nodes", WHOLE_LOGS, list_files(&directories)),
             section(
                 "Records of other programs",
                 "The analysis does not read these records. Each is left out, and empty lines keep the line numbers.",
@@ -121,7 +101,7 @@ impl Index<'_> {
             section(
                 "Not among the inputs",
                 "`galera-rca collect` fetches these from the nodes. A stopped server has no status.",
-                absent,
+                list_absent_files(&directories),
             ),
             section("Missing from the analysis", "The report asks for these.", missing_evidence.collect()),
         ]
@@ -130,6 +110,48 @@ impl Index<'_> {
         .collect::<Vec<_>>()
         .join("\n")
     }
+}
+
+/// The path and the kind of the files in each top-level directory of the bundle.
+type Directories<'a> = BTreeMap<&'a str, Vec<(&'a str, FileKind)>>;
+
+/// Groups `files` by their top-level directory, each with the kind that the index shows.
+fn group_by_directory(files: &[(String, FileKind)]) -> Directories<'_> {
+    let mut directories = Directories::new();
+    for (name, kind) in files {
+        let directory = name.split('/').next().unwrap_or_default();
+        directories.entry(directory).or_default().push((name.as_str(), displayed_kind(name, *kind)));
+    }
+    directories
+}
+
+/// Returns the kind under which a file is listed.
+fn displayed_kind(name: &str, kind: FileKind) -> FileKind {
+    // Disk usage and load are analyzed with the status, but are not the status of the server.
+    if name.ends_with("/disk.txt") || name.ends_with("/host.txt") { FileKind::HostInfo } else { kind }
+}
+
+/// Returns a line for each file, with the descriptions aligned.
+fn list_files(directories: &Directories<'_>) -> Vec<String> {
+    let files = directories.values().flatten();
+    let width = files.clone().map(|(name, _)| name.len()).max().unwrap_or_default();
+    files.map(|(name, kind)| format!("{name:width$}  {}", describe(*kind))).collect()
+}
+
+/// Returns a line for each directory of a node that lacks any of the [`EXPECTED_KINDS`].
+fn list_absent_files(directories: &Directories<'_>) -> Vec<String> {
+    let mut lines = Vec::new();
+    for (directory, files) in directories {
+        // A journal can be the only log of a server.
+        let has = |expected: FileKind| {
+            files.iter().any(|(_, kind)| *kind == expected || (kind.is_log() && expected.is_log()))
+        };
+        let missing = Vec::from_iter(EXPECTED_KINDS.into_iter().filter(|kind| !has(*kind)).map(describe));
+        if directory.ends_with(NODE_DIR_SUFFIX) && !missing.is_empty() {
+            lines.push(format!("{directory}: {}", missing.join(", ")));
+        }
+    }
+    lines
 }
 
 /// Formats a section, or returns an empty string if it has no lines.

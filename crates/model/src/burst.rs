@@ -2,6 +2,8 @@
 //!
 //! A burst ends at a server restart, when any member becomes Synced, or after five minutes without a hit. It therefore
 //! never spans two outages.
+//!
+//! [`Bursts::add`] runs for every matching line, so it and the functions on its usual path are `#[inline(always)]`.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -390,31 +392,57 @@ impl Bursts {
     /// Returns the slot for a new burst, which reuses the buffers of a dropped one if there is one.
     #[inline(always)]
     fn allocate_burst(&mut self) -> &mut Burst {
-        let (count, max_bursts) = (self.list.len(), self.policy.factor.times(MAX_BURSTS));
+        let count = self.list.len();
+        let max_bursts = self.policy.factor.times(MAX_BURSTS);
+        // A loop keeps no more than the normal number of bursts, even if the list has room.
         let is_long_loop =
             count > MAX_BURSTS && self.list[count - MAX_BURSTS..].iter().all(|burst| burst.is_repetition);
+
         let burst = if is_long_loop {
             self.remove_burst(count - MAX_BURSTS + LOOP_HEAD)
         } else if count < max_bursts {
-            if count == self.list.capacity() {
-                // Spare capacity would add up over hundreds of match IDs.
-                self.list.reserve_exact(count.clamp(1, MAX_BURSTS).max(count / 4).min(max_bursts - count));
-            }
+            self.reserve_slot(max_bursts);
             Burst::default()
         } else if let Some(index) = self.find_middle_of_loop() {
             self.remove_burst(index)
         } else {
-            // A long list drops several bursts at once, because all others have to be moved.
-            let further = self.policy.factor.times(1) - 1;
-            let hits: u64 = self.list.drain(2..2 + further).map(|burst| burst.dropped_before + burst.count).sum();
-            self.list[1].dropped_before += hits;
-            self.searched = self.searched.saturating_sub(further);
-            self.list[1].is_repetition = false;
-            self.remove_burst(1)
+            self.remove_oldest_bursts()
         };
+
         let index = self.list.len();
         self.list.push(burst);
         &mut self.list[index]
+    }
+
+    /// Makes room for another burst in a list that has fewer than `max_bursts`.
+    ///
+    /// Spare capacity would add up over hundreds of match IDs, so only a short list doubles. A longer one grows by
+    /// [`MAX_BURSTS`] or by a quarter, whichever is more.
+    #[inline(always)]
+    fn reserve_slot(&mut self, max_bursts: usize) {
+        let count = self.list.len();
+        if count == self.list.capacity() {
+            let growth = if count < MAX_BURSTS { count.max(1) } else { MAX_BURSTS.max(count / 4) };
+            self.list.reserve_exact(growth.min(max_bursts - count));
+        }
+    }
+
+    /// Removes the oldest bursts after the very first, counts their hits, and returns one of them for reuse.
+    #[inline(always)]
+    fn remove_oldest_bursts(&mut self) -> Burst {
+        // The burst at index 0 is always kept.
+        const OLDEST: usize = 1;
+
+        // A long list drops several bursts at once, because all others have to be moved.
+        let batch_size = self.policy.factor.times(1);
+        let rest_of_batch = OLDEST + 1..OLDEST + batch_size;
+        self.searched = self.searched.saturating_sub(rest_of_batch.len());
+        let hits: u64 = self.list.drain(rest_of_batch).map(|burst| burst.dropped_before + burst.count).sum();
+
+        // `remove_burst` passes both values on to the next burst that is kept.
+        self.list[OLDEST].dropped_before += hits;
+        self.list[OLDEST].is_repetition = false;
+        self.remove_burst(OLDEST)
     }
 
     /// Returns the index of the oldest burst that is neither among the first of its loop nor the last.

@@ -67,46 +67,64 @@ fn read_report(log: &Log, crash: &Crash) -> Option<CrashReport> {
     if is_stream(path) || needs_normalizing(path) {
         return None;
     }
+
     let range = first_line.saturating_sub(LINES_BEFORE)..=crash.position.line.saturating_add(LINES_AFTER);
     let lines = read_shared_lines(path, &[range], MAX_RAW_LINE_BYTES)?;
     let start = lines.iter().position(|line| {
         line.number >= first_line || contains_any(&String::from_utf8_lossy(&line.text), &CAUSE_MARKERS)
     })?;
+
     let raw = Vec::from_iter(lines[start..].iter().flat_map(|line| line.text.iter().chain(b"\n")).copied());
     let text = cut_report(&decode_to_text(&raw));
-    let (node, input) = (printable(log.name().as_bytes()), printable(input.as_bytes()));
-    (!text.is_empty()).then(|| CrashReport {
+    if text.is_empty() {
+        return None;
+    }
+
+    Some(CrashReport {
         description: describe_place(crash),
-        node,
-        input,
+        node: printable(log.name().as_bytes()),
+        input: printable(input.as_bytes()),
         line: lines[start].number,
         text,
     })
 }
 
-/// Returns the report with which `text` starts.
+/// Returns the report with which `text` starts. It ends with [`LAST_LINE`], before the next start, or at
+/// [`MAX_TEXT_BYTES`], which an ellipsis shows.
+///
+/// Other threads keep logging during a crash, so a log record does not end the report. The log records and empty lines
+/// within the report are kept, and those that trail it are dropped.
 fn cut_report(text: &[u8]) -> String {
-    let (mut lines, mut bytes, mut report_len) = (Vec::new(), 0, 1);
+    let mut lines = Vec::new();
+    let mut trailing_lines = 0;
+    let mut total_bytes = 0;
     for raw in text.split(|byte| *byte == b'\n') {
         let line = truncate_chars(&printable(raw.trim_ascii_end()), MAX_LINE_CHARS);
-        // Other threads keep logging during a crash, so a log record does not end the report.
+        let is_first = lines.is_empty();
         let is_record = parse_line_prefix(raw).is_some_and(|prefix| prefix.timestamp.is_some());
-        if is_record && !lines.is_empty() && contains_any(&line, &START_MARKERS) {
+        if is_record && !is_first && contains_any(&line, &START_MARKERS) {
             break;
         }
-        if (!is_record && !line.is_empty()) || line.contains("got signal") {
-            report_len = lines.len() + 1;
-        }
-        bytes += line.len();
-        let is_last = line.starts_with(LAST_LINE) || bytes >= MAX_TEXT_BYTES;
+
+        // The first line and the signal belong to the report even if they are log records.
+        let is_of_report = is_first || line.contains("got signal") || (!is_record && !line.is_empty());
+        trailing_lines = if is_of_report { 0 } else { trailing_lines + 1 };
+        total_bytes += line.len();
+
+        let ends_report = line.starts_with(LAST_LINE);
         lines.push(line);
-        if is_last {
+        if ends_report || total_bytes >= MAX_TEXT_BYTES {
             break;
         }
     }
-    let is_cut = bytes >= MAX_TEXT_BYTES && report_len == lines.len();
-    lines.truncate(report_len);
-    lines.join("\n") + if is_cut { "\n…" } else { "" }
+
+    lines.truncate(lines.len() - trailing_lines);
+    let mut report = lines.join("\n");
+    // If the limit was reached among trailing lines, the report is taken to be complete.
+    if total_bytes >= MAX_TEXT_BYTES && trailing_lines == 0 {
+        report.push_str("\n…");
+    }
+    report
 }
 
 fn contains_any(line: &str, markers: &[&str]) -> bool {

@@ -76,6 +76,7 @@ pub struct ProgramFilter<R> {
     /// An error in the sample, which is returned after the lines before it.
     sample_error: Option<io::Error>,
     has_syslog_headers: bool,
+    is_system_log: bool,
     /// The line that was read to find the end of an exported entry.
     next_line: Vec<u8>,
     output: Cursor<Vec<u8>>,
@@ -90,9 +91,17 @@ impl<R: Read> ProgramFilter<R> {
     /// Creates a filter, and samples the start of the input to detect its format.
     pub fn new(mut input: R) -> Self {
         let mut sample = Vec::new();
+        let sample_error = (&mut input).take(SAMPLE_BYTES).read_to_end(&mut sample).err();
+
+        let has_syslog_headers = has_syslog_headers(&sample);
+        let is_system_log = sample
+            .split(|byte| *byte == b'\n')
+            .any(|line| line.starts_with(EXPORT_ENTRY_START) || parse_record(line, has_syslog_headers).is_some());
+
         Self {
-            sample_error: (&mut input).take(SAMPLE_BYTES).read_to_end(&mut sample).err(),
-            has_syslog_headers: has_syslog_headers(&sample),
+            sample_error,
+            has_syslog_headers,
+            is_system_log,
             input: BufReader::new(Cursor::new(sample).chain(input)),
             next_line: Vec::new(),
             output: Cursor::default(),
@@ -102,16 +111,9 @@ impl<R: Read> ProgramFilter<R> {
         }
     }
 
-    /// Returns whether the sample has a record of any program. Call this before reading.
+    /// Returns whether the start of the input has a record of any program.
     pub(crate) fn is_system_log(&self) -> bool {
-        let sample = self.input.get_ref().get_ref().0.get_ref();
-        sample
-            .split(|byte| *byte == b'\n')
-            .any(|line| line.starts_with(EXPORT_ENTRY_START) || self.parse(line).is_some())
-    }
-
-    fn parse(&self, line: &[u8]) -> Option<SystemRecord> {
-        SystemRecord::parse(line.trim_ascii_end()).filter(|record| record.is_certain || self.has_syslog_headers)
+        self.is_system_log
     }
 
     /// Reads one line or exported entry into `text`, and filters it. Returns `false` at the end of the input.
@@ -120,13 +122,19 @@ impl<R: Read> ProgramFilter<R> {
         if text.is_empty() && (&mut self.input).take(MAX_PIECE_BYTES).read_until(b'\n', text)? == 0 {
             return self.sample_error.take().map_or(Ok(false), Err);
         }
-        let record = if text.starts_with(EXPORT_ENTRY_START) { Some(self.read_entry(text)?) } else { self.parse(text) };
+
+        let record = if text.starts_with(EXPORT_ENTRY_START) {
+            Some(self.read_entry(text)?)
+        } else {
+            parse_record(text, self.has_syslog_headers)
+        };
         if let Some(record) = record {
-            self.keeps_record = self.is_read(record);
+            self.keeps_record = self.admit_record(record);
             self.removed_records += u64::from(!self.keeps_record);
         } else if !self.keeps_record {
             self.keeps_record = ends_record(text.trim_ascii_end());
         }
+
         if !self.keeps_record {
             text.retain(|byte| *byte == b'\n');
         }
@@ -147,25 +155,36 @@ impl<R: Read> ProgramFilter<R> {
     }
 
     /// Returns whether the analysis reads a record.
-    fn is_read(&mut self, SystemRecord { sender, message, .. }: SystemRecord) -> bool {
+    ///
+    /// An unknown program that has logged a line of the server is added to `relays`, so that its later records are
+    /// read too.
+    fn admit_record(&mut self, SystemRecord { sender, message, .. }: SystemRecord) -> bool {
         if sender.quotes_others() {
             return false;
         }
+
         let name = String::from_utf8_lossy(&sender.program);
         let is_database_program = mentions_database(&sender.program) || name.contains("innobackupex");
         if is_database_program || READ_PROGRAMS.contains(&&*name) || self.relays.contains(&sender.program) {
             return true;
         }
+
         // systemd puts the name of a program in parentheses until it has executed it.
         if SHARED_PROGRAMS.contains(&&*name) || name.starts_with('(') {
             return mentions_database(&message.to_ascii_lowercase()) || is_server_output(&message);
         }
+
         let is_relay = is_server_output(&message);
         if is_relay && self.relays.len() < MAX_RELAYS {
             self.relays.insert(sender.program);
         }
         is_relay
     }
+}
+
+/// Parses a line of a journal or syslog. An ambiguous header counts only if the input has syslog headers.
+fn parse_record(line: &[u8], has_syslog_headers: bool) -> Option<SystemRecord> {
+    SystemRecord::parse(line.trim_ascii_end()).filter(|record| record.is_certain || has_syslog_headers)
 }
 
 impl<R: Read> Read for ProgramFilter<R> {

@@ -51,15 +51,18 @@ impl<'a> FailedOperation<'a> {
             if model.has_requested_transfer(node) {
                 operations.extend(own.of_donors(model, &unusual));
             }
-            tracing::info!(
-                "the first error of {} is in line {}: {:?}",
-                own.node,
-                own.first_error().line.position.line,
-                own.failed_call()
-            );
+            own.log_first_error();
             operations.push(own);
         }
         operations
+    }
+
+    /// Logs where the first error is. The path and the address of its call are left out, because a tracing event must
+    /// not contain a value from a log line.
+    fn log_first_error(&self) {
+        let FailedCall { operation, errno, .. } = self.failed_call();
+        let line = self.first_error().line.position.line;
+        tracing::info!("the first error of {} is in line {line}: operation {operation:?}, errno {errno:?}", self.node);
     }
 
     /// Returns the errors that the donors of this joiner have logged during its failed transfer.
@@ -85,6 +88,8 @@ impl<'a> FailedOperation<'a> {
         operations
     }
 
+    /// Returns the last group of errors of a node that is out of service, or `None` if it has none or they had no
+    /// effect.
     fn of_failing_node(
         node: &NodeHistory<'a>,
         model: &'a ClusterModel<'_>,
@@ -93,29 +98,21 @@ impl<'a> FailedOperation<'a> {
         let log = model.log_of(node)?;
         let out_since = node.open_outage()?.start.at;
         let mut lines = unusual.of_last_start(log, out_since.map(|at| at - SAME_EVENT_WINDOW));
-        let time = |found: &UnusualLine| log.cluster_time(found.line.position.time).filter(|_| found.is_dated);
 
         let last_error = lines.iter().rposition(|found| found.class != LineClass::FollowsError).unwrap_or(0);
-        let (mut first, mut next_time) = (last_error, lines.get(last_error..)?.iter().find_map(time));
-        for (index, found) in lines[..last_error].iter().enumerate().rev() {
-            if time(found).zip(next_time).is_some_and(|(own, next)| next - own > MAX_GAP) {
-                break;
-            }
-            (first, next_time) = (index, time(found).or(next_time));
+        let error_time = own_time(log, lines.get(last_error)?);
+        if !has_effect(node, log, &lines, error_time, out_since) {
+            return None;
         }
 
-        // An error that neither the end of the server nor a change of its state follows is not why the node is out.
-        let logged = lines.get(last_error).and_then(time);
-        let is_near = |at: Option<NaiveDateTime>| logged.zip(at).is_some_and(|(own, at)| (at - own).abs() <= MAX_GAP);
-        let failed_state = node.current().filter(|current| current.state != OperationalState::Stopped);
-        let has_effect = lines
-            .iter()
-            .any(|found| found.class == LineClass::FollowsError && (logged.is_none() || is_near(time(found))))
-            || is_near(failed_state.and_then(|current| current.start.at))
-            || (logged > out_since && node.live.is_not_running() && is_near(log.end_time()));
-        Self::new(node.name, log, lines.split_off(first)).filter(|_| has_effect)
+        let first = start_of_group(log, &lines, last_error);
+        Self::new(node.name, log, lines.split_off(first))
     }
 
+    /// Creates an operation from `lines`, or returns `None` if there are none.
+    ///
+    /// If another error follows the last of the [`TOLERATED_ERRORS`], the server has survived everything up to and
+    /// including the tolerated one, so those lines are dropped.
     fn new(node: &'a str, log: &'a Log, mut lines: Vec<UnusualLine>) -> Option<Self> {
         let is_tolerated = |found: &UnusualLine| {
             TOLERATED_ERRORS.iter().any(|text| String::from_utf8_lossy(found.message()).contains(text))
@@ -125,8 +122,7 @@ impl<'a> FailedOperation<'a> {
         let last_tolerated = lines.iter().rposition(is_tolerated).filter(has_later_error);
         lines.drain(..last_tolerated.map_or(0, |index| index + 1));
 
-        let dated = lines.iter().filter(|found| found.is_dated);
-        let began = dated.filter_map(|found| log.cluster_time(found.line.position.time)).min();
+        let began = lines.iter().filter_map(|found| own_time(log, found)).min();
         (!lines.is_empty()).then_some(Self { node, joiner: None, log, began, lines })
     }
 
@@ -160,13 +156,70 @@ impl<'a> FailedOperation<'a> {
     }
 
     fn index_of_first_error(&self) -> usize {
-        let rank = |found: &UnusualLine| match (found.class, found.level) {
-            (LineClass::FollowsError, Some(Level::Error)) if FailedCall::read(found.message()).errno.is_some() => 0,
-            (LineClass::FollowsError, _) => 3,
-            (_, Some(Level::Error)) | (LineClass::Known, None) => 0,
-            (_, None) => 1,
-            _ => 2,
-        };
-        (0..self.lines.len()).min_by_key(|index| rank(&self.lines[*index])).unwrap_or_default()
+        (0..self.lines.len()).min_by_key(|index| LineRank::of(&self.lines[*index])).unwrap_or_default()
     }
+}
+
+/// How well a line says what has failed, best first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum LineRank {
+    /// An error of the server, or a line of a script that a rule knows.
+    Error,
+    UnknownScriptLine,
+    /// A warning or a note.
+    Warning,
+    /// A line that reports only that an earlier step has failed.
+    Consequence,
+}
+
+impl LineRank {
+    fn of(line: &UnusualLine) -> Self {
+        let has_errno = || FailedCall::read(line.message()).errno.is_some();
+        match (line.class, line.level) {
+            (LineClass::FollowsError, Some(Level::Error)) if has_errno() => Self::Error,
+            (LineClass::FollowsError, _) => Self::Consequence,
+            (_, Some(Level::Error)) | (LineClass::Known, None) => Self::Error,
+            (_, None) => Self::UnknownScriptLine,
+            _ => Self::Warning,
+        }
+    }
+}
+
+/// Returns the cluster time of a line, or `None` if it has no timestamp of its own.
+fn own_time(log: &Log, line: &UnusualLine) -> Option<NaiveDateTime> {
+    log.cluster_time(line.line.position.time).filter(|_| line.is_dated)
+}
+
+/// Returns the index of the earliest line from which no pause up to the one at `last_error` exceeds [`MAX_GAP`].
+fn start_of_group(log: &Log, lines: &[UnusualLine], last_error: usize) -> usize {
+    let mut next_time = lines.iter().skip(last_error).find_map(|line| own_time(log, line));
+    for (index, line) in lines.iter().enumerate().take(last_error).rev() {
+        let Some(time) = own_time(log, line) else { continue };
+        if next_time.is_some_and(|next| next - time > MAX_GAP) {
+            return index + 1;
+        }
+        next_time = Some(time);
+    }
+    0
+}
+
+/// Returns whether an abort, a change of state or the end of the server accompanies the last error, which was logged at
+/// `error_time`. Otherwise that error is not why the node is out.
+fn has_effect(
+    node: &NodeHistory<'_>,
+    log: &Log,
+    lines: &[UnusualLine],
+    error_time: Option<NaiveDateTime>,
+    out_since: Option<NaiveDateTime>,
+) -> bool {
+    let mut consequences = lines.iter().filter(|line| line.class == LineClass::FollowsError);
+    let Some(error_time) = error_time else { return consequences.next().is_some() };
+    let is_near = |time: Option<NaiveDateTime>| time.is_some_and(|time| (time - error_time).abs() <= MAX_GAP);
+
+    let has_consequence = consequences.any(|line| is_near(own_time(log, line)));
+    let has_changed_state =
+        node.current().is_some_and(|current| current.state != OperationalState::Stopped && is_near(current.start.at));
+    let is_during_outage = out_since.is_none_or(|since| error_time > since);
+    let has_ended_server = is_during_outage && node.live.is_not_running() && is_near(log.end_time());
+    has_consequence || has_changed_state || has_ended_server
 }

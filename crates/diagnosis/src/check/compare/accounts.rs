@@ -9,6 +9,9 @@ use super::observation::{Blame, Citation, Gap, Node, Observation, Reading, descr
 use super::sql::{client_command, identifier};
 use galera_rca_text::quote::single_quote;
 
+/// The rule for the nodes that have lost their accounts.
+pub(super) const EMPTIED_RULE: &str = "compare-accounts-emptied";
+
 /// The catalog sections that contain accounts and grants.
 const SECTIONS: [&str; 7] =
     ["accounts", "database grants", "table grants", "column grants", "routine grants", "roles", "proxies"];
@@ -21,21 +24,21 @@ pub(super) fn compare(reading: &mut Reading<'_>) {
         reading.gaps.push(Gap::new("passwords", "they can be compared only between catalogs saved by the same run"));
     }
 
-    let kinds = ["account", "grant", "password"];
-    for ((user, host), facts) in objects(&nodes, if has_one_key { &kinds } else { &kinds[..2] }) {
+    let kinds: &[&str] = if has_one_key { &["account", "grant", "password"] } else { &["account", "grant"] };
+    for ((user, host), facts) in objects(&nodes, kinds) {
         let versions: Vec<Definition<'_>> = facts.iter().map(definition).collect();
         let exists = |version: &Definition<'_>| version.keys().any(|(kind, _)| *kind == "account");
         let Some((blame, source)) = reading.vote(&nodes, &versions, exists) else { continue };
 
         let command = recreate_account(user, host, exists(&versions[source]));
         let object = if host.is_empty() { user.to_owned() } else { format!("{user}@{host}") };
-        let mut finding = describe_difference(reading, &nodes, &facts, &versions, object);
-        finding.names.extend([(NameKind::User, user.to_owned()), (NameKind::Host, host.to_owned())]);
+        let mut observation = describe_difference(reading, &nodes, &facts, &versions, object);
+        observation.names.extend([(NameKind::User, user.to_owned()), (NameKind::Host, host.to_owned())]);
         if have_same_privileges(&versions) {
             // SET PASSWORD and SET DEFAULT ROLE are replicated, but have no counter of their own.
-            finding.varies_with = Some(Changes::Writes);
+            observation.varies_with = Some(Changes::Writes);
         }
-        reading.findings.push(Observation { rule: "compare-accounts-differ", blame, command, ..finding });
+        reading.observations.push(Observation { rule: "compare-accounts-differ", blame, command, ..observation });
     }
 }
 
@@ -45,9 +48,6 @@ fn have_same_privileges(versions: &[Definition<'_>]) -> bool {
     let mut keys = versions.iter().flat_map(Definition::keys).filter(|key| is_privilege(key));
     keys.all(|key| versions.iter().all(|version| version.get(key) == versions[0].get(key)))
 }
-
-/// The rule for the nodes that have lost their accounts.
-pub(super) const EMPTIED_RULE: &str = "compare-accounts-emptied";
 
 /// Returns the command that gives all nodes the local version of an account, or drops the account everywhere. Returns
 /// `None` for a role, which has no host, because replacing it would revoke it from its members.
@@ -63,7 +63,9 @@ fn recreate_account(user: &str, host: &str, exists: bool) -> Option<String> {
     ))
 }
 
-/// Finds the nodes that have lost their accounts, and returns whether there are any.
+/// Adds an observation to `reading` if some nodes have lost their accounts, and a gap for what that leaves uncompared.
+///
+/// Returns whether it has done so. The caller must then skip the comparisons that the gap names.
 pub(super) fn find_emptied_accounts(reading: &mut Reading<'_>) -> bool {
     let nodes: Vec<Node<'_>> =
         reading.nodes.iter().filter(|node| node.catalog.check_section("accounts").is_ok()).cloned().collect();
@@ -79,7 +81,7 @@ pub(super) fn find_emptied_accounts(reading: &mut Reading<'_>) -> bool {
     blame.nodes.extend(reading.options.collection.refusals.iter().map(|refusal| refusal.node.clone()));
     blame.nodes.sort();
 
-    reading.findings.push(Observation {
+    reading.observations.push(Observation {
         rule: EMPTIED_RULE,
         is_difference: true,
         varies_with: Some(Changes::Ddl),
@@ -92,36 +94,47 @@ pub(super) fn find_emptied_accounts(reading: &mut Reading<'_>) -> bool {
     true
 }
 
+/// A login that one server refuses and another accepts.
+struct RefusedLogin<'a> {
+    /// The name of the node that accepts the login.
+    accepted_by: &'a str,
+    refusal: Citation,
+    /// The error or the login in a few words.
+    detail: &'a str,
+}
+
 /// Finds the servers that refuse a login that another node accepts.
 pub(super) fn find_refused_logins(reading: &mut Reading<'_>, catalogs: &[Catalog]) {
-    let mut refusals = Vec::new();
+    let mut logins = Vec::new();
     for catalog in catalogs {
         let Some(error) = &catalog.failure else { continue };
         let Some(source) = reading.nodes.iter().find(|node| would_accept(node.catalog, error)) else { continue };
         let node = catalog.node_name().to_owned();
         let refusal = Citation { node, input: catalog.input.clone(), line: 1, text: error.clone() };
         let detail = error.split('(').next().unwrap_or_default().trim();
-        refusals.push((source, refusal, detail));
+        logins.push(RefusedLogin { accepted_by: &source.name, refusal, detail });
     }
 
     // In a collection, each host has its own credentials. Only the login of root through the socket is the same on all.
-    let is_explained = reading.findings.iter().any(|finding| finding.rule == EMPTIED_RULE);
+    let is_explained = reading.observations.iter().any(|observation| observation.rule == EMPTIED_RULE);
     if !is_explained && let Some(source) = reading.nodes.iter().find(|node| accepts_root_by_socket(node.catalog)) {
-        let collected = reading.options.collection.refusals.iter();
-        refusals.extend(collected.map(|refusal| (source, refusal.clone(), "root, through the socket")));
+        let detail = "root, through the socket";
+        for refusal in &reading.options.collection.refusals {
+            logins.push(RefusedLogin { accepted_by: &source.name, refusal: refusal.clone(), detail });
+        }
     }
 
-    let Some((source, _, detail)) = refusals.first() else { return };
-    let evidence = Vec::from_iter(refusals.iter().map(|(_, refusal, _)| refusal.clone()));
+    let Some(first) = logins.first() else { return };
+    let evidence = Vec::from_iter(logins.iter().map(|login| login.refusal.clone()));
     let nodes = evidence.iter().map(|refusal| refusal.node.clone()).collect();
-    let finding = Observation {
+    let observation = Observation {
         rule: "compare-login-refused-elsewhere",
-        detail: (*detail).to_owned(),
-        blame: Blame { nodes, source: source.name.clone(), ..Blame::default() },
+        detail: first.detail.to_owned(),
+        blame: Blame { nodes, source: first.accepted_by.to_owned(), ..Blame::default() },
         evidence,
         ..Observation::default()
     };
-    reading.findings.push(finding);
+    reading.observations.push(observation);
 }
 
 /// Returns whether the catalog was read as root through the local socket.

@@ -131,36 +131,36 @@ fn changes_between(periods: &[&ReadingPeriod]) -> Option<Changes> {
     Some(if may_have_ddl { Changes::Ddl } else { Changes::Writes })
 }
 
-/// Gives the rule [`UNCONFIRMED_RULE`] to each finding of `reading` that has a harmless explanation.
+/// Gives the rule [`UNCONFIRMED_RULE`] to each observation of `reading` that has a harmless explanation.
 pub(super) fn set_aside_unconfirmed(reading: &mut Reading<'_>) {
-    let Reading { nodes, options, findings, .. } = reading;
+    let Reading { nodes, options, observations, .. } = reading;
     let periods = Vec::from_iter(nodes.iter().filter_map(|node| options.collection.periods.get(&node.catalog.input)));
     if periods.is_empty() {
         return;
     }
 
     let changes = changes_between(&periods);
-    for finding in findings {
-        let detail = if finding.varies_with.is_some() && finding.varies_with <= changes {
+    for observation in observations {
+        let detail = if observation.varies_with.is_some() && observation.varies_with <= changes {
             "the cluster may have replicated a change between the moments at which they were read"
-        } else if finding.varies_with_release && differ_by_release(nodes, finding) {
+        } else if observation.varies_with_release && differ_by_release(nodes, observation) {
             "they run different releases, which may describe the same object differently"
         } else {
             continue;
         };
-        if finding.object.is_empty() {
-            "mysql.global_priv".clone_into(&mut finding.object);
+        if observation.object.is_empty() {
+            "mysql.global_priv".clone_into(&mut observation.object);
         }
-        (finding.rule, finding.detail) = (UNCONFIRMED_RULE, detail.to_owned());
-        (finding.blame, finding.command) = (Blame::default(), None);
+        (observation.rule, observation.detail) = (UNCONFIRMED_RULE, detail.to_owned());
+        (observation.blame, observation.command) = (Blame::default(), None);
     }
 }
 
 /// Returns whether no release occurs on both sides of a difference.
-fn differ_by_release(nodes: &[Node<'_>], finding: &Observation) -> bool {
+fn differ_by_release(nodes: &[Node<'_>], observation: &Observation) -> bool {
     let release = |node: &Node<'_>| Version::parse(node.catalog.value("version"));
     let (differing, others): (Vec<_>, Vec<_>) =
-        nodes.iter().partition(|node| finding.blame.others.contains(&node.name));
+        nodes.iter().partition(|node| observation.blame.others.contains(&node.name));
     differing.iter().all(|node| others.iter().all(|other| release(node) != release(other)))
 }
 

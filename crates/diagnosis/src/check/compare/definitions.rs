@@ -70,7 +70,7 @@ pub(super) fn describe_difference(
     versions: &[Definition<'_>],
     object: String,
 ) -> Observation {
-    let mut finding = Observation {
+    let mut observation = Observation {
         state: format!("{versions:?}"),
         is_difference: true,
         varies_with: Some(Changes::Ddl),
@@ -80,18 +80,18 @@ pub(super) fn describe_difference(
     if versions.iter().any(Definition::is_empty) {
         let presence = Vec::from_iter(versions.iter().map(|parts| (!parts.is_empty()).then_some(())));
         let labels = label_versions(&presence);
-        finding.detail = format!("{object} is {}", describe_values(nodes, &labels));
+        observation.detail = format!("{object} is {}", describe_values(nodes, &labels));
         for ((node, facts), label) in nodes.iter().zip(facts).zip(&labels) {
-            finding.evidence.push(node.cite(facts.first().copied(), format!("{object}: {label}")));
+            observation.evidence.push(node.cite(facts.first().copied(), format!("{object}: {label}")));
         }
-        return Observation { object, ..finding };
+        return Observation { object, ..observation };
     }
 
     let parts: BTreeSet<(&str, &str)> = versions.iter().flat_map(|version| version.keys().copied()).collect();
     for (kind, part) in parts {
         let values: Vec<Option<&String>> = versions.iter().map(|version| version.get(&(kind, part))).collect();
         let is_equal = values.iter().all(|value| *value == values[0]);
-        let is_implied_order = kind == "~" && !finding.detail.is_empty();
+        let is_implied_order = kind == "~" && !observation.detail.is_empty();
         if is_equal || is_implied_order {
             continue;
         }
@@ -99,21 +99,21 @@ pub(super) fn describe_difference(
         let part_name = format!("{kind} {part}");
         let subject = format!("{} of {object}", part_name.trim_matches(['~', ' ']));
         let labels = label_versions(&values);
-        if finding.detail.is_empty() {
-            finding.detail = format!("{subject}: {}", describe_values(nodes, &labels));
+        if observation.detail.is_empty() {
+            observation.detail = format!("{subject}: {}", describe_values(nodes, &labels));
         }
         if NAMED_KINDS.contains(&kind) {
-            finding.names.extend(part.split(['.', ' ']).map(|name| (NameKind::ColumnOrKey, name.to_owned())));
+            observation.names.extend(part.split(['.', ' ']).map(|name| (NameKind::ColumnOrKey, name.to_owned())));
         }
 
         for (index, node) in nodes.iter().enumerate() {
             let value = values[index].filter(|value| !value.is_empty() && !DIGEST_KINDS.contains(&kind));
             let shown = value.map_or(&*labels[index], |value| reading.disclose(value, &labels[index]));
             let fact = facts[index].iter().find(|fact| fact.kind == kind && fact.part == part);
-            finding.evidence.push(node.cite(fact.copied(), format!("{subject}: {shown}")));
+            observation.evidence.push(node.cite(fact.copied(), format!("{subject}: {shown}")));
         }
     }
-    Observation { object, varies_with_release: true, ..finding }
+    Observation { object, varies_with_release: true, ..observation }
 }
 
 /// Compares the definitions of schemas, tables, views and sequences.
@@ -136,9 +136,9 @@ pub(super) fn compare_tables(reading: &mut Reading<'_>) {
         };
 
         let object = if name.is_empty() { schema.to_owned() } else { format!("{schema}.{name}") };
-        let mut finding = describe_difference(reading, &nodes, &facts, &versions, object);
-        finding.names.extend(object_names(schema, name));
-        reading.findings.push(Observation { rule: "compare-definitions-differ", blame, command, ..finding });
+        let mut observation = describe_difference(reading, &nodes, &facts, &versions, object);
+        observation.names.extend(object_names(schema, name));
+        reading.observations.push(Observation { rule: "compare-definitions-differ", blame, command, ..observation });
     }
 }
 
@@ -287,9 +287,9 @@ pub(super) fn compare_programs(reading: &mut Reading<'_>) {
                 continue;
             };
             let command = recreate_program(kind, schema, name, &facts, source);
-            let mut finding = describe_difference(reading, &nodes, &facts, &versions, format!("{schema}.{name}"));
-            finding.names.extend(object_names(schema, name));
-            reading.findings.push(Observation { rule: "compare-programs-differ", blame, command, ..finding });
+            let mut observation = describe_difference(reading, &nodes, &facts, &versions, format!("{schema}.{name}"));
+            observation.names.extend(object_names(schema, name));
+            reading.observations.push(Observation { rule: "compare-programs-differ", blame, command, ..observation });
         }
     }
 }
@@ -327,7 +327,7 @@ fn recreate_program(kind: &str, schema: &str, name: &str, facts: &[ObjectFacts<'
 pub(super) fn find_local_rows(reading: &mut Reading<'_>) {
     let nodes = reading.nodes_for("non-InnoDB tables", &["sizes"], &["SELECT"]);
     for ((schema, name), facts) in objects(&nodes, &["size"]) {
-        reading.findings.extend(describe_local_rows(&nodes, schema, name, &facts));
+        reading.observations.extend(describe_local_rows(&nodes, schema, name, &facts));
     }
 }
 
@@ -444,7 +444,7 @@ pub(super) fn find_unsafe_sequences(reading: &mut Reading<'_>) {
         let names = object_names(schema, name);
         if let Some(detail) = evidence.first().map(|line| line.text.clone()) {
             let statement = qualified(schema, name).map(|name| format!("ALTER SEQUENCE {name} INCREMENT BY 0"));
-            reading.findings.push(Observation {
+            reading.observations.push(Observation {
                 rule: "compare-sequence-unsafe",
                 object,
                 detail,

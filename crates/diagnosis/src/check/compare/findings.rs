@@ -44,13 +44,20 @@ impl Comparison {
     /// `platforms` has the platform of each node that runs in a container or pod.
     pub(crate) fn describe(&self, platforms: &BTreeMap<NodeId, Platform>) -> (Document, ClusterState) {
         let nodes = distinct_nodes(&self.catalogs);
+        let document = self.describe_scope(&nodes);
+        let state = self.cluster_state(&nodes, &document.now, platforms.clone());
+        (document, state)
+    }
+
+    /// Returns a document with the states of the nodes and the scope of the comparison.
+    fn describe_scope(&self, nodes: &[Node<'_>]) -> Document {
         let mut document = Document::empty(ToolInfo::with_rules(compare_rules().len()));
-        for node in &nodes {
+        for node in nodes {
             add_node(&mut document, node);
         }
 
         // The plan must know the nodes that are at fault because they refused the login.
-        for id in self.findings.iter().flat_map(|finding| to_ids(&finding.blame.nodes)) {
+        for id in self.observations.iter().flat_map(|observation| to_ids(&observation.blame.nodes)) {
             if document.now.iter().all(|status| status.node != id) {
                 let status = NodeStatus::new(id, OperationalState::Running, None);
                 document.now.push(NodeStatus { alive: Some(Liveness::Status), ..status });
@@ -66,10 +73,8 @@ impl Comparison {
         document.cluster.name = nodes.first().map(|node| sanitize(node.catalog.value("wsrep_cluster_name")));
         document.coverage.has_server_data = !nodes.is_empty();
         document.coverage.is_inconclusive = self.gaps.iter().any(|gap| gap.is_essential);
-        document.comparison = Some(self.scope(&nodes));
-
-        let state = self.cluster_state(&nodes, &document.now, platforms.clone());
-        (document, state)
+        document.comparison = Some(self.scope(nodes));
+        document
     }
 
     /// Returns what was compared on `nodes`, what was not, and what differs.
@@ -80,7 +85,7 @@ impl Comparison {
             tables: self.table_count,
             rows: self.row_count,
             not_compared: self.gaps.iter().map(|gap| sanitize(&gap.what)).collect(),
-            differences: list_differences(&self.findings),
+            differences: list_differences(&self.observations),
         }
     }
 
@@ -88,19 +93,19 @@ impl Comparison {
     /// platform of each node that runs in a container or pod.
     pub(crate) fn to_findings<'a>(&'a self, platforms: &'a BTreeMap<NodeId, Platform>) -> Vec<Finding<'a>> {
         let mut groups: BTreeMap<(&str, &Blame), Vec<&Observation>> = BTreeMap::new();
-        for finding in &self.findings {
-            groups.entry((finding.rule, &finding.blame)).or_default().push(finding);
+        for observation in &self.observations {
+            groups.entry((observation.rule, &observation.blame)).or_default().push(observation);
         }
 
         let nodes = to_ids(&self.node_names());
         let is_collected = self.catalogs.iter().any(|catalog| self.options.collection.has(catalog));
         let is_unconfirmed = self.reading_count == 1 && self.row_count == 0 && !is_collected;
         let mut results = Vec::new();
-        for ((id, blame), findings) in groups {
+        for ((id, blame), observations) in groups {
             let Some(rule) = compare_rules().iter().find(|rule| rule.id == id) else { continue };
             let confidence =
                 if is_unconfirmed { rule.confidence.min(MAX_UNCONFIRMED_CONFIDENCE) } else { rule.confidence };
-            let group = FindingGroup { rule, blame, findings, platforms, options: &self.options };
+            let group = ObservationGroup { rule, blame, observations, platforms, options: &self.options };
             results.push(group.into_finding(confidence, &nodes));
         }
         results
@@ -130,12 +135,13 @@ impl Comparison {
     }
 }
 
-/// Groups all findings by rule and object.
-fn list_differences(findings: &[Observation]) -> Vec<DifferingObject> {
+/// Groups all observations by rule and object.
+fn list_differences(observations: &[Observation]) -> Vec<DifferingObject> {
     let mut groups: BTreeMap<(&str, &str), Vec<Difference>> = BTreeMap::new();
-    for finding in findings {
-        let difference = Difference { key: finding.key.as_deref().map(sanitize), detail: sanitize(&finding.detail) };
-        groups.entry((finding.rule, &finding.object)).or_default().push(difference);
+    for observation in observations {
+        let difference =
+            Difference { key: observation.key.as_deref().map(sanitize), detail: sanitize(&observation.detail) };
+        groups.entry((observation.rule, &observation.object)).or_default().push(difference);
     }
     let mut objects = Vec::new();
     for ((rule, object), items) in groups {
@@ -180,24 +186,24 @@ fn to_evidence(citation: &Citation) -> Evidence {
     }
 }
 
-/// The findings of one rule in which the nodes have the same roles. They become one diagnosis.
-struct FindingGroup<'a> {
+/// The observations of one rule in which the nodes have the same roles. They become one diagnosis.
+struct ObservationGroup<'a> {
     rule: &'a CompareRule,
     blame: &'a Blame,
-    findings: Vec<&'a Observation>,
+    observations: Vec<&'a Observation>,
     /// The platform of each node that runs in a container or pod.
     platforms: &'a BTreeMap<NodeId, Platform>,
     options: &'a CompareOptions,
 }
 
-impl<'a> FindingGroup<'a> {
+impl<'a> ObservationGroup<'a> {
     /// Returns the finding for the pipeline. `nodes` are all compared nodes.
     fn into_finding(self, confidence: f64, nodes: &[NodeId]) -> Finding<'a> {
         let observed = ObservedFault {
             confidence,
             node: (!self.blame.nodes.is_empty()).then(|| NodeList::from_iter(to_ids(&self.blame.nodes))),
             observed_by: nodes.to_vec(),
-            count: self.findings.len() as u64,
+            count: self.observations.len() as u64,
             evidence: self.evidence(),
             ..ObservedFault::default()
         };
@@ -224,11 +230,11 @@ impl<'a> FindingGroup<'a> {
         }
     }
 
-    /// Returns the first lines of evidence. Within each finding, those of the blamed nodes come first.
+    /// Returns the first lines of evidence. Within each observation, those of the blamed nodes come first.
     fn evidence(&self) -> Vec<Evidence> {
         let mut evidence = Vec::new();
-        for finding in &self.findings {
-            let mut lines: Vec<_> = finding.evidence.iter().collect();
+        for observation in &self.observations {
+            let mut lines: Vec<_> = observation.evidence.iter().collect();
             lines.sort_by_key(|line| !self.blame.nodes.contains(&line.node));
             evidence.extend(lines.into_iter().map(to_evidence));
         }
@@ -236,10 +242,10 @@ impl<'a> FindingGroup<'a> {
         evidence
     }
 
-    /// Returns the distinct commands of the findings, wrapped for each container or pod in which `fix` is applied.
+    /// Returns the distinct commands of the observations, wrapped for each container or pod in which `fix` is applied.
     fn commands(&self, fix: &RemedyStep) -> Vec<String> {
         let mut commands: Vec<String> = Vec::new();
-        for command in self.findings.iter().filter_map(|finding| finding.command.clone()) {
+        for command in self.observations.iter().filter_map(|observation| observation.command.clone()) {
             if commands.len() < MAX_COMMANDS && !commands.contains(&command) {
                 commands.push(command);
             }
@@ -265,7 +271,7 @@ impl<'a> FindingGroup<'a> {
 
     /// Returns the answer about the data if the nodes differ, which their equal positions do not show.
     fn data_statement(&self) -> Option<DataStatement> {
-        let is_difference = self.findings.iter().any(|finding| finding.is_difference);
+        let is_difference = self.observations.iter().any(|observation| observation.is_difference);
         (is_difference && self.rule.severity >= Severity::Error).then(|| DataStatement {
             answer: DataAnswer::MayDiffer,
             nodes: to_ids(&self.blame.nodes),
@@ -285,13 +291,23 @@ impl<'a> FindingGroup<'a> {
     }
 }
 
-impl FindingText for FindingGroup<'_> {
+impl FindingText for ObservationGroup<'_> {
     fn write(&self, observed: ObservedFault) -> Diagnosis {
         let CompareRule { id, title, cause, why, impact, remedy, .. } = self.rule;
-        let (category, alternatives, verify, sources) = ("consistency", &[], &[], &[]);
-        let tags = &[Tag::Inconsistency];
-        let template =
-            DiagnosisTemplate { id, title, category, tags, cause, why, impact, alternatives, verify, remedy, sources };
+        let template = DiagnosisTemplate {
+            id,
+            title,
+            category: "consistency",
+            tags: &[Tag::Inconsistency],
+            cause,
+            why,
+            impact,
+            alternatives: &[],
+            verify: &[],
+            remedy,
+            sources: &[],
+        };
+
         let mut diagnosis = build_diagnosis(&template, observed, self);
         diagnosis.origin =
             self.data_statement().map(|data| Box::new(InconsistencyOrigin { data: Some(data), events: Vec::new() }));
@@ -305,7 +321,7 @@ impl FindingText for FindingGroup<'_> {
     }
 }
 
-impl Placeholders for FindingGroup<'_> {
+impl Placeholders for ObservationGroup<'_> {
     fn get(&self, name: &str, _: Option<LogId>) -> Option<(String, CaptureType)> {
         let text = match name {
             "node" => format_name_list(&self.blame.nodes),
@@ -315,12 +331,13 @@ impl Placeholders for FindingGroup<'_> {
             "donor" => self.blame.donor.clone(),
             "where" => format_name_list(&self.blame.run_on),
             "objects" => {
-                let mut objects: Vec<String> = self.findings.iter().map(|finding| finding.object.clone()).collect();
+                let mut objects: Vec<String> =
+                    self.observations.iter().map(|observation| observation.object.clone()).collect();
                 objects.dedup();
                 format_name_list(&objects)
             }
-            "detail" => self.findings.first()?.detail.clone(),
-            "count" => self.findings.len().to_string(),
+            "detail" => self.observations.first()?.detail.clone(),
+            "count" => self.observations.len().to_string(),
             "statements" if self.options.disclosure == Disclosure::Names => {
                 "`galera-rca compare` prints the definitions.".to_owned()
             }

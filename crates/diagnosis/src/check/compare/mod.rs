@@ -1,8 +1,8 @@
 //! Compares the catalogs and rows of nodes, and reports what differs and what could not be compared.
 //!
 //! A [`Comparison`] starts from one reading of each node's catalog. A schema change can reach the nodes between two
-//! queries, so the caller passes further readings to [`Comparison::confirm`], which keeps only the findings that do not
-//! change. [`Comparison::compare_rows`] reads through a [`RowSource`], so this module does no IO.
+//! queries, so the caller passes further readings to [`Comparison::confirm`], which keeps only the observations that do
+//! not change. [`Comparison::compare_rows`] reads through a [`RowSource`], so this module does no IO.
 //!
 //! The catalogs of `collect` are read only once, so [`collection`] confirms their differences instead. The analysis of
 //! an archive gets its findings from [`Comparison::of_members`].
@@ -76,7 +76,7 @@ pub struct Comparison {
     options: CompareOptions,
     /// The latest reading of each server, including those that did not answer.
     catalogs: Vec<Catalog>,
-    findings: Vec<Observation>,
+    observations: Vec<Observation>,
     gaps: Vec<Gap>,
     /// The topics that every reading has covered on all nodes.
     topics: Vec<&'static str>,
@@ -88,14 +88,14 @@ pub struct Comparison {
 impl Comparison {
     /// Compares one reading of each server's catalog.
     pub fn new(catalogs: Vec<Catalog>, options: CompareOptions) -> Self {
-        let Reading { findings, gaps, topics, .. } = compare_catalogs(&catalogs, &options);
-        Self { options, catalogs, findings, gaps, topics, reading_count: 1, table_count: 0, row_count: 0 }
+        let Reading { observations, gaps, topics, .. } = compare_catalogs(&catalogs, &options);
+        Self { options, catalogs, observations, gaps, topics, reading_count: 1, table_count: 0, row_count: 0 }
     }
 
     /// Compares the collected catalogs of the members, for the analysis of `files`. `keep` is the node whose version is
     /// taken to be right, and the cluster has `known_nodes` data nodes.
     ///
-    /// The findings have names but no definitions, because the report of an analysis may be redacted later.
+    /// The observations have names but no definitions, because the report of an analysis may be redacted later.
     pub fn of_members(files: &NodeFiles, keep: Option<&NodeId>, known_nodes: usize) -> Self {
         let collection = Collection::new(files);
         let catalogs = collection::catalogs_of_members(files, &collection);
@@ -103,26 +103,26 @@ impl Comparison {
         let options = CompareOptions { keep, disclosure, collection, known_nodes, ..CompareOptions::default() };
 
         let mut comparison = Self::new(catalogs, options);
-        comparison.findings.retain(|finding| !RULES_OF_OTHER_STAGES.contains(&finding.rule));
+        comparison.observations.retain(|observation| !RULES_OF_OTHER_STAGES.contains(&observation.rule));
         comparison.gaps.clear();
         comparison
     }
 
-    /// Returns whether another reading is needed to confirm the findings.
+    /// Returns whether another reading is needed to confirm the observations.
     pub fn needs_confirmation(&self) -> bool {
-        !self.findings.is_empty() && self.reading_count < CATALOG_READINGS
+        !self.observations.is_empty() && self.reading_count < CATALOG_READINGS
     }
 
-    /// Takes a later reading of the same servers in the same order. A finding that it does not repeat is dropped, and
-    /// one that has changed is reported as not compared.
+    /// Takes a later reading of the same servers in the same order. An observation that it does not repeat is dropped,
+    /// and one that has changed is reported as not compared.
     pub fn confirm(&mut self, catalogs: Vec<Catalog>) {
-        let Reading { findings: later, gaps, topics, .. } = compare_catalogs(&catalogs, &self.options);
-        for finding in std::mem::take(&mut self.findings) {
-            match later.iter().find(|other| (other.rule, &other.object) == (finding.rule, &finding.object)) {
-                Some(other) if other.state == finding.state => self.findings.push(other.clone()),
+        let Reading { observations: later, gaps, topics, .. } = compare_catalogs(&catalogs, &self.options);
+        for observation in std::mem::take(&mut self.observations) {
+            match later.iter().find(|other| (other.rule, &other.object) == (observation.rule, &observation.object)) {
+                Some(other) if other.state == observation.state => self.observations.push(other.clone()),
                 Some(_) => self.gaps.push(Gap {
-                    names: finding.names,
-                    ..Gap::new(finding.object, "it changed during the comparison; run the comparison again")
+                    names: observation.names,
+                    ..Gap::new(observation.object, "it changed during the comparison; run the comparison again")
                 }),
                 None => {}
             }
@@ -139,9 +139,9 @@ impl Comparison {
         self.reading_count += 1;
     }
 
-    /// Drops the findings that still need confirmation, because no further reading will follow.
+    /// Drops the observations that still need confirmation, because no further reading will follow.
     pub fn abandon_confirmation(&mut self) {
-        self.findings.clear();
+        self.observations.clear();
         self.topics.clear();
         self.gaps.push(Gap::new("definitions and accounts", rows::INTERRUPTED));
     }
@@ -150,12 +150,12 @@ impl Comparison {
     pub fn compare_rows(&mut self, selectors: &[TableSelector], source: &mut dyn RowSource) {
         let mut reading = Reading::new(distinct_nodes(&self.catalogs), &self.options);
         let totals = rows::compare(&mut reading, selectors, source);
-        let Reading { findings, gaps, .. } = reading;
+        let Reading { observations, gaps, .. } = reading;
         // The rows now show whether the members differ, unless some were left out.
         if totals.unselected_tables == 0 && gaps.is_empty() {
-            self.findings.retain(|finding| finding.rule != replication::NO_HISTORY_RULE);
+            self.observations.retain(|observation| observation.rule != replication::NO_HISTORY_RULE);
         }
-        self.findings.extend(findings);
+        self.observations.extend(observations);
         self.gaps.extend(gaps);
         (self.table_count, self.row_count) = (totals.tables, totals.rows);
     }
@@ -172,7 +172,7 @@ impl Comparison {
             names.push((NameKind::Node, catalog.node_name().to_owned()));
             names.push((NameKind::Cluster, catalog.value("wsrep_cluster_name").to_owned()));
         }
-        names.extend(self.findings.iter().flat_map(|finding| finding.names.clone()));
+        names.extend(self.observations.iter().flat_map(|observation| observation.names.clone()));
         names.extend(self.gaps.iter().flat_map(|gap| gap.names.clone()));
         names.retain(|(_, name)| !name.is_empty() && name != "%");
         names
@@ -197,10 +197,11 @@ pub(crate) fn differences_between(first: &Catalog, second: &Catalog) -> CatalogD
     let mut reading = Reading::new([first, second].into_iter().enumerate().map(node).collect(), &options);
     definitions::compare_tables(&mut reading);
     definitions::compare_programs(&mut reading);
-    let objects = Vec::from_iter(reading.findings.iter().map(|finding| finding.object.clone()));
+    let objects = Vec::from_iter(reading.observations.iter().map(|observation| observation.object.clone()));
     accounts::compare(&mut reading);
-    let (has_other_accounts, is_complete) = (reading.findings.len() > objects.len(), reading.gaps.is_empty());
-    let details = reading.findings.into_iter().flat_map(|finding| finding.evidence).map(|line| line.text).collect();
+    let (has_other_accounts, is_complete) = (reading.observations.len() > objects.len(), reading.gaps.is_empty());
+    let details =
+        reading.observations.into_iter().flat_map(|observation| observation.evidence).map(|line| line.text).collect();
     CatalogDifferences { objects, has_other_accounts, details, is_complete }
 }
 

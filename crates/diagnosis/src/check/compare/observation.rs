@@ -1,4 +1,5 @@
-//! The types that all comparisons share: a reading of the nodes, its findings and gaps, and the vote among versions.
+//! The types that all comparisons share: a reading of the nodes, its observations and gaps, and the vote among
+//! versions.
 
 use std::collections::BTreeMap;
 
@@ -44,15 +45,15 @@ pub(super) struct Observation {
     pub object: String,
     /// The key of a row, if the report may show it.
     pub key: Option<String>,
-    /// What the nodes reported. A finding is confirmed if this is the same in every reading.
+    /// What the nodes reported. An observation is confirmed if this is the same in every reading.
     pub state: String,
     /// Whether the nodes have different data, and not only an unsafe definition or setting.
     pub is_difference: bool,
-    /// The kind of replicated change that can cause this finding on equal nodes, because they are not read at the same
-    /// moment. The finding is not reported as a difference if the cluster may have replicated such a change between the
-    /// readings. `None` if no replicated change can cause it.
+    /// The kind of replicated change that can cause this observation on equal nodes, because they are not read at the
+    /// same moment. The observation is not reported as a difference if the cluster may have replicated such a change
+    /// between the readings. `None` if no replicated change can cause it.
     pub varies_with: Option<Changes>,
-    /// Whether equal nodes can show this finding if they run different releases.
+    /// Whether equal nodes can show this observation if they run different releases.
     pub varies_with_release: bool,
     /// The difference in a few words.
     pub detail: String,
@@ -64,7 +65,7 @@ pub(super) struct Observation {
     pub names: Vec<(NameKind, String)>,
 }
 
-/// The roles of the nodes in a finding and its repair.
+/// The roles of the nodes in an observation and its repair.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Blame {
     /// The nodes that differ from the majority, or have the fault. Empty if there is no majority.
@@ -113,7 +114,7 @@ impl Gap {
 pub(super) struct Reading<'a> {
     pub nodes: Vec<Node<'a>>,
     pub options: &'a CompareOptions,
-    pub findings: Vec<Observation>,
+    pub observations: Vec<Observation>,
     pub gaps: Vec<Gap>,
     /// The topics that were compared on all `nodes`.
     pub topics: Vec<&'static str>,
@@ -121,7 +122,7 @@ pub(super) struct Reading<'a> {
 
 impl<'a> Reading<'a> {
     pub(super) fn new(nodes: Vec<Node<'a>>, options: &'a CompareOptions) -> Self {
-        Self { nodes, options, findings: Vec::new(), gaps: Vec::new(), topics: Vec::new() }
+        Self { nodes, options, observations: Vec::new(), gaps: Vec::new(), topics: Vec::new() }
     }
 
     /// Returns the nodes on which a topic can be compared, and records a gap for each of the others. The result is empty

@@ -27,7 +27,15 @@ pub(super) fn find_unreplicated_nodes(reading: &mut Reading<'_>) {
         let detail = format!("{variable} is {}", node.catalog.value(variable));
         let evidence = vec![node.cite(node.catalog.variable(variable), detail.clone())];
         let (object, blame) = (node.name.clone(), Blame::each([node]));
-        reading.findings.push(Observation { rule, object, detail, blame, evidence, command, ..Observation::default() });
+        reading.observations.push(Observation {
+            rule,
+            object,
+            detail,
+            blame,
+            evidence,
+            command,
+            ..Observation::default()
+        });
     }
 }
 
@@ -46,7 +54,7 @@ pub(super) fn find_members_without_history(reading: &mut Reading<'_>) {
     let detail = format!("{variable} is {NIL_STATE_UUID}");
     let evidence = nodes.iter().map(|node| node.cite(node.catalog.variable(variable), detail.clone())).collect();
     let (rule, object, blame) = (NO_HISTORY_RULE, variable.to_owned(), Blame::each(nodes));
-    reading.findings.push(Observation { rule, object, detail, blame, evidence, ..Observation::default() });
+    reading.observations.push(Observation { rule, object, detail, blame, evidence, ..Observation::default() });
 }
 
 /// Compares the settings, and finds those that are harmful on any node. A variable that some release lacks is skipped.
@@ -80,7 +88,7 @@ pub(super) fn compare_settings(reading: &mut Reading<'_>) {
 
         let blame = Blame::each(nodes.iter().filter(|node| wrong.contains(&node.name.as_str())));
         let (object, state) = (difference.name.clone(), detail.clone());
-        reading.findings.push(Observation {
+        reading.observations.push(Observation {
             rule,
             object,
             state,
@@ -107,7 +115,7 @@ pub(super) fn check_events(reading: &mut Reading<'_>, is_whole_cluster: bool) {
     for ((schema, name), facts) in objects(&nodes, &["event status"]) {
         let facts: Option<Vec<&Fact>> = facts.iter().map(|facts| facts.first().copied()).collect();
         let Some(facts) = facts else { continue };
-        reading.findings.extend(check.finding(schema, name, &facts));
+        reading.observations.extend(check.observation(schema, name, &facts));
     }
 }
 
@@ -125,7 +133,7 @@ struct EventCheck<'a> {
 
 impl EventCheck<'_> {
     /// Reports an event that runs on several nodes or on none. `facts` has its status on each node.
-    fn finding(&self, schema: &str, name: &str, facts: &[&Fact]) -> Option<Observation> {
+    fn observation(&self, schema: &str, name: &str, facts: &[&Fact]) -> Option<Observation> {
         // The part is the definer, and the value is the status and the server_id of the creator.
         let (user, host) = facts.first()?.part.rsplit_once('@').unwrap_or_default();
         let (statuses, creators): (Vec<&str>, Vec<&str>) =
@@ -207,7 +215,7 @@ pub(super) fn check_channels(reading: &mut Reading<'_>) {
             // Starting every stopped copy of a channel would apply its changes several times.
             let can_start = rule == "compare-replica-stopped" && channels.len() == 1;
             let is_word = fact.name.chars().all(|character| character.is_alphanumeric() || "_-.".contains(character));
-            reading.findings.push(Observation {
+            reading.observations.push(Observation {
                 rule,
                 object: source.to_owned(),
                 detail: fact.value.clone(),
@@ -260,7 +268,7 @@ pub(super) fn compare_gtid_positions(reading: &mut Reading<'_>) {
         let text = format!("gtid_binlog_pos = {}", node.catalog.value("gtid_binlog_pos"));
         node.cite(node.catalog.variable("gtid_binlog_pos"), text)
     };
-    reading.findings.push(Observation {
+    reading.observations.push(Observation {
         rule: "compare-gtid-positions-differ",
         detail: describe_values(&nodes, &positions),
         evidence: nodes.iter().map(cite).collect(),

@@ -63,7 +63,7 @@ pub(super) struct Totals {
     estimated_rows: u64,
 }
 
-/// Compares the selected tables, and adds the findings and gaps to `reading`.
+/// Compares the selected tables, and adds the observations and gaps to `reading`.
 pub(super) fn compare(reading: &mut Reading<'_>, selectors: &[TableSelector], source: &mut dyn RowSource) -> Totals {
     let nodes = readable_nodes(reading);
     let mut totals = Totals::default();
@@ -150,7 +150,8 @@ fn comparable_table(reading: &mut Reading<'_>, schema: &str, name: &str, facts: 
     Some(table)
 }
 
-/// Compares the rows of one table, and adds the findings and gaps to `reading`. `servers` are the indexes of `nodes`.
+/// Compares the rows of one table, and adds the observations and gaps to `reading`. `servers` are the indexes of
+/// `nodes`.
 fn compare_table(
     reading: &mut Reading<'_>,
     nodes: &[Node<'_>],
@@ -179,8 +180,8 @@ fn compare_table(
         let shows_values = reading.options.disclosure == Disclosure::Values && number < MAX_SHOWN_ROWS;
         let columns = row.differing_columns(table);
         let values = if shows_values { source.values(servers, table, &row.key, &columns).ok() } else { None };
-        let finding = describe_row(reading, nodes, table, row, values);
-        reading.findings.extend(finding);
+        let observation = describe_row(reading, nodes, table, row, values);
+        reading.observations.extend(observation);
     }
 }
 

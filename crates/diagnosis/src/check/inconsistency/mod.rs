@@ -5,6 +5,7 @@
 //! the error names it or `rules/tables/settings.toml` links the two. Other differences are only candidates.
 
 mod incomplete_sst;
+mod origin;
 mod text;
 
 use std::cmp::Reverse;
@@ -121,7 +122,7 @@ pub(crate) fn trace<'a>(findings: &mut Vec<Finding<'a>>, differences: &mut Vec<D
     }
 
     let root = take_root(findings, &trace, |finding| is_open(finding) && trace.involves(finding));
-    let Some(mut finding) = text::explain(&trace, root, sources) else { return };
+    let Some(mut finding) = origin::explain(&trace, root, sources) else { return };
     if trace.is_failure() && trace.vote.is_none() {
         finding.severity = finding.severity.max(Severity::Error);
         finding.scope.effect = Some(Effect::DataAtRisk);

@@ -4,25 +4,21 @@ use galera_rca_document::data::{DataAnswer, DataStatement};
 use galera_rca_document::incident::{EventKind, KeyEvent};
 use galera_rca_document::recovery::InconsistencyOrigin;
 use galera_rca_document::timestamp::ReportTimestamp;
-use galera_rca_document::{Diagnosis, DiagnosisCheck, EvidenceRole, RemedyStep, Source};
-use galera_rca_model::cluster::local_changes::{LocalChange, LocalChangeKind};
+use galera_rca_document::{Diagnosis, DiagnosisCheck, RemedyStep};
+use galera_rca_model::cluster::local_changes::LocalChangeKind;
 use galera_rca_model::cluster::votes::Ballot;
 use galera_rca_model::cluster::{ClusterModel, Moment};
-use galera_rca_model::statement::Subject;
-use galera_rca_plan::fault::DataDifference;
 use galera_rca_plan::fault::Start;
-use galera_rca_rules::schema::{CommandClass, FollowUp, RemedyKind, Risk, Role, RunOn, StepTarget, Verify};
-use galera_rca_rules::tables::{SettingEffect, settings};
+use galera_rca_rules::schema::{CommandClass, FollowUp, RemedyKind, Risk, RunOn, StepTarget, Verify};
 use galera_rca_text::printable::sanitize;
 use galera_rca_text::prose::format_name_list;
 
-use super::{Proof, SETTING_CHECK, Sources, Trace, is_follow_up, to_ids};
+use super::{Proof, Sources, Trace, to_ids};
+use crate::check::CheckFinding;
 use crate::check::compare::CatalogDifferences;
 use crate::check::setting_differences::Difference;
-use crate::check::{self, CheckFinding};
-use crate::finding::{Finding, FindingText, ObservedFault};
+use crate::finding::{FindingText, ObservedFault};
 use crate::write::commands::checks::build_checks;
-use crate::write::diagnosis::MAX_EVIDENCE_LINES;
 use crate::write::history::log_position;
 
 /// The text of a rule or check, and what the origin adds to it. Everything is escaped.
@@ -51,76 +47,39 @@ impl FindingText for TracedText<'_> {
     }
 }
 
-/// Returns `root` with the origin that `trace` has found. A setting or a proven difference replaces its text, and makes a
-/// finding even without a `root`.
-pub(super) fn explain<'a>(trace: &Trace<'_>, root: Option<Finding<'a>>, sources: &Sources<'_>) -> Option<Finding<'a>> {
-    let check = choose_check(trace).map(|check| CheckFinding { containers: sources.platforms.clone(), ..check });
-    let replaces_text = check.is_some();
-    let mut finding = match (check.and_then(|check| check::to_finding(check, Source::Check)), root) {
-        (Some(check), Some(root)) => replace_text(trace, root, check),
-        (check, root) => check.or(root)?,
-    };
-
+/// Returns `base` with the origin that `trace` has found. `replaces_text` is whether `base` is the text of a check that
+/// has replaced that of the rule.
+pub(super) fn add_origin<'a>(
+    base: Box<dyn FindingText + 'a>,
+    trace: &Trace<'_>,
+    replaces_text: bool,
+    sources: &Sources<'_>,
+) -> Box<dyn FindingText + 'a> {
     let events = events(trace, sources.model);
     let mut sentences = describe_origin(trace, &events, replaces_text, sources.model);
-    let (mut checks, mut remedies) = (Vec::new(), Vec::new());
-    let blamed = trace.blamed();
-    remedies.extend(blamed.iter().map(correction));
-    if blamed.is_empty() && !matches!(trace.change, Some(LocalChange { kind: LocalChangeKind::Imported { .. }, .. })) {
-        let suspects = if trace.are_settings_known { Vec::new() } else { suspects(trace) };
+    let mut checks = Vec::new();
+    let mut remedies = Vec::from_iter(trace.blamed().iter().map(correction));
+
+    if trace.is_cause_unknown() {
+        let suspects = if trace.are_settings_known { Vec::new() } else { trace.suspected_settings() };
         sentences.extend(describe_candidates(trace, &suspects));
         checks = compare_command(&suspects, sources);
         remedies.extend(warn_of_return(trace, &suspects));
     }
-    remedies.extend(local_rows(trace).map(|(nodes, rows)| {
+
+    if let Some((nodes, rows)) = local_rows(trace) {
         let step = format!("Keep the saved data of {}: no other node has the {rows}.", format_name_list(&nodes));
-        remedy(RemedyKind::Prevention, step)
-    }));
+        remedies.push(remedy(RemedyKind::Prevention, step));
+    }
 
-    let has_origin = trace.change.is_some() || !blamed.is_empty();
-    let origin = has_origin.then(|| InconsistencyOrigin { events, data: data_statement(trace) });
-    finding.scope.difference = has_origin.then(|| difference(trace));
-
-    let sentences = sentences.iter().map(|sentence| sanitize(sentence)).collect();
-    let text =
-        TracedText { base: finding.text, sentences, checks, remedies, is_setting_blamed: !blamed.is_empty(), origin };
-    Some(Finding { text: Box::new(text), ..finding })
-}
-
-/// Returns the check whose text replaces that of the rule, if the origin says more than the rule can.
-fn choose_check(trace: &Trace<'_>) -> Option<CheckFinding> {
-    let blamed = trace.blamed();
-    let Some(first) = blamed.first() else {
-        let change = trace.change.as_ref().filter(|_| trace.proof == Proof::Differs && trace.vote.is_none())?;
-        return Some(CheckFinding::for_nodes("skipped-statement-left-difference", &change.affected_now));
-    };
-    let (check_id, names) = if trace.causes.is_empty() {
-        ("setting-probably-caused-inconsistency", first.label())
-    } else {
-        (SETTING_CHECK, if blamed.len() == 1 { first.label() } else { list_names(blamed) })
-    };
-    let mut finding = check::settings::describe(check_id, first).with_text("variable", names);
-    finding.evidence.extend(blamed[1..].iter().filter_map(|other| other.evidence().into_iter().next()));
-    Some(finding)
-}
-
-/// Gives the finding of a rule the text, the nodes at fault and the first evidence of `check`.
-fn replace_text<'a>(trace: &Trace<'_>, mut root: Finding<'a>, check: Finding<'a>) -> Finding<'a> {
-    let mut lines = check.observed.evidence;
-    // A node that lacks a setting has no line for it, and that of another node says little.
-    let has_own_line =
-        trace.blamed().first().is_some_and(|setting| setting.wrong().iter().any(|value| value.line().is_some()));
-    lines.iter_mut().skip(usize::from(has_own_line)).for_each(|line| line.role = EvidenceRole::Supports);
-    root.observed.count = if has_own_line { 1 } else { root.observed.count };
-    let observed = &mut root.observed;
-    observed.evidence.splice(0..0, lines);
-    observed.evidence.sort_by_key(|line| line.role);
-    observed.evidence.truncate(MAX_EVIDENCE_LINES);
-    (observed.node, observed.confidence) = (check.observed.node, check.observed.confidence);
-    observed.follows_error = false;
-    root.scope.is_unproven = false;
-    let precedence = root.precedence.max(check.precedence);
-    Finding { rule: check.rule, role: Some(Role::Cause), precedence, text: check.text, ..root }
+    Box::new(TracedText {
+        base,
+        sentences: sentences.iter().map(|sentence| sanitize(sentence)).collect(),
+        checks,
+        remedies,
+        is_setting_blamed: !trace.blamed().is_empty(),
+        origin: trace.has_origin().then(|| InconsistencyOrigin { events, data: data_statement(trace) }),
+    })
 }
 
 /// Returns the events from the setting to the last SST that has passed the difference on.
@@ -239,28 +198,8 @@ fn describe_silent_differences(differences: &CatalogDifferences) -> String {
     }
 }
 
-fn list_names(differences: &[Difference]) -> String {
+pub(super) fn list_names(differences: &[Difference]) -> String {
     format_name_list(&Vec::from_iter(differences.iter().map(|difference| difference.name.as_str())))
-}
-
-/// Returns the settings that are known to cause the errors of `trace`, for an input that does not show their values.
-fn suspects(trace: &Trace<'_>) -> Vec<&'static str> {
-    let mut names = Vec::new();
-    let is_follow_up = trace.change.as_ref().is_some_and(is_follow_up);
-    for entry in settings().equal.iter().filter(|_| !is_follow_up) {
-        let name = entry.names.first().map_or("", String::as_str);
-        let is_named = |message: &str| message.to_lowercase().replace('-', "_").contains(name);
-        let is_suspect = if trace.has_skipped_rows {
-            entry.effect == SettingEffect::SkipsRows
-        } else {
-            trace.errors.iter().any(|(code, message)| entry.explains(*code, message) || is_named(message))
-        };
-        let name = if name.starts_with("plugin ") { "plugin_load_add" } else { name };
-        if is_suspect && !names.contains(&name) {
-            names.push(name);
-        }
-    }
-    names
 }
 
 /// Names the differences that could matter, or else the `suspects`.
@@ -334,7 +273,7 @@ fn correction(difference: &Difference) -> RemedyStep {
 
 /// Returns the nodes on which a filter has kept rows, and a noun phrase for those rows.
 fn local_rows<'t>(trace: &'t Trace<'_>) -> Option<(Vec<&'t str>, String)> {
-    let filter = trace.causes.iter().find(|cause| cause.effect().is_some_and(SettingEffect::keeps_rows_local))?;
+    let filter = trace.filter_with_local_rows()?;
     let databases = match &filter.excluded_databases()[..] {
         [] => format!("a database that {} omits", filter.name),
         names => format_name_list(names),
@@ -354,7 +293,7 @@ fn data_statement(trace: &Trace<'_>) -> Option<DataStatement> {
         let failing = || trace.failing.iter().map(String::as_str).collect();
         let nodes: Vec<&str> = trace.change.as_ref().map_or_else(failing, |change| change.affected_now.clone());
         let names = format_name_list(&nodes);
-        let text = if may_have_wrong_rows(trace) {
+        let text = if trace.may_have_wrong_rows() {
             format!("Data may differ: the rows on {names} may be missing or wrong, even on a Synced node.")
         } else {
             format!("Data may differ: the definitions or accounts on {names} differ, even on a Synced node.")
@@ -372,36 +311,4 @@ fn data_statement(trace: &Trace<'_>) -> Option<DataStatement> {
         evidence: Vec::new(),
         is_current: true,
     })
-}
-
-/// Returns whether the failing nodes may have stored other rows, so that repeating a statement would not repair them.
-fn may_have_wrong_rows(trace: &Trace<'_>) -> bool {
-    let changes_rows = |change: &LocalChange<'_>| match &change.kind {
-        LocalChangeKind::Skipped { statement, .. } => matches!(statement.subject(), Subject::Columns | Subject::Rows),
-        LocalChangeKind::Imported { .. } => false,
-    };
-    trace.has_skipped_rows || trace.change.iter().chain(&trace.further_changes).any(changes_rows)
-}
-
-/// Tells the planner which nodes have every change, and which must be rebuilt although they are members.
-fn difference(trace: &Trace<'_>) -> DataDifference {
-    let (complete, lacking) = match &trace.change {
-        Some(LocalChange { kind: LocalChangeKind::Imported { .. }, affected_now, .. }) => {
-            (to_ids(affected_now), Vec::new())
-        }
-        Some(change) => (to_ids(&change.unaffected_now), to_ids(&change.affected_now)),
-        None if trace.has_skipped_rows => (to_ids(&trace.succeeding), to_ids(&trace.failing)),
-        None => Default::default(),
-    };
-    let filtered = trace.causes.iter().find_map(|cause| cause.excluded_databases().first().copied());
-    let altered =
-        trace.statement().filter(|_| may_have_wrong_rows(trace)).and_then(|statement| statement.object.as_deref());
-    let table = trace.vote.as_ref().and_then(Ballot::affected_table).or(altered);
-    DataDifference {
-        complete,
-        outdated: if may_have_wrong_rows(trace) && trace.is_failure() { lacking } else { Vec::new() },
-        incomplete: Vec::new(),
-        with_local_rows: local_rows(trace).map(|(nodes, _)| to_ids(&nodes)).unwrap_or_default(),
-        rows_to_compare: filtered.or(table).map(sanitize),
-    }
 }
