@@ -367,8 +367,12 @@ pub(crate) fn cite(document: &Document, line: &Evidence) -> String {
     }
 }
 
-/// Returns the shortest trailing part of an input's path that distinguishes it from the other inputs.
+/// Returns the shortest trailing part of an input's path that distinguishes it from the other inputs, or `stdin`.
 pub(crate) fn short_file_name<'a>(document: &Document, input: &'a str) -> &'a str {
+    if input == STDIN {
+        return "stdin";
+    }
+
     let is_unique =
         |suffix: &&str| !document.inputs.iter().any(|other| other.name != input && other.name.ends_with(suffix));
     input.rmatch_indices('/').map(|(at, _)| &input[at + 1..]).find(is_unique).unwrap_or(input)

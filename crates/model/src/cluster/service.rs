@@ -127,7 +127,10 @@ impl<'a> ClusterModel<'a> {
     /// and that no other member has joined since.
     pub fn is_alone_after_bootstrap(&self, node: &NodeHistory<'_>) -> bool {
         let Some(log) = node.log else { return false };
-        let is_only_one_serving = self.nodes().all(|other| other.is_serving() == (other.name == node.name));
+        // A peer without evidence of its own counts as serving only because it was when this node last saw it.
+        let is_seen_serving =
+            |other: &NodeHistory<'_>| other.is_serving() && (other.log.is_some() || other.live.status().is_some());
+        let is_only_one_serving = self.nodes().all(|other| is_seen_serving(other) == (other.name == node.name));
         let has_had_peer = self.logs[log].last_process_events().any(|timed| match &timed.event {
             Event::GcommView { members, .. } | Event::ServerView { members, .. } => members.len() > 1,
             _ => false,

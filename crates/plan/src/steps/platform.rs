@@ -342,7 +342,7 @@ impl Steps<'_> {
         let text = "Check that no other container uses the same volume, because these steps would also change that \
                     container's files.";
         let step = Step::new(Confirm, Action::Inspect, text).on_node(role_of(node), node);
-        let step = step.outlined("Check that no other container uses the volume of {nodes}; otherwise separate them.");
+        let step = step.outlined("Make sure that no other container uses the volume of {nodes}.");
         let step = step.printing(&shell, Operation::CheckOwnVolume, "", CommandValues::new(), "1");
 
         let own_volume = Step::new(RunbookStage::Fix, Action::Fix, "Give this container a new volume of its own.");
