@@ -12,7 +12,7 @@ use crate::bootstrap::decision::RECOVERY_FILE_SUFFIX;
 use crate::fault::RemedyStep;
 use crate::planner::OpenQuestion;
 use crate::shell::paths;
-use crate::state::{ClusterState, Condition, EvidenceGap, LastService, Node};
+use crate::state::{ClusterState, EvidenceGap, LastService, Node};
 use crate::{Action, NodeRole, Postcondition, Precondition, Step, Subject};
 use galera_rca_text::quote::node_argument;
 
@@ -44,10 +44,9 @@ impl Steps<'_> {
             summary = format!("{summary} Save the data on {} before it joins a cluster.", node.id);
         }
         let last_members = self.state.nodes.iter().filter(|node| node.last_service == LastService::LastMember);
-        // A node is also the last member of a second cluster that it has bootstrapped beside its peers.
-        let may_peers_serve = self.state.nodes.iter().any(|node| node.condition == Condition::Unknown);
+        // In its own log, a node is also the last member of a second cluster that it has bootstrapped beside its peers.
         if let [last] = Vec::from_iter(last_members)[..]
-            && !may_peers_serve
+            && self.state.only_log.is_none()
             && last.seqno_before_restore.is_none()
             && self.state.nodes.len() > 1
         {
