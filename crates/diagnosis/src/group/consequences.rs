@@ -4,7 +4,7 @@
 //! - While a node lacks a resource, that explains the errors that need this resource, and their effects on other nodes.
 //!
 //! A fault that the files or its own line prove is a consequence only if that line names the missing resource.
-//! [`crate::diagnose::effect`] decides whether a node has survived an error, and [`super::faults`] whether present facts have ended one.
+//! `diagnose::effect` decides whether a node has survived an error, and [`super::faults`] whether present facts have ended one.
 
 use galera_rca_document::Source;
 use galera_rca_document::node_id::NodeId;
