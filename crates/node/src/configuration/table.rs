@@ -1,6 +1,6 @@
 //! The options that each MariaDB release series accepts, from `server_options.tsv`.
 //!
-//! `scripts/tables/server_options.py` generates that file from real servers. It consists of sections that start with a
+//! `scripts/servers/server_options.py` generates that file from real servers. It consists of sections that start with a
 //! `[header]` line. Each row has tab-separated fields: a name, the series that have it (`*` for all), and details.
 //!
 //! The server parses its options in several passes, and there is one section per pass, in the server's order: `[early]`,
