@@ -258,7 +258,7 @@ impl Steps<'_> {
         let has_placeholder_name = self.state.nodes.iter().any(|node| node.has_placeholder_name);
         if has_placeholder_name && self.platform().is_host() && selection.is_none() {
             text = format!("{text} For hosts, the command is `galera-rca collect HOST1 HOST2 HOST3`.");
-        } else if !nodes.is_empty() && self.may_have_more_nodes_than(nodes.len()) {
+        } else if !has_placeholder_name && !nodes.is_empty() && self.may_have_more_nodes_than(nodes.len()) {
             text = format!(
                 "{text} If wsrep_cluster_address lists hosts other than {}, include them too.",
                 format_name_list(&nodes)
