@@ -126,3 +126,11 @@ fn one_analysis_builds_one_model() {
         assert_eq!(stderr.matches("building the cluster model").count(), 1, "{command}:\n{stderr}");
     }
 }
+
+#[test]
+fn debug_does_not_show_the_path_of_a_failed_call() {
+    let stderr = Sandbox::new().run_at_root(&["--debug", "tests/sweep/episodes.tar.xz"]).stderr;
+
+    let event = stderr.lines().find(|line| line.contains("the first error of")).expect("a failed start");
+    assert!(!event.contains('/'), "{event}");
+}

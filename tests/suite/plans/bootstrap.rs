@@ -619,3 +619,16 @@ fn a_decision_in_the_plan_withdraws_the_node() {
     assert!(ran.json()["refusals"].to_string().contains("must decide"), "{}", ran.text());
     assert_eq!(ran.json()["plan"], plans[0]);
 }
+
+#[test]
+fn a_node_whose_name_needs_escaping_is_one_candidate() {
+    let sandbox = Sandbox::new();
+    sandbox.write("error.log", read_sample("tls-untrusted-ca/node3.log"));
+    let state = format!("# GALERA saved state\nversion: 2.1\nuuid: {CLUSTER_UUID}\nseqno: 5\nsafe_to_bootstrap: 1\n");
+    sandbox.write("grastate.dat", state);
+
+    let answer =
+        sandbox.run(&["bootstrap", "--json", "--node=db\u{1b}3=error.log", "--node=db\u{1b}3=grastate.dat"]).json();
+
+    assert_eq!(answer["nodes"].as_array().map(Vec::len), Some(1), "{answer}");
+}

@@ -128,3 +128,19 @@ proptest! {
         prop_assert_eq!((wrapped.code, wrapped.text()), (0, original.text()));
     }
 }
+
+#[test]
+fn the_name_of_a_file_is_not_taken_for_a_host() {
+    let sandbox = Sandbox::new();
+    sandbox.write(
+        "paste.log",
+        "2026-04-15  7:03:12 0 [ERROR] WSREP: Could not open state file for writing: '/var/lib/mysql//grastate.dat'. \
+         Check permissions and/or disk space.: 13 (Permission denied)\n\
+         2026-04-15  7:03:12 0 [ERROR] Aborting\n",
+    );
+
+    let runbook = sandbox.run(&["runbook", "--width=400", "paste.log"]).text();
+
+    assert!(runbook.contains("galera-rca collect HOST1 HOST2 HOST3"), "{runbook}");
+    assert!(!runbook.contains("hosts other than paste"), "{runbook}");
+}
