@@ -1,5 +1,6 @@
 //! Tests `--verbose` and `--debug`. The option matrix checks that they change nothing but standard error.
 
+use crate::support::incidents::incident;
 use crate::support::{Sandbox, assert_phrases, assert_terminal_safe};
 
 const LOG: &str = "2026-11-24  7:48:40 0 [ERROR] WIDGET: part hunter2 is broken\n\
@@ -129,7 +130,8 @@ fn one_analysis_builds_one_model() {
 
 #[test]
 fn debug_does_not_show_the_path_of_a_failed_call() {
-    let stderr = Sandbox::new().run_at_root(&["--debug", "tests/sweep/episodes.tar.xz"]).stderr;
+    let archive = incident("heavy-joiner-keeps-aborting");
+    let stderr = Sandbox::new().run_at_root(&["--debug", &archive]).stderr;
 
     let event = stderr.lines().find(|line| line.contains("the first error of")).expect("a failed start");
     assert!(!event.contains('/'), "{event}");
