@@ -69,11 +69,10 @@ pub(crate) fn run(options: &AnalyzeArgs) -> Result<u8> {
         // A plugin has one result, which is that of the worst cluster.
         analyses = Vec::from_iter(analyses.into_iter().max_by_key(|analysis| PluginState::of(&analysis.document)));
     }
-    let mut secrets = options
-        .redaction
-        .is_requested()
-        .then(|| redaction::build_redactor(&analyses, &options.redaction))
-        .transpose()?;
+    let documents = Vec::from_iter(analyses.iter().map(|analysis| &analysis.document));
+    let build_redactor =
+        || redaction::build_redactor(&analyses, &options.redaction, Some(serde_json::json!(documents)));
+    let mut secrets = options.redaction.is_requested().then(build_redactor).transpose()?;
     let mut output = Vec::new();
     for (Analysis { document, .. }, number) in analyses.iter().zip(1..) {
         let redacted =

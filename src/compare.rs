@@ -32,7 +32,7 @@ use super::help;
 use super::options::{DetailArgs, FailOnArgs, IgnoreArgs, OutputArgs, OutputFormat, RuleDirArgs, load_rule_table};
 use super::output::{FileVisibility, create_directory, write_atomically};
 use super::polling::{self, ClientArgs, DEFAULT_QUERY_TIMEOUT};
-use super::progress::Progress;
+use super::progress::{Progress, Unit};
 use super::redaction::collection::read_container;
 use super::redaction::{RedactionArgs, redact_document};
 use super::terminal::{self, EXIT_ERROR, EXIT_OK};
@@ -153,7 +153,7 @@ fn compare_servers(
     choices: CompareOptions,
 ) -> Result<(Comparison, Vec<String>)> {
     let is_interrupted = terminal::catch_first_interrupt()?;
-    let progress = Progress::of_rows("comparing");
+    let progress = Progress::counting(Unit::Rows, "comparing");
     let on_progress = |rows, total| progress.update(rows, || Some(total));
     let mut reader = options
         .client

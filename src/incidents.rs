@@ -71,7 +71,13 @@ impl IncidentArgs {
 /// Prints the list. Returns exit status 2 if an input could not be read, and 0 otherwise.
 pub(crate) fn run(options: &IncidentsArgs) -> Result<u8> {
     let analysis = options.analysis.analyze_long_history()?;
-    let build_redactor = || redaction::build_redactor(std::slice::from_ref(&analysis), &options.redaction);
+    let build_redactor = || {
+        redaction::build_redactor(
+            std::slice::from_ref(&analysis),
+            &options.redaction,
+            Some(serde_json::json!(analysis.document)),
+        )
+    };
     let mut redaction = options.redaction.is_requested().then(build_redactor).transpose()?;
     let redacted = redaction
         .as_mut()

@@ -11,27 +11,38 @@ const DELAY: Duration = Duration::from_secs(1);
 /// When the first step began. The delay applies to the whole command, which may consist of many short steps.
 static STARTED: LazyLock<Instant> = LazyLock::new(Instant::now);
 
-/// The progress of one step, in bytes or rows. The bar is removed when this is dropped.
+/// What the numbers of a step count.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Unit {
+    Bytes,
+    Rows,
+    Files,
+}
+
+/// The progress of one step. The bar is removed when this is dropped.
 pub(crate) struct Progress {
     /// What is being done, such as `reading`.
-    activity: &'static str,
+    activity: String,
     is_enabled: bool,
-    counts_rows: bool,
+    unit: Unit,
     bar: OnceLock<ProgressBar>,
 }
 
 impl Progress {
-    /// Begins a step. Nothing is shown yet.
-    pub(crate) fn new(activity: &'static str) -> Self {
-        LazyLock::force(&STARTED);
-        Self { activity, is_enabled: io::stderr().is_terminal(), counts_rows: false, bar: OnceLock::new() }
+    /// Begins a step that counts bytes. Nothing is shown yet.
+    pub(crate) fn new(activity: &str) -> Self {
+        Self::counting(Unit::Bytes, activity)
     }
 
-    /// Begins a step that counts rows instead of bytes.
-    pub(crate) fn of_rows(activity: &'static str) -> Self {
-        let mut progress = Self::new(activity);
-        progress.counts_rows = true;
-        progress
+    /// Begins a step that counts in `unit`.
+    pub(crate) fn counting(unit: Unit, activity: &str) -> Self {
+        LazyLock::force(&STARTED);
+        Self { activity: activity.to_owned(), is_enabled: io::stderr().is_terminal(), unit, bar: OnceLock::new() }
+    }
+
+    /// Begins a step that counts the bytes of one of `count` files. `index` starts at 0.
+    pub(crate) fn of_file(activity: &str, index: usize, count: usize) -> Self {
+        Self::new(&format!("{activity} (file {} of {count})", index + 1))
     }
 
     /// Suppresses the bar if `is_hidden` is set, for a step that writes to the terminal itself.
@@ -40,10 +51,10 @@ impl Progress {
         self
     }
 
-    /// Reports that `bytes` are done. `total` returns the size of the step if it is known, and is called at most once.
-    pub(crate) fn update(&self, bytes: u64, total: impl FnOnce() -> Option<u64>) {
+    /// Reports that `done` units are done. `total` returns the size of the step if it is known, and is called at most once.
+    pub(crate) fn update(&self, done: u64, total: impl FnOnce() -> Option<u64>) {
         if self.is_enabled && STARTED.elapsed() > DELAY {
-            self.bar.get_or_init(|| self.new_bar(total())).set_position(bytes);
+            self.bar.get_or_init(|| self.new_bar(total())).set_position(done);
         }
     }
 
@@ -53,11 +64,12 @@ impl Progress {
     }
 
     fn new_bar(&self, total: Option<u64>) -> ProgressBar {
-        let bar = ProgressBar::with_draw_target(total, ProgressDrawTarget::stderr()).with_prefix(self.activity);
-        let template = match total {
-            _ if self.counts_rows => "{prefix} {bar:30} {human_pos} of about {human_len} rows",
-            Some(_) => "{prefix} {bar:30} {bytes}/{total_bytes}",
-            None => "{prefix} {bytes}",
+        let bar = ProgressBar::with_draw_target(total, ProgressDrawTarget::stderr()).with_prefix(self.activity.clone());
+        let template = match (self.unit, total) {
+            (Unit::Rows, _) => "{prefix} {bar:30} {human_pos} of about {human_len} rows",
+            (Unit::Files, _) => "{prefix} {bar:30} {human_pos} of {human_len} files",
+            (Unit::Bytes, Some(_)) => "{prefix} {bar:20} {bytes}/{total_bytes}",
+            (Unit::Bytes, None) => "{prefix} {bytes}",
         };
         if let Ok(style) = ProgressStyle::with_template(template) {
             bar.set_style(style);

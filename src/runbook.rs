@@ -160,7 +160,7 @@ fn run_on_logs(options: &RunbookArgs) -> Result<u8> {
     let mut redaction = options
         .redaction
         .is_requested()
-        .then(|| build_redactor(std::slice::from_ref(&analysis), &options.redaction))
+        .then(|| build_redactor(std::slice::from_ref(&analysis), &options.redaction, Some(serde_json::json!(plans))))
         .transpose()?;
     if let Some(Redaction { redactor, .. }) = &mut redaction {
         plans = redactor.redact_serializable(&plans).context("cannot redact the runbook")?;

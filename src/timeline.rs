@@ -92,7 +92,13 @@ pub(crate) fn run(options: &TimelineArgs) -> Result<u8> {
     let mut redaction = options
         .redaction
         .is_requested()
-        .then(|| build_redactor(std::slice::from_ref(&analysis), &options.redaction))
+        .then(|| {
+            build_redactor(
+                std::slice::from_ref(&analysis),
+                &options.redaction,
+                Some(serde_json::json!((&history.nodes, &history.rows))),
+            )
+        })
         .transpose()?;
     if let Some(Redaction { redactor, .. }) = &mut redaction {
         (history.nodes, history.rows) =

@@ -11,6 +11,7 @@ use galera_rca_document::printable::{printable, truncate_chars};
 use regex::bytes::{Regex, RegexBuilder};
 use serde_json::{Value, json};
 
+use crate::progress::Progress;
 use crate::redaction::collection::{NodeFiles, assign_output_paths};
 
 /// The most lines that one search returns, including those of the context.
@@ -77,7 +78,7 @@ impl Search {
                 continue;
             }
             (self.file, self.line_number, self.remaining_context) = (name.clone(), 0, 0);
-            let result = file.write_shared(redactor, &mut self);
+            let result = file.write_shared(redactor, Progress::new("searching"), &mut self);
             removed_records += result.as_ref().unwrap_or(&0);
             if !self.pending.is_empty() {
                 self.end_line();

@@ -184,7 +184,6 @@ impl ToolRunner<'_> {
 
     /// Returns one page for each diagnosis other than a configuration hint. With several clusters, the one with the most severe diagnosis comes first.
     fn diagnoses(&mut self, analyses: &[Analysis]) -> Result<(Vec<Value>, Value)> {
-        self.collect_secrets(analyses)?;
         let mut documents = Vec::from_iter(analyses.iter().map(|analysis| &analysis.document));
         documents.sort_by_key(|document| std::cmp::Reverse(document.worst_severity));
         let mut pages = Vec::new();
@@ -194,6 +193,8 @@ impl ToolRunner<'_> {
                 pages.extend((!is_hint(document, diagnosis)).then(|| brief(document, index)));
             }
         }
+        self.collect_secrets(analyses, Some(json!((&pages, &documents))))?;
+
         if let [only] = documents[..] {
             return Ok((pages, json!(only)));
         }
@@ -214,7 +215,7 @@ impl ToolRunner<'_> {
         let options: timeline::TimelineArgs = self.call.parse_options(self.call.inputs()?)?;
         let (analysis, mut history) = timeline::analyze(&options)?;
         // The error for an unknown node lists real names, including one that `only` resolved from an earlier call.
-        self.collect_secrets(from_ref(&analysis))?;
+        self.collect_secrets(from_ref(&analysis), Some(json!((&history, missing_inputs(&analysis.document)))))?;
         self.redactor.iter_mut().for_each(|redactor| options.only.iter().for_each(|node| redactor.add_node(node)));
         timeline::select_rows(&options, &analysis, &mut history)?;
         history.retain_rows(|row| row.kind != RowKind::Link || !options.kind.is_empty());
@@ -228,7 +229,7 @@ impl ToolRunner<'_> {
     fn bootstrap(&mut self) -> Result<(Vec<Value>, Value)> {
         let options: bootstrap::BootstrapArgs = self.call.parse_options(self.call.inputs()?)?;
         let (analysis, mut advice) = bootstrap::analyze(&options)?;
-        self.collect_secrets(from_ref(&analysis))?;
+        self.collect_secrets(from_ref(&analysis), Some(json!(advice)))?;
         // `without` may name a node that appeared only in an earlier call, and the result may repeat that name.
         self.redactor.iter_mut().for_each(|redactor| options.without.iter().for_each(|node| redactor.add_node(node)));
         analysis.ensure_nodes_are_distinct()?;
@@ -253,13 +254,12 @@ impl ToolRunner<'_> {
                 // The error for an unknown node lists real names, so they must be known to the redactor.
                 let mut plain = options.analysis.clone();
                 plain.without.clear();
-                self.collect_secrets(&[plain.analyze_for_plan(&OperatorChoices::default())?])?;
+                let analysis = plain.analyze_for_plan(&OperatorChoices::default())?;
+                self.collect_secrets(&[analysis], Some(json!(format!("{error:#}"))))?;
                 self.add_chosen_nodes(&choices);
                 return Err(error);
             }
         };
-        self.collect_secrets(from_ref(&analysis))?;
-        self.add_chosen_nodes(&choices);
         let first = analysis.document.plan.clone();
         let mut brief =
             brief(&analysis.document, first.as_ref().and_then(|plan| plan.diagnosis).map_or(0, |rank| rank - 1));
@@ -267,6 +267,9 @@ impl ToolRunner<'_> {
         for key in ["headline", "unproven", "missing"] {
             complete[key] = brief[key].take();
         }
+
+        self.collect_secrets(from_ref(&analysis), Some(complete.clone()))?;
+        self.add_chosen_nodes(&choices);
         Ok(paginate_with_original(complete, "steps"))
     }
 
@@ -283,7 +286,7 @@ impl ToolRunner<'_> {
         let options: AnalysisArgs = call.parse_options(call.inputs()?)?;
         let analysis = options.analyze()?;
         let mut node_files = find_node_files(&options.logs, &analysis, &Default::default());
-        self.collect_secrets(from_ref(&analysis))?;
+        self.collect_secrets(from_ref(&analysis), None)?;
         if let Some(redactor) = &mut self.redactor {
             node_files.scan(&options.logs.export_split, redactor)?;
             // The result is redacted once more, and its pseudonyms must not count as real names then.
@@ -293,11 +296,12 @@ impl ToolRunner<'_> {
         Ok(paginate_with_original(result, "matches"))
     }
 
-    /// Collects the secrets from all analyzed inputs, if redaction is on. Fails if no input could be analyzed.
-    fn collect_secrets(&mut self, analyses: &[Analysis]) -> Result<()> {
+    /// Collects the secrets from all analyzed inputs, if redaction is on. `output` has all log text that the call will
+    /// return, if that is known. Fails if no input could be analyzed.
+    fn collect_secrets(&mut self, analyses: &[Analysis], output: Option<Value>) -> Result<()> {
         if self.call.scope.redact {
             let redaction = RedactionArgs { redact_uuids: self.call.scope.redact_uuids, ..RedactionArgs::default() };
-            let mut redactor = build_redactor(analyses, &redaction)?.redactor;
+            let mut redactor = build_redactor(analyses, &redaction, output)?.redactor;
             for Analysis { document, scanned: reading } in analyses {
                 redactor.add_explicit_files(reading, document);
                 let certificates = document.inputs.iter().filter(|input| input.format == "PEM");

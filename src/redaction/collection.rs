@@ -25,8 +25,9 @@ use galera_rca_node::supervision::Supervision;
 use galera_rca_node::tls_facts::{TLS_FACTS_FILE, TlsFacts};
 use galera_rca_session::{read_catalog, read_option_files};
 
-use super::{RedactableLog, scan_log_lines, write_redacted_lines, write_redacted_log};
+use super::{RedactableLog, SCAN_ACTIVITY, scan_log_lines, write_redacted_lines, write_redacted_log};
 use crate::options::ExportSplitArgs;
+use crate::progress::Progress;
 use crate::terminal;
 
 const MAXSCALE_REASON: &str = "MaxScale reports cannot be redacted";
@@ -68,14 +69,20 @@ impl NodeFile {
     }
 
     /// Adds the secrets in the file to `redactor`. Returns messages about the parts of a log that could not be read.
-    fn scan(&mut self, split: &ExportSplitArgs, redactor: &mut Redactor, open_count: usize) -> Result<Vec<String>> {
+    fn scan(
+        &mut self,
+        split: &ExportSplitArgs,
+        redactor: &mut Redactor,
+        open_count: usize,
+        progress: Progress,
+    ) -> Result<Vec<String>> {
         let is_node_unknown = self.node_dir.1.is_none();
         match &self.content {
             Content::LogPath(path) => {
                 if is_node_unknown {
                     redactor.add_path(&self.relative_path);
                 }
-                let (log, problems) = scan_log_lines(path, split, redactor, open_count)?;
+                let (log, problems) = scan_log_lines(path, split, redactor, open_count, progress)?;
                 self.content = Content::ScannedLog(log);
                 return Ok(problems);
             }
@@ -139,17 +146,22 @@ impl NodeFile {
 
     /// Writes the file as a bundle has it, and returns the number of records of unrelated programs that are left out.
     /// Without a `redactor`, names and statements remain. Option files and containers have lost their passwords anyway.
-    pub(crate) fn write_shared(self, redactor: Option<&Redactor>, out: &mut dyn Write) -> Result<u64> {
+    pub(crate) fn write_shared(
+        self,
+        redactor: Option<&Redactor>,
+        progress: Progress,
+        out: &mut dyn Write,
+    ) -> Result<u64> {
         match (self.content, redactor) {
             (Content::ScannedLog(log), Some(redactor)) => {
                 let path = log.path().to_path_buf();
-                let mut filter = ProgramFilter::new(log.read_again(false)?);
+                let mut filter = ProgramFilter::new(log.read_again(progress)?);
                 write_redacted_lines(&mut filter, &path, redactor, false, out)?;
                 return Ok(filter.removed_records);
             }
             (content, Some(redactor)) => Self { content, ..self }.write_redacted(redactor, false, out)?,
-            (Content::LogPath(path), None) => return copy_shared_records(&path, out),
-            (Content::ScannedLog(log), None) => return copy_shared_records(log.path(), out),
+            (Content::LogPath(path), None) => return copy_shared_records(&path, progress, out),
+            (Content::ScannedLog(log), None) => return copy_shared_records(log.path(), progress, out),
             (Content::SstAccount(account), None) => out.write_all(account.to_json().as_bytes())?,
             (Content::Snapshot(text) | Content::Text(text) | Content::Tls(text), None) => {
                 out.write_all(text.as_bytes())?
@@ -163,8 +175,8 @@ impl NodeFile {
 }
 
 /// Copies a log without the records of unrelated programs, and returns their number.
-fn copy_shared_records(path: &Path, out: &mut dyn Write) -> Result<u64> {
-    let mut filter = ProgramFilter::new(open(path)?.reader);
+fn copy_shared_records(path: &Path, progress: Progress, out: &mut dyn Write) -> Result<u64> {
+    let mut filter = ProgramFilter::new(progress.track(open(path)?.reader, None));
     io::copy(&mut filter, out)?;
     Ok(filter.removed_records)
 }
@@ -310,8 +322,9 @@ impl NodeFiles {
     /// # Errors
     /// Fails if the files contain more secrets than the redactor can hold.
     pub(crate) fn scan(&mut self, split: &ExportSplitArgs, redactor: &mut Redactor) -> Result<()> {
-        for mut file in std::mem::take(&mut self.files) {
-            match file.scan(split, redactor, self.files.len()) {
+        let count = self.files.len();
+        for (index, mut file) in std::mem::take(&mut self.files).into_iter().enumerate() {
+            match file.scan(split, redactor, self.files.len(), Progress::of_file(SCAN_ACTIVITY, index, count)) {
                 Ok(problems) => {
                     self.problems.extend(problems);
                     self.files.push(file);

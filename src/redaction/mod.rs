@@ -24,12 +24,16 @@ use galera_rca_input::{InputProblem, is_stream, open};
 use galera_rca_log::decode::DecodeOptions;
 use galera_rca_session::SessionProblem;
 pub(crate) use map::{LockedMap, read_pseudonym_map};
+use serde_json::Value;
 use two_pass::TwoPassLog;
 
 use super::logs::Analysis;
 use super::options::ExportSplitArgs;
 use super::progress::Progress;
 use super::threads;
+
+/// The name of the first pass in a progress bar.
+const SCAN_ACTIVITY: &str = "finding secrets";
 
 /// The options for replacing names, addresses and other secrets.
 #[derive(Clone, Debug, Default, Args)]
@@ -127,10 +131,9 @@ impl RedactableLog {
         &self.source.path
     }
 
-    /// Returns the lines that were scanned. The progress is not shown if they go to a terminal.
-    fn read_again(self, is_terminal: bool) -> Result<impl Read> {
+    /// Returns the lines that were scanned.
+    fn read_again(self, progress: Progress) -> Result<impl Read> {
         let total_bytes = self.source.bytes;
-        let progress = Progress::new("redacting").hidden_if(is_terminal);
         Ok(NormalizingReader::new(progress.track(self.source.second_pass()?, Some(total_bytes)), &self.decode_options))
     }
 }
@@ -143,10 +146,19 @@ pub(crate) fn redact_document(redactor: &mut Redactor, original: &Document) -> R
     redactor.redact_serializable(original).context("cannot redact the report")
 }
 
-/// Builds a redactor that knows every secret that the reports of these analyses could show.
-pub(crate) fn build_redactor(analyses: &[Analysis], redaction: &RedactionArgs) -> Result<Redaction> {
+/// Builds a redactor that knows the secrets in the inputs of these analyses. `output` has all the data that will be
+/// redacted, if that is known; see [`Redactor::restrict_to`].
+pub(crate) fn build_redactor(
+    analyses: &[Analysis],
+    redaction: &RedactionArgs,
+    output: Option<Value>,
+) -> Result<Redaction> {
     let mut redactor =
         Redactor::from_logs(analyses.iter().flat_map(|analysis| &analysis.scanned.logs), redaction.redact_uuids);
+    if let Some(output) = output {
+        redactor.restrict_to(output);
+    }
+
     analyses.iter().for_each(|analysis| redactor.add_discovered_files(&analysis.scanned));
     for analysis in analyses {
         scan_document_logs(&mut redactor, &analysis.document, &[])?;
@@ -164,11 +176,13 @@ pub(crate) fn scan_document_logs(
     document: &Document,
     already_scanned: &[&Path],
 ) -> Result<()> {
-    for path in gather::files_to_learn_from(redactor, document) {
+    let paths = gather::files_to_learn_from(redactor, document);
+    for (index, path) in paths.iter().enumerate() {
         redactor.add_path(&path.to_string_lossy());
         if !already_scanned.contains(&path.as_path()) {
+            let progress = Progress::of_file(SCAN_ACTIVITY, index, paths.len());
             // Read errors are ignored: nothing more is shown from a file that has disappeared.
-            let _ = scan_log_lines(&path, &ExportSplitArgs::default(), redactor, 0);
+            let _ = scan_log_lines(path, &ExportSplitArgs::default(), redactor, 0, progress);
         }
         redactor.check_capacity()?;
     }
@@ -184,7 +198,7 @@ pub(crate) fn scan_log(
     open_count: usize,
 ) -> Result<(RedactableLog, Vec<String>)> {
     redactor.add_path(&path.to_string_lossy());
-    scan_log_lines(path, split, redactor, open_count)
+    scan_log_lines(path, split, redactor, open_count, Progress::new(SCAN_ACTIVITY))
 }
 
 /// Like [`scan_log`], but does not scan the path. Piped input is first copied to a temporary file, so that it can be
@@ -194,6 +208,7 @@ fn scan_log_lines(
     split: &ExportSplitArgs,
     redactor: &mut Redactor,
     open_count: usize,
+    progress: Progress,
 ) -> Result<(RedactableLog, Vec<String>)> {
     let is_piped = is_stream(path);
     let mut problem = None;
@@ -210,7 +225,7 @@ fn scan_log_lines(
     let (mut source, first_pass) = TwoPassLog::open(path, copy, if is_piped { 0 } else { open_count })?;
     let decode_options = split.decode_options(None);
     let total_bytes = first_pass.expected_bytes;
-    let first_pass = Progress::new("finding secrets").track(first_pass, total_bytes);
+    let first_pass = progress.track(first_pass, total_bytes);
     let mut lines = RawLineReader::new(NormalizingReader::new(first_pass, &decode_options));
     learn_secrets(&mut lines, redactor)?;
     let problem = lines.take_error().map(|error| InputProblem::from_io(path, &error)).or(problem);
@@ -246,7 +261,8 @@ pub(crate) fn write_redacted_log(
     out: &mut impl Write,
 ) -> Result<()> {
     let path = log.path().to_path_buf();
-    write_redacted_lines(log.read_again(is_terminal)?, &path, redactor, is_terminal, out)
+    let progress = Progress::new("redacting").hidden_if(is_terminal);
+    write_redacted_lines(log.read_again(progress)?, &path, redactor, is_terminal, out)
 }
 
 /// Redacts the scanned lines of the log at `path` into `out`.

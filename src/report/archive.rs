@@ -1,7 +1,8 @@
 //! Writes the files of a bundle as a zip or tar archive. The same files produce the same bytes.
 
 use std::fs::File;
-use std::io::{self, Read, Seek, Write};
+use std::io::{self, Read, Seek, SeekFrom, Write};
+use std::ops::Range;
 use std::path::Path;
 
 use anyhow::{Result, bail};
@@ -26,29 +27,30 @@ pub(super) enum ArchiveFormat {
 }
 
 /// A file of a bundle, with its path in the archive.
-pub(super) struct Entry {
+pub(super) struct Entry<'a> {
     pub name: String,
-    pub content: Content,
+    pub content: Content<'a>,
 }
 
 /// The bytes of an [`Entry`].
-pub(super) enum Content {
+pub(super) enum Content<'a> {
     Bytes(Vec<u8>),
-    /// A temporary file, for a log of any size.
-    File(File),
+    /// A range of a temporary file, for a log of any size. Only one range of a file can be read at a time.
+    FileRange(&'a File, Range<u64>),
 }
 
-impl Content {
-    /// Returns the size, and a reader that starts at the beginning.
-    pub(super) fn open(&self) -> io::Result<(u64, Box<dyn Read + '_>)> {
-        match self {
-            Self::Bytes(bytes) => Ok((bytes.len() as u64, Box::new(&bytes[..]))),
-            Self::File(file) => {
-                let mut file: &File = file;
-                file.rewind()?;
-                Ok((file.metadata()?.len(), Box::new(file)))
+impl Content<'_> {
+    /// Returns the size, and a reader that starts at the beginning and reports to `progress`.
+    pub(super) fn open(&self, progress: Progress) -> io::Result<(u64, impl Read)> {
+        let (bytes, reader): (u64, Box<dyn Read>) = match self {
+            Self::Bytes(bytes) => (bytes.len() as u64, Box::new(&bytes[..])),
+            Self::FileRange(file, range) => {
+                let (mut file, bytes) = (*file, range.end - range.start);
+                file.seek(SeekFrom::Start(range.start))?;
+                (bytes, Box::new(file.take(bytes)))
             }
-        }
+        };
+        Ok((bytes, progress.track(reader, Some(bytes))))
     }
 }
 
@@ -71,7 +73,7 @@ impl ArchiveFormat {
     }
 
     /// Writes an archive of `entries` to `out`.
-    pub(super) fn write(self, entries: &[Entry], out: &mut dyn Write) -> Result<()> {
+    pub(super) fn write(self, entries: &[Entry<'_>], out: &mut dyn Write) -> Result<()> {
         match self {
             Self::Zip => write_zip(entries, out)?,
             Self::Tar => drop(write_tar(entries, out)?),
@@ -82,27 +84,27 @@ impl ArchiveFormat {
     }
 }
 
-fn write_tar<W: Write>(entries: &[Entry], out: W) -> io::Result<W> {
+fn write_tar<W: Write>(entries: &[Entry<'_>], out: W) -> io::Result<W> {
     let mut archive = Builder::new(out);
-    for entry in entries {
-        let (bytes, content) = entry.content.open()?;
+    for (index, entry) in entries.iter().enumerate() {
+        let (bytes, content) = entry.content.open(Progress::of_file("compressing", index, entries.len()))?;
         let mut header = Header::new_gnu();
         header.set_size(bytes);
         header.set_mode(0o644);
         header.set_mtime(0);
-        archive.append_data(&mut header, &entry.name, Progress::new("compressing").track(content, Some(bytes)))?;
+        archive.append_data(&mut header, &entry.name, content)?;
     }
     archive.into_inner()
 }
 
-fn write_zip(entries: &[Entry], out: &mut dyn Write) -> Result<()> {
+fn write_zip(entries: &[Entry<'_>], out: &mut dyn Write) -> Result<()> {
     let mut archive = ZipArchiveWriter::new(out);
-    for entry in entries {
-        let (bytes, content) = entry.content.open()?;
+    for (index, entry) in entries.iter().enumerate() {
+        let (_, mut content) = entry.content.open(Progress::of_file("compressing", index, entries.len()))?;
         let header = archive.new_file(entry.name.as_str()).compression_method(CompressionMethod::DEFLATE);
         let (mut file, config) = header.unix_permissions(0o644).start()?;
         let mut writer = config.wrap(DeflateEncoder::new(&mut file, Compression::new(DEFLATE_LEVEL)));
-        io::copy(&mut Progress::new("compressing").track(content, Some(bytes)), &mut writer)?;
+        io::copy(&mut content, &mut writer)?;
         let (encoder, descriptor) = writer.finish()?;
         encoder.finish()?;
         file.finish(descriptor)?;

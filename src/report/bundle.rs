@@ -3,10 +3,11 @@
 //! The node directories have the layout that `collect` and `redact` write, so the bundle is itself an input.
 
 use std::collections::BTreeSet;
-use std::io::{BufReader, BufWriter, Read};
+use std::fs::File;
+use std::io::{self, BufReader, BufWriter, Read, Seek, Write};
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, anyhow};
 use galera_rca_bundle::contents::{missing_version_files, report_files};
 use galera_rca_bundle::index::{self, Index};
 use galera_rca_bundle::redact::Redactor;
@@ -174,22 +175,31 @@ pub(super) fn write(
     mut node_files: NodeFiles,
     redactor: Option<&Redactor>,
 ) -> Result<bool> {
+    // All logs share one temporary file, because a year of rotated logs would exceed the limit on open files.
+    let temporary = tempfile::tempfile().map_err(|error| temporary_file_error(&error))?;
+    let files = assign_output_paths(std::mem::take(&mut node_files.files), redactor);
+    let (activity, count) = (if redactor.is_some() { "redacting" } else { "copying" }, files.len());
+
     let (mut copies, mut kinds, mut removed_records) = (Vec::new(), Vec::new(), Vec::new());
-    for (mut name, file) in assign_output_paths(std::mem::take(&mut node_files.files), redactor) {
+    for (index, (mut name, file)) in files.into_iter().enumerate() {
         // Unlike a file that the user names, one in an archive is recognized by its extension too.
         if file.kind == FileKind::ServerLog && ![".log", ".err"].iter().any(|extension| name.contains(extension)) {
             name.push_str(".log");
         }
         let kind = file.kind;
-        match copy_file(file, redactor) {
+        match copy_file(file, redactor, Progress::of_file(activity, index, count), &temporary) {
             Ok((content, removed)) => {
                 removed_records.extend((removed > 0).then(|| (name.clone(), removed)));
                 kinds.push((name.clone(), kind));
                 copies.push(Entry { name, content });
             }
-            Err(error) => node_files.problems.push(format!("{name}: {error:#}")),
+            Err(error) => match error.downcast_ref::<io::Error>().filter(|error| is_out_of_space(error)) {
+                Some(error) => return Err(temporary_file_error(error)),
+                None => node_files.problems.push(format!("{name}: {error:#}")),
+            },
         }
     }
+
     let mut written = report_files(ticket)?;
     for (name, text) in missing_version_files(ticket, &kinds) {
         kinds.push((name.clone(), FileKind::HostInfo));
@@ -219,25 +229,46 @@ pub(super) fn write(
     Ok(node_files.problems.is_empty())
 }
 
-/// Copies a file of a node, and counts the records that are left out. A log goes to a temporary file, because it can have
-/// any size.
-fn copy_file(file: NodeFile, redactor: Option<&Redactor>) -> Result<(Content, u64)> {
-    if file.kind.is_log() {
-        let mut out = BufWriter::new(tempfile::tempfile().context("cannot create a temporary file for a log")?);
-        let removed = file.write_shared(redactor, &mut out)?;
-        return Ok((Content::File(out.into_inner()?), removed));
+/// Copies a file of a node, and counts the records that are left out. A log is appended to the `temporary` file, because
+/// it can have any size.
+fn copy_file<'a>(
+    file: NodeFile,
+    redactor: Option<&Redactor>,
+    progress: Progress,
+    temporary: &'a File,
+) -> Result<(Content<'a>, u64)> {
+    if !file.kind.is_log() {
+        let mut bytes = Vec::new();
+        let removed = file.write_shared(redactor, progress, &mut bytes)?;
+        return Ok((Content::Bytes(bytes), removed));
     }
-    let mut bytes = Vec::new();
-    let removed = file.write_shared(redactor, &mut bytes)?;
-    Ok((Content::Bytes(bytes), removed))
+
+    let mut out = BufWriter::new(temporary);
+    let start = out.stream_position()?;
+    let removed = file.write_shared(redactor, progress, &mut out)?;
+    out.flush()?;
+    Ok((Content::FileRange(temporary, start..out.stream_position()?), removed))
+}
+
+/// Returns whether `error` says that a file cannot grow, which reading an input never causes.
+fn is_out_of_space(error: &io::Error) -> bool {
+    matches!(error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded | io::ErrorKind::FileTooLarge)
+}
+
+fn temporary_file_error(error: &io::Error) -> anyhow::Error {
+    anyhow!(
+        "no bundle was written, because the logs cannot be copied to a temporary file in {}: {error}; set TMPDIR to a \
+         directory with room for the uncompressed logs, or omit --bundle to get only the report",
+        std::env::temp_dir().display()
+    )
 }
 
 /// Returns the manifest, which has the size and SHA-256 of each entry.
-fn manifest(ticket: &Ticket, entries: &[Entry]) -> Result<Entry> {
+fn manifest(ticket: &Ticket, entries: &[Entry<'_>]) -> Result<Entry<'static>> {
     let mut files = Vec::new();
-    for entry in entries {
-        let (bytes, content) = entry.content.open()?;
-        let checksum = checksum_reader(&mut Progress::new("computing checksums").track(content, Some(bytes)))?;
+    for (index, entry) in entries.iter().enumerate() {
+        let (_, mut content) = entry.content.open(Progress::of_file("computing checksums", index, entries.len()))?;
+        let checksum = checksum_reader(&mut content)?;
         files.push(json!({"name": entry.name, "bytes": checksum.bytes, "sha256": checksum.sha256}));
     }
     let manifest = json!({

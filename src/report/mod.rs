@@ -271,7 +271,16 @@ fn build_ticket(
     let logs = whole_logs.iter().flat_map(|whole_logs| &whole_logs.scanned.logs).chain(&reading.logs);
     let mut redactor = Redactor::from_logs(logs, redaction.redact_uuids);
     redactor.add_discovered_files(&reading);
-    node_files.scan(&options.analysis.logs.export_split, &mut redactor)?;
+    if options.bundle.is_none() {
+        redactor.restrict_to(serde_json::to_value(&ticket)?);
+    } else if node_files.scan(&options.analysis.logs.export_split, &mut redactor).is_err() {
+        bail!(
+            "no bundle was written, because the logs contain too many distinct SQL statements and row values to redact \
+             them whole; omit --bundle to get a redacted report, pass fewer logs, or add --redact=off if the recipients \
+             may see all data"
+        );
+    }
+
     let scanned_logs = Vec::from_iter(node_files.files.iter().filter_map(NodeFile::scanned_log));
     redaction::scan_document_logs(&mut redactor, &ticket.document, &scanned_logs)?;
     index::learn_paths(&node_files.problems, &node_files.withheld, &mut redactor);

@@ -83,7 +83,7 @@ impl AnalyzedCluster {
     pub(crate) fn report(&self, name: &Path, redact: bool) -> Result<String> {
         let files = gather::file_names(&self.document).into_iter().filter_map(gather::describe_file).collect();
         let mut ticket = gather::ticket(self.document.clone(), &self.inputs, files, self.excerpts());
-        let mut redactor = redact.then(|| self.build_redactor());
+        let mut redactor = redact.then(|| self.build_redactor(&ticket));
         if let Some(redactor) = &mut redactor {
             redactor.check_capacity()?;
             ticket = gather::redact_ticket(ticket, redactor)?;
@@ -101,14 +101,15 @@ impl AnalyzedCluster {
     /// Returns the log index and row of line number `line` of the file `input`, as JSON. Several servers may share a
     /// file, so the log of `node` is searched first. Fails if no log has that line.
     pub(crate) fn find_line(&self, input: String, line: u64, node: Option<String>) -> Result<Value> {
-        let (node, (time, text, note, deciding)) = (NodeId::new(&node.unwrap_or_default()), Default::default());
+        let node = NodeId::new(&node.unwrap_or_default()).into();
+        let (time, text, note, deciding) = Default::default();
         let fallback = Evidence { input, line, node, time, text, role: EvidenceRole::Supports, note, deciding };
         let is_requested = |evidence: &&Evidence| {
             (&evidence.input, evidence.line, &evidence.node) == (&fallback.input, line, &fallback.node)
         };
         let citation = self.ranked_evidence().map(|(_, evidence)| evidence).find(is_requested).unwrap_or(&fallback);
         let mut logs = Vec::from_iter(self.logs.iter().enumerate());
-        logs.sort_by_key(|(_, lines)| lines.log.node_id() != citation.node);
+        logs.sort_by_key(|(_, lines)| !citation.node.is_only(&lines.log.node_id()));
         let location =
             logs.iter().find_map(|(log, lines)| Some(json!({ "log": log, "row": lines.row_of_evidence(citation)? })));
         let input = printable(citation.input.as_bytes());
@@ -120,9 +121,10 @@ impl AnalyzedCluster {
         names.flat_map(|name| gather::read_excerpts(&self.document, &self.inputs, name)).collect()
     }
 
-    /// Builds a redactor that knows the sensitive values in all inputs.
-    fn build_redactor(&self) -> Redactor {
+    /// Builds a redactor that knows the sensitive values in all inputs, as far as `ticket` can show them.
+    fn build_redactor(&self, ticket: &Ticket) -> Redactor {
         let mut redactor = Redactor::from_logs(&self.inputs.logs, false);
+        redactor.restrict_to(json!(ticket));
         redactor.add_discovered_files(&self.inputs);
         for path in gather::files_to_learn_from(&mut redactor, &self.document) {
             redactor.add_path(&path.to_string_lossy());

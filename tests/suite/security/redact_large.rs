@@ -1,7 +1,8 @@
-//! Tests that the cache and the threads that make redaction fast do not change its result.
+//! Tests that the means that make redaction of large inputs fast do not change its result, and the limits of bundles.
 
 use std::fs;
 
+use assert_cmd::Command;
 use galera_rca_bundle::redact::Redactor;
 use galera_rca_bundle::redact::line_plan::with_plan;
 use galera_rca_log::parse::sensitive::statement::SqlContinuation;
@@ -9,7 +10,7 @@ use galera_rca_log::parse::sensitive::{find_sensitive_spans, heuristics};
 use proptest::prelude::*;
 use regex::{Captures, Regex};
 
-use crate::support::{Sandbox, repo_root};
+use crate::support::{RunOutput, Sandbox, read_sample, repo_root, run_command};
 
 /// Lines in which the value or the length of a number decides what is sensitive.
 const DIGIT_DEPENDENT_LINES: &str = "\t0: 12345678-1234-1234-1234-123456789012, db1
@@ -108,4 +109,63 @@ fn threads_do_not_change_the_output() {
     for threads in ["1", "3"] {
         assert!(sandbox.run(&["redact", "--threads", threads, "error.log"]).text() == expected, "{threads} threads");
     }
+}
+
+#[test]
+fn a_value_among_many_is_replaced_where_the_output_quotes_it() {
+    // Only the first of these lines show that the words in the error are row values. More precede them than are always kept.
+    let row = |value: &str| format!("2026-11-24  7:43:17 9 [Note] Duplicate entry '{value}' for key 'PRIMARY'\n");
+    let mut log = String::from_iter((0..12_000).map(|number| row(&format!("customer {number}"))));
+    log += &row("quillfeather marrowgate");
+    log.extend((12_000..12_500).map(|number| row(&format!("customer {number}"))));
+    log += "2026-11-24  7:43:18 9 [ERROR] Plugin has skipped quillfeather marrowgate\n";
+    let sandbox = Sandbox::new();
+    sandbox.write("error.log", &log);
+
+    for arguments in [&["report", "--format", "markdown"][..], &["analyze", "--redact", "--json"]] {
+        let output = sandbox.run(&[arguments, &["error.log"]].concat());
+        let text = output.text();
+        assert!(text.contains("23 characters") && !text.contains("marrowgate"), "{text}{}", output.stderr);
+        assert!(arguments[0] != "report" || text.contains("row values: 12501"), "{text}");
+    }
+}
+
+/// Writes `ticket.zip` from the directory `logs`, after the shell commands in `limits`.
+fn write_bundle_with_limits(sandbox: &Sandbox, limits: &str) -> RunOutput {
+    let script = format!("{limits}; exec \"$0\" report --bundle ticket.zip logs");
+    let mut command = Command::new("sh");
+    command.args(["-c", &script, env!("CARGO_BIN_EXE_galera-rca")]).env("GALERA_RCA_CONFIG", "");
+    run_command(command.current_dir(sandbox.path("")))
+}
+
+#[test]
+fn a_bundle_has_more_logs_than_can_be_open() {
+    let sandbox = Sandbox::new();
+    let today = chrono::NaiveDate::from_ymd_opt(2026, 11, 24).expect("a date");
+    for node in ["db1", "db2", "db3"] {
+        for age in 0..365 {
+            let (day, suffix) =
+                (today - chrono::Days::new(age), if age > 0 { format!(".{age}") } else { String::new() });
+            let line = format!("{day}  7:43:17 0 [Note] WSREP: Server {node} synced with group\n");
+            sandbox.write(&format!("logs/{node}/error.log{suffix}"), line);
+        }
+    }
+
+    let output = write_bundle_with_limits(&sandbox, "ulimit -n 256");
+    assert_eq!(output.code, 0, "{}", output.stderr);
+    let inputs = sandbox.analyze(&["ticket.zip"])["inputs"].take();
+    let lines = inputs.as_array().expect("a list").iter().filter_map(|input| input["lines"].as_u64());
+    assert_eq!(lines.sum::<u64>(), 3 * 365);
+}
+
+#[test]
+fn a_full_temporary_directory_leaves_no_bundle() {
+    let sandbox = Sandbox::new();
+    sandbox.write("logs/node1.log", read_sample("tls-untrusted-ca/node1.log"));
+
+    // A limit on the file size makes writes fail as a full disk does, and needs no privileges.
+    let output = write_bundle_with_limits(&sandbox, "trap '' XFSZ; ulimit -f 8");
+    assert_eq!(output.code, 2);
+    assert!(output.stderr.contains("set TMPDIR") && output.stderr.contains("omit --bundle"), "{}", output.stderr);
+    assert_eq!(fs::read_dir(sandbox.path("")).expect("a directory").count(), 1, "only the logs remain");
 }

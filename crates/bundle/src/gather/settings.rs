@@ -84,7 +84,7 @@ pub(crate) fn gather(document: &Document, inputs: &ScannedInputs) -> Vec<NodeSet
         nodes.entry(printable(log.name().as_bytes())).or_default().add_log(log);
     }
     for node in document.cluster.nodes.iter().filter(|node| node.starts > 0 || node.provider_version.is_some()) {
-        let values = nodes.entry(node.name.clone()).or_default();
+        let values = nodes.entry(node.name.to_string()).or_default();
         values.set(SERVER_VERSION, node.server_version.as_deref());
         values.set(PROVIDER_VERSION, node.provider_version.as_deref());
     }

@@ -1,24 +1,22 @@
 //! Finds all known sensitive values in a text in one pass, and replaces them.
 
 use std::borrow::Cow;
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeSet, HashMap};
 use std::ops::Range;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use aho_corasick::{AhoCorasick, AhoCorasickKind, Input, Match};
+use aho_corasick::{AhoCorasick, AhoCorasickKind, Input};
 use foldhash::fast::RandomState;
 use galera_rca_log::parse::sensitive::NameKind;
 use galera_rca_log::parse::sensitive::shape::{Shape, ShapeRange};
 
 use super::common_words::{enclosing_word, is_common_word, is_within_option_name};
-use super::pseudonym_map::{MAX_TEXT_BYTES, PseudonymMap, SecretTextKind};
-
-/// Long texts are searched for by this many leading bytes. The rest is compared separately, because a quotation may be
-/// truncated.
-const TEXT_PREFIX_BYTES: usize = 32;
+use super::dictionary::{Dictionary, is_inside_word};
+use super::pseudonym_map::PseudonymMap;
+use super::texts::SecretTexts;
 
 /// Minimum length of a truncated value that is replaced. A shorter prefix reveals nothing.
-const MIN_TRUNCATED_BYTES: usize = 3;
+pub(super) const MIN_TRUNCATED_BYTES: usize = 3;
 
 /// No host, schema or table name is longer than this.
 pub(super) const MAX_NAME_BYTES: usize = 320;
@@ -27,15 +25,12 @@ pub(super) const MAX_NAME_BYTES: usize = 320;
 /// at this length or later.
 const MIN_CUT_LINE_BYTES: usize = 1000;
 
-/// Up to this total length of the literals, they are searched with a DFA. It is several times as fast as the default
-/// automaton, but needs up to 256 bytes for each byte of a typical literal.
-const MAX_DFA_LITERAL_BYTES: usize = 32 << 10;
+/// Up to this total length, the names are searched with a DFA. It is several times as fast as a [`Dictionary`], but needs
+/// up to 256 bytes for each byte of a typical name.
+const MAX_AUTOMATON_BYTES: usize = 32 << 10;
 
 /// Windows that are less than this many bytes apart are joined, because starting a search costs as much as reading them.
 const MIN_WINDOW_GAP_BYTES: usize = 12;
-
-/// The words that precede a row value in rule text.
-const ROW_VALUE_LABELS: &[&str] = &["entry "];
 
 /// A byte range of a text, and the text that replaces it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -45,23 +40,23 @@ pub(crate) struct Replacement<'a> {
     pub text: Cow<'a, str>,
 }
 
-/// What a literal of the search automaton stands for.
-#[derive(Clone, Debug)]
-enum SecretPattern {
-    /// A sensitive name. One that is also a common word only matches where it is used as a name of this `kind`.
-    Name { name_index: usize, kind: NameKind, is_common_word: bool },
-    /// The prefix of one or more SQL statements, row values or passwords.
-    Text,
+/// A sensitive name. One that is also a common word only matches where it is used as a name of its `kind`.
+#[derive(Clone, Copy, Debug)]
+struct KnownName {
+    /// The index in the `PseudonymMap`.
+    index: usize,
+    kind: NameKind,
+    is_common_word: bool,
 }
 
-/// The positions at which the lines of one shape can contain the values that one [`SecretFinder`] knows.
+/// The positions at which the lines of one shape can contain the names that one [`SecretFinder`] knows.
 pub(crate) struct SearchPlan {
     pub finder_id: u64,
     /// The ranges that look like IPv4 addresses.
     addresses: Box<[ShapeRange]>,
     /// The names that all of these lines have, each with its index.
     names: Box<[(ShapeRange, usize)]>,
-    /// The ranges in which the numbers decide whether a line has a known name or text.
+    /// The ranges in which the numbers decide whether a line has a known name.
     windows: Box<[ShapeRange]>,
 }
 
@@ -72,73 +67,84 @@ impl SearchPlan {
     }
 }
 
-/// A searcher for the values of a `PseudonymMap`.
+/// The searchers for a small set of names.
+#[derive(Clone, Debug)]
+struct Automata {
+    names: AhoCorasick,
+    /// A searcher for the shapes of the names.
+    shapes: AhoCorasick,
+    /// The meaning of each pattern of `names`, by its id.
+    patterns: Vec<KnownName>,
+}
+
+impl Automata {
+    /// Builds the searchers for these lower-case names. Returns `None` if they would be too large.
+    fn new(literals: &[(&str, KnownName)]) -> Option<Self> {
+        if literals.iter().map(|(literal, _)| literal.len()).sum::<usize>() > MAX_AUTOMATON_BYTES {
+            return None;
+        }
+
+        let mut shape = Shape::default();
+        let shapes = BTreeSet::from_iter(literals.iter().map(|(literal, _)| {
+            shape.compute(literal.as_bytes());
+            shape.text().to_vec()
+        }));
+        // Names consist of common letters, so a prefilter would stop at nearly every position.
+        let mut builder = AhoCorasick::builder();
+        builder.ascii_case_insensitive(true).prefilter(false);
+        let shapes = builder.build(shapes).ok()?;
+        let names = builder.kind(Some(AhoCorasickKind::DFA)).build(literals.iter().map(|(literal, _)| literal)).ok()?;
+        Some(Self { names, shapes, patterns: literals.iter().map(|(_, name)| *name).collect() })
+    }
+
+    /// Returns every occurrence of a name within `window`, whatever surrounds it.
+    fn find(&self, text: &[u8], window: Range<usize>) -> impl Iterator<Item = (Range<usize>, KnownName)> {
+        let hits = self.names.find_overlapping_iter(Input::new(text).span(window));
+        hits.map(|hit| (hit.range(), self.patterns[hit.pattern().as_usize()]))
+    }
+}
+
+/// A searcher for the names of a `PseudonymMap`, and for the texts that are passed to it.
 #[derive(Clone, Debug)]
 pub(crate) struct SecretFinder {
-    /// Identifies the set of known values, so that a cached [`SearchPlan`] for another set is not used.
+    /// Identifies the set of known names, so that a cached [`SearchPlan`] for another set is not used.
     pub id: u64,
-    automaton: AhoCorasick,
-    /// A searcher for the shapes of the literals in `automaton`.
-    shapes: AhoCorasick,
-    /// The meaning of each literal in `automaton`, by pattern id.
-    patterns: Vec<SecretPattern>,
-    /// The index of each IPv4 address. A log can have a great many, which would make the automaton large and slow.
+    /// All names in lower case.
+    names: Dictionary<KnownName>,
+    /// The length of the longest name.
+    max_name_bytes: usize,
+    /// Faster searchers for the names other than `addresses`, unless there are too many.
+    automata: Option<Automata>,
+    /// The index of each IPv4 address. A log can have a great many, which would leave no room for the automata.
     addresses: HashMap<Box<[u8]>, usize, RandomState>,
     /// The index of each name that differs only in case from one in `names`.
     other_spellings: HashMap<Box<[u8]>, usize, RandomState>,
     pseudonyms: Vec<String>,
-    /// The index of each lower-case name, sorted so that a truncated name can be found by its prefix.
-    names: BTreeMap<String, usize>,
-    /// The lower-case SQL statements, row values and passwords, sorted because many share a prefix.
-    texts: BTreeMap<String, SecretTextKind>,
 }
 
 impl SecretFinder {
     /// Builds a searcher for the current contents of `map`.
     pub(crate) fn new(map: &PseudonymMap) -> Self {
         static NEXT_ID: AtomicU64 = AtomicU64::new(0);
-        let mut literals: Vec<&str> = Vec::new();
-        let mut patterns = Vec::new();
-        let names: BTreeMap<String, usize> =
-            map.values().map(|(value, name_index)| (value.to_owned(), name_index)).collect();
-        let mut addresses = HashMap::default();
-        for (value, &name_index) in &names {
+        let (mut names, mut addresses, mut literals) = (Dictionary::default(), HashMap::default(), Vec::new());
+        for (value, index) in map.values() {
+            let name = KnownName { index, kind: map.kind(index), is_common_word: is_common_word(value) };
+            names.insert(value.as_bytes(), name);
             if dotted_quad_end(value.as_bytes(), 0) == Some(value.len()) {
-                addresses.insert(value.as_bytes().into(), name_index);
-                continue;
+                addresses.insert(value.as_bytes().into(), index);
+            } else {
+                literals.push((value, name));
             }
-            literals.push(value);
-            patterns.push(SecretPattern::Name {
-                name_index,
-                kind: map.kind(name_index),
-                is_common_word: is_common_word(value),
-            });
         }
-        let texts: BTreeMap<String, SecretTextKind> =
-            map.texts().map(|(text, kind)| (text.to_ascii_lowercase(), kind)).collect();
-        let prefixes: BTreeSet<&str> =
-            texts.keys().map(|text| &text[..text.floor_char_boundary(TEXT_PREFIX_BYTES)]).collect();
-        for prefix in prefixes {
-            literals.push(prefix);
-            patterns.push(SecretPattern::Text);
-        }
-        let is_small = literals.iter().map(|literal| literal.len()).sum::<usize>() <= MAX_DFA_LITERAL_BYTES;
-        let kind = is_small.then_some(AhoCorasickKind::DFA);
-        let mut shape = Shape::default();
-        let shapes = BTreeSet::from_iter(literals.iter().map(|literal| {
-            shape.compute(literal.as_bytes());
-            shape.text().to_vec()
-        }));
+
         Self {
             id: NEXT_ID.fetch_add(1, Ordering::Relaxed),
-            automaton: build_automaton(literals, kind),
-            shapes: build_automaton(shapes, None),
-            patterns,
+            names,
+            max_name_bytes: literals.iter().map(|(literal, _)| literal.len()).max().unwrap_or(0),
+            automata: Automata::new(&literals),
             addresses,
             other_spellings: map.other_spellings().map(|(value, index)| (value.as_bytes().into(), index)).collect(),
             pseudonyms: map.pseudonyms(),
-            names,
-            texts,
         }
     }
 
@@ -150,38 +156,48 @@ impl SecretFinder {
     /// Plans the search in the lines of one shape.
     pub(crate) fn plan(&self, shape: &Shape) -> SearchPlan {
         let text = shape.text();
+        let addresses = dotted_quads(text).map(|quad| shape.range(quad)).collect();
+        let Some(automata) = &self.automata else {
+            let windows = [shape.range(0..text.len())].into();
+            return SearchPlan { finder_id: self.id, addresses, names: Box::default(), windows };
+        };
+
         let mut windows: Vec<Range<usize>> = Vec::new();
         // The hits are ordered by their ends.
-        self.shapes.find_overlapping_iter(text).for_each(|hit| push_window(&mut windows, hit.range(), 0));
+        automata.shapes.find_overlapping_iter(text).for_each(|hit| push_window(&mut windows, hit.range(), 0));
+
         let (mut names, mut searched) = (Vec::new(), Vec::new());
         for window in windows {
-            let hits = || self.automaton.find_overlapping_iter(Input::new(text).span(window.clone()));
-            let is_name = |hit: Match| matches!(self.patterns[hit.pattern().as_usize()], SecretPattern::Name { .. });
-            // A known text can continue with any number, and a number next to a name can make it part of an option.
-            if hits().all(is_name) && !text[enclosing_word(text, window.clone())].contains(&b'0') {
-                names.extend(hits().filter_map(|hit| Some((shape.range(hit.range()), self.name_at(text, hit)?))));
-            } else {
+            // A number next to a name can make it part of an option.
+            if text[enclosing_word(text, window.clone())].contains(&b'0') {
                 push_window(&mut searched, window, MIN_WINDOW_GAP_BYTES);
+                continue;
+            }
+            for (range, name) in automata.find(text, window) {
+                names.extend(self.name_at(text, range.clone(), name).map(|index| (shape.range(range), index)));
             }
         }
-        SearchPlan {
-            finder_id: self.id,
-            addresses: dotted_quads(text).map(|quad| shape.range(quad)).collect(),
-            names: names.into(),
-            windows: searched.into_iter().map(|window| shape.range(window)).collect(),
-        }
+
+        let windows = searched.into_iter().map(|window| shape.range(window)).collect();
+        SearchPlan { finder_id: self.id, addresses, names: names.into(), windows }
     }
 
-    /// Returns a replacement for each known value in `text`. They are unordered and may overlap.
-    pub(crate) fn find(&self, text: &[u8]) -> Vec<Replacement<'_>> {
+    /// Returns a replacement for each known name and each of `texts` in `text`. They are unordered and may overlap.
+    pub(super) fn find(&self, text: &[u8], texts: &SecretTexts) -> Vec<Replacement<'_>> {
         let mut spans = Vec::from_iter(dotted_quads(text).filter_map(|quad| self.match_address(text, quad)));
-        self.match_literals(text, 0..text.len(), &mut spans);
-        self.match_partial_values(text, &mut spans);
+        self.match_names(text, 0..text.len(), &mut spans);
+        self.match_other_values(text, texts, &mut spans);
         spans
     }
 
     /// Finds the same values as [`Self::find`], given the shape of `text` and this finder's plan for it.
-    pub(crate) fn find_as_planned(&self, text: &[u8], shape: &Shape, plan: &SearchPlan) -> Vec<Replacement<'_>> {
+    pub(super) fn find_as_planned(
+        &self,
+        text: &[u8],
+        texts: &SecretTexts,
+        shape: &Shape,
+        plan: &SearchPlan,
+    ) -> Vec<Replacement<'_>> {
         let mut spans = Vec::new();
         for &quad in &plan.addresses {
             spans.extend(self.match_address(text, shape.in_line(quad)));
@@ -190,9 +206,9 @@ impl SecretFinder {
             spans.push(self.replace_name(shape.in_line(range), name_index));
         }
         for &window in &plan.windows {
-            self.match_literals(text, shape.in_line(window), &mut spans);
+            self.match_names(text, shape.in_line(window), &mut spans);
         }
-        self.match_partial_values(text, &mut spans);
+        self.match_other_values(text, texts, &mut spans);
         spans
     }
 
@@ -200,39 +216,44 @@ impl SecretFinder {
         Replacement { start, end, text: self.pseudonym(name_index).into() }
     }
 
-    /// Appends the known names and texts whose literals are within `window`.
-    fn match_literals<'a>(&'a self, text: &[u8], window: Range<usize>, spans: &mut Vec<Replacement<'a>>) {
-        for hit in self.automaton.find_overlapping_iter(Input::new(text).span(window)) {
-            spans.extend(match self.patterns[hit.pattern().as_usize()] {
-                SecretPattern::Name { .. } => self.name_at(text, hit).map(|name| self.replace_name(hit.range(), name)),
-                SecretPattern::Text => self.match_text_at(text, hit.start()),
-            });
+    /// Appends the known names within `window`. Without automata, the window is always the whole text.
+    fn match_names<'a>(&'a self, text: &[u8], window: Range<usize>, spans: &mut Vec<Replacement<'a>>) {
+        let mut add = |range: Range<usize>, name: KnownName| {
+            spans.extend(self.name_at(text, range.clone(), name).map(|index| self.replace_name(range, index)));
+        };
+        if let Some(automata) = &self.automata {
+            return automata.find(text, window).for_each(|(range, name)| add(range, name));
+        }
+
+        for start in self.names.candidate_starts(text) {
+            let rest = text[start..text.len().min(start + self.max_name_bytes)].to_ascii_lowercase();
+            self.names.prefixes_of(&rest).for_each(|(literal, name)| add(start..start + literal.len(), *name));
         }
     }
 
-    /// Returns the index of the name that `hit` is an occurrence of, if it is used as that name there.
-    fn name_at(&self, text: &[u8], hit: Match) -> Option<usize> {
-        let SecretPattern::Name { name_index, kind, is_common_word } = self.patterns[hit.pattern().as_usize()] else {
-            return None;
-        };
-        let Range { start, end } = hit.range();
+    /// Returns the index of the spelling of `name` that occurs at this range, if it is used as that name there.
+    fn name_at(&self, text: &[u8], Range { start, end }: Range<usize>, name: KnownName) -> Option<usize> {
         let is_match = is_at_word_boundaries(text, start, end)
-            && (!is_common_word || is_used_as_name(text, start, end, kind))
+            && (!name.is_common_word || is_used_as_name(text, start, end, name.kind))
             && !is_within_option_name(text, start, end);
-        is_match.then(|| self.other_spellings.get(&text[start..end]).copied().unwrap_or(name_index))
+        is_match.then(|| self.other_spellings.get(&text[start..end]).copied().unwrap_or(name.index))
     }
 
-    /// Appends the names that follow one of `spans` and a dot, and the values that were cut off.
-    fn match_partial_values<'a>(&'a self, text: &[u8], spans: &mut Vec<Replacement<'a>>) {
+    /// Appends the known `texts`, the names that follow a secret and a dot, and the values that were cut off.
+    fn match_other_values<'a>(&'a self, text: &[u8], texts: &SecretTexts, spans: &mut Vec<Replacement<'a>>) {
+        for span in texts.find(text) {
+            spans.push(span);
+        }
         for index in 0..spans.len() {
             spans.extend(self.match_qualified_name(text, spans[index].end));
         }
+
         let line_end = (text.len() >= MIN_CUT_LINE_BYTES).then_some(text.len());
         let ellipses =
             memchr::memchr_iter("…".as_bytes()[0], text).filter(|at| text[*at..].starts_with("…".as_bytes()));
         for cut in ellipses.chain(line_end) {
             spans.extend(self.match_truncated_name(&text[..cut]));
-            spans.extend(self.match_truncated_text(&text[..cut]));
+            spans.extend(texts.match_truncated(&text[..cut]));
         }
     }
 
@@ -242,62 +263,6 @@ impl SecretFinder {
         is_at_word_boundaries(text, quad.start, quad.end).then(|| self.replace_name(quad, *name_index))
     }
 
-    /// Matches the longest known text at `start`, or the part of it that precedes a truncation.
-    fn match_text_at(&self, text: &[u8], start: usize) -> Option<Replacement<'_>> {
-        let window = &text[start..text.len().min(start + MAX_TEXT_BYTES + char::MAX.len_utf8())];
-        let replacement = |end, known: &str, kind: SecretTextKind| {
-            let is_match = is_at_word_boundaries(text, start, end)
-                && (!is_common_word(known) || is_marked_as_name(text, start, end, ROW_VALUE_LABELS));
-            is_match.then(|| Replacement { start, end, text: kind.placeholder(known.as_bytes()).into() })
-        };
-        let (length, known, kind) = self.nearest_text(window)?;
-        if length >= MAX_TEXT_BYTES {
-            // The rest of the text was not remembered.
-            return replacement(text.len(), known, kind);
-        }
-        // A partial match only counts where the quotation was truncated.
-        let rest = &text[start + length..];
-        if length >= TEXT_PREFIX_BYTES && (rest.is_empty() || rest.starts_with("…".as_bytes())) {
-            return replacement(start + length, known, kind);
-        }
-        // Each known text that is a prefix of the window sorts before it, and is a prefix of all texts in between.
-        let mut prefix = String::from_utf8_lossy(&window[..length]).to_ascii_lowercase();
-        while !prefix.is_empty() {
-            let (known, kind) = self.texts.range(..=prefix.clone()).next_back()?;
-            let length = common_prefix_len(prefix.as_bytes(), known);
-            if length == known.len()
-                && let Some(found) = replacement((start + length).min(text.len()), known, *kind)
-            {
-                return Some(found);
-            }
-            prefix.truncate(prefix.floor_char_boundary(length.min(known.len() - 1)));
-        }
-        None
-    }
-
-    /// Returns the known text that shares the longest prefix with `window`, after the length of that prefix. In sorted
-    /// order, it is one of the two neighbors of `window`.
-    fn nearest_text(&self, window: &[u8]) -> Option<(usize, &str, SecretTextKind)> {
-        let here = String::from_utf8_lossy(window).to_ascii_lowercase();
-        let before = self.texts.range(..=here.clone()).next_back();
-        let after = self.texts.range(here..).next();
-        let neighbors = after.into_iter().chain(before);
-        let neighbors = neighbors.map(|(known, kind)| (common_prefix_len(window, known), known.as_str(), *kind));
-        neighbors.max_by_key(|(length, ..)| *length)
-    }
-
-    /// Matches the start of a known text at the end of the truncated `text`, if it is too short for the automaton.
-    fn match_truncated_text(&self, text: &[u8]) -> Option<Replacement<'_>> {
-        let end = text.len();
-        for start in end.saturating_sub(TEXT_PREFIX_BYTES)..=end.checked_sub(MIN_TRUNCATED_BYTES)? {
-            let (length, full, kind) = self.nearest_text(&text[start..])?;
-            if start + length == end && is_at_word_boundaries(text, start, end) {
-                return Some(Replacement { start, end, text: kind.placeholder(full.as_bytes()).into() });
-            }
-        }
-        None
-    }
-
     /// Matches a known name after a secret and a dot, as in `shop.stock`. In that position, even a common word is a
     /// name.
     fn match_qualified_name(&self, text: &[u8], end: usize) -> Option<Replacement<'_>> {
@@ -305,7 +270,8 @@ impl SecretFinder {
         let length = text[start..].iter().position(|byte| !is_part_of_name(*byte) || *byte == b'.');
         let end = length.map_or(text.len(), |length| start + length);
         let name = std::str::from_utf8(&text[start..end]).ok()?.to_lowercase();
-        let name_index = self.other_spellings.get(&text[start..end]).or_else(|| self.names.get(&name))?;
+        let other_spelling = self.other_spellings.get(&text[start..end]);
+        let name_index = other_spelling.or_else(|| Some(&self.names.get(name.as_bytes())?.index))?;
         Some(self.replace_name(start..end, *name_index))
     }
 
@@ -314,23 +280,9 @@ impl SecretFinder {
         let end = text.len();
         let start = end - text.iter().rev().take(MAX_NAME_BYTES).take_while(|byte| is_part_of_name(**byte)).count();
         let prefix = std::str::from_utf8(&text[start..end]).ok()?.to_lowercase();
-        let (value, name_index) = self.names.range(prefix.clone()..).next()?;
-        let is_match = prefix.len() >= MIN_TRUNCATED_BYTES && value.starts_with(&prefix);
-        is_match.then(|| Replacement { start, end, text: self.pseudonym(*name_index).into() })
+        let name = self.names.first_with_prefix(prefix.as_bytes())?;
+        (prefix.len() >= MIN_TRUNCATED_BYTES).then(|| self.replace_name(start..end, name.index))
     }
-}
-
-/// Builds a searcher for `literals` that ignores case.
-fn build_automaton(literals: impl IntoIterator<Item: AsRef<[u8]>>, kind: Option<AhoCorasickKind>) -> AhoCorasick {
-    // Names consist of common letters, so a prefilter would stop at nearly every position.
-    let automaton = AhoCorasick::builder().ascii_case_insensitive(true).prefilter(false).kind(kind).build(literals);
-    // Panicking is safer than continuing without a searcher, which would leave every secret in the output.
-    automaton.expect("known values are fewer than a search can hold")
-}
-
-/// Returns the number of leading bytes in which `text` and `known` agree, ignoring case.
-fn common_prefix_len(text: &[u8], known: &str) -> usize {
-    text.iter().zip(known.as_bytes()).take_while(|(left, right)| left.eq_ignore_ascii_case(right)).count()
 }
 
 /// Appends `window` to `windows`, and joins it with the last ones if they are less than `min_gap` bytes away.
@@ -370,10 +322,8 @@ fn is_part_of_name(byte: u8) -> bool {
 }
 
 /// Returns whether the range neither starts nor ends in the middle of a word.
-fn is_at_word_boundaries(text: &[u8], start: usize, end: usize) -> bool {
-    let is_word_byte = |byte: Option<&u8>| byte.is_some_and(|byte| byte.is_ascii_alphanumeric());
-    let is_inside_word = |at: usize| at > 0 && is_word_byte(text.get(at - 1)) && is_word_byte(text.get(at));
-    !is_inside_word(start) && !is_inside_word(end)
+pub(super) fn is_at_word_boundaries(text: &[u8], start: usize, end: usize) -> bool {
+    !is_inside_word(text, start) && !is_inside_word(text, end)
 }
 
 /// Returns whether a common word or a number is used as a name of this `kind`. This is for messages of unknown format; in
@@ -400,7 +350,7 @@ fn ends_with_setting(text: &[u8]) -> bool {
 }
 
 /// Returns whether the range is the entire text, is enclosed in quotes or parentheses, or follows one of the `labels`.
-fn is_marked_as_name(text: &[u8], start: usize, end: usize, labels: &[&str]) -> bool {
+pub(super) fn is_marked_as_name(text: &[u8], start: usize, end: usize, labels: &[&str]) -> bool {
     if labels.iter().any(|label| text[..start].ends_with(label.as_bytes())) {
         return true;
     }
@@ -437,4 +387,26 @@ pub(crate) fn apply_replacements(text: &[u8], mut spans: Vec<Replacement<'_>>) -
     }
     out.extend_from_slice(&text[from..]);
     out
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    proptest::proptest! {
+        #[test]
+        fn names_are_replaced_in_the_same_way_without_automata(
+            names in proptest::collection::vec("[abA1._-]{1,10}|1\\.1\\.1\\.1", 1..12),
+            line in "([abA1._' -]{1,4}|1\\.1\\.1\\.1){0,20}",
+        ) {
+            let mut map = PseudonymMap::default();
+            names.iter().for_each(|name| map.add(NameKind::Table, name));
+            let small = SecretFinder::new(&map);
+            let large = SecretFinder { automata: None, ..small.clone() };
+
+            let (line, texts) = (format!("{line} {}", names.join(".")).into_bytes(), SecretTexts::default());
+            let redact = |finder: &SecretFinder| apply_replacements(&line, finder.find(&line, &texts));
+            assert_eq!(redact(&large), redact(&small));
+        }
+    }
 }

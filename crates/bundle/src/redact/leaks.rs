@@ -37,7 +37,7 @@ impl Redactor {
     /// Returns the pseudonyms of the known secrets that appear in `text`. Common words are ignored, and so are values
     /// that contain a pseudonym, such as `ip-1:4567`, because redaction itself may have produced them.
     pub(super) fn secrets_in(&self, text: &str, origin: TextOrigin) -> BTreeSet<String> {
-        let hits = self.finder().find(text.as_bytes()).into_iter();
+        let hits = self.finder().find(text.as_bytes(), &self.texts).into_iter();
         let leaks = hits.filter(|span| {
             let value = text.get(span.start..span.end).unwrap_or_default();
             let has_pseudonym = || {

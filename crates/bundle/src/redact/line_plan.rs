@@ -13,6 +13,7 @@ use galera_rca_log::parse::sensitive::statement::SqlContinuation;
 use galera_rca_log::parse::sensitive::{SensitiveSpan, SpanKind, find_sensitive_spans, heuristics};
 
 use super::finder::{Replacement, SearchPlan, SecretFinder};
+use super::texts::SecretTexts;
 
 /// Longer lines have no plan. The provider options, the longest line that repeats, take about 3 KiB.
 const MAX_LINE_BYTES: usize = 8 << 10;
@@ -156,10 +157,14 @@ impl PlannedLine<'_> {
     }
 
     /// Finds the same values as [`SecretFinder::find`].
-    pub(super) fn find_known_values<'f>(&mut self, finder: &'f SecretFinder) -> Vec<Replacement<'f>> {
-        let Some((shape, plan)) = &mut self.plan else { return finder.find(self.text) };
+    pub(super) fn find_known_values<'f>(
+        &mut self,
+        finder: &'f SecretFinder,
+        texts: &SecretTexts,
+    ) -> Vec<Replacement<'f>> {
+        let Some((shape, plan)) = &mut self.plan else { return finder.find(self.text, texts) };
         plan.search.take_if(|search| search.finder_id != finder.id);
-        finder.find_as_planned(self.text, shape, plan.search.get_or_insert_with(|| finder.plan(shape)))
+        finder.find_as_planned(self.text, texts, shape, plan.search.get_or_insert_with(|| finder.plan(shape)))
     }
 }
 
@@ -179,9 +184,9 @@ mod tests {
             for value in values {
                 redactor.learn_from_text(&format!("user: '{value}'\nDuplicate entry '{value}b2' for key 'k'"));
                 for line in lines.iter().map(String::as_bytes) {
-                    let finder = redactor.finder();
-                    let planned = with_plan(line, |planned| planned.find_known_values(finder));
-                    assert_eq!(apply_replacements(line, planned), apply_replacements(line, finder.find(line)));
+                    let (finder, texts) = (redactor.finder(), &redactor.texts);
+                    let planned = with_plan(line, |planned| planned.find_known_values(finder, texts));
+                    assert_eq!(apply_replacements(line, planned), apply_replacements(line, finder.find(line, texts)));
                 }
             }
         }

@@ -8,6 +8,7 @@
 mod common_words;
 mod container;
 mod data;
+mod dictionary;
 mod files;
 mod finder;
 mod host_facts;
@@ -19,12 +20,14 @@ pub mod map_file;
 mod networks;
 pub mod normalize;
 mod numbering;
+mod output_text;
 mod own_text;
 mod platform;
 pub mod programs;
 mod pseudonym_map;
 pub mod scan;
 mod statement;
+mod texts;
 mod tls;
 
 use core::net::IpAddr;
@@ -36,7 +39,7 @@ use std::sync::OnceLock;
 use common_words::is_generic_name;
 use finder::{MAX_NAME_BYTES, Replacement, SecretFinder, apply_replacements};
 use foldhash::fast::RandomState;
-use galera_rca_document::printable::{printable, printable_cow};
+use galera_rca_document::printable::printable_cow;
 use galera_rca_log::format::json_strings::{JsonStringValue, find_strings, rewrite};
 use galera_rca_log::format::spans::{EnvelopeSpans, envelope_spans, starts_with_envelope};
 use galera_rca_log::parse::sensitive::NameKind;
@@ -46,10 +49,12 @@ use galera_rca_log::parse::timestamp;
 use galera_rca_model::identity::id;
 use galera_rca_report::ticket::ReplacementCount;
 use line_plan::with_plan;
+use output_text::OutputText;
 pub use pseudonym_map::AmbiguousName;
-use pseudonym_map::{PseudonymMap, SecretTextKind};
+use pseudonym_map::PseudonymMap;
 use scan::{FoundSecrets, ScanState};
 pub use statement::OpenStatement;
+use texts::{SecretTextKind, SecretTexts};
 
 /// The list of recently learned names is emptied when it has this many entries.
 const MAX_RECENT_NAMES: usize = 16 << 10;
@@ -65,6 +70,7 @@ pub struct Redactor {
     /// Whether names stay visible, so that only SQL statements, row values and passwords are redacted.
     keeps_names: bool,
     map: PseudonymMap,
+    texts: SecretTexts,
     /// The addresses of the collected hosts and of the peers that they resolve.
     host_addresses: BTreeSet<IpAddr>,
     /// The TLS files whose names have been learned. Their evidence is a sentence of this program, and not a quoted line.
@@ -107,6 +113,13 @@ impl Redactor {
         self.redact_uuids
     }
 
+    /// Declares that only the strings in `output`, or the starts of them, will be redacted. Call this before learning from
+    /// whole logs. Statements, row values and passwords that cannot occur in those strings need no memory then, and
+    /// **may remain in any other text**. Names are not affected.
+    pub fn restrict_to(&mut self, output: serde_json::Value) {
+        self.texts.output = Some(OutputText::new(output));
+    }
+
     /// Learns the sensitive values in log text, such as the lines of an excerpt.
     pub fn learn_from_text(&mut self, text: &str) {
         self.learn_from_lines(text.as_bytes());
@@ -135,9 +148,9 @@ impl Redactor {
     /// Checks that the values learned so far still fit in memory. Call this regularly while learning from a whole log.
     ///
     /// # Errors
-    /// Fails if there are too many. No value is ever forgotten, so the caller must stop instead.
+    /// Fails if there are too many. No value that may be needed is forgotten, so the caller must stop instead.
     pub fn check_capacity(&self) -> io::Result<()> {
-        if self.map.is_over_capacity() {
+        if self.texts.is_over_capacity() {
             return Err(io::Error::new(
                 io::ErrorKind::OutOfMemory,
                 "the logs contain too many distinct SQL statements and values to redact safely; split them into smaller \
@@ -202,9 +215,7 @@ impl Redactor {
 
     /// Records an SQL statement, row value or password.
     fn add_text(&mut self, kind: SecretTextKind, text: &[u8]) {
-        if self.map.add_text(kind, &printable(text)) {
-            self.finder.take();
-        }
+        self.texts.add(kind, &printable_cow(text));
     }
 
     /// Returns `text` with all secrets replaced. All inputs must have been learned before the first call.
@@ -285,14 +296,14 @@ impl Redactor {
             if let Some(open) = planned.opened_statement() {
                 statement.continuation = open;
             }
-            let known = planned.find_known_values(self.finder());
+            let known = planned.find_known_values(self.finder(), &self.texts);
             self.replace_found(line, known, planned.spans, TextOrigin::Log)
         })
     }
 
     /// Replaces all known values in `text`, and the sensitive spans in `parts`.
     fn replace_secrets<'a>(&self, text: &'a [u8], parts: &[SensitiveSpan], origin: TextOrigin) -> Cow<'a, [u8]> {
-        self.replace_found(text, self.finder().find(text), parts, origin)
+        self.replace_found(text, self.finder().find(text, &self.texts), parts, origin)
     }
 
     /// Applies `spans`, which are the replacements of the known values in `text`, and replaces the sensitive `parts`.
@@ -392,9 +403,9 @@ impl Redactor {
         self.map.check_ambiguity()
     }
 
-    /// Returns the number of redacted values of each kind.
+    /// Returns the number of known values of each kind that has any.
     pub(crate) fn replacement_counts(&self) -> Vec<ReplacementCount> {
-        self.map.counts()
+        self.map.counts().chain(self.texts.counts()).filter(|count| count.values > 0).collect()
     }
 
     /// Returns pairs of a pseudonym and its original value, in the order of discovery, starting with the reused ones. A

@@ -1,52 +1,17 @@
-//! Stores the sensitive values found in the inputs, and assigns a pseudonym to each sensitive name.
+//! Stores the sensitive names found in the inputs, and assigns a pseudonym to each.
 
 use core::net::{IpAddr, Ipv6Addr};
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeSet, HashMap};
 
 use foldhash::fast::RandomState;
 use galera_rca_log::parse::sensitive::allowlist::{is_allowlisted, is_vendor_domain, lowercase};
 use galera_rca_log::parse::sensitive::heuristics::{is_ip_address, is_uuid};
-use galera_rca_log::parse::sensitive::statement::operation_len;
 use galera_rca_log::parse::sensitive::{AddressClass, NameKind};
 use galera_rca_model::cluster::arbitrator;
 use galera_rca_model::identity::id;
 use galera_rca_report::ticket::ReplacementCount;
 
 use super::numbering::{assign, numbers_in};
-
-/// The number and the total length of SQL statements, row values and passwords above which redaction fails instead of
-/// exhausting the memory.
-const MAX_TEXTS: usize = 2_000_000;
-const MAX_TOTAL_TEXT_BYTES: usize = 512 << 20;
-
-/// Only this many leading bytes of each such text are remembered. Where they occur, the rest of the line is replaced too.
-pub(crate) const MAX_TEXT_BYTES: usize = 4 << 10;
-
-/// A kind of sensitive text that is replaced by a placeholder instead of a pseudonym.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum SecretTextKind {
-    /// An SQL statement.
-    Sql,
-    /// A value from a table row.
-    Value,
-    Password,
-}
-
-impl SecretTextKind {
-    /// Returns the replacement for `text`, such as `insert <SQL, 57 characters>`. The placeholder of a password does
-    /// not even reveal its length.
-    pub(crate) fn placeholder(self, text: &[u8]) -> String {
-        let characters = String::from_utf8_lossy(text).chars().count();
-        match self {
-            Self::Sql => {
-                let verb = String::from_utf8_lossy(&text[..operation_len(text)]).to_lowercase();
-                format!("{verb}{}<SQL, {characters} characters>", if verb.is_empty() { "" } else { " " })
-            }
-            Self::Value => format!("<value, {characters} characters>"),
-            Self::Password => "<secret>".to_owned(),
-        }
-    }
-}
 
 /// A sensitive name, such as that of a host or table, which gets one pseudonym.
 #[derive(Clone, Debug)]
@@ -63,7 +28,7 @@ struct SecretName {
 )]
 pub struct AmbiguousName(String);
 
-/// All values that are known to be sensitive.
+/// All names that are known to be sensitive.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct PseudonymMap {
     names: Vec<SecretName>,
@@ -76,10 +41,6 @@ pub(crate) struct PseudonymMap {
     node_addresses: BTreeSet<(usize, usize)>,
     /// The real names that look like pseudonyms, and are therefore not replaced.
     kept_names: BTreeSet<String>,
-    /// The known SQL statements, row values and passwords.
-    texts: BTreeMap<String, SecretTextKind>,
-    /// The total length of `texts`.
-    text_bytes: usize,
     /// Pseudonyms that must not be assigned, because a real name in the logs looks like them or an earlier answer used
     /// them.
     reserved: BTreeSet<(NameKind, usize)>,
@@ -177,23 +138,6 @@ impl PseudonymMap {
             self.by_value.insert(alias.to_lowercase(), index);
             self.aliases.push((index, alias.to_owned()));
         }
-    }
-
-    /// Records an SQL statement, row value or password. Returns whether it was added.
-    pub(crate) fn add_text(&mut self, kind: SecretTextKind, text: &str) -> bool {
-        let text = text.trim();
-        let remembered = &text[..text.ceil_char_boundary(MAX_TEXT_BYTES)];
-        if self.texts.contains_key(remembered) || is_allowlisted(text) {
-            return false;
-        }
-        self.text_bytes += remembered.len();
-        self.texts.insert(remembered.to_owned(), kind);
-        true
-    }
-
-    /// Returns whether more texts are known than redaction is designed for.
-    pub(crate) fn is_over_capacity(&self) -> bool {
-        self.texts.len() > MAX_TEXTS || self.text_bytes > MAX_TOTAL_TEXT_BYTES
     }
 
     /// Returns the pseudonym of each name, in index order.
@@ -307,11 +251,6 @@ impl PseudonymMap {
         self.by_value.iter().map(|(value, index)| (value.as_str(), *index))
     }
 
-    /// Returns the known SQL statements, row values and passwords.
-    pub(crate) fn texts(&self) -> impl Iterator<Item = (&str, SecretTextKind)> {
-        self.texts.iter().map(|(text, kind)| (text.as_str(), *kind))
-    }
-
     /// Returns pairs of a pseudonym and its original value.
     pub(crate) fn mapping(&self) -> Vec<(String, String)> {
         let pseudonyms = self.pseudonyms();
@@ -332,22 +271,12 @@ impl PseudonymMap {
         mapping
     }
 
-    /// Returns the number of known values for each kind that has any.
-    pub(crate) fn counts(&self) -> Vec<ReplacementCount> {
-        let name_counts = NameKind::ALL.iter().map(|(kind, _, what)| {
+    /// Returns the number of known names of each kind.
+    pub(crate) fn counts(&self) -> impl Iterator<Item = ReplacementCount> {
+        NameKind::ALL.iter().map(|(kind, _, what)| {
             let values = self.names.iter().filter(|name| name.kind == *kind).count();
             ReplacementCount { what: (*what).to_owned(), values }
-        });
-        let text_kinds = [
-            (SecretTextKind::Sql, "statements"),
-            (SecretTextKind::Value, "row values"),
-            (SecretTextKind::Password, "passwords"),
-        ];
-        let text_counts = text_kinds.iter().map(|(text_kind, what)| {
-            let values = self.texts.values().filter(|kind| *kind == text_kind).count();
-            ReplacementCount { what: (*what).to_owned(), values }
-        });
-        name_counts.chain(text_counts).filter(|replaced| replaced.values > 0).collect()
+        })
     }
 }
 
