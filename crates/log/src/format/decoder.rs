@@ -191,7 +191,7 @@ impl EnvelopeDecoder {
             return;
         }
         let has_nuls = memchr::memchr(0, raw).is_some();
-        for mut line in raw.split_inclusive(|byte| *byte == b'\n') {
+        for mut line in lines_with_newlines(raw) {
             if has_nuls && let Some((unfinished, rest)) = split_at_lost_bytes(line) {
                 self.tracker.advance(unfinished.len() as u64);
                 self.decode_line(unfinished, format, out);
@@ -408,10 +408,13 @@ impl EnvelopeDecoder {
         let Some(program) = envelope.program.as_deref() else {
             return Cow::Borrowed(text);
         };
+        if is_server_program(program) {
+            return Cow::Borrowed(text);
+        }
         if is_quoting_program(program) {
             return envelope.text_with_program();
         }
-        if is_server_program(program) || self.relay_programs.iter().any(|known| known == program) {
+        if self.relay_programs.iter().any(|known| known == program) {
             return Cow::Borrowed(text);
         }
         if parse_line_prefix(text).is_some() {
@@ -470,6 +473,16 @@ fn unwrap_nested_json(outer: Envelope<'_>) -> Envelope<'_> {
         },
         None => outer,
     }
+}
+
+/// Returns the lines of `text` with their newlines. On long lines, this is much faster than `split_inclusive`.
+fn lines_with_newlines(mut text: &[u8]) -> impl Iterator<Item = &[u8]> {
+    std::iter::from_fn(move || {
+        let length = memchr::memchr(b'\n', text).map_or(text.len(), |end| end + 1);
+        let (line, rest) = text.split_at(length);
+        text = rest;
+        (!line.is_empty()).then_some(line)
+    })
 }
 
 /// Splits a line before a run of NUL bytes that a new line of the server follows. After a power loss, a file has such a

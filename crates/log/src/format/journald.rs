@@ -3,10 +3,24 @@
 
 use std::borrow::Cow;
 
-use serde_json::{Map, Value};
-
 use super::envelope::Envelope;
+use super::json_value::JsonValue;
 use crate::parse::timestamp::Timestamp;
+
+/// The fields that [`JournalEntry::set_field`] stores. `_PID` follows `SYSLOG_PID`, so that it takes precedence.
+const RELEVANT_FIELDS: [&str; 11] = [
+    "MESSAGE",
+    "__REALTIME_TIMESTAMP",
+    "_BOOT_ID",
+    "_HOSTNAME",
+    "_SYSTEMD_UNIT",
+    "SYSLOG_IDENTIFIER",
+    "_COMM",
+    "SYSLOG_PID",
+    "_PID",
+    "CONTAINER_NAME",
+    "CONTAINER_PARTIAL_MESSAGE",
+];
 
 /// Collects the relevant fields of one journal entry.
 #[derive(Clone, Debug, Default)]
@@ -18,7 +32,7 @@ pub(super) struct JournalEntry {
 }
 
 impl JournalEntry {
-    /// Stores a field such as `MESSAGE`, `_HOSTNAME` or `SYSLOG_IDENTIFIER`. Irrelevant fields are ignored.
+    /// Stores a field if it is one of [`RELEVANT_FIELDS`].
     pub(super) fn set_field(&mut self, name: &[u8], value: &[u8]) {
         let owned = || Some(Cow::Owned(value.to_vec()));
         match name {
@@ -48,21 +62,21 @@ impl JournalEntry {
 
 /// Converts one object of `journalctl -o json`. The journal writes a non-UTF-8 value as an array of bytes and an
 /// oversized one as null. A null message becomes an empty line.
-pub(super) fn from_json(fields: &Map<String, Value>) -> Envelope<'static> {
+pub(super) fn from_json(fields: &JsonValue<'_>) -> Envelope<'static> {
     let mut entry = JournalEntry { message: Some(Vec::new()), ..JournalEntry::default() };
-    for (name, value) in fields {
-        if let Some(bytes) = field_bytes(value) {
+    for name in RELEVANT_FIELDS {
+        if let Some(bytes) = fields.get(name).and_then(field_bytes) {
             entry.set_field(name.as_bytes(), &bytes);
         }
     }
     entry.into_envelope().unwrap_or_default()
 }
 
-fn field_bytes(value: &Value) -> Option<Cow<'_, [u8]>> {
+fn field_bytes<'a>(value: &'a JsonValue<'_>) -> Option<Cow<'a, [u8]>> {
     match value {
-        Value::String(text) => Some(Cow::Borrowed(text.as_bytes())),
-        Value::Array(items) => {
-            let numbers = items.iter().map(|item| u8::try_from(item.as_u64()?).ok());
+        JsonValue::String(text) => Some(Cow::Borrowed(text.as_bytes())),
+        JsonValue::Array(items) => {
+            let numbers = items.iter().map(|item| u8::try_from(item.as_number()?.as_u64()?).ok());
             numbers.collect::<Option<Vec<u8>>>().map(Cow::Owned)
         }
         _ => None,
@@ -74,4 +88,30 @@ fn parse_realtime_timestamp(value: &[u8]) -> Option<Timestamp> {
     let micros: u64 = std::str::from_utf8(value).ok()?.parse().ok()?;
     let nanos = u32::try_from(micros % 1_000_000).ok()? * 1000;
     Timestamp::from_unix(i64::try_from(micros / 1_000_000).ok()?, nanos)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn parse(line: &str) -> Envelope<'static> {
+        from_json(&JsonValue::parse(line.as_bytes()).unwrap())
+    }
+
+    #[test]
+    fn the_pid_from_the_kernel_takes_precedence_in_any_order() {
+        for (line, expected) in [
+            (r#"{"_PID":"1","SYSLOG_PID":"2"}"#, "1"),
+            (r#"{"SYSLOG_PID":"2","_PID":"1"}"#, "1"),
+            (r#"{"SYSLOG_PID":"2","_PID":["1","3"]}"#, "2"),
+        ] {
+            assert_eq!(parse(line).pid.as_deref(), Some(expected.as_bytes()), "{line}");
+        }
+    }
+
+    #[test]
+    fn the_last_value_of_a_repeated_key_counts() {
+        assert_eq!(*parse(r#"{"MESSAGE":"a","MESSAGE":[98,255]}"#).text, *b"b\xff");
+        assert!(parse(r#"{"MESSAGE":"a","MESSAGE":null}"#).text.is_empty());
+    }
 }

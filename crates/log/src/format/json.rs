@@ -3,10 +3,9 @@
 
 use std::borrow::Cow;
 
-use serde_json::{Map, Value};
-
 use super::envelope::{Envelope, StdStream};
 use super::journald;
+use super::json_value::JsonValue;
 use crate::parse::timestamp::{self, Timestamp};
 
 /// The keys that lead to a nested value, outermost first.
@@ -69,10 +68,10 @@ pub(super) fn parse(line: &[u8]) -> Option<(JsonLogKind, Envelope<'static>)> {
     if !(line.starts_with(b"{") && line.trim_ascii_end().ends_with(b"}")) {
         return None;
     }
-    let document: Value = serde_json::from_slice(line).ok()?;
+    let document = JsonValue::parse(line)?;
     // An Elasticsearch hit has the document under `_source`.
-    let fields = document.get("_source").unwrap_or(&document).as_object()?;
-    if fields.contains_key("__REALTIME_TIMESTAMP") || fields.contains_key("MESSAGE") {
+    let fields = document.get("_source").unwrap_or(&document);
+    if fields.get("MESSAGE").is_some() || fields.get("__REALTIME_TIMESTAMP").is_some() {
         return Some((JsonLogKind::Journal, journald::from_json(fields)));
     }
     let text = message(fields)?;
@@ -82,9 +81,9 @@ pub(super) fn parse(line: &[u8]) -> Option<(JsonLogKind, Envelope<'static>)> {
     let envelope = Envelope {
         // Docker splits lines at 16 KiB, and only the last part keeps its newline. Other producers may always drop the
         // newline.
-        is_partial: kind == JsonLogKind::Docker && fields.contains_key("log") && !text.ends_with('\n'),
+        is_partial: kind == JsonLogKind::Docker && fields.get("log").is_some() && !text.ends_with('\n'),
         text: Cow::Owned(text.as_bytes().to_vec()),
-        timestamp: ["time", "@timestamp", "timestamp", "ts"].iter().find_map(|key| parse_timestamp(fields.get(*key)?)),
+        timestamp: ["time", "@timestamp", "timestamp", "ts"].iter().find_map(|key| parse_timestamp(fields.get(key)?)),
         stream: StdStream::from_name(stream.unwrap_or_default().as_bytes()),
         pod: first_name(fields, POD_PATHS),
         container: first_name(fields, CONTAINER_PATHS),
@@ -96,7 +95,7 @@ pub(super) fn parse(line: &[u8]) -> Option<(JsonLogKind, Envelope<'static>)> {
 
 /// Returns whether a record is an ordinary line of the server that Percona's SST script runs beside the joiner. The operator's
 /// log collector sends that file late and between the lines of the node, where it would look like a second server.
-fn is_of_post_processing_server(fields: &Map<String, Value>, text: &str) -> bool {
+fn is_of_post_processing_server(fields: &JsonValue<'_>, text: &str) -> bool {
     string_field(fields, "file").is_some_and(|file| file.ends_with("/mysqld.post.processing.log"))
         && !text.starts_with("---- ")
         && !text.contains(" [ERROR] ")
@@ -104,7 +103,7 @@ fn is_of_post_processing_server(fields: &Map<String, Value>, text: &str) -> bool
 
 /// Returns the log message. Go loggers put the cause in a separate field, which is appended:
 /// `"msg":"error getting SQL client","error":"Error 1045: …"`.
-fn message(fields: &Map<String, Value>) -> Option<Cow<'_, str>> {
+fn message<'a>(fields: &'a JsonValue<'a>) -> Option<Cow<'a, str>> {
     if let Some(line) = string_field(fields, "log") {
         return Some(Cow::Borrowed(line));
     }
@@ -116,29 +115,29 @@ fn message(fields: &Map<String, Value>) -> Option<Cow<'_, str>> {
 }
 
 /// Returns the first string at one of `paths` that can be a name, skipping file paths and sentences.
-fn first_name(fields: &Map<String, Value>, paths: &'static [KeyPath]) -> Option<Cow<'static, [u8]>> {
+fn first_name(fields: &JsonValue<'_>, paths: &'static [KeyPath]) -> Option<Cow<'static, [u8]>> {
     let name = strings_at(fields, paths).find(|text| !text.contains(['/', ' ']))?;
     Some(Cow::Owned(name.as_bytes().to_vec()))
 }
 
-fn strings_at<'a>(fields: &'a Map<String, Value>, paths: &'static [KeyPath]) -> impl Iterator<Item = &'a str> {
+fn strings_at<'a>(fields: &'a JsonValue<'a>, paths: &'static [KeyPath]) -> impl Iterator<Item = &'a str> {
     paths.iter().filter_map(|path| {
         let (first, inner) = path.split_first()?;
-        inner.iter().try_fold(fields.get(*first)?, |value, key| value.get(key))?.as_str()
+        inner.iter().try_fold(fields.get(first)?, |value, key| value.get(key))?.as_str()
     })
 }
 
-fn string_field<'a>(fields: &'a Map<String, Value>, key: &str) -> Option<&'a str> {
+fn string_field<'a>(fields: &'a JsonValue<'a>, key: &str) -> Option<&'a str> {
     fields.get(key)?.as_str()
 }
 
 /// Parses an ISO 8601 string such as `"2026-11-24T07:43:17.1Z"`, or a Unix time. A number counts as seconds unless it
 /// is implausibly large, in which case it counts as milliseconds.
-fn parse_timestamp(value: &Value) -> Option<Timestamp> {
+fn parse_timestamp(value: &JsonValue<'_>) -> Option<Timestamp> {
     if let Some(text) = value.as_str() {
         return timestamp::parse_iso(text.as_bytes()).ok().map(|(_, timestamp)| timestamp);
     }
-    let number = value.as_f64()?;
+    let number = value.as_number()?.as_f64()?;
     let milliseconds = (if number < 1e11 { number * 1000.0 } else { number }).round() as i64;
     let nanos = u32::try_from(milliseconds.rem_euclid(1000)).ok()? * 1_000_000;
     Timestamp::from_unix(milliseconds.div_euclid(1000), nanos)
