@@ -22,7 +22,7 @@ use galera_rca_model::log::Log;
 use galera_rca_model::state::OperationalState;
 use galera_rca_rules::schema::Severity;
 use galera_rca_rules::table::RuleTable;
-use galera_rca_session::{FollowAnalysis, ScannedInputs};
+use galera_rca_session::{FollowAnalysis, ScannedInputs, SettledRules};
 use galera_rca_text::node_id::NodeId;
 
 use super::checkpoint::{FollowProgress, FollowState};
@@ -139,9 +139,13 @@ impl<'a> LogFollower<'a> {
     /// Standard output cannot be written, or the servers cannot be polled.
     pub(crate) fn step(&mut self) -> Result<()> {
         let mut notices = Vec::new();
-        let diagnoses = self.incidents.open_incidents().into_iter().flat_map(|status| &status.diagnoses);
-        let reported = diagnoses.map(|diagnosis| diagnosis.rule.as_str()).collect();
-        let mut change = self.inputs.read(self.schedule.is_stale(), &reported, &mut notices);
+        let settled = self.analysis.as_ref().map(|(analysis, scanned)| SettledRules {
+            table: self.table,
+            analysis,
+            logs: &scanned.logs,
+            open_incidents: self.incidents.open_incidents(),
+        });
+        let mut change = self.inputs.read(settled.as_ref(), &mut notices);
         self.emit_input_notices(notices)?;
         if let Some((poller, _)) = &self.polling
             && let Some(snapshots) = poller.recv_timeout(Duration::ZERO)?

@@ -1,7 +1,7 @@
 //! Opens the logs to follow, which are growing files or streams, chooses where reading starts, and feeds new lines to
 //! the session.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant, SystemTime};
@@ -16,11 +16,11 @@ use galera_rca_input::tail::{
 use galera_rca_input::{
     CompressionFormat, InputProblem, LineStart, STDIN, discover, find_last_line_with, is_stream, open,
 };
-use galera_rca_session::{JOURNAL, Session, last_date_in_file};
+use galera_rca_session::{JOURNAL, Session, SettledRules, last_date_in_file};
 
 use super::checkpoint::FollowState;
 use super::host_log::HostLog;
-use super::schedule::{InputChange, WarningBursts};
+use super::schedule::{InputChange, RepeatedMessages};
 use crate::local_log;
 use crate::terminal::print_message;
 
@@ -57,7 +57,8 @@ pub(crate) struct FollowedLog {
     pub last_write: Option<Instant>,
     /// Like `last_write`, but without harmless lines.
     pub last_relevant_write: Option<Instant>,
-    warning_bursts: WarningBursts,
+    /// Whether the next lines may continue a note of InnoDB.
+    ends_in_innodb_note: bool,
     /// Whether this is the journal or the error log of a [`HostLog`].
     is_merged: bool,
     /// Where reading started. `None` for streams and when no position could be determined, as with `--from end`.
@@ -101,6 +102,7 @@ pub(crate) struct FollowedLogs<'a> {
     /// The journal, if it is followed, comes after the error log that was known at the start.
     pub logs: Vec<FollowedLog>,
     host: Option<HostLog<'a>>,
+    repeated: RepeatedMessages,
 }
 
 impl<'a> FollowedLogs<'a> {
@@ -132,19 +134,18 @@ impl<'a> FollowedLogs<'a> {
             logs.push(journal);
             host = Some(host_log);
         }
-        Ok(Self { session, logs, host })
+        Ok(Self { session, logs, host, repeated: RepeatedMessages::default() })
     }
 
-    /// Reads the new lines of all inputs and appends any notices. Returns what has changed. If `is_stale` is set, an
-    /// analysis is due anyway, so the lines are not examined. `reported` has the rule ids of the open diagnoses.
+    /// Reads the new lines of all inputs and appends any notices. Returns what has changed. `settled` is `None` before
+    /// the first analysis, when the lines need not be examined.
     pub(crate) fn read(
         &mut self,
-        is_stale: bool,
-        reported: &BTreeSet<&str>,
+        settled: Option<&SettledRules<'_>>,
         notices: &mut Vec<FollowedLogNotice>,
     ) -> InputChange {
         let (now, mut change) = (Instant::now(), InputChange::None);
-        let Self { session, logs, host } = self;
+        let Self { session, logs, host, repeated } = self;
         let is_followed = |path: &Path| logs.iter().any(|log| Path::new(&log.input) == path);
         if let Some(log) = host.as_mut().and_then(|host| host.find_new_file(is_followed)) {
             notices.push((log.input.clone(), "the server now logs to this file".to_owned(), false));
@@ -158,18 +159,23 @@ impl<'a> FollowedLogs<'a> {
             let (log, mut own_change) = (&mut logs[index], InputChange::None);
             let (mut merged, is_first_read) =
                 (host.as_mut().filter(|_| log.is_merged), log.end_position.is_none() && log.lines == 0);
-            let mut bursts = std::mem::take(&mut log.warning_bursts);
+            let (mut is_in_note, mut is_examined) = (log.ends_in_innodb_note, settled.is_some());
             log.read(now, notices, &mut |lines| {
-                own_change = match own_change < InputChange::Relevant && !is_stale {
-                    true => own_change.max(bursts.record(session.only_warnings(lines.bytes), reported, now)),
-                    false => InputChange::Relevant,
-                };
+                let follows_note = is_in_note && lines.first_line.is_none();
+                let messages = if is_examined { session.repeatable_messages(lines.bytes, follows_note) } else { None };
+                // Once an analysis is certain, the rest of a backlog is not scanned twice.
+                is_examined = messages.is_some();
+                is_in_note = messages.as_ref().is_some_and(|messages| messages.ends_in_innodb_note);
+
+                let kinds = messages.map(|messages| messages.kinds);
+                let is_settled = |rule| settled.is_some_and(|settled| settled.contains(lines.input, rule));
+                own_change = own_change.max(repeated.record(lines.input, kinds, is_settled, now));
                 match &mut merged {
                     Some(host) => host.push(session, lines),
                     None => lines.feed_to(session),
                 }
             });
-            log.warning_bursts = bursts;
+            log.ends_in_innodb_note = is_in_note;
             // The lines that a file had when it was opened are as old as the file.
             if own_change != InputChange::None && (log.is_stream() || !is_first_read || log.last_write.is_none()) {
                 log.last_write = Some(now);
@@ -204,7 +210,7 @@ impl<'a> FollowedLogs<'a> {
     /// Reads the remaining input, including unterminated last lines. If `will_resume` is set, a later run continues, so a
     /// log may still be growing.
     pub(crate) fn finish(&mut self, will_resume: bool, notices: &mut Vec<FollowedLogNotice>) {
-        let Self { session, logs, host } = self;
+        let Self { session, logs, host, .. } = self;
         for log in logs {
             let mut merged = host.as_mut().filter(|_| log.is_merged);
             log.finish(notices, &mut |lines| match &mut merged {
@@ -342,7 +348,7 @@ impl FollowedLog {
             has_ended: false,
             last_write,
             last_relevant_write: last_write,
-            warning_bursts: WarningBursts::default(),
+            ends_in_innodb_note: false,
             is_merged: false,
             start_position: None,
             end_position: None,

@@ -3,6 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
+use galera_rca_rules::table::MatchId;
+use galera_rca_session::MessageKind;
+
 /// Each analysis postpones the next by this multiple of its duration, so that a busy log uses at most about a fifth of
 /// a CPU.
 const THROTTLE_FACTOR: u32 = 5;
@@ -15,7 +18,7 @@ const MAX_IDLE_CREDIT: Duration = Duration::from_secs(1);
 const MIN_HARMLESS_DELAY: Duration = Duration::from_secs(10);
 const MAX_HARMLESS_DELAY: Duration = Duration::from_secs(60);
 
-/// The time for which the repetitions of a reported warning stay unanalyzed. A longer pause ends their burst.
+/// The time for which the repetitions of a settled rule stay unanalyzed. A longer pause ends their burst.
 const REPETITION_DELAY: Duration = Duration::from_secs(5);
 
 /// What has changed since the latest analysis.
@@ -24,33 +27,48 @@ pub(crate) enum InputChange {
     None,
     /// The new lines show only that time has passed, which some rules wait for.
     Harmless,
-    /// The new lines only extend the burst of a warning that has been reported.
+    /// The new lines only extend the bursts of settled rules; see `SettledRules`.
     Repetition,
     Relevant,
 }
 
-/// The warnings that one log is repeating: the rule id of each, and when it was last read.
+/// The messages that the inputs are repeating.
 #[derive(Default)]
-pub(crate) struct WarningBursts(BTreeMap<String, Instant>);
+pub(crate) struct RepeatedMessages {
+    /// When each input last had a message of each kind, if that was within [`REPETITION_DELAY`].
+    last_reads: BTreeMap<(String, MessageKind), Instant>,
+    /// When any input last had a line that was neither harmless nor a repetition.
+    last_new_message: Option<Instant>,
+}
 
-impl WarningBursts {
-    /// Records new lines of the log, and returns what they change. `warnings` is the result of `Session::only_warnings`.
-    /// A rule that is not in `reported` may reach its threshold with any line.
+impl RepeatedMessages {
+    /// Records new lines of `input`, and returns what they change. `kinds` comes from `Session::repeatable_messages`. A
+    /// rule that is not settled may reach its threshold with any line.
     pub(crate) fn record(
         &mut self,
-        warnings: Option<BTreeSet<&str>>,
-        reported: &BTreeSet<&str>,
+        input: &str,
+        kinds: Option<BTreeSet<MessageKind>>,
+        is_settled: impl Fn(MatchId) -> bool,
         now: Instant,
     ) -> InputChange {
-        let Some(warnings) = warnings else {
-            self.0.clear();
+        let Some(kinds) = kinds else {
+            self.last_new_message = Some(now);
             return InputChange::Relevant;
         };
+        self.last_reads.retain(|_, read| now - *read <= REPETITION_DELAY);
+
         let mut change = InputChange::Harmless;
-        for rule in warnings {
-            let previous = self.0.insert(rule.to_owned(), now);
-            let is_repeated = reported.contains(rule) && previous.is_some_and(|at| now - at <= REPETITION_DELAY);
-            change = change.max(if is_repeated { InputChange::Repetition } else { InputChange::Relevant });
+        for kind in kinds {
+            let rule = kind.rule;
+            let previous = self.last_reads.insert((input.to_owned(), kind), now);
+            if previous.is_none() {
+                self.last_new_message = Some(now);
+            }
+
+            // The first repetition after a new message can meet a condition of that message's rule, or show that a fault
+            // has outlasted a recovery.
+            let can_wait = previous > self.last_new_message && is_settled(rule);
+            change = change.max(if can_wait { InputChange::Repetition } else { InputChange::Relevant });
         }
         change
     }
@@ -131,22 +149,67 @@ mod tests {
         assert_eq!(schedule.due(), None);
     }
 
+    /// Returns the result for lines that match one rule and name `node`.
+    fn message(rule: usize, node: &str) -> Option<BTreeSet<MessageKind>> {
+        Some(BTreeSet::from([MessageKind { rule: MatchId::new(rule), named_nodes: vec![node.to_owned()] }]))
+    }
+
     #[test]
-    fn warning_is_analyzed_at_once_until_it_is_reported_and_then_on_a_timer() {
+    fn message_is_analyzed_at_once_until_it_is_reported_and_then_on_a_timer() {
         let start = Instant::now();
-        let (mut schedule, mut bursts) = (AnalysisSchedule::new(start), WarningBursts::default());
+        let (mut schedule, mut repeated) = (AnalysisSchedule::new(start), RepeatedMessages::default());
         let mut analyses = Vec::new();
-        // The warning is reported after second 2, a view is logged at second 16, and a new burst begins at second 40.
-        for second in (0..=17).chain([40, 41]) {
+        // The message is reported after second 2, a view is logged at second 16, and a new burst begins at second 40.
+        for second in (0..=17).chain(40..=42) {
             let now = start + Duration::from_secs(second);
-            let reported = BTreeSet::from_iter((second > 2).then_some("connections-exhausted"));
-            let warnings = (second != 16).then(|| BTreeSet::from(["connections-exhausted"]));
-            schedule.record_change(bursts.record(warnings, &reported, now), now);
+            let kinds = if second == 16 { None } else { message(0, "db2") };
+            schedule.record_change(repeated.record("db1.log", kinds, |_| second > 2, now), now);
             if schedule.due().is_some_and(|due| due <= now) {
                 schedule.record_analysis(now, Duration::from_millis(10));
                 analyses.push(second);
             }
         }
-        assert_eq!(analyses, [0, 1, 2, 8, 14, 16, 17, 40]);
+        assert_eq!(analyses, [0, 1, 2, 8, 14, 16, 17, 40, 41]);
+    }
+
+    #[test]
+    fn new_message_and_the_next_repetition_are_analyzed_at_once() {
+        use InputChange::{Relevant, Repetition};
+
+        for (case, input, kinds) in [
+            ("another rule", "db1.log", message(1, "db2")),
+            ("another named node", "db1.log", message(0, "db3")),
+            ("another log", "db3.log", message(0, "db2")),
+            ("a view in another log", "db3.log", None),
+        ] {
+            let (start, mut repeated) = (Instant::now(), RepeatedMessages::default());
+            let mut read = |second, input: &str, kinds| {
+                repeated.record(input, kinds, |_| true, start + Duration::from_secs(second))
+            };
+
+            let before = [0, 1, 2].map(|second| read(second, "db1.log", message(0, "db2")));
+            assert_eq!(before, [Relevant, Relevant, Repetition], "{case}");
+            assert_eq!(read(3, input, kinds), Relevant, "{case}");
+            let after = [4, 5].map(|second| read(second, "db1.log", message(0, "db2")));
+            assert_eq!(after, [Relevant, Repetition], "{case}");
+        }
+    }
+
+    #[test]
+    fn two_logs_with_repetitions_are_analyzed_on_one_timer() {
+        let start = Instant::now();
+        let (mut schedule, mut repeated) = (AnalysisSchedule::new(start), RepeatedMessages::default());
+        let mut analyses = Vec::new();
+        for second in 0..=20 {
+            let now = start + Duration::from_secs(second);
+            for (rule, input) in ["db1.log", "db2.log"].into_iter().enumerate() {
+                schedule.record_change(repeated.record(input, message(rule, "db3"), |_| true, now), now);
+            }
+            if schedule.due().is_some_and(|due| due <= now) {
+                schedule.record_analysis(now, Duration::from_millis(10));
+                analyses.push(second);
+            }
+        }
+        assert_eq!(analyses, [0, 1, 7, 13, 19]);
     }
 }

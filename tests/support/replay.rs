@@ -10,7 +10,7 @@ use galera_rca_log::parse::line_prefix::parse_line_prefix;
 use galera_rca_model::log::Log;
 use galera_rca_report::text::TextOptions;
 use galera_rca_scan::scanner::Scanner;
-use galera_rca_session::{FollowAnalysis, Session};
+use galera_rca_session::{FollowAnalysis, Session, SettledRules};
 
 /// The default of `--synced-period`, and the time for which a log counts as growing.
 const FIVE_SECONDS: TimeDelta = TimeDelta::seconds(5);
@@ -98,6 +98,17 @@ impl Replay {
         });
         let input = tracker_input(analysis, *log_end, self.now);
         self.events.extend(self.tracker.update(&input).into_iter().map(|event| (self.now, event)));
+    }
+
+    /// Returns whether `lines` could wait for the timer if the log of `node` kept repeating them.
+    pub(crate) fn can_defer(&mut self, node: &str, lines: &str) -> bool {
+        let Some(messages) = self.session.repeatable_messages(lines.as_bytes(), false) else { return false };
+
+        let (table, inputs) = (&self.scanner.table, self.session.snapshot());
+        let analysis = inputs.follow_analysis(table, self.tracker.horizon());
+        let open_incidents = self.tracker.open_incidents();
+        let settled = SettledRules { table, analysis: &analysis, logs: &inputs.logs, open_incidents };
+        messages.kinds.iter().all(|kind| settled.contains(node, kind.rule))
     }
 
     /// Returns the text that `follow` has printed, on 80 columns.

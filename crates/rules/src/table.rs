@@ -69,6 +69,8 @@ pub struct RuleTable {
     pub events_by_kind: BTreeMap<String, Vec<usize>>,
     /// The total number of match ids.
     pub match_id_count: usize,
+    /// The match ids of which a rule requires, or rules out, more than one hit.
+    pub counted_by_conditions: Vec<MatchId>,
     /// The errno filters that any rule applies to `call-failed` events.
     pub errnos: Vec<FieldFilter>,
     /// The result of [`Self::index_literals`], if it was computed at build time.
@@ -197,11 +199,14 @@ impl RuleTable {
             events: condition_events.events.into(),
             events_by_kind: BTreeMap::new(),
             match_id_count: condition_events.next_id,
+            counted_by_conditions: Vec::new(),
             errnos: Vec::new(),
             literals: None,
             gram_counts: no_gram_counts(),
         };
         table.evaluation_order = table.dependency_order();
+        let counting = table.rules.iter().flat_map(|rule| &rule.require).filter(|condition| condition.count > 1);
+        table.counted_by_conditions = counting.flat_map(|condition| table.group(condition.group)).copied().collect();
         let referenced = table.referenced_by_conditions();
         for match_id in (0..table.rules.len()).map(MatchId::new) {
             let Rule { role, ends, .. } = table.rules[match_id.index()].rule;

@@ -28,13 +28,14 @@ mod live_merge;
 mod log_stream;
 mod merge;
 mod read;
+mod repetition;
 pub mod rule_tests;
 mod scanned_inputs;
 mod steps;
 mod text_files;
 mod workers;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -42,20 +43,18 @@ pub use dates::last_date_in_file;
 pub use discovered::{DiscoveredFiles, read_catalog, read_node_files, read_option_files};
 use galera_rca_diagnosis::check::node_files::NodeFiles;
 use galera_rca_document::Document;
-use galera_rca_log::decode::{BLOCK_BYTES, DecodeOptions, decode_to_text};
+use galera_rca_log::decode::DecodeOptions;
 use galera_rca_log::index::BlockStore;
-use galera_rca_log::parse::event::Event;
-use galera_rca_log::parse::line_prefix::{Level, parse_line_prefix};
 use galera_rca_model::event_log::{self, EventLimits};
 use galera_rca_model::log::Log;
 use galera_rca_model::recent::MAX_LOGS;
 use galera_rca_model::retain::{Summarizer, TimeWindow};
 use galera_rca_node::kind::{InputKind, SNIFF_BYTES, detect_kind};
-use galera_rca_rules::schema::{Role, Severity};
 use galera_rca_scan::scanner::Scanner;
 pub use identify::AmbiguousInputs;
 pub use live_merge::LiveMerger;
 use log_stream::LogStream;
+pub use repetition::{MessageKind, RepeatableMessages, SettledRules};
 pub use scanned_inputs::{FollowAnalysis, IdentifiedInputs, ScannedInputs, SessionProblem};
 use text_files::TextFiles;
 
@@ -149,40 +148,6 @@ impl<'a> Session<'a> {
         } else {
             self.texts.add(source, rest);
         }
-    }
-
-    /// Returns the ids of the warning rules that whole lines of a log match, or `None` if the lines may show more than
-    /// that, such as an error, a view or a state change.
-    ///
-    /// Lines with an empty result are harmless: they show only that time has passed. Those are unknown notes and warnings,
-    /// benign messages, and the failed or abandoned logins of clients.
-    pub fn only_warnings(&self, lines: &[u8]) -> Option<BTreeSet<&'a str>> {
-        if lines.len() > BLOCK_BYTES {
-            return None;
-        }
-        let text = decode_to_text(lines);
-        // A line without a prefix may continue a record that matters, or belong to an export that cannot be read in part.
-        if text.is_empty() || text.split_inclusive(|byte| *byte == b'\n').any(|line| parse_line_prefix(line).is_none())
-        {
-            return None;
-        }
-        let (table, scanned) = (&self.scanner.table, self.scanner.scan_text(text));
-        if scanned.events.iter().any(|event| !matches!(event, Event::LoginAbandoned { .. }))
-            || scanned.hits.iter().any(|hit| hit.level == Some(Level::Error))
-        {
-            return None;
-        }
-        let mut warnings = BTreeSet::new();
-        for signature in scanned.hits.iter().flat_map(|hit| &hit.signatures) {
-            let rule = &table.rule(table.signatures[*signature as usize].match_id)?.rule;
-            if rule.severity > Severity::Warning || rule.role != Role::Cause || rule.ends.is_some() {
-                return None;
-            }
-            if rule.severity == Severity::Warning {
-                warnings.insert(rule.id.as_str());
-            }
-        }
-        Some(warnings)
     }
 
     /// Records a date from an input that is fed later. Timestamps without a year take it from such dates.

@@ -258,14 +258,150 @@ fn a_full_disk_is_closed_when_its_lines_stop_and_opens_again_with_the_next() {
 fn flood_of_refused_connections_is_only_a_warning() {
     let line = "2026-11-24 10:00:00 0 [Warning] Aborted connection 0 to db: 'unconnected' user: 'unauthenticated' \
                 host: 'connecting host' (Too many connections)\n";
-    let warnings = Session::new(scanner()).only_warnings(line.repeat(3).as_bytes());
-    assert_eq!(warnings, Some(["connections-exhausted"].into()));
+    assert_eq!(repeatable_rules(&line.repeat(3)), Some(vec!["connections-exhausted"]));
+}
+
+const OLD_TABLE: &str = "0 [ERROR] Incorrect definition of table mysql.column_stats: expected column 'histogram' at \
+                         position 10 to have type longblob, found type varbinary(255).";
+const LOCK_WAIT: &str = "2 [Note] InnoDB: WSREP: BF lock wait long for trx:0x53e3e query: UPDATE visits SET n = 1";
+const RECORD_LOCK: &str = "RECORD LOCKS space id 58 page no 306 n bits 320 index PRIMARY of table `shop`.`orders` \
+                           trx id 205608508 lock_mode X locks rec but not gap waiting\n";
+
+/// Returns a record with a date and a time before `message`.
+fn record(message: &str) -> String {
+    format!("2026-11-24 10:06:00 {message}\n")
+}
+
+fn deadlock_dump() -> String {
+    [
+        record("9 [Note] InnoDB: Transactions deadlock detected, dumping detailed information."),
+        record("9 [Note] InnoDB: \n*** (1) TRANSACTION:\n\nTRANSACTION 205608508, ACTIVE 0 sec starting index read"),
+        "mysql tables in use 1, locked 1\nMariaDB thread id 9, OS thread handle 21, query id 85 10.1.0.8 app Updating\n"
+            .to_owned(),
+        record("9 [Note] InnoDB: *** WAITING FOR THIS LOCK TO BE GRANTED:\n"),
+        format!("{RECORD_LOCK} 0: len 4; hex 809d08b6; asc     ;;\n\n"),
+        record("9 [Note] InnoDB: *** WE ROLL BACK TRANSACTION (1)\n"),
+    ]
+    .concat()
+}
+
+/// Returns the sorted ids of the rules of the repeatable messages in `lines`.
+fn repeatable_rules(lines: &str) -> Option<Vec<&'static str>> {
+    let kinds = Session::new(scanner()).repeatable_messages(lines.as_bytes(), false)?.kinds;
+    let id_of = |rule| scanner().table.rule(rule).expect("a rule").rule.id.as_str();
+    let mut ids = Vec::from_iter(kinds.iter().map(|kind| id_of(kind.rule)));
+    ids.sort_unstable();
+    Some(ids)
+}
+
+#[test]
+fn known_errors_lock_waits_and_deadlock_dumps_are_repeatable() {
+    for (lines, rules) in [
+        (record(OLD_TABLE), vec!["system-table-structure-old"]),
+        (record(LOCK_WAIT), vec!["applier-hangs-on-lock", "bf-lock-wait-long"]),
+        (deadlock_dump(), vec!["conflict-on-indexed-row", "innodb-deadlock-printed"]),
+    ] {
+        assert_eq!(repeatable_rules(&lines), Some(rules), "{lines}");
+    }
+}
+
+#[test]
+fn views_state_changes_crashes_and_unknown_errors_are_not_repeatable() {
+    for message in [
+        "0 [Note] WSREP: view(view_id(PRIM,11111111-aaaa,4) memb {\n\t11111111-aaaa,0\n} joined {\n} left {\n} partitioned {\n})",
+        "0 [Note] WSREP: Shifting SYNCED -> OPEN (TO: 7)",
+        "0 [ERROR] mysqld got signal 11 ;",
+        "9 [Note] InnoDB: A note\nInnoDB: Assertion failure in file ./storage/innobase/lock/lock0lock.cc line 655",
+        "0 [ERROR] A message that no rule knows",
+        &format!("{OLD_TABLE} Aborting"),
+        &format!("{OLD_TABLE}\n\tand its second line"),
+    ] {
+        assert_eq!(repeatable_rules(&(deadlock_dump() + &record(message))), None, "{message}");
+    }
+}
+
+#[test]
+fn only_a_note_of_innodb_may_be_continued_by_the_next_lines() {
+    let session = Session::new(scanner());
+    for (message, may_continue) in [
+        ("9 [Note] InnoDB: *** CONFLICTING WITH:", true),
+        ("0 [Note] WSREP: A message that no rule knows", false),
+        ("9 [Warning] InnoDB: A message that no rule knows", false),
+    ] {
+        let first = session.repeatable_messages(record(message).as_bytes(), false).expect("harmless");
+        let rest = session.repeatable_messages(RECORD_LOCK.as_bytes(), first.ends_in_innodb_note);
+        assert_eq!(rest.is_some(), may_continue, "{message}");
+    }
+}
+
+#[test]
+fn message_that_names_another_node_is_of_another_kind() {
+    let kinds = |host: &str| {
+        let line = record(&format!("0 [Warning] gethostname failed, using '{host}' as hostname"));
+        Session::new(scanner()).repeatable_messages(line.as_bytes(), false).expect("a warning").kinds
+    };
+    assert_eq!(kinds("db2"), kinds("db2"));
+    assert_ne!(kinds("db2"), kinds("db3"));
+}
+
+#[test]
+fn error_is_deferred_only_on_the_node_for_which_it_is_reported_and_until_it_is_closed() {
+    let line = record(OLD_TABLE);
+    let mut replay = Replay::of(scanner(), &[("node1", &member_log(1, &[])), ("node2", &member_log(2, &[]))]);
+    assert!(!replay.can_defer("node1", &line));
+
+    replay.append(&[("node1", &line)]);
+    assert!(!replay.can_defer("node1", &line), "{}", replay.text());
+
+    replay.wait(10);
+    assert!(replay.can_defer("node1", &line) && !replay.can_defer("node2", &line), "{}", replay.text());
+
+    replay.wait(700);
+    assert!(!replay.can_defer("node1", &line), "{}", replay.text());
+}
+
+#[test]
+fn lock_wait_is_deferred_only_after_it_has_reached_the_threshold_of_the_error() {
+    let line_at = |time: &str| format!("2026-11-24 {time} {LOCK_WAIT}\n");
+    let mut replay = replay_member(&[]);
+    for (time, is_deferred) in [("10:05:00", false), ("10:05:20", false), ("10:05:40", true)] {
+        replay.append(&[("node1", &line_at(time))]);
+        replay.wait(10);
+        assert_eq!(replay.can_defer("node1", &line_at(time)), is_deferred, "{time}: {}", replay.text());
+    }
+}
+
+#[test]
+fn deadlock_dump_is_deferred_unless_appliers_have_collided() {
+    let mut replay = replay_member(&[]);
+    replay.append(&[("node1", &deadlock_dump())]);
+    assert!(replay.can_defer("node1", &deadlock_dump()), "{}", replay.text());
+
+    replay.append(&[("node1", "2026-11-24 10:07:00 2 [Note] InnoDB: BF-BF X lock conflict,mode: 1027 supremum: 0\n")]);
+    assert!(!replay.can_defer("node1", &deadlock_dump()), "{}", replay.text());
+}
+
+#[test]
+fn nothing_is_deferred_while_a_followed_node_is_joining() {
+    let mut replay = replay_member(&["10:05:00 0 [Note] WSREP: Shifting PRIMARY -> JOINER (TO: 7)"]);
+    assert!(!replay.can_defer("node1", &deadlock_dump()), "{}", replay.text());
+}
+
+#[test]
+fn reported_warning_is_not_deferred_if_another_rule_counts_its_lines() {
+    let message = "0 [Warning] WSREP: checksum failed, hdr: len=5 has_crc32=0 has_crc32c=1 crc32=7";
+    let mut replay = replay_member(&[&format!("10:05:00 {message}")]);
+    replay.wait(10);
+    assert_eq!(repeatable_rules(&record(message)), Some(vec!["foreign-traffic-on-group-port"]));
+    assert_eq!(replay.tracker.open_incidents().len(), 1, "{}", replay.text());
+    assert!(!replay.can_defer("node1", &record(message)));
 }
 
 #[test]
 fn only_lines_that_no_incident_depends_on_are_harmless() {
     let session = Session::new(scanner());
-    let is_ignored = |line: &str| session.only_warnings(line.as_bytes()).is_some_and(|rules| rules.is_empty());
+    let is_ignored =
+        |line: &str| session.repeatable_messages(line.as_bytes(), false).is_some_and(|found| found.kinds.is_empty());
     let aborted = "[Warning] Aborted connection 9 to db: 'unconnected' user: 'unauthenticated' host: 'lb1'";
     for (message, is_harmless) in [
         (&*format!("{aborted} (Got an error reading communication packets)"), true),
@@ -275,7 +411,8 @@ fn only_lines_that_no_incident_depends_on_are_harmless() {
         (&format!("{aborted} (Out of memory.)"), false),
         ("[ERROR] A message that no rule knows", false),
         ("[Note] WSREP: Shifting SYNCED -> OPEN (TO: 7)", false),
-        ("[Note] A record\n\tand its second line", false),
+        ("[Note] A record\n\tand its second line", true),
+        ("[Warning] A record\n\tand its second line", false),
     ] {
         let line = format!("2026-11-24 10:00:00 9 {message}\n");
         assert_eq!(is_ignored(&line), is_harmless, "{message}");
