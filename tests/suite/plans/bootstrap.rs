@@ -211,6 +211,26 @@ fn zero_uuid_in_state_file_does_not_prove_node_is_empty() {
 }
 
 #[test]
+fn repeated_recovery_does_not_settle_a_conflict_with_the_state_file() {
+    let sandbox = Sandbox::new();
+    sandbox.write("db1.dat", grastate_text(30, 0));
+    sandbox.write("db2.dat", grastate_text(25, 1));
+
+    let mut arguments = vec!["bootstrap", "--size", "2", "--node", "db1=db1.dat", "--node", "db2=db2.dat"];
+    for (run, argument) in [(1, "db1=recovered1.log"), (2, "db1=recovered2.log")] {
+        let output = format!(
+            "2026-11-24  8:0{run}:00 0 [Note] Starting MariaDB 10.11.6-MariaDB source revision  as process 10{run}\n\
+             2026-11-24  8:0{run}:01 0 [Note] WSREP: Recovered position: {CLUSTER_UUID}:22\n"
+        );
+        sandbox.write(&format!("recovered{run}.log"), output);
+        arguments.extend(["--node", argument]);
+
+        let ran = sandbox.run(&arguments[..]);
+        assert!(ran.code == 1 && ran.text().contains("different times"), "{}", ran.text());
+    }
+}
+
+#[test]
 fn identical_recoveries_of_idle_cluster_are_not_taken_for_copies() {
     let mut world = SimulatedCluster::new(3);
     world.start_all(false);
@@ -376,7 +396,7 @@ proptest! {
     fn chosen_node_has_full_history_and_no_node_is_running(cluster in prop::collection::vec(actual_node_strategy(), 1..6)) {
         let decision = decide(evidence_for(&cluster));
         if let Some(name) = &decision.bootstrap {
-            let index: usize = name.trim_start_matches("node").parse().expect("a number");
+            let index: usize = name.name().trim_start_matches("node").parse().expect("a number");
             let chosen = &cluster[index];
             prop_assert!(cluster.iter().all(|node| !node.running && node.seqno <= chosen.seqno && node.has_main_history == chosen.has_main_history));
         } else {
@@ -512,7 +532,7 @@ proptest! {
         let (decision, logs) = decide_from_files(&mut world, &inputs);
         prop_assert_eq!(decision.bootstrap.is_none(), !decision.refusals.is_empty(), "a refusal says why");
         let Some(name) = &decision.bootstrap else { return Ok(()) };
-        let chosen = (0..size).find(|&index| SimulatedCluster::name(index) == *name).expect("one of them");
+        let chosen = (0..size).find(|&index| SimulatedCluster::id(index) == *name).expect("one of them");
         for (index, input) in inputs.iter().enumerate() {
             let stale_data = world.servers[index].copied.as_ref().map(|(_, data)| data.clone()).unwrap_or_default();
             let needed: BTreeSet<_> = match input {
@@ -567,7 +587,7 @@ proptest! {
         let Some(name) = &decision.bootstrap else {
             return Err(TestCaseError::fail(format!("{:?} {inputs:?} {:?}\n{logs}", decision.refusals, world.summary())));
         };
-        let chosen = (0..size).find(|&index| SimulatedCluster::name(index) == *name).expect("one of them");
+        let chosen = (0..size).find(|&index| SimulatedCluster::id(index) == *name).expect("one of them");
         for index in 0..size {
             prop_assert!(world.writes(index).is_subset(&world.writes(chosen)), "{} {:?}", name, world.summary());
         }

@@ -45,7 +45,7 @@ pub struct BootstrapInputs<'a> {
     /// Number of nodes, as given by the user or listed in a `gvwstate.dat`.
     pub cluster_size: Option<usize>,
     /// Nodes that the user excluded with `--without` because they are permanently gone.
-    pub excluded_nodes: &'a [String],
+    pub excluded_nodes: &'a [NodeId],
     /// The file ID of each input, keyed by its path as given.
     pub file_ids: BTreeMap<String, FileId>,
     /// The collected containers, with the names of their nodes.
@@ -54,7 +54,7 @@ pub struct BootstrapInputs<'a> {
 
 impl BootstrapInputs<'_> {
     fn is_excluded(&self, name: &str) -> bool {
-        self.excluded_nodes.iter().any(|excluded| NodeId::new(excluded) == NodeId::new(name))
+        self.excluded_nodes.contains(&NodeId::new(name))
     }
 }
 
@@ -172,6 +172,8 @@ struct NodeEvidence {
     waiting_since: Option<NaiveDateTime>,
     /// Whether `collect` has found no server process, or a container that is not running. That is newer than the log.
     was_seen_stopped: bool,
+    /// Whether the position of `node` is from the separate output of a recovery.
+    has_merged_recovery: bool,
 }
 
 /// Builds the evidence about all nodes from the model and the inputs, leaving out excluded nodes and duplicate inputs.
@@ -217,10 +219,12 @@ pub fn gather_evidence(model: &ClusterModel<'_>, inputs: &BootstrapInputs<'_>) -
     // A restored copy is no longer the data with which the node was the last member.
     last_members.retain(|name| model.nodes().all(|node| node.name != name || model.older_data(node).is_none()));
 
-    let exempt =
-        arbitrators.iter().chain(inputs.excluded_nodes).filter(|name| !nodes.iter().any(|node| node.name == **name));
+    let mut exempt_members = arbitrators;
+    exempt_members.extend(inputs.excluded_nodes.iter().map(NodeId::to_string));
+    exempt_members.retain(|name| nodes.iter().all(|node| node.name != *name));
+
     BootstrapEvidence {
-        exempt_members: exempt.cloned().collect(),
+        exempt_members,
         members: members.into_iter().filter(|name| !inputs.is_excluded(name)).collect(),
         cluster_size: cluster_size(logs, inputs),
         duplicates: copies,
@@ -449,6 +453,7 @@ fn state_from_logs(model: &ClusterModel<'_>, own_logs: &[LogId]) -> NodeEvidence
     NodeEvidence {
         waiting_since: own_logs.last().and_then(|&id| waiting_since(model, id)),
         was_seen_stopped,
+        has_merged_recovery: false,
         may_be_running: node.stopped.is_none(),
         shut_down_cleanly: position.left_cleanly,
         has_failed_start: position.has_failed_start,
@@ -612,13 +617,18 @@ fn merge_source(state: &mut NodeEvidence, source: PositionSource) {
     }
 
     let node = &mut state.node;
-    node.contradiction = node.position.as_ref().and_then(|previous| describe_position_conflict(previous, &position));
+    let conflict = node.position.as_ref().and_then(|previous| describe_position_conflict(previous, &position));
+    // A current position settles an earlier contradiction, unless it only repeats the recovery that has caused it.
+    if conflict.is_some() || !state.has_merged_recovery {
+        node.contradiction = conflict;
+    }
     node.stopped = node.stopped.take().or(source_node.stopped);
     node.marked_safe = source_node.marked_safe.or(node.marked_safe);
     node.position = Some(position);
 
     state.may_be_running = node.stopped.is_none();
     state.end_local_time = recovered_at.or(state.end_local_time);
+    state.has_merged_recovery = saved_uuid.is_none();
 }
 
 /// Applies the state UUID and the `safe_to_bootstrap` flag of a source that has no position, such as a state file with
