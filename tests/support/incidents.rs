@@ -18,7 +18,12 @@ use super::{Sandbox, repo_root};
 const TRUTH_FILE: &str = "incident.toml";
 const ARCHIVES: [&str; 2] = ["evidence.tar.gz", "evidence.tar.xz"];
 
-/// The environment variable that selects the incidents: `all`, or their names, separated by commas.
+/// The environment variable that selects the inputs of the slow tests:
+///
+/// - If it is not set, they take a fixed sample.
+/// - With `ci`, they take all inputs, except that the variations take a tenth of the incidents.
+/// - With `all`, the variations take every incident too.
+/// - Any other value has the names of incidents, separated by commas.
 const SELECTION_VARIABLE: &str = "GALERA_RCA_INCIDENTS";
 
 /// The contents of an `incident.toml`.
@@ -123,7 +128,7 @@ fn name_of(directory: &str) -> &str {
 
 /// Returns whether [`SELECTION_VARIABLE`] names single incidents, so that no total over all of them can be checked.
 pub(crate) fn are_incidents_named() -> bool {
-    env::var(SELECTION_VARIABLE).is_ok_and(|selection| selection != "all")
+    env::var(SELECTION_VARIABLE).is_ok_and(|selection| selection != "ci" && selection != "all")
 }
 
 /// Returns all incidents, or those that [`SELECTION_VARIABLE`] names. Panics if one of those does not exist.
@@ -145,12 +150,26 @@ pub(crate) fn are_all_incidents_selected() -> bool {
     env::var(SELECTION_VARIABLE).is_ok_and(|selection| selection == "all")
 }
 
-/// Returns a fixed tenth of the incidents, or those that [`SELECTION_VARIABLE`] selects.
+/// Returns whether the slow tests take only a sample of their inputs, as in a plain `cargo test`.
+pub(crate) fn are_inputs_sampled() -> bool {
+    env::var_os(SELECTION_VARIABLE).is_none()
+}
+
+/// Returns whether a slow test takes the input with this name: a fixed tenth if [`are_inputs_sampled`], or else all.
+pub(crate) fn is_input_selected(name: &str) -> bool {
+    !are_inputs_sampled() || is_in_tenth(name)
+}
+
+/// Returns whether an input is in the fixed tenth. Its name decides, so that a new input does not displace another.
+fn is_in_tenth(name: &str) -> bool {
+    name.bytes().map(usize::from).sum::<usize>().is_multiple_of(10)
+}
+
+/// Returns a fixed tenth of the incidents, unless [`SELECTION_VARIABLE`] is `all` or names them.
 pub(crate) fn incidents_to_vary() -> Vec<Incident> {
     let mut incidents = selected_incidents();
-    if env::var_os(SELECTION_VARIABLE).is_none() {
-        // The name decides, so that a new incident does not change which others are in the tenth.
-        incidents.retain(|incident| incident.name().bytes().map(usize::from).sum::<usize>().is_multiple_of(10));
+    if !are_all_incidents_selected() && !are_incidents_named() {
+        incidents.retain(|incident| is_in_tenth(incident.name()));
     }
     incidents
 }

@@ -8,6 +8,7 @@ use liblzma::read::XzDecoder;
 
 use crate::support::analysis::{analyzed_and_verified, scanner};
 use crate::support::conditions::{Finding, STATES, Source, State, cases};
+use crate::support::incidents::are_inputs_sampled;
 use crate::support::{Sandbox, assert_snapshot, repo_root};
 
 /// The frequent rules that name no condition, because their lines prove an event of the past.
@@ -33,7 +34,7 @@ fn saved_facts(directories: &[String]) -> Sandbox {
 /// Takes every state of each case in a complete run, and otherwise only the one in which its fault is in force.
 #[test]
 fn saved_facts_agree_with_the_truth() {
-    let is_complete = std::env::var("GALERA_RCA_INCIDENTS").is_ok_and(|selection| selection == "all");
+    let is_complete = !are_inputs_sampled();
     let (cases, states) = (cases(), if is_complete { &STATES[..] } else { &[State::Faulty] });
     let directories = cases.iter().flat_map(|case| states.iter().map(|state| case.directory(*state)));
     let facts = saved_facts(&Vec::from_iter(directories));

@@ -10,6 +10,7 @@ use regex::Regex;
 use serde_json::Value;
 
 use super::command_line::all_commands;
+use crate::support::incidents::is_input_selected;
 use crate::support::pki::valid_tls_files;
 use crate::support::{Sandbox, read_sample, repo_root, run_command};
 
@@ -369,6 +370,7 @@ fn without_timing(outcome: RunOutcome) -> RunOutcome {
     RunOutcome { out: timing.replace_all(&outcome.out, "").into_owned(), ..outcome }
 }
 
+/// Every option must have a case, but a plain `cargo test` runs only a tenth of the cases.
 #[test]
 fn every_command_obeys_every_option_of_its_help() {
     let sandbox = sandbox_with_fixtures();
@@ -407,6 +409,10 @@ fn every_command_obeys_every_option_of_its_help() {
                 let baseline_args =
                     if baseline_args.is_empty() { default_baseline } else { baseline_args }.replace("{}", LOGS);
                 let line = format!("{command} {added} {baseline_args}");
+                if !is_input_selected(&line) {
+                    continue;
+                }
+
                 let (actual, baseline) = (
                     run(&line),
                     baselines.entry(baseline_args).or_insert_with_key(|args| run(&format!("{command} {args}"))),

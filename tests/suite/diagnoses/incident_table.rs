@@ -17,7 +17,7 @@ use serde::Deserialize;
 use crate::support::analysis::scanner;
 use crate::support::incidents::{
     DiagnosingCommand, Incident, Report, are_incidents_named, check_each, describe_failures, incident_directories,
-    selected_incidents,
+    is_input_selected, selected_incidents,
 };
 use crate::support::truth::{self, Expected, FAULT_KINDS, Fault, keyword, outline_of};
 use crate::support::{agreement, assert_snapshot, copies, plan_properties, repo_root, screen_properties};
@@ -214,11 +214,18 @@ fn incidents_have_unique_names_and_name_only_existing_rules() {
 /// Analyzes the evidence of an incident, each variant, and the plan for each node in `keep`.
 fn examine(incident: &Incident) -> Findings {
     let (name, inputs, mut findings) = (incident.name(), incident.inputs(), Findings::default());
-    let (document, mut redactor, disagreements) = incident.request(&inputs, None).examine(agreement::violations);
-    let disagreements = disagreements.iter().flatten().filter(|_| incident.command == DiagnosingCommand::Analyze);
-    findings.disagreements = disagreements.map(|problem| format!("{name}: {problem}")).collect();
-    let changes = copies::violations(&document, &mut redactor);
-    findings.changes_in_copies = changes.iter().map(|change| format!("{name}: {change}")).collect();
+    // The copies and the other commands take long, and no snapshot or total depends on them.
+    let document = if is_input_selected(name) {
+        let (document, mut redactor, disagreements) = incident.request(&inputs, None).examine(agreement::violations);
+        let disagreements = disagreements.iter().flatten().filter(|_| incident.command == DiagnosingCommand::Analyze);
+        findings.disagreements = disagreements.map(|problem| format!("{name}: {problem}")).collect();
+        let changes = copies::violations(&document, &mut redactor);
+        findings.changes_in_copies = changes.iter().map(|change| format!("{name}: {change}")).collect();
+        document
+    } else {
+        incident.analyze(&inputs, None)
+    };
+
     findings.compare(incident, name, &document, incident.truth.faults.as_deref(), &incident.expected);
     findings.definite_states = incident.truth.count_definite_answers(&document);
     let first_screen = render(&document, None);

@@ -9,7 +9,7 @@ use galera_rca_readiness::repair::Change;
 use liblzma::read::XzDecoder;
 
 use crate::support::analysis::document_in;
-use crate::support::incidents::incident;
+use crate::support::incidents::{are_inputs_sampled, incident, is_input_selected};
 use crate::support::{Sandbox, assert_snapshot, repo_root};
 
 const OPTION_FILE: &str = "db2.node/etc/mysql/mariadb.conf.d/70-local.cnf";
@@ -94,10 +94,14 @@ fn find_problems(episode: &Episode<'_>, document: &Document) -> Vec<&'static str
 
 #[test]
 fn the_changed_thing_is_named_and_repaired() {
-    let (sandbox, list) = (unpack(|_| true), fs::read_to_string(repo_root().join("tests/sweep/changes.tsv")));
+    let (sandbox, list) = (unpack(is_input_selected), fs::read_to_string(repo_root().join("tests/sweep/changes.tsv")));
     let (mut table, mut problems) = (String::new(), Vec::new());
     for line in list.expect("the list of changes").lines().skip(1) {
         let [name, node, outcome, names] = Vec::from_iter(line.split('\t'))[..] else { panic!("{line}") };
+        if !is_input_selected(name) {
+            continue;
+        }
+
         let (episode, document) = (Episode { name, node, outcome, names }, analyze(&sandbox, name));
         problems.extend(find_problems(&episode, &document).iter().map(|problem| format!("{name}: {problem}")));
 
@@ -107,8 +111,12 @@ fn the_changed_thing_is_named_and_repaired() {
         }
     }
 
-    assert_eq!(problems, KNOWN_MISSES);
-    assert_snapshot("sweep", &table);
+    let mut known_misses = KNOWN_MISSES.to_vec();
+    known_misses.retain(|miss| miss.split(':').next().is_some_and(is_input_selected));
+    assert_eq!(problems, known_misses);
+    if !are_inputs_sampled() {
+        assert_snapshot("sweep", &table);
+    }
 }
 
 #[test]

@@ -2,7 +2,7 @@
 //!
 //! Each log alone, and the logs of each sample together, are cut at every tenth line. That makes thousands of cuts, so
 //! they are compared in-process, with the library calls that the two commands make. The commands themselves are
-//! compared on the complete logs.
+//! compared on the complete logs. Of the single logs, a plain `cargo test` cuts only a tenth.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -17,6 +17,7 @@ use galera_rca_session::Session;
 use serde_json::{Value, json};
 
 use crate::support::analysis::scanner;
+use crate::support::incidents::is_input_selected;
 use crate::support::replay::tracker_input;
 use crate::support::{Sandbox, read_sample, repo_root};
 
@@ -218,7 +219,7 @@ impl Comparisons {
 #[test]
 fn each_log_agrees_at_every_tenth_line() {
     let mut comparisons = Comparisons::default();
-    for log in load_samples().into_iter().flatten() {
+    for log in load_samples().into_iter().flatten().filter(|log| is_input_selected(&log.path)) {
         comparisons.add_all_cuts(&[log]);
     }
     comparisons.assert_all_agree();

@@ -7,7 +7,7 @@ use std::fs;
 use serde_json::{Value, json};
 
 use crate::support::collected::CollectedArchive;
-use crate::support::incidents::{incident, plain_logs, subdirectories};
+use crate::support::incidents::{are_all_incidents_selected, incident, plain_logs, subdirectories};
 use crate::support::{RunOutput, Sandbox, assert_phrases, repo_root};
 
 /// The text of each file, by its path.
@@ -21,7 +21,7 @@ const COLLECTIONS: [&str; 3] =
 
 /// Returns all samples in a complete run, and otherwise a failed start, a kill and a split brain.
 fn samples() -> Vec<String> {
-    if std::env::var("GALERA_RCA_INCIDENTS").is_ok_and(|selection| selection == "all") {
+    if are_all_incidents_selected() {
         let mut all = subdirectories("samples");
         all.retain(|sample| plain_logs(sample).len() > 1);
         return all;

@@ -8,6 +8,7 @@ use galera_rca_bundle::redact::{OpenStatement, Redactor};
 use proptest::prelude::*;
 use serde_json::Value;
 
+use crate::support::incidents::are_inputs_sampled;
 use crate::support::{Sandbox, read_sample, run_command};
 
 /// Secrets of every kind that must not appear in any output. They are compared without case and whitespace.
@@ -541,8 +542,9 @@ fn no_output_format_leaks_a_sentinel() {
     let evidence_line = "2026-11-24 19:32:00 0 [ERROR] WSREP: Will never receive state. Need to abort.\n";
     let log =
         MULTILINE_TEMPLATES.iter().fold(log, |log, block| log + &fill_sentinels(block, &mut counter) + evidence_line);
+    let log_formats = if are_inputs_sampled() { &["plain", "journal json"][..] } else { LOG_FORMATS };
     let mut leaks = Vec::new();
-    for log_format in LOG_FORMATS {
+    for log_format in log_formats {
         sandbox.write("error.log", wrap_log(&log, log_format));
         leaks.extend(leaks_in_all_outputs(&sandbox).into_iter().map(|leak| format!("{log_format}: {leak}")));
     }

@@ -10,7 +10,7 @@ use std::thread;
 
 use serde_json::{Value, json};
 
-use crate::support::incidents::{are_incidents_named, selected_incidents};
+use crate::support::incidents::{are_incidents_named, is_input_selected, selected_incidents};
 use crate::support::{Sandbox, read_sample, repo_root, run_command};
 
 /// The incidents whose bundle has another diagnosis, by name, each with the reason.
@@ -298,29 +298,31 @@ fn outline(document: &Value) -> Value {
 
 #[test]
 fn bundle_of_each_sample_has_the_same_diagnosis() {
-    assert_same_diagnoses("samples");
+    assert_same_diagnoses("samples", is_input_selected);
 }
 
 #[test]
 fn bundle_of_each_tls_incident_has_the_same_diagnosis() {
-    assert_same_diagnoses("tests/incidents/tls");
+    assert_same_diagnoses("tests/incidents/tls", is_input_selected);
 }
 
 #[test]
 fn bundle_of_each_installation_incident_has_the_same_diagnosis() {
-    assert_same_diagnoses("tests/incidents/installation");
+    assert_same_diagnoses("tests/incidents/installation", is_input_selected);
 }
 
 #[test]
 #[ignore = "takes minutes in a debug build"]
 fn long_running_bundle_of_each_test_incident_has_the_same_diagnosis() {
-    assert_same_diagnoses("tests");
+    assert_same_diagnoses("tests", |_| true);
 }
 
-fn assert_same_diagnoses(directory: &str) {
+/// Compares the recordings below `directory` whose names `is_selected` accepts with their bundles.
+fn assert_same_diagnoses(directory: &str, is_selected: impl Fn(&str) -> bool) {
     let mut recordings = Vec::new();
     find_recordings(&repo_root().join(directory), &mut recordings);
     assert!(recordings.len() >= 25, "{}", recordings.len());
+    recordings.retain(|recording| is_selected(&recording.name));
     if are_incidents_named() {
         let selected = selected_incidents();
         recordings.retain(|recording| selected.iter().any(|incident| incident.name() == recording.name));
