@@ -6,10 +6,13 @@
 
 Unlike times, the counts do not depend on the load of the machine. They do depend on the version of Rust and on the
 processor architecture, so the committed ones are for the toolchain of the nightly workflow on x86-64.
-Requires valgrind and zstd.
+The inputs are generated from the fixed logs in benches/instruction_inputs.tar.xz. Their checksum is committed with the
+counts, so that a change of the inputs is not mistaken for a change of the program.
+Requires valgrind.
 """
 import argparse
 import concurrent.futures
+import hashlib
 import json
 import os
 import pathlib
@@ -17,6 +20,7 @@ import re
 import shutil
 import subprocess
 import sys
+import tarfile
 import tempfile
 
 import bench_follow
@@ -24,15 +28,29 @@ import bench_logs
 from bench_logs import ROOT
 
 COMMITTED_COUNTS = ROOT / "benches" / "instructions.json"
+FIXED_LOGS = ROOT / "benches" / "instruction_inputs.tar.xz"
 MAX_RISE = 1.05
+
+
+def unpack_fixed_logs(directory):
+    """Writes samples/NAME/*.log, with one incident each, and history/*.log, with 11 incidents, to the directory."""
+    with tarfile.open(FIXED_LOGS) as archive:
+        for member in archive:
+            log = directory / member.name
+            log.parent.mkdir(parents=True, exist_ok=True)
+            log.write_bytes(archive.extractfile(member).read())
 
 
 def write_workloads(directory):
     """Writes the inputs to the directory. Returns the arguments of galera-rca for each workload, relative to it."""
-    bench_logs.write_daily_log(directory / "typical.log", bench_logs.mostly_harmless(), 10_000_000)
-    bench_logs.write_daily_log(directory / "dense.log", bench_logs.real_logs(ROOT / "samples"), 10_000_000)
-    history = [log.name for log in bench_logs.write_long_history(directory, repetitions=10)]
-    sample = [shutil.copy(log, directory / f"sample-{log.name}").name for log in sorted(ROOT.glob("samples/tls-untrusted-ca/*.log"))]
+    unpack_fixed_logs(directory)
+    samples = directory / "samples"
+    bench_logs.write_daily_log(directory / "typical.log", bench_logs.mostly_harmless(samples=samples), 10_000_000)
+    bench_logs.write_daily_log(directory / "dense.log", bench_logs.real_logs(samples), 10_000_000)
+    recordings = {log.name: log.read_bytes() for log in sorted(directory.glob("history/*.log"))}
+    history = [log.name for log in bench_logs.write_repeated_logs(directory, recordings, repetitions=10)]
+    sample_logs = sorted(samples.glob("tls-untrusted-ca/*.log"))
+    sample = [shutil.copy(log, directory / f"sample-{log.name}").name for log in sample_logs]
     return {
         "start-up": ["analyze", *sample],
         "analysis of a typical log": ["analyze", "typical.log"],
@@ -42,6 +60,15 @@ def write_workloads(directory):
         "report": ["report", "-o", "report.html", "typical.log"],
         "bundle": ["report", "--bundle", "bundle.tar.zst", "typical.log"],
     }
+
+
+def checksum_inputs(directory):
+    """Returns one SHA-256 checksum of the names and contents of the generated logs."""
+    checksum = hashlib.sha256()
+    for log in sorted(directory.glob("*.log")):
+        checksum.update(f"{log.name} {log.stat().st_size}\n".encode())
+        checksum.update(log.read_bytes())
+    return checksum.hexdigest()
 
 
 def count_instructions(binary, arguments, directory):
@@ -61,16 +88,21 @@ def main():
     parser.add_argument("--binary", type=pathlib.Path, help="the build to measure, instead of a new release build")
     parser.add_argument("--write", action="store_true")
     options = parser.parse_args()
-    for program in ("valgrind", "zstd"):
-        if not shutil.which(program):
-            parser.error(f"{program} was not found: install the package '{program}'")
-    binary = pathlib.Path(options.binary or bench_follow.build_release()).resolve()
+    if not shutil.which("valgrind"):
+        parser.error("valgrind was not found: install the package 'valgrind'")
+
     with tempfile.TemporaryDirectory() as directory, concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
         workloads = write_workloads(pathlib.Path(directory))
+        checksum = checksum_inputs(pathlib.Path(directory))
+        if not options.write and checksum != json.loads(COMMITTED_COUNTS.read_text())["inputs_sha256"]:
+            sys.exit(f"the generated inputs have changed, so the counts in {COMMITTED_COUNTS} do not apply. "
+                     "If that is intended, run this script with --write.")
+        binary = pathlib.Path(options.binary or bench_follow.build_release()).resolve()
         counts = dict(zip(workloads, pool.map(lambda arguments: count_instructions(binary, arguments, directory), workloads.values())))
+
     if options.write:
-        COMMITTED_COUNTS.write_text(json.dumps(counts, indent=2) + "\n")
-    committed = json.loads(COMMITTED_COUNTS.read_text())
+        COMMITTED_COUNTS.write_text(json.dumps({"inputs_sha256": checksum, "counts": counts}, indent=2) + "\n")
+    committed = json.loads(COMMITTED_COUNTS.read_text())["counts"]
     if committed.keys() != counts.keys():
         raise SystemExit(f"{COMMITTED_COUNTS} has other workloads than this script; run it with --write")
     for name, count in counts.items():

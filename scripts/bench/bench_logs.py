@@ -62,10 +62,17 @@ def write_daily_log(path, texts, size):
 
 def write_long_history(directory, repetitions):
     """Writes the logs of a real cluster with 11 incidents, repeated on consecutive days. Returns their paths."""
+    recordings = sorted(ROOT.glob("tests/incidents/random/chaos/*.log.zst"))
+    texts = {recording.stem: subprocess.check_output(["zstd", "-dc", recording]) for recording in recordings}
+    return write_repeated_logs(directory, texts, repetitions)
+
+
+def write_repeated_logs(directory, texts, repetitions):
+    """Writes one log for each file name in `texts`, with its text repeated on consecutive days. Returns their paths."""
     logs = []
-    for recording in sorted(ROOT.glob("tests/incidents/random/chaos/*.log.zst")):
-        template = LogTemplate(subprocess.check_output(["zstd", "-dc", recording]))
-        logs.append(directory / recording.stem)
+    for name, text in texts.items():
+        template = LogTemplate(text)
+        logs.append(directory / name)
         logs[-1].write_bytes(b"".join(template.for_day(FIRST_DAY + datetime.timedelta(days)) for days in range(repetitions)))
     return logs
 
@@ -78,7 +85,7 @@ def real_logs(directory):
     return list(filter(DAY.match, texts))
 
 
-def mostly_harmless(clients=1000):
+def mostly_harmless(clients=1000, samples=ROOT / "samples"):
     """Yields days of harmless messages about this many client addresses, alternating with days that have a real incident."""
     rng = random.Random(1)
     hosts = [f"10.{number >> 16}.{number >> 8 & 255}.{number & 255}" for number in rng.sample(range(1 << 18), clients)]
@@ -90,7 +97,7 @@ def mostly_harmless(clients=1000):
             message = template.format(n=rng.randrange(10**7), db=db, user=user, host=rng.choice(hosts))
             yield f"2026-03-01 {second // 3600:2}:{second // 60 % 60:02}:{second % 60:02} {rng.randrange(10**5)} {message}\n"
 
-    for incident in sorted(ROOT.glob("samples/*/node3.log"))[:8]:
+    for incident in sorted(samples.glob("*/node3.log"))[:8]:
         yield "".join(noise()).encode()
         yield incident.read_bytes()
 

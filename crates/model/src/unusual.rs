@@ -4,7 +4,9 @@
 //! server among the inputs has logged the same message during a start that succeeded.
 
 use std::collections::BTreeSet;
+use std::sync::LazyLock;
 
+use aho_corasick::AhoCorasick;
 use chrono::NaiveDateTime;
 use galera_rca_log::parse::line_prefix::{Level, parse_line_prefix};
 use galera_rca_log::parse::stack::Frame;
@@ -240,6 +242,8 @@ fn parse_alarming_line(
 
 /// Returns whether a message has a word with which programs report a failure.
 pub fn has_failure_word(message: &[u8]) -> bool {
-    let message = String::from_utf8_lossy(message).to_ascii_lowercase();
-    FAILURE_WORDS.iter().any(|word| message.contains(word))
+    static FINDER: LazyLock<AhoCorasick> = LazyLock::new(|| {
+        AhoCorasick::builder().ascii_case_insensitive(true).build(FAILURE_WORDS).expect("words are a few short texts")
+    });
+    FINDER.is_match(message)
 }
