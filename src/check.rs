@@ -26,7 +26,6 @@ use galera_rca_readiness::tls::{TlsFile, TlsFileSet, TlsPurpose, csr};
 use galera_rca_rules::schema::Severity;
 use galera_rca_rules::tables::Release;
 use galera_rca_session::{ScannedInputs, Session, SessionProblem};
-use galera_rca_text::node_id::NodeId;
 
 use super::logs::{Analysis, AnalysisArgs, InputArgs};
 use super::options::{DetailArgs, FailOnArgs, OutputArgs};
@@ -171,7 +170,7 @@ fn print_diff(document: &Document) -> io::Result<()> {
     }
     for diagnosis in document.diagnoses.iter().filter(|diagnosis| diagnosis.severity >= Severity::Warning) {
         let node = &diagnosis.node;
-        if document.corrections.iter().all(|patch| node.single() != Some(&NodeId::new(&patch.node))) {
+        if document.corrections.iter().all(|patch| !node.is_only(&patch.node)) {
             terminal::print_message(&format!(
                 "{node}: your decision is required: {} ({})",
                 diagnosis.title, diagnosis.rule

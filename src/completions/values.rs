@@ -88,8 +88,8 @@ impl CompletionContext {
             && let Ok(analysis) = logs.into_analysis_args().analyze()
         {
             for node in analysis.document.cluster.nodes {
-                if is_safe_host_name(&node.name) {
-                    names.push(node.name);
+                if is_safe_host_name(node.name.name()) {
+                    names.push(node.name.to_string());
                 }
             }
         }

@@ -61,7 +61,7 @@ fn of_bootstrap(document: &Document, answer: &BootstrapAnswer) -> Vec<String> {
     }
 
     let advised = document.bootstrap.as_ref().and_then(|advice| advice.node.as_ref());
-    let decided = answer.decision.bootstrap.as_deref().map(NodeId::new);
+    let decided = answer.decision.bootstrap.clone();
     if advised.is_some() && advised != decided.as_ref() {
         problems.push(format!("only the report advises a bootstrap of {advised:?}"));
     }

@@ -157,7 +157,7 @@ impl Fault {
             let is_on_node = !diagnosis.node_known || diagnosis.nodes().any(|node| self.may_be_on(node.name()));
             let mut folded = diagnosis.explains.iter().filter(|symptom| rules.is_match(&symptom.rule));
             (rules.is_match(&diagnosis.rule) && is_on_node)
-                || folded.any(|symptom| symptom.node.split(", ").any(|node| self.may_be_on(node)))
+                || folded.any(|symptom| symptom.node.to_string().split(", ").any(|node| self.may_be_on(node)))
         })
     }
 

@@ -264,11 +264,13 @@ fn place_check(check: &DiagnosisCheck, cluster: &ClusterState) -> Check {
         _ => spec.nodes.clone(),
     };
 
+    let variants = check.node_variants.iter().filter_map(|variant| Some((variant.node.clone()?, variant.run.clone())));
+
     Check {
         nodes,
         on: check.on.clone(),
         run: check.run.clone(),
-        variants: check.node_variants.iter().map(|variant| (NodeId::new(&variant.on), variant.run.clone())).collect(),
+        variants: variants.collect(),
         requires,
         needs_stopped_server: template.recovers_position(),
         optional_program: template.optional_program,

@@ -114,6 +114,9 @@ impl DiagnosisCheck {
 pub struct NodeCommand {
     /// The node to run the command on.
     pub on: String,
+    /// The node that `on` names, or `None` if it describes another place, such as a copy of a pod. Not serialized.
+    #[serde(skip)]
+    pub node: Option<NodeId>,
     /// The command line.
     pub run: String,
     /// What `run` is built from. Not serialized.
@@ -211,6 +214,9 @@ pub struct CheckSpec {
     pub target: RunOn,
     /// The nodes that `target` resolves to. Empty if the logs do not identify them, or if the target is every node.
     pub nodes: Vec<NodeId>,
+    /// The node on which the check is shown to run, or `None` if that is a role, a host or several nodes. A check for
+    /// any peer has no `nodes`, but it is shown on the peer if there is only one.
+    pub shown_on: Option<NodeId>,
     /// The condition that the command tests. Facts about the nodes can decide it without the command.
     pub condition: Option<BoundCondition>,
     /// A regex that confirms the diagnosis if it matches the command's output.

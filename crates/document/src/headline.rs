@@ -344,7 +344,7 @@ fn state_check(node: &NodeStatus) -> Option<CheckRef> {
 
 /// Returns whether the node runs standalone and its log shows no earlier run with Galera either.
 fn is_without_galera(document: &Document, node: &NodeStatus) -> bool {
-    let info = document.cluster.nodes.iter().find(|info| NodeId::new(&info.name) == node.node);
+    let info = document.cluster.nodes.iter().find(|info| info.name == node.node);
     node.own_log
         && [Some(node.state), node.last_state].contains(&Some(OperationalState::Standalone))
         && info.is_some_and(|info| info.provider_version.is_none() && info.uuids.is_empty())

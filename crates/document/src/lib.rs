@@ -335,7 +335,7 @@ impl ClusterInfo {
 /// Facts about one node, taken from its log.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct NodeInfo {
-    pub name: String,
+    pub name: NodeId,
     pub server_version: Option<String>,
     pub provider_version: Option<String>,
     /// The protocol versions that its group last used, as gcs/repl/appl: `5/11/4`.
@@ -450,6 +450,9 @@ pub struct Diagnosis {
     /// The sentence of `cause` that gives the arithmetic of a loss of quorum, if it has one.
     #[serde(skip)]
     pub quorum_reason: Option<String>,
+    /// The other sentences of `cause`, if it has that one. The methods that extend the cause keep both up to date.
+    #[serde(skip)]
+    pub plain_cause: Option<String>,
     /// The other nodes that its lines mention, such as the donor of a failed joiner.
     #[serde(skip)]
     pub peers: Vec<NodeId>,
@@ -507,14 +510,28 @@ impl Diagnosis {
     pub fn replace_cause(&mut self, cause: String) {
         self.cause = cause;
         self.quorum_reason = None;
+        self.plain_cause = None;
     }
 
-    /// Returns the cause without the arithmetic of a loss of quorum.
-    pub fn cause_without_quorum_reason(&self) -> String {
-        match &self.quorum_reason {
-            Some(reason) => self.cause.replace(&format!(" {reason}"), ""),
-            None => self.cause.clone(),
+    /// Appends a sentence to the cause.
+    pub fn append_to_cause(&mut self, sentence: &str) {
+        for cause in std::iter::once(&mut self.cause).chain(&mut self.plain_cause) {
+            *cause = format!("{cause} {sentence}");
         }
+    }
+
+    /// Puts an introduction before the cause.
+    pub fn prepend_to_cause(&mut self, introduction: &str) {
+        for cause in std::iter::once(&mut self.cause).chain(&mut self.plain_cause) {
+            *cause = format!("{introduction} {cause}");
+        }
+    }
+
+    /// Appends the arithmetic of a loss of quorum to the cause, and keeps the cause without it as `plain_cause`.
+    pub fn append_quorum_reason(&mut self, reason: String) {
+        let cause = format!("{} {reason}", self.cause);
+        self.plain_cause = Some(std::mem::replace(&mut self.cause, cause));
+        self.quorum_reason = Some(reason);
     }
 
     /// Returns a sentence that states when and how the fault was resolved, or `None` if it is unresolved.
@@ -635,7 +652,9 @@ impl ConfidenceLevel {
 pub struct Evidence {
     pub input: String,
     pub line: u64,
-    pub node: NodeId,
+    // A line of a log has one node. A line of another file has all nodes of the check that cites it.
+    #[schemars(with = "String")]
+    pub node: NodeList,
     pub time: Option<ReportTimestamp>,
     /// The text of the line, with control characters escaped.
     pub text: String,
@@ -664,7 +683,8 @@ pub struct FoldedSymptom {
     #[serde(skip)]
     pub tags: Vec<Tag>,
     pub title: String,
-    pub node: String,
+    #[schemars(with = "String")]
+    pub node: NodeList,
     pub count: u64,
     /// The start in cluster time and the first line of the symptom. Available only if its log was indexed; not
     /// serialized.
@@ -727,7 +747,7 @@ pub struct UnexplainedSummary {
     /// The message with its variable parts masked.
     pub template: String,
     pub count: u64,
-    pub node: String,
+    pub node: NodeId,
     pub input: String,
     /// The line number of the first occurrence, to which `time` and `text` also refer.
     pub line: u64,

@@ -144,7 +144,7 @@ impl ClusterState {
         let have_all_stopped = decision.nodes.iter().all(|candidate| candidate.stopped.is_some());
 
         for candidate in &decision.nodes {
-            let id = NodeId::new(&candidate.name);
+            let id = candidate.id();
             let Some(saved) = model.saved_positions().iter().find(|saved| NodeId::new(&saved.node) == id) else {
                 continue;
             };
@@ -175,8 +175,7 @@ impl ClusterState {
     /// Keeps the data of the node to bootstrap if the operator has given up the other side of a split brain. That is the
     /// same choice as `--keep`.
     fn keep_only_remaining_side(&mut self, model: &ClusterModel<'_>, decision: &BootstrapDecision) {
-        let bootstrap = decision.bootstrap.as_deref().map(NodeId::new);
-        let chosen = self.nodes.iter().find(|node| Some(&node.id) == bootstrap.as_ref());
+        let chosen = self.nodes.iter().find(|node| Some(&node.id) == decision.bootstrap.as_ref());
         let Some(chosen) = chosen.filter(|_| self.choices.keep.is_none()) else { return };
         let [(_, history)] = model.data_histories() else { return };
 
@@ -582,7 +581,7 @@ impl NodeReader<'_> {
     /// Records where the data of a node ends, and where it came from. Its saved positions and runs must have been read.
     fn read_data(&self, node: &mut Node, history: &NodeHistory<'_>, log: &Log) {
         let candidates = self.sources.decision.map_or(&[][..], |decision| &decision.nodes);
-        let candidate = candidates.iter().find(|candidate| NodeId::new(&candidate.name) == node.id);
+        let candidate = candidates.iter().find(|candidate| candidate.id() == node.id);
         node.position = self.position(history, log, candidate);
         node.seqno_before_restore = self.model.older_data(history).map(|older| older.shutdown.gtid.seqno);
         node.is_data_in_cluster = self.data_history(history).is_some_and(|data| data.is_contained(history.name));

@@ -16,7 +16,8 @@ use galera_rca_node::configuration::option_file::{
 };
 use galera_rca_rules::schema::Severity;
 use galera_rca_rules::tables::{ConfigCheck, FixPlacement, StartupOutcome, config_check};
-use galera_rca_text::printable::{is_invisible, printable};
+use galera_rca_text::node_id::NodeId;
+use galera_rca_text::printable::is_invisible;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -53,7 +54,7 @@ const PROTECTED_NAME_PARTS: [&str; 17] = [
 /// A patch with the corrections to the option files of one node whose meaning is certain.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct OptionFilePatch {
-    pub node: String,
+    pub node: NodeId,
     /// The lines of a unified diff, for `patch -p0`.
     pub diff: Vec<String>,
     /// Ids of the configuration checks that still fail after the diff, because a person must choose a value or change
@@ -118,7 +119,7 @@ pub fn build_patch(original: &NodeConfig, targets: GcacheTargets) -> Option<Opti
     let undecided: BTreeSet<&str> = problems.iter().map(|(_, finding)| finding.check_id).collect();
     let diff = unified_diff(&original.configuration, &node.configuration);
     (!diff.is_empty()).then(|| OptionFilePatch {
-        node: printable(original.name.as_bytes()),
+        node: original.id(),
         diff,
         undecided: undecided.into_iter().map(str::to_owned).collect(),
     })

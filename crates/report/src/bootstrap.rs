@@ -21,7 +21,7 @@ pub fn write(out: &mut dyn Write, answer: &BootstrapAnswer, options: TextOptions
     let decision = &answer.decision;
     let mut page = TextWriter { out, options };
     match &decision.bootstrap {
-        Some(name) => page.write_headline(AnsiColor::Green.on_default().bold(), "BOOTSTRAP", &escape(name))?,
+        Some(node) => page.write_headline(AnsiColor::Green.on_default().bold(), "BOOTSTRAP", node.name())?,
         None => write_refusals(&mut page, answer)?,
     }
 

@@ -360,11 +360,8 @@ pub(crate) fn describe_vote(document: &Document, diagnosis: &Diagnosis) -> Optio
 
 /// Cites a line as `FILE:LINE`. Nobody can look up a line of a pipe, so its node is added.
 pub(crate) fn cite(document: &Document, line: &Evidence) -> String {
-    match line.input.as_str() {
-        STDIN if line.node == UNNAMED_NODE => format!("stdin:{}", line.line),
-        STDIN => format!("stdin:{} ({})", line.line, line.node),
-        input => format!("{}:{}", short_file_name(document, input), line.line),
-    }
+    let place = format!("{}:{}", short_file_name(document, &line.input), line.line);
+    if line.input == STDIN && line.node != UNNAMED_NODE { format!("{place} ({})", line.node) } else { place }
 }
 
 /// Returns the shortest trailing part of an input's path that distinguishes it from the other inputs, or `stdin`.
@@ -382,7 +379,7 @@ pub(crate) fn short_file_name<'a>(document: &Document, input: &'a str) -> &'a st
 pub(crate) fn quoted_line(diagnosis: &Diagnosis) -> Option<&Evidence> {
     let subject = diagnosis.cause.split(' ').next().map(NodeId::new).filter(|node| !diagnosis.node.contains(node));
     let decisive = diagnosis.evidence.iter().filter(|line| line.role == EvidenceRole::Decisive);
-    decisive.min_by_key(|line| Some(&line.node) != subject.as_ref())
+    decisive.min_by_key(|line| subject.as_ref().is_none_or(|node| !line.node.is_only(node)))
 }
 
 /// Says when a server died, which no line of its own shows. Returns `None` for any other fault.

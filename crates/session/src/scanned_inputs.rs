@@ -14,7 +14,6 @@ use galera_rca_diagnosis::follow::state::{FollowedNodes, followed_nodes};
 use galera_rca_diagnosis::inputs::{AnalysisInputs, AnalysisOptions, Detail, ReadSummary};
 use galera_rca_diagnosis::pipeline::{self, PlanInputs};
 use galera_rca_document::left_out::LeftOutInput;
-use galera_rca_document::node_id::NodeId;
 use galera_rca_document::printable::printable;
 use galera_rca_document::{Diagnosis, Document, InputSummary, Verdict};
 use galera_rca_input::rotation_number;
@@ -408,8 +407,7 @@ impl ScannedInputs {
 
     /// Determines which node has the complete history, after `assume` has added to the evidence.
     fn decide_bootstrap(&self, model: &ClusterModel<'_>, assume: fn(&mut BootstrapEvidence)) -> BootstrapDecision {
-        // The evidence for a bootstrap describes the inputs, so it refers to nodes by name.
-        let without = &Vec::from_iter(self.options.without.iter().map(NodeId::to_string));
+        let without = &self.options.without;
         let largest_saved_view = self.node_files.saved_views.iter().map(|(_, view)| view.members.len()).max();
         let inputs = evidence::BootstrapInputs {
             state_files: self.node_files.state_files.clone(),
@@ -433,8 +431,7 @@ impl ScannedInputs {
             decision.refuse(refusal);
         }
         decision.refuse_if_behind(&self.identified.earlier_state_files, without);
-        let chosen = decision.nodes.iter().find(|node| Some(&node.name) == decision.bootstrap.as_ref());
-        decision.excluded = excluded_nodes(model, &inputs, chosen.and_then(|node| node.position.as_ref()));
+        decision.excluded = excluded_nodes(model, &inputs, decision.chosen_position());
         decision
     }
 

@@ -87,7 +87,8 @@ fn node_to_bootstrap(session: &mut Session<'_>) -> Option<String> {
     inputs.choices.size = Some(2);
 
     let answer = |document: &_, model: &ClusterModel<'_>| inputs.bootstrap(document, model);
-    inputs.analyze(&session.scanner.table, inputs.host_env(), Detail::Full, answer).1.decision.bootstrap
+    let decision = inputs.analyze(&session.scanner.table, inputs.host_env(), Detail::Full, answer).1.decision;
+    decision.bootstrap.map(|node| node.to_string())
 }
 
 #[test]

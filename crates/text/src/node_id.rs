@@ -99,6 +99,11 @@ impl NodeList {
         }
     }
 
+    /// Returns whether `node` is the only node in the list.
+    pub fn is_only(&self, node: &NodeId) -> bool {
+        self.single() == Some(node)
+    }
+
     /// Returns whether `node` is in the list.
     pub fn contains(&self, node: &NodeId) -> bool {
         self.0.contains(node)

@@ -401,13 +401,14 @@ impl NodeFiles {
 
     /// Returns refusals that apply whatever the logs and state files show: the log of a node outside `excluded` was not
     /// collected, or a primary component is still running.
-    pub fn bootstrap_refusals(&self, excluded: &[String]) -> impl Iterator<Item = Refusal> {
+    pub fn bootstrap_refusals(&self, excluded: &[NodeId]) -> impl Iterator<Item = Refusal> {
         // A pod that does not exist has no log. The decision asks for the position of its volume instead.
         let is_stopped = |name: &str| self.containers().any(|(node, container)| node == name && container.is_stopped());
         let uncollected = self
             .gaps
             .iter()
-            .filter(move |gap| gap.finding().is_some() && !excluded.contains(&gap.node) && !is_stopped(&gap.node))
+            .filter(move |gap| !excluded.contains(&NodeId::new(&gap.node)))
+            .filter(move |gap| gap.finding().is_some() && !is_stopped(&gap.node))
             .map(|gap| {
                 Refusal::new(
                     format!("the log of {} was not collected, so the node may be running or have more data", gap.node),
@@ -498,7 +499,7 @@ impl NodeFiles {
         nodes: &[NodeConfig],
     ) -> StatusByNode {
         let from_logs = logged_nodes.iter().map(|node| KnownNode {
-            name: node.name.clone(),
+            name: node.name.to_string(),
             host: node.address.as_deref().map(|address| host_of(address).to_owned()),
             uuids: node.uuids.clone(),
         });

@@ -110,6 +110,7 @@ impl Placeholders for CheckFinding {
 
     fn command_target(&self, on: RunOn) -> CommandTarget {
         let words = if on == RunOn::This { self.node.to_string() } else { run_on_label(on).to_owned() };
+        let described_node = self.node.single().filter(|_| on == RunOn::This).cloned();
         let nodes = self.node.iter().filter(|_| on == RunOn::This).cloned().collect();
         let mut targets = Vec::from_iter(self.node.iter().filter(|_| on != RunOn::Peer));
         if !matches!(on, RunOn::This | RunOn::Client) {
@@ -118,7 +119,8 @@ impl Placeholders for CheckFinding {
         let target = |id: &NodeId| TargetNode { id: id.clone(), log: None, platform: self.platform_of(id) };
         let primary = target(targets.first().copied().unwrap_or(&NodeId::default()));
         let others = targets.into_iter().skip(1).filter(|_| !self.containers.is_empty() && on != RunOn::Client);
-        CommandTarget { description: words, nodes, primary, others: others.map(target).collect(), has_all_logs: false }
+        let others = others.map(target).collect();
+        CommandTarget { description: words, described_node, nodes, primary, others, has_all_logs: false }
     }
 
     fn platform(&self) -> Platform {
@@ -133,7 +135,7 @@ fn to_evidence(finding: &CheckFinding, cited: &CitedFileLine) -> Evidence {
     Evidence {
         input: escape(&cited.input),
         line: cited.line,
-        node: NodeId::new(&finding.node.to_string()),
+        node: finding.node.clone(),
         time: None,
         text: escape(&cited.text),
         role: EvidenceRole::Decisive,

@@ -279,7 +279,11 @@ fn explain_split_brains(document: &mut Document) {
     for incident in &document.incidents {
         let Some(diagnosis) = incident.root.and_then(|rank| document.diagnoses.get_mut(rank - 1)) else { continue };
         if let Some(cause) = incident.cause.as_ref().filter(|_| diagnosis.tags.contains(&Tag::SplitBrain)) {
-            (diagnosis.title, diagnosis.cause) = (incident.title.clone(), cause.clone());
+            diagnosis.title = incident.title.clone();
+            // An incident without a root event has only copied the cause of this diagnosis.
+            if diagnosis.cause != *cause {
+                (diagnosis.cause, diagnosis.plain_cause) = (cause.clone(), None);
+            }
             if incident.is_split_unproven {
                 diagnosis.confidence = diagnosis.confidence.min(UNEXPLAINED_CONFIDENCE);
                 diagnosis.confidence_level = ConfidenceLevel::from_confidence(diagnosis.confidence);
@@ -387,18 +391,19 @@ fn write_fault(mut fault: Fault<'_>) -> Diagnosis {
         Diagnosis { id, rule, fails, effect, verified, is_corrected, undecided, ..write_finding(fault.root) };
 
     if let Some(name) = intended.filter(|_| diagnosis.source == Source::Log) {
-        diagnosis.cause += &format!(" It is probably a misspelling of {name}.");
+        diagnosis.append_to_cause(&format!("It is probably a misspelling of {name}."));
     }
     if awaits_restart && diagnosis.severity == Severity::Warning {
         diagnosis.title = format!("{} will not rejoin after a restart: {}", diagnosis.node, diagnosis.title);
     }
     if fault.missing_fact == Some(MissingFact::Network) {
-        diagnosis.cause += " The hosts have no firewall rules, so a filter would be in the network between them.";
+        diagnosis
+            .append_to_cause("The hosts have no firewall rules, so a filter would be in the network between them.");
     }
     if is_corrected {
-        let (cause, nodes) = (&diagnosis.cause, &diagnosis.node);
-        diagnosis.cause =
-            format!("The current files of {nodes} no longer have the fault that the log reports: {cause}");
+        let introduction =
+            format!("The current files of {} no longer have the fault that the log reports:", diagnosis.node);
+        diagnosis.prepend_to_cause(&introduction);
         diagnosis.verify.clear();
     }
 
@@ -466,7 +471,7 @@ fn add_check(diagnosis: &mut Diagnosis, check: Diagnosis) {
 fn add_symptom(diagnosis: &mut Diagnosis, symptom: Diagnosis) {
     let Diagnosis { rule, tags, title, node, count, evidence, explains, .. } = symptom;
     add_supporting_lines(diagnosis, evidence);
-    diagnosis.explains.push(FoldedSymptom { rule, tags, title, node: node.to_string(), count, first: None });
+    diagnosis.explains.push(FoldedSymptom { rule, tags, title, node, count, first: None });
     diagnosis.explains.extend(explains);
 }
 
@@ -480,7 +485,7 @@ fn adopt_cause(diagnosis: &mut Diagnosis, checks: &mut [Diagnosis], nodes: NodeL
     (diagnosis.title, diagnosis.why) = (first.title + &also_on, first.why);
     diagnosis.replace_cause(first.cause);
     if others.iter().any(|node| !diagnosis.cause.contains(node.name())) {
-        diagnosis.cause += &format!(" The same fault is on {}.", format_name_list(&others));
+        diagnosis.append_to_cause(&format!("The same fault is on {}.", format_name_list(&others)));
     }
     (diagnosis.impact, diagnosis.verify, diagnosis.maturity) = (first.impact, first.verify, first.maturity);
     (diagnosis.node, diagnosis.node_known) = (nodes, true);

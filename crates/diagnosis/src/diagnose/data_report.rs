@@ -495,7 +495,7 @@ impl ReportWriter<'_> {
     fn position(&self, node: &NodeData) -> Option<DataPosition> {
         let position = node.position.as_ref()?;
         // A peer's line says nothing about a later run that a power failure has removed from the logs.
-        let history = self.model.nodes().find(|known| known.name == node.name);
+        let history = self.model.nodes_of(self.cluster).find(|known| known.name == node.name);
         let has_died = history.is_some_and(|known| {
             matches!(known.present_state(), Some(OperationalState::Killed | OperationalState::Down))
                 && node.line.map(|line| line.log) != known.log

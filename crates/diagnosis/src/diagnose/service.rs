@@ -225,7 +225,7 @@ fn describe_sides(model: &ClusterModel<'_>, serving: &[&NodeStatus]) -> Vec<Stri
 
 /// Returns whether the cluster has several members, and all data nodes but one are known to have left it.
 fn has_one_member_left(model: &ClusterModel<'_>, document: &Document) -> bool {
-    let is_data_node = |status: &&NodeStatus| !model.is_arbitrator(ClusterId::MAIN, status.node.name());
+    let is_data_node = |status: &&NodeStatus| !model.is_arbitrator_by_id(ClusterId::MAIN, &status.node);
     // These nodes still receive the writes.
     let has_left = |status: &&NodeStatus| status.serves == Answer::No && !status.is_member_without_service();
     document.now.len() > 1

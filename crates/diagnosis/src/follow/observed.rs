@@ -270,7 +270,7 @@ impl<'a> Observer<'a> {
 
     /// Returns what the model knows about a node of the document.
     fn history<'s>(&'s self, cluster: ClusterId, id: &'s NodeId) -> Option<&'s NodeHistory<'s>> {
-        self.model.node(cluster, id.name())
+        self.model.node_by_id(cluster, id)
     }
 
     fn resolved_by(&self, diagnosis: &Diagnosis) -> Option<ResolvedBy> {

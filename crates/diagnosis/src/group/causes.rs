@@ -1,11 +1,11 @@
 //! Lists the causes of the headline's incident: one entry for each independent fault in force, or else its trigger.
 //!
 //! [`super::consequences`] has already folded the consequences of each fault. Shutdowns, restarts and past errors are only
-//! events, and the members that were lost without a known reason are one entry.
+//! events, and the members that were lost without a known reason are one entry. [`crate::write::causes`] writes
+//! the result.
 
 use std::collections::BTreeSet;
 
-use galera_rca_document::cause::Cause;
 use galera_rca_document::incident::{EventKind, KeyEvent, select_events};
 use galera_rca_document::node_id::NodeId;
 use galera_rca_document::timestamp::ReportTimestamp;
@@ -15,7 +15,8 @@ use galera_rca_model::thresholds::SAME_EVENT_WINDOW;
 use galera_rca_plan::state::{Condition, LastService};
 use galera_rca_rules::schema::Role;
 use galera_rca_rules::tag::Tag;
-use galera_rca_text::prose::format_name_list;
+
+use crate::write::causes::{CauseEntry, EventMeaning, HeadlineEnding, IdlePacemaker, ListedEvent, Statement};
 
 /// The most events that the screen shows.
 const MAX_EVENTS: usize = 5;
@@ -25,6 +26,18 @@ const MIN_FAILURES_IN_LOOP: usize = 10;
 
 /// Adds the causes and the other events to a document that has its diagnoses, its headline and its plan.
 pub(crate) fn add_causes(document: &mut Document) {
+    let (causes, other_events) = find_causes(document);
+    let ending = choose_headline_ending(document, &causes);
+
+    let ending = ending.map(HeadlineEnding::write).unwrap_or_default();
+    let causes = Vec::from_iter(causes.into_iter().map(CauseEntry::write));
+    document.headline.text += &ending;
+    document.causes = causes;
+    document.other_events = other_events.into_iter().map(ListedEvent::write).collect();
+}
+
+/// Returns the causes in chronological order, and the most important events that none of them has.
+fn find_causes(document: &Document) -> (Vec<CauseEntry<'_>>, Vec<ListedEvent>) {
     let faults = faults_in_force(document);
     let leading_rank = faults.first().map(|first| first.rank);
     let mut events = notable_events(document, &faults);
@@ -36,14 +49,14 @@ pub(crate) fn add_causes(document: &mut Document) {
 
     // The outcome of a loss of members is told with that loss. Beside other causes, STATUS is enough, unless the outcome
     // is a missing bootstrap that they do not explain.
-    match outcomes.iter().find(|outcome| Some(outcome.rank) == leading_rank) {
+    match outcomes.into_iter().find(|outcome| Some(outcome.rank) == leading_rank) {
         Some(outcome) if causes.is_empty() || losses.is_some() || is_needed_beside(outcome, &faults) => {
             causes.push(of_outcome(document, outcome, losses.unwrap_or_default()));
         }
         _ => causes.extend(losses),
     }
 
-    causes.extend(describe_idle_pacemaker(document).map(|statement| Cause { statement, ..Cause::default() }));
+    causes.extend(find_idle_pacemaker(document).map(Statement::IdlePacemaker).map(of_statement));
     if causes.is_empty() {
         causes.extend(of_trigger(document, std::mem::take(&mut events)));
     }
@@ -53,14 +66,12 @@ pub(crate) fn add_causes(document: &mut Document) {
         (began.is_none(), began.map(ReportTimestamp::instant))
     });
 
-    document.headline.text += &summarize_causes(document, &causes).unwrap_or_default();
-    document.causes = causes;
-    document.other_events = most_important(&events);
+    (causes, most_important(&events))
 }
 
 /// Returns one entry for each group of diagnoses that describe the same fault.
-fn of_faults(document: &Document, faults: &[&Diagnosis]) -> Vec<Cause> {
-    let mut groups: Vec<(&Diagnosis, Vec<&Diagnosis>)> = Vec::new();
+fn of_faults<'d>(document: &Document, faults: &[&'d Diagnosis]) -> Vec<CauseEntry<'d>> {
+    let mut groups: Vec<(&'d Diagnosis, Vec<&'d Diagnosis>)> = Vec::new();
     for &fault in faults {
         match groups.iter_mut().find(|(first, _)| is_same_fault(first, fault)) {
             Some((_, further)) => further.push(fault),
@@ -68,7 +79,7 @@ fn of_faults(document: &Document, faults: &[&Diagnosis]) -> Vec<Cause> {
         }
     }
 
-    groups.iter().map(|(first, further)| of_same_fault(document, first, further)).collect()
+    groups.into_iter().map(|(first, further)| of_same_fault(document, first, &further)).collect()
 }
 
 /// Returns whether an outcome is a death, or a missing bootstrap that none of `faults` explains.
@@ -80,7 +91,7 @@ fn is_needed_beside(outcome: &Diagnosis, faults: &[&Diagnosis]) -> bool {
 }
 
 /// Returns one entry for an outcome and the `losses` of members that have led to it, which may be empty.
-fn of_outcome(document: &Document, outcome: &Diagnosis, losses: Cause) -> Cause {
+fn of_outcome<'d>(document: &Document, outcome: &'d Diagnosis, losses: CauseEntry<'d>) -> CauseEntry<'d> {
     let mut cause = of_diagnosis(document, outcome);
     cause.nodes = Vec::from_iter(BTreeSet::from_iter(cause.nodes.into_iter().chain(losses.nodes)));
 
@@ -91,25 +102,25 @@ fn of_outcome(document: &Document, outcome: &Diagnosis, losses: Cause) -> Cause 
         cause.further_diagnoses.push(headline.rank);
     }
 
-    if losses.events.is_empty() && !losses.statement.is_empty() {
-        cause.statement = format!("{} {}", losses.statement, cause.statement);
+    if losses.events.is_empty() {
+        cause.statements.splice(0..0, losses.statements);
     }
-    Cause { events: losses.events, ..cause }
+    CauseEntry { events: losses.events, ..cause }
 }
 
 /// Returns the entry for an incident without a fault: its `events`, or else the cause of the selected incident.
-fn of_trigger(document: &Document, events: Vec<KeyEvent>) -> Option<Cause> {
+fn of_trigger(document: &Document, events: Vec<ListedEvent>) -> Option<CauseEntry<'_>> {
     if !events.is_empty() {
         return Some(of_events(events));
     }
 
-    let statement = document.selected_incident()?.cause.clone()?;
-    (!statement.is_empty()).then(|| Cause { statement, ..Cause::default() })
+    let incident = document.selected_incident().filter(|incident| incident.cause.is_some())?;
+    Some(of_statement(Statement::Incident(incident)))
 }
 
 /// Returns the time of the first event of a cause, or else the start of its diagnosis.
-fn start_of_cause(document: &Document, cause: &Cause) -> Option<ReportTimestamp> {
-    if let Some(at) = cause.events.first().and_then(|event| event.at) {
+fn start_of_cause(document: &Document, cause: &CauseEntry<'_>) -> Option<ReportTimestamp> {
+    if let Some(at) = cause.events.first().and_then(|first| first.event.at) {
         return Some(at);
     }
 
@@ -117,23 +128,24 @@ fn start_of_cause(document: &Document, cause: &Cause) -> Option<ReportTimestamp>
     document.start_of(fault)
 }
 
-/// Returns the most important of `events`, as many as the screen shows.
-fn most_important(events: &[KeyEvent]) -> Vec<KeyEvent> {
-    select_events(events, MAX_EVENTS).into_iter().map(|index| events[index].clone()).collect()
+/// Returns the most important of the `listed` events, as many as the screen shows.
+fn most_important(listed: &[ListedEvent]) -> Vec<ListedEvent> {
+    let events = Vec::from_iter(listed.iter().map(|listed| listed.event.clone()));
+    select_events(&events, MAX_EVENTS).into_iter().map(|index| listed[index].clone()).collect()
 }
 
 /// Returns the end of the headline of an open failure: the number of its faults, or the only one if the headline is
 /// about its effect.
-fn summarize_causes(document: &Document, causes: &[Cause]) -> Option<String> {
+fn choose_headline_ending<'d>(document: &'d Document, causes: &[CauseEntry<'_>]) -> Option<HeadlineEnding<'d>> {
     let headline = document.headline_diagnosis().filter(|_| document.is_open_failure())?;
     match causes {
         [] => None,
         [only] => {
             let fault = document.diagnosis_with_rank(only.diagnosis?)?;
             let is_headline = fault.rank == headline.rank || only.further_diagnoses.contains(&headline.rank);
-            (!is_headline).then(|| format!(". {}", fault.title))
+            (!is_headline).then_some(HeadlineEnding::OnlyFault(fault))
         }
-        several => Some(format!(" ({} faults)", several.len())),
+        several => Some(HeadlineEnding::FaultCount(several.len())),
     }
 }
 
@@ -223,35 +235,38 @@ fn is_same_fault(first: &Diagnosis, other: &Diagnosis) -> bool {
 }
 
 /// Returns one entry for several diagnoses of the same fault. It has the statement of `first`, and names the other nodes.
-fn of_same_fault(document: &Document, first: &Diagnosis, further: &[&Diagnosis]) -> Cause {
+fn of_same_fault<'d>(document: &Document, first: &'d Diagnosis, further: &[&'d Diagnosis]) -> CauseEntry<'d> {
     let mut cause = of_diagnosis(document, first);
-    let nodes = BTreeSet::from_iter(further.iter().flat_map(|fault| fault.nodes()));
+    let nodes = BTreeSet::from_iter(further.iter().copied().flat_map(Diagnosis::nodes));
     let new = Vec::from_iter(nodes.into_iter().filter(|node| !cause.nodes.contains(node)));
     cause.nodes.extend(new.iter().copied().cloned());
     cause.nodes.sort();
     cause.further_diagnoses.extend(further.iter().map(|fault| fault.rank));
-    if new.iter().any(|node| !cause.statement.contains(node.name())) {
-        cause.statement += &format!(" This also concerns {}.", format_name_list(&new));
+    if !new.is_empty() {
+        cause.statements.push(Statement::FurtherNodes(new));
     }
     cause
 }
 
-fn of_diagnosis(document: &Document, fault: &Diagnosis) -> Cause {
+fn of_diagnosis<'d>(document: &Document, fault: &'d Diagnosis) -> CauseEntry<'d> {
     // The weights matter only if they are the fault, or if the fault has cost a node its quorum in this incident.
     let has_cost_quorum =
         is_about_votes(fault) && chain_of(document).iter().any(|event| event.kind == EventKind::Partition);
     let is_loss =
         fault.tags.contains(&Tag::QuorumArithmetic) || (fault.is_symptom() && fault.tags.contains(&Tag::NonPrimary));
-    let statement = if is_loss || has_cost_quorum { fault.cause.clone() } else { fault.cause_without_quorum_reason() };
+    let statement =
+        if is_loss || has_cost_quorum { Statement::Fault(fault) } else { Statement::FaultWithoutQuorumReason(fault) };
 
-    let nodes = fault.nodes().cloned().collect();
-    Cause {
-        nodes,
+    CauseEntry {
+        nodes: fault.nodes().cloned().collect(),
         diagnosis: Some(fault.rank),
-        statement,
         fix_step: find_fix_step(document, fault),
-        ..Cause::default()
+        ..of_statement(statement)
     }
+}
+
+fn of_statement(statement: Statement<'_>) -> CauseEntry<'_> {
+    CauseEntry { statements: vec![statement], ..CauseEntry::default() }
 }
 
 /// Returns the number of the first step of FIX that makes a typed repair of `fault`.
@@ -265,25 +280,29 @@ fn find_fix_step(document: &Document, fault: &Diagnosis) -> Option<usize> {
     Some(item.number).filter(|number| *number > 0)
 }
 
-fn of_events(events: Vec<KeyEvent>) -> Cause {
-    let nodes = Vec::from_iter(BTreeSet::from_iter(events.iter().flat_map(|event| event.nodes.clone())));
-    Cause { nodes, events, ..Cause::default() }
+fn of_events<'d>(events: Vec<ListedEvent>) -> CauseEntry<'d> {
+    let nodes = Vec::from_iter(BTreeSet::from_iter(events.iter().flat_map(|listed| listed.event.nodes.clone())));
+    CauseEntry { nodes, events, ..CauseEntry::default() }
 }
 
 /// Moves the deaths and losses of contact that none of `faults` explains out of `events`, and returns them as one cause.
 /// The loss of a node that has returned since is a cause only if nothing else is.
-fn losses_of_members(document: &Document, events: &mut Vec<KeyEvent>, faults: &[&Diagnosis]) -> Option<Cause> {
-    let losses = Vec::from_iter(events.extract_if(.., |event| is_causal_loss(document, event, faults)));
+fn losses_of_members<'d>(
+    document: &'d Document,
+    events: &mut Vec<ListedEvent>,
+    faults: &[&'d Diagnosis],
+) -> Option<CauseEntry<'d>> {
+    let losses = Vec::from_iter(events.extract_if(.., |listed| is_causal_loss(document, &listed.event, faults)));
     let mut cause = of_events(most_important(&losses));
 
-    let sentences = [
-        describe_unlogged_deaths(document),
-        describe_unlogged_starts(document).filter(|_| faults.is_empty()),
-        describe_quorum_loss(document, &cause.nodes, faults),
+    let statements = [
+        find_unlogged_deaths(document),
+        find_unlogged_starts(document).filter(|_| faults.is_empty()),
+        find_quorum_loss(document, &cause.nodes, faults),
     ];
-    cause.statement = Vec::from_iter(sentences.into_iter().flatten()).join(" ");
+    cause.statements.extend(statements.into_iter().flatten());
 
-    (!cause.events.is_empty() || !cause.statement.is_empty()).then_some(cause)
+    (!cause.events.is_empty() || !cause.statements.is_empty()).then_some(cause)
 }
 
 /// Returns whether an event is a death or a loss of contact that counts as a cause beside `faults`.
@@ -325,36 +344,33 @@ fn explains_loss(fault: &Diagnosis, loss: &KeyEvent, node: &NodeId) -> bool {
     is_cut_off || fault.node.contains(node)
 }
 
-/// Returns the reason for the last loss of quorum, if a node is still non-Primary, one of the `lost` nodes was among
-/// those that it missed, and none of `faults` gives that reason.
-fn describe_quorum_loss(document: &Document, lost: &[NodeId], faults: &[&Diagnosis]) -> Option<String> {
+/// Returns the last loss of quorum, if a node is still non-Primary, and one of the `lost` nodes was among those that it
+/// missed.
+fn find_quorum_loss<'d>(document: &'d Document, lost: &[NodeId], faults: &[&'d Diagnosis]) -> Option<Statement<'d>> {
     let loss = document.history.quorum_losses.last()?;
 
     let is_non_primary = document.now.iter().any(|node| node.state == OperationalState::NonPrimary);
-    let is_told =
-        faults.iter().any(|fault| is_about_votes(fault) && fault.quorum_reason.as_ref() == Some(&loss.reason));
     let has_lost_node = lost.iter().any(|node| loss.lost.contains(node));
-    (is_non_primary && !is_told && has_lost_node).then(|| loss.reason.clone())
+    let related = Vec::from_iter(faults.iter().copied().filter(|fault| is_about_votes(fault)));
+    (is_non_primary && has_lost_node).then_some(Statement::QuorumLoss { loss, related })
 }
 
 /// Returns the events of the headline's incident that are no routine, and that none of `faults` tells.
-fn notable_events(document: &Document, faults: &[&Diagnosis]) -> Vec<KeyEvent> {
+fn notable_events(document: &Document, faults: &[&Diagnosis]) -> Vec<ListedEvent> {
     let chain = chain_of(document);
     let has_bootstrap_fault = faults.iter().any(|fault| fault.tags.contains(&Tag::Bootstrap));
-    let is_untold_restart = |event: &KeyEvent| !has_bootstrap_fault && is_restart_of_last_member(document, event);
 
     let mut events = Vec::new();
     for (index, event) in chain.iter().enumerate() {
-        if is_untold_restart(event) {
-            let description = format!("{} as the last member, and started without a bootstrap", event.description);
-            events.push(KeyEvent { description, ..event.clone() });
+        if !has_bootstrap_fault && is_restart_of_last_member(document, event) {
+            events.push(ListedEvent { event: event.clone(), meaning: EventMeaning::RestartOfLastMember });
         } else if is_notable(document, event, index, faults) {
-            events.push(with_suspected_death(document, event));
+            events.push(ListedEvent { event: event.clone(), meaning: meaning_of(document, event) });
         }
     }
 
-    events.dedup_by(|later, earlier| later.description == earlier.description);
-    combine_shutdowns(combine_crashes(events, chain), is_untold_restart)
+    events.dedup_by(|later, earlier| later.repeats(earlier));
+    combine_shutdowns(combine_crashes(events, chain))
 }
 
 /// Returns whether `event`, which is at `index` in the chain of the headline's incident, adds something to `faults`.
@@ -384,26 +400,22 @@ fn is_notable(document: &Document, event: &KeyEvent, index: usize, faults: &[&Di
     !(is_routine || is_past_fault || is_reaction || is_told || is_repeated_fault(event, explanation, faults))
 }
 
-/// Returns a copy of an event. If it is a loss of contact that a death explains, its text is adjusted to that
-/// diagnosis.
-fn with_suspected_death(document: &Document, event: &KeyEvent) -> KeyEvent {
-    let mut event = event.clone();
-    if event.kind == EventKind::Unreachable
-        && let Some(explanation) = event.diagnosis.and_then(|rank| document.diagnosis_with_rank(rank))
-        && explanation.tags.contains(&Tag::ServerDeath)
-    {
-        if explanation.tags.contains(&Tag::PeerLost) {
-            // The description has all that a peer has seen.
-            event.reason = None;
-        } else {
-            event.description += " (dead or frozen)";
-        }
+/// Returns what a notable event stands for. That changes only for a loss of contact that a death explains.
+fn meaning_of(document: &Document, event: &KeyEvent) -> EventMeaning {
+    let explanation = event.diagnosis.and_then(|rank| document.diagnosis_with_rank(rank));
+    let has_tag = |tag: Tag| explanation.is_some_and(|explanation| explanation.tags.contains(&tag));
+
+    if event.kind != EventKind::Unreachable || !has_tag(Tag::ServerDeath) {
+        EventMeaning::Unchanged
+    } else if has_tag(Tag::PeerLost) {
+        EventMeaning::LossSeenByPeer
+    } else {
+        EventMeaning::SuspectedDeath
     }
-    event
 }
 
-/// Says that Pacemaker has not tried to start the servers that are down, unless a diagnosis or its own state says why.
-fn describe_idle_pacemaker(document: &Document) -> Option<String> {
+/// Finds the servers that Pacemaker has not tried to start, unless a diagnosis or its own state says why.
+fn find_idle_pacemaker(document: &Document) -> Option<IdlePacemaker<'_>> {
     let nodes = &document.repairs.state.nodes;
     if document.repairs.state.may_pacemaker_recover() {
         return None;
@@ -420,11 +432,7 @@ fn describe_idle_pacemaker(document: &Document) -> Option<String> {
     let mut held = nodes_held_by_pacemaker(document);
     held.retain(|node| of_agent.iter().all(|diagnosis| !diagnosis.node.contains(node)));
     if document.has_every_node_left() && held.len() == nodes.len() {
-        return Some(
-            "All servers were stopped in order, and Pacemaker has started none again. If no restart is in progress, the \
-             resource was probably disabled. Bans, standby or a stop of Pacemaker look the same; pcs status shows which."
-                .to_owned(),
-        );
+        return Some(IdlePacemaker::AllStopped);
     }
     if held.is_empty() {
         return None;
@@ -432,21 +440,10 @@ fn describe_idle_pacemaker(document: &Document) -> Option<String> {
 
     let lacks_log = nodes.iter().any(|node| node.host.is_none() && held.contains(&&node.id));
     let retried = nodes.iter().find(|node| node.condition == Condition::Joining || node.runs.failed_starts > 1);
-    let names = format_name_list(&held);
     Some(match retried {
-        _ if lacks_log => format!(
-            "{names} did not rejoin, although Pacemaker normally restarts a server. The starts may fail, which only the \
-             missing log shows, or a ban, standby, maintenance mode or a stop of Pacemaker may prevent them; see pcs status."
-        ),
-        Some(other) => format!(
-            "Pacemaker has not started the server on {names} again. That start may be waiting for the attempts on {}. If \
-             not, pcs status shows a ban, standby, maintenance mode or a stopped Pacemaker.",
-            other.id
-        ),
-        None => format!(
-            "Pacemaker has not started the server on {names} again. Pacemaker may be stopped or in maintenance mode, the \
-             node in standby, or the resource disabled or banned; pcs status shows which."
-        ),
+        _ if lacks_log => IdlePacemaker::LogMissing { held },
+        Some(other) => IdlePacemaker::BusyWithOther { held, other: &other.id },
+        None => IdlePacemaker::Unexplained { held },
     })
 }
 
@@ -469,30 +466,20 @@ fn nodes_held_by_pacemaker(document: &Document) -> Vec<&NodeId> {
     held.map(|node| &node.id).collect()
 }
 
-/// Names the nodes that have probably died although no line says so, because no event or diagnosis can cite that.
-fn describe_unlogged_deaths(document: &Document) -> Option<String> {
+/// Finds the nodes that have probably died although no line says so, because no event or diagnosis can cite that.
+fn find_unlogged_deaths(document: &Document) -> Option<Statement<'_>> {
     let silent =
         document.now.iter().filter(|node| node.missed_loss().is_some() && node.available_state_at_log_end().is_some());
     let nodes = Vec::from_iter(silent.map(|status| &status.node));
-    (!nodes.is_empty() && document.has_only_logs()).then(|| {
-        format!(
-            "{} stopped logging without a shutdown, as after a power loss, a kill or a freeze.",
-            format_name_list(&nodes)
-        )
-    })
+    (!nodes.is_empty() && document.has_only_logs()).then_some(Statement::UnloggedDeaths(nodes))
 }
 
-/// Names the servers whose start only their hosts show, if no node is in service.
-fn describe_unlogged_starts(document: &Document) -> Option<String> {
+/// Finds the servers whose start only their hosts show, if no node is in service.
+fn find_unlogged_starts(document: &Document) -> Option<Statement<'_>> {
     let waiting = document.repairs.state.nodes.iter().filter(|node| node.awaits_primary);
     let mut nodes = Vec::from_iter(waiting.map(|node| &node.id));
     nodes.retain(|node| document.now.iter().any(|status| status.node == **node && !status.awaits_primary()));
-    (!nodes.is_empty()).then(|| {
-        format!(
-            "The server on {} went down and was started again, which its log does not show. It has joined no primary component.",
-            format_name_list(&nodes)
-        )
-    })
+    (!nodes.is_empty()).then_some(Statement::UnloggedStarts(nodes))
 }
 
 /// Returns whether a diagnosis is no failure yet, but FIX repairs it, or it is in the way of a node that has to join.
@@ -554,7 +541,7 @@ fn is_repeated_fault(event: &KeyEvent, explanation: Option<&Diagnosis>, faults: 
 
 /// Tells the crash loop of a node in one event. Its `chain` has each cycle as a crash, a failed start or a loss of contact,
 /// depending on how far the server got, so none of those counts is that of the loop.
-fn combine_crashes(events: Vec<KeyEvent>, chain: &[KeyEvent]) -> Vec<KeyEvent> {
+fn combine_crashes(events: Vec<ListedEvent>, chain: &[KeyEvent]) -> Vec<ListedEvent> {
     let loops = chain.iter().filter(|event| event.kind == EventKind::Crash && event.count > 1);
     let looping = BTreeSet::from_iter(loops.flat_map(|event| &event.nodes));
     let is_cycle = |event: &KeyEvent| {
@@ -563,7 +550,7 @@ fn combine_crashes(events: Vec<KeyEvent>, chain: &[KeyEvent]) -> Vec<KeyEvent> {
     };
 
     let (mut combined, mut told) = (Vec::new(), BTreeSet::new());
-    for mut event in events {
+    for ListedEvent { mut event, mut meaning } in events {
         // The process list was taken between two cycles.
         if event.kind == EventKind::Kill && !event.is_host_failure && event.nodes.iter().all(|node| told.contains(node))
         {
@@ -574,40 +561,42 @@ fn combine_crashes(events: Vec<KeyEvent>, chain: &[KeyEvent]) -> Vec<KeyEvent> {
             let Some(node) = event.nodes.first() else { continue };
             event.at =
                 chain.iter().find(|first| is_cycle(first) && first.nodes.contains(node)).and_then(|first| first.at);
-            let names = format_name_list(&event.nodes);
-            (event.description, event.count) = (format!("{names} kept starting and crashing"), event.count.max(2));
+            event.count = event.count.max(2);
+            meaning = EventMeaning::CrashLoop;
         }
-        combined.push(event);
+        combined.push(ListedEvent { event, meaning });
     }
 
     if !told.is_empty() {
-        combined.sort_by_key(|event| event.at.map(ReportTimestamp::truncated_to_second));
+        combined.sort_by_key(|listed| listed.event.at.map(ReportTimestamp::truncated_to_second));
     }
     combined
 }
 
-/// Tells shutdowns that follow each other closely in one event, which keeps their order. One that
-/// `is_separate` selects keeps its own description.
-fn combine_shutdowns(events: Vec<KeyEvent>, is_separate: impl Fn(&KeyEvent) -> bool) -> Vec<KeyEvent> {
-    let are_in_turn = |earlier: &KeyEvent, later: &KeyEvent| {
-        let gap = earlier.at.zip(later.at).map(|(earlier, later)| later.instant() - earlier.instant());
-        (earlier.kind, later.kind) == (EventKind::Stop, EventKind::Stop)
+/// Combines shutdowns that follow each other closely into one event, which keeps their order. The restart of the last
+/// member stays separate.
+fn combine_shutdowns(events: Vec<ListedEvent>) -> Vec<ListedEvent> {
+    let is_plain_stop =
+        |listed: &ListedEvent| listed.event.kind == EventKind::Stop && listed.meaning == EventMeaning::Unchanged;
+    let are_in_turn = |earlier: &ListedEvent, later: &ListedEvent| {
+        let gap = earlier.event.at.zip(later.event.at).map(|(earlier, later)| later.instant() - earlier.instant());
+        is_plain_stop(earlier)
+            && is_plain_stop(later)
             && gap.is_some_and(|gap| gap <= SAME_EVENT_WINDOW)
-            && earlier.nodes != later.nodes
-            && !is_separate(earlier)
-            && !is_separate(later)
+            && earlier.event.nodes != later.event.nodes
     };
 
     let mut combined = Vec::new();
     for run in events.chunk_by(are_in_turn) {
-        let mut event = run[0].clone();
+        let ListedEvent { mut event, mut meaning } = run[0].clone();
         if run.len() > 1 {
-            event.nodes = run.iter().flat_map(|stop| stop.nodes.clone()).collect();
-            event.description = format!("{} were shut down", format_name_list(&event.nodes));
+            let stops = run.iter().map(|listed| &listed.event);
             let last_of = |stop: &KeyEvent| stop.until.filter(|_| stop.count == 1).or(stop.at);
-            (event.until, event.count) = (run.iter().filter_map(last_of).max(), 1);
+            event.nodes = stops.clone().flat_map(|stop| stop.nodes.clone()).collect();
+            (event.until, event.count) = (stops.filter_map(last_of).max(), 1);
+            meaning = EventMeaning::Shutdowns;
         }
-        combined.push(event);
+        combined.push(ListedEvent { event, meaning });
     }
     combined
 }

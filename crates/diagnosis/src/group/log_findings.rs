@@ -479,7 +479,7 @@ impl<'a> FindingBuilder<'a> {
         Some(Evidence {
             input,
             line: last_line.position.line,
-            node,
+            node: node.into(),
             time,
             text,
             role: EvidenceRole::Decisive,
@@ -547,7 +547,7 @@ impl<'a> FindingBuilder<'a> {
                 return;
             }
 
-            let same_node = lines.iter().filter(|line| line.node == node && line.role == role).count();
+            let same_node = lines.iter().filter(|line| line.node.is_only(&node) && line.role == role).count();
             let input = log.files.get(hit.file).map_or_else(String::new, |file| sanitize(&file.path));
             let is_duplicate = lines.iter().any(|line| line.input == input && line.line == hit.line);
             if is_duplicate || same_node >= MAX_EVIDENCE_LINES_PER_NODE {
@@ -558,7 +558,7 @@ impl<'a> FindingBuilder<'a> {
             lines.push(Evidence {
                 input,
                 line: hit.line,
-                node: node.clone(),
+                node: node.clone().into(),
                 time: hit.time.map(|time| log.report_time(time).into()),
                 deciding: highlight::event_reason(hit, &text),
                 note: String::new(),
@@ -586,7 +586,7 @@ impl<'a> FindingBuilder<'a> {
                     tags: rule.known_tags().collect(),
                     rule: rule.id.clone(),
                     title,
-                    node: sanitize(node),
+                    node: NodeId::new(node).into(),
                     count,
                     first: self.first_line_evidence(id),
                 })

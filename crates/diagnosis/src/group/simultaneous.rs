@@ -303,12 +303,15 @@ impl LogText<'_> {
 fn add_checks(checks: &mut Vec<DiagnosisCheck>, node: &NodeList, added: Vec<DiagnosisCheck>) {
     for check in added {
         // A check that is shown for a role, or for the host of the node, keeps its description.
-        let shown_on = node.single().filter(|node| **node == NodeId::new(&check.on));
+        let shown_on = node.single().filter(|node| check.spec.shown_on.as_ref() == Some(*node));
         match checks.iter_mut().find(|known| known.run == check.run) {
             Some(known) if let Some(node) = shown_on.filter(|node| !known.spec.nodes.contains(node)) => {
                 known.spec.nodes.push(node.clone());
                 known.spec.nodes.sort();
-                known.on = NodeList::from_iter(&known.spec.nodes).to_string();
+
+                let nodes = NodeList::from_iter(&known.spec.nodes);
+                known.on = nodes.to_string();
+                known.spec.shown_on = nodes.single().cloned();
             }
             Some(_) => {}
             None => checks.push(check),

@@ -83,7 +83,8 @@ fn add_release_advice(
     model: &ClusterModel<'_>,
 ) {
     let node = log.node_id();
-    let cited = diagnosis.evidence.iter().filter(|line| line.node == node && line.role == EvidenceRole::Decisive);
+    let cited =
+        diagnosis.evidence.iter().filter(|line| line.node.is_only(&node) && line.role == EvidenceRole::Decisive);
     let messages = Vec::from_iter(cited.map(|line| line.text.as_bytes()));
     let defects = describe_defects(release, messages, crash.map(|crash| crash.record));
     let is_unexplained = crash.is_some_and(|crash| crash.is_unexplained);
@@ -150,7 +151,7 @@ impl DiagnosedCrash<'_> {
     /// Cites the error before the signal, for which no rule reports a failure. It comes first if it caused the signal.
     fn cite_error(&self, diagnosis: &mut Diagnosis, error: &EvidenceLine) {
         let LogPosition { input, line, time, .. } = log_position(self.log, error.position);
-        let (node, text) = (self.log.node_id(), printable(&error.text));
+        let (node, text) = (self.log.node_id().into(), printable(&error.text));
         let (note, deciding) = ("last error before the crash".to_owned(), String::new());
         let evidence = Evidence { input, line, node, time, text, role: EvidenceRole::Supports, note, deciding };
         if self.record.is_caused_by_error() {

@@ -58,6 +58,7 @@ pub(crate) fn build_diagnosis(
         effect: None,
         cause: values.render_text(template.cause),
         quorum_reason: None,
+        plain_cause: None,
         why: values.render_text(template.why),
         impact: values.render_text(template.impact),
         alternatives: build_alternatives(template, values, &platform),

@@ -2,6 +2,7 @@
 //!
 //! This code only reads the model and the findings. It chooses wording, but no cause, state, confidence or rank.
 
+pub(crate) mod causes;
 pub(crate) mod commands;
 pub(crate) mod coverage;
 pub mod crash;

@@ -81,7 +81,7 @@ fn status_from_interval(model: &ClusterModel<'_>, node: &NodeHistory<'_>, interv
 
     let log = &model.logs()[interval.start.log];
     let place = log_position(log, interval.start.position);
-    let proof = QuotedLine { node: node_name(log), place, text: interval.reason.to_string() };
+    let proof = QuotedLine { node: log.node_id(), place, text: interval.reason.to_string() };
 
     // Pacemaker's agent finds a server gone only at its next operation.
     let is_noticed_later = interval.basis == Basis::PeerLog
@@ -99,7 +99,7 @@ fn status_from_interval(model: &ClusterModel<'_>, node: &NodeHistory<'_>, interv
 fn status_from_observation(node: &NodeHistory<'_>, state: OperationalState) -> NodeStatus {
     let id = node.id();
     let proof = node.live.present.and_then(|observation| observation.citation.as_ref()).map(|line| QuotedLine {
-        node: id.to_string(),
+        node: id.clone(),
         place: LogPosition { input: sanitize(&line.input), line: line.line, time: None, at: None },
         text: sanitize(&line.text),
     });
@@ -122,7 +122,7 @@ fn status_with_log(model: &ClusterModel<'_>, node: &NodeHistory<'_>, log: &Log, 
         // This line shows how far the node got, whereas the first line of the state shows only that it began to join.
         (OperationalState::Joining, Some(process)) if let Some(position) = process.availability.post_processing => {
             let text = "Starting the MySQL server used for post-processing".to_owned();
-            let proof = QuotedLine { node: node_name(source), place: log_position(source, position), text };
+            let proof = QuotedLine { node: source.node_id(), place: log_position(source, position), text };
             NodeStatus { proof: Some(proof), ..status }
         }
         (OperationalState::Joining, _) if model.awaits_primary(node) => {

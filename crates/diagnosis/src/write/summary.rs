@@ -92,7 +92,7 @@ fn summarize_node(model: &ClusterModel<'_>, id: LogId, backup: Option<&str>) -> 
     let log = &model.logs()[id];
     let fact = |fact| log.facts.get(fact).map(sanitize);
     NodeInfo {
-        name: sanitize(log.name()),
+        name: log.node_id(),
         server_version: fact(LogFact::ServerVersion),
         provider_version: fact(LogFact::ProviderVersion),
         protocols: fact(LogFact::Protocols),
@@ -123,7 +123,7 @@ pub(crate) fn collect_unexplained(logs: &[Log], since: Option<NaiveDateTime>) ->
                 level,
                 template: sanitize(template),
                 count: group.count,
-                node: sanitize(log.name()),
+                node: log.node_id(),
                 input: log.files.get(group.first.file).map_or_else(String::new, |file| sanitize(&file.path)),
                 line: file_line_number(group.first.line),
                 time: group.first.time.map(|time| log.report_time(time).into()),

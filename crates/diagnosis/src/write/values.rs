@@ -146,11 +146,13 @@ impl Placeholders for MatchPlaceholders<'_> {
 
         let nodes: Vec<&str> = node_names.iter().flatten().map(String::as_str).collect();
         let targets = if nodes.is_empty() { self.candidate_nodes(on) } else { nodes.clone() };
-        let description = match on {
-            RunOn::Peer if nodes.is_empty() && !targets.is_empty() => targets.join(" or "),
-            RunOn::Peer if nodes.is_empty() => self.unnamed_peer_host().unwrap_or(run_on_label(on)).to_owned(),
-            _ => node_names.as_ref().map_or_else(|| run_on_label(on).to_owned(), |names| names.join(", ")),
+        let (described, separator) = match on {
+            RunOn::Peer if nodes.is_empty() && !targets.is_empty() => (targets.clone(), " or "),
+            RunOn::Peer if nodes.is_empty() => (Vec::from_iter(self.unnamed_peer_host()), ", "),
+            _ => (nodes.clone(), ", "),
         };
+        let description = if described.is_empty() { run_on_label(on).to_owned() } else { described.join(separator) };
+        let described_node = if let [name] = described[..] { Some(NodeId::new(name)) } else { None };
 
         let mut target_nodes: Vec<TargetNode> =
             targets.iter().take(MAX_LOGS).map(|name| self.target_node(name)).collect();
@@ -164,6 +166,7 @@ impl Placeholders for MatchPlaceholders<'_> {
 
         CommandTarget {
             description: sanitize(&description),
+            described_node,
             nodes: nodes.into_iter().map(NodeId::new).collect(),
             primary,
             others: target_nodes,

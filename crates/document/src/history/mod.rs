@@ -65,7 +65,7 @@ pub struct LogPosition {
 /// A log line with its node and position.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct QuotedLine {
-    pub node: String,
+    pub node: NodeId,
     #[serde(flatten)]
     pub place: LogPosition,
     pub text: String,
@@ -74,7 +74,7 @@ pub struct QuotedLine {
 /// The server processes that ran on one node.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct NodeHistory {
-    pub node: String,
+    pub node: NodeId,
     /// The most recent server processes, oldest first.
     pub lifetimes: Vec<ServerRun>,
     /// The number of earlier processes that are not listed.
@@ -219,9 +219,9 @@ pub struct QuorumMember {
 /// A state transfer (SST or IST) from a donor to a joiner.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct Transfer {
-    pub joiner: String,
+    pub joiner: NodeId,
     /// Absent if no donor could be selected.
-    pub donor: Option<String>,
+    pub donor: Option<NodeId>,
     /// `SST`, `IST`, or `unknown` if neither side's log shows the kind.
     pub kind: TransferKind,
     /// The SST method, such as `rsync`, `mariabackup` or `xtrabackup-v2`.

@@ -4,6 +4,8 @@
 //! inconsistencies, so it is neither a cluster nor one side of a split brain by itself. It does stay Primary when all
 //! data nodes have left, and then does not join a cluster that is bootstrapped beside it (Galera 26.4.23).
 
+use galera_rca_text::node_id::NodeId;
+
 use super::{ClusterModel, Moment, NodeHistory};
 use crate::ids::{ClusterId, LogId};
 use crate::log::Log;
@@ -46,6 +48,11 @@ impl<'a> ClusterModel<'a> {
     /// Returns whether the member with this display name or `wsrep_node_name` is an arbitrator.
     pub fn is_arbitrator(&self, cluster: ClusterId, name: &str) -> bool {
         self.node(cluster, name).map_or_else(|| is_arbitrator(name, None), |node| node.is_arbitrator)
+    }
+
+    /// Returns whether the member with this id is an arbitrator.
+    pub fn is_arbitrator_by_id(&self, cluster: ClusterId, id: &NodeId) -> bool {
+        self.node_by_id(cluster, id).map_or(*id == DEFAULT_NAME, |node| node.is_arbitrator)
     }
 
     /// Returns whether a log shows a server, and no log shows an arbitrator in its cluster.

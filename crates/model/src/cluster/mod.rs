@@ -68,6 +68,7 @@ use data_history::{DataHistory, SavedPosition};
 pub use events::LoggedEvent;
 use galera_rca_log::parse::event::GaleraId;
 use galera_rca_rules::table::RuleTable;
+use galera_rca_text::node_id::NodeId;
 pub use moment::{Moment, Span};
 pub use node::{Basis, NodeHistory, Outage, StateInterval};
 use silence::SilentEnd;
@@ -317,6 +318,15 @@ impl<'a> ClusterModel<'a> {
         let nodes: &BTreeMap<NodeKey<'s>, NodeHistory<'s>> = &self.nodes;
         let display_names: &HashMap<NodeKey<'s>, &str> = &self.display_names;
         nodes.get(&(cluster, name)).or_else(|| nodes.get(&(cluster, *display_names.get(&(cluster, name))?)))
+    }
+
+    /// Returns the node to which a finding, a plan or a document refers.
+    pub fn node_by_id<'s>(&'s self, cluster: ClusterId, id: &'s NodeId) -> Option<&'s NodeHistory<'s>> {
+        // An id differs from the name only if the name needs escaping, so the search is rarely necessary.
+        if let Some(node) = self.node(cluster, id.name()) {
+            return Some(node);
+        }
+        self.nodes_of(cluster).find(|node| node.id() == *id)
     }
 
     /// Returns the node that wrote a log.

@@ -127,19 +127,23 @@ impl<'a> ClusterModel<'a> {
     /// and that no other member has joined since.
     pub fn is_alone_after_bootstrap(&self, node: &NodeHistory<'_>) -> bool {
         let Some(log) = node.log else { return false };
+        if self.logs[log].primary_component_size() != Some(1) {
+            return false;
+        }
+
         // A peer without evidence of its own counts as serving only because it was when this node last saw it.
         let is_seen_serving =
             |other: &NodeHistory<'_>| other.is_serving() && (other.log.is_some() || other.live.status().is_some());
         let is_only_one_serving = self.nodes().all(|other| is_seen_serving(other) == (other.name == node.name));
+        if !is_only_one_serving {
+            return false;
+        }
+
         let has_had_peer = self.logs[log].last_process_events().any(|timed| match &timed.event {
             Event::GcommView { members, .. } | Event::ServerView { members, .. } => members.len() > 1,
             _ => false,
         });
-
-        is_only_one_serving
-            && !has_had_peer
-            && self.logs[log].primary_component_size() == Some(1)
-            && self.server_runs(log).has_tried_bootstrap
+        !has_had_peer && self.server_runs(log).has_tried_bootstrap
     }
 
     /// Returns the length of the longest `wsrep_cluster_address` in the option files and logs, or 0 if there is none.

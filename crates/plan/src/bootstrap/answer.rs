@@ -31,8 +31,8 @@ impl BootstrapAnswer {
     /// Combines a decision with the plan for the same inputs. The node of the decision is named only if the plan
     /// bootstraps it without a decision of a person. `damaged` are the nodes whose servers cannot start with their files.
     pub fn new(mut decision: BootstrapDecision, plan: Option<Plan>, damaged: &[NodeId]) -> Self {
-        let chosen = decision.bootstrap.as_deref().map(NodeId::new);
-        if let Some(refusal) = chosen.and_then(|node| objection_of_plan(&node, plan.as_ref(), damaged)) {
+        let objection = decision.bootstrap.as_ref().and_then(|node| objection_of_plan(node, plan.as_ref(), damaged));
+        if let Some(refusal) = objection {
             decision.refuse(refusal);
         }
 
@@ -54,7 +54,7 @@ impl BootstrapAnswer {
     /// Adds the nodes that appear to be running. `in_service` has those whose last state is available.
     pub fn with_states(mut self, in_service: &[NodeId]) -> Self {
         for node in self.decision.nodes.iter().filter(|node| node.stopped.is_none()) {
-            let id = NodeId::new(&node.name);
+            let id = node.id();
             if in_service.contains(&id) {
                 self.appear_running.push(id.to_string());
             }

@@ -34,7 +34,7 @@ pub struct BootstrapDecision {
     /// Identifier and version of this output format.
     pub schema: &'static str,
     /// Name of the node that has the complete history. Absent if there is any refusal.
-    pub bootstrap: Option<String>,
+    pub bootstrap: Option<NodeId>,
     /// The reasons why no node can be recommended, each with what would resolve it.
     pub refusals: Vec<Refusal>,
     /// What is known about each node.
@@ -53,6 +53,12 @@ pub struct BootstrapDecision {
 }
 
 impl BootstrapDecision {
+    /// Returns the position of the node to bootstrap, if there is such a node.
+    pub fn chosen_position(&self) -> Option<&ProvenPosition> {
+        let chosen = self.bootstrap.as_ref()?;
+        self.nodes.iter().find(|node| node.id() == *chosen)?.position.as_ref()
+    }
+
     /// Withdraws the recommendation because an input could not be read to its end. The unread part could contain a
     /// later start or a split brain.
     pub fn refuse_for_incomplete_input(&mut self, problem: &str) {
@@ -62,11 +68,11 @@ impl BootstrapDecision {
 
     /// Withdraws the recommendation if one of these earlier state files has a higher seqno than the chosen node, in the
     /// same history. The nodes in `excluded` do not count.
-    pub fn refuse_if_behind(&mut self, earlier_state_files: &[NodeStateFile], excluded: &[String]) {
-        let chosen = self.nodes.iter().find(|node| Some(&node.name) == self.bootstrap.as_ref());
-        let Some(position) = chosen.and_then(|node| node.position.as_ref()) else { return };
+    pub fn refuse_if_behind(&mut self, earlier_state_files: &[NodeStateFile], excluded: &[NodeId]) {
+        let Some(position) = self.chosen_position() else { return };
         let is_ahead = |file: &&NodeStateFile| {
-            file.state.uuid == position.uuid && file.state.seqno > position.seqno && !excluded.contains(&file.node_name)
+            let is_excluded = excluded.contains(&NodeId::new(&file.node_name));
+            file.state.uuid == position.uuid && file.state.seqno > position.seqno && !is_excluded
         };
         let Some(file) = earlier_state_files.iter().filter(is_ahead).max_by_key(|file| file.state.seqno) else {
             return;
@@ -118,13 +124,11 @@ impl BootstrapDecision {
     /// Returns the short form that diagnoses include: the node and the reasons, escaped for display.
     pub fn summary(&self) -> BootstrapAdvice {
         let escape = |text: &String| printable(text.as_bytes());
-        let best = self.nodes.iter().find(|node| Some(&node.name) == self.bootstrap.as_ref());
-        let position = best.and_then(|node| node.position.as_ref());
-        let justification = position.map(|position| {
+        let justification = self.chosen_position().map(|position| {
             format!("all nodes are down, and none is ahead of its seqno, {} (see {})", position.seqno, position.proof)
         });
         let reasons = justification.iter().chain(self.refusals.iter().map(|refusal| &refusal.doubt));
-        BootstrapAdvice { node: self.bootstrap.as_deref().map(NodeId::new), reasons: reasons.map(escape).collect() }
+        BootstrapAdvice { node: self.bootstrap.clone(), reasons: reasons.map(escape).collect() }
     }
 }
 
@@ -149,7 +153,7 @@ pub fn decide(evidence: BootstrapEvidence) -> BootstrapDecision {
         if refusals.is_empty() {
             match evidence.duplicates.iter().find(|copy| copy.original_node == best.name) {
                 Some(copy) => refusals.push(copy.refusal.clone()),
-                None => bootstrap = Some(best.name.clone()),
+                None => bootstrap = Some(best.id()),
             }
         }
     }

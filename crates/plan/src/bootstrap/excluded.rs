@@ -3,18 +3,18 @@
 use std::collections::BTreeSet;
 
 use galera_rca_model::cluster::ClusterModel;
+use galera_rca_model::log::Log;
 use galera_rca_text::node_id::NodeId;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::candidate::node_name;
 use super::evidence::{BootstrapInputs, gather_evidence};
 use super::{BootstrapCandidate, ProvenPosition};
 
 /// A node that was excluded from the decision.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct ExcludedNode {
-    pub name: String,
+    pub name: NodeId,
     /// Its last proven position, if the inputs contain one.
     pub position: Option<ProvenPosition>,
     /// The highest seqno that any log shows for it.
@@ -46,25 +46,20 @@ pub fn excluded_nodes(
     inputs: &BootstrapInputs<'_>,
     chosen: Option<&ProvenPosition>,
 ) -> Vec<ExcludedNode> {
-    let names: BTreeSet<&String> = inputs.excluded_nodes.iter().collect();
+    let ids: BTreeSet<&NodeId> = inputs.excluded_nodes.iter().collect();
     let mut excluded = Vec::new();
-    for name in names {
-        let node = describe(model, inputs, name);
+    for id in ids {
+        let node = describe(model, inputs, id);
         let ahead_by = chosen.and_then(|chosen| lead_over(&node, chosen));
-        excluded.push(ExcludedNode { name: name.clone(), position: node.position, at_least: node.at_least, ahead_by });
+        excluded.push(ExcludedNode { name: id.clone(), position: node.position, at_least: node.at_least, ahead_by });
     }
     excluded
 }
 
 /// Gathers the evidence about one node, as if it had not been excluded.
-fn describe(model: &ClusterModel<'_>, inputs: &BootstrapInputs<'_>, name: &str) -> BootstrapCandidate {
-    let gather = |without: &[String]| {
-        let saved = inputs
-            .state_files
-            .iter()
-            .filter(|saved| NodeId::new(&saved.node_name) == NodeId::new(name))
-            .cloned()
-            .collect();
+fn describe(model: &ClusterModel<'_>, inputs: &BootstrapInputs<'_>, id: &NodeId) -> BootstrapCandidate {
+    let gather = |without: &[NodeId]| {
+        let saved = inputs.state_files.iter().filter(|saved| NodeId::new(&saved.node_name) == *id).cloned().collect();
         let node_inputs = BootstrapInputs {
             state_files: saved,
             cluster_size: None,
@@ -72,10 +67,10 @@ fn describe(model: &ClusterModel<'_>, inputs: &BootstrapInputs<'_>, name: &str) 
             file_ids: inputs.file_ids.clone(),
             containers: inputs.containers,
         };
-        gather_evidence(model, &node_inputs).nodes.into_iter().find(|node| node.name == name)
+        gather_evidence(model, &node_inputs).nodes.into_iter().find(|node| node.id() == *id)
     };
     // The logs of the other nodes can show that this node went on, but they can also make its files look like copies.
-    let others: Vec<String> = model.logs().iter().map(node_name).filter(|other| other != name).collect();
+    let others: Vec<NodeId> = model.logs().iter().map(Log::node_id).filter(|other| other != id).collect();
     gather(&[]).or_else(|| gather(&others)).unwrap_or_default()
 }
 

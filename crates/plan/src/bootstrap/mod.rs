@@ -165,6 +165,11 @@ impl BootstrapCandidate {
         Host { platform: self.platform.clone(), layout, ..Host::default() }
     }
 
+    /// Returns the id by which plans and documents refer to the node.
+    pub(crate) fn id(&self) -> NodeId {
+        NodeId::new(&self.name)
+    }
+
     /// Returns the position of the data, if one is known and the server has stopped.
     pub(crate) fn stopped_position(&self) -> Option<Position> {
         let (Some(position), Some(_)) = (&self.position, &self.stopped) else { return None };

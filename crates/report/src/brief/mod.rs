@@ -11,7 +11,6 @@ use std::io::{self, Write};
 
 use galera_rca_document::data::DataPosition;
 use galera_rca_document::incident::select_events;
-use galera_rca_document::node_id::NodeId;
 use galera_rca_document::{CheckResult, Diagnosis, Document, Source, Verdict};
 use galera_rca_log::parse::line_prefix::Level;
 use galera_rca_plan::FixOutline;
@@ -278,6 +277,6 @@ pub fn missing_inputs(document: &Document) -> Vec<String> {
 /// logs the report asks for.
 fn missing_donor(document: &Document) -> Option<String> {
     let donor = document.history.transfers.last().filter(|last| last.first_failure.is_some())?.donor.as_ref()?;
-    let has_log = document.now.iter().any(|status| status.node == NodeId::new(donor) && status.own_log);
+    let has_log = document.now.iter().any(|status| status.node == *donor && status.own_log);
     (!has_log).then(|| format!("the error log of {donor}: this node was the donor of the failed state transfer"))
 }

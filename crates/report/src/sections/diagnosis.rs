@@ -130,7 +130,7 @@ fn symptom_items(diagnosis: &Diagnosis) -> Vec<Item<'_>> {
     for first in diagnosis.explains.iter().filter(|symptom| listed_rules.insert(&symptom.rule)) {
         let symptoms = diagnosis.explains.iter().filter(|symptom| symptom.rule == first.rule);
         let count: u64 = symptoms.clone().map(|symptom| symptom.count).sum();
-        let nodes: Vec<&str> = symptoms.map(|symptom| symptom.node.as_str()).collect();
+        let nodes: Vec<String> = symptoms.map(|symptom| symptom.node.to_string()).collect();
         let times = if count > 1 { format!(", {count} times") } else { String::new() };
         items.push(Item::Entry(format!("{} ({}{times})", first.title, nodes.join(", "))));
     }

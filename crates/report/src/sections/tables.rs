@@ -1,6 +1,7 @@
 //! Builds the sections that are tables: unrecognized messages, nodes and inputs.
 
 use galera_rca_document::history::LogPosition;
+use galera_rca_document::node_id::NodeId;
 use galera_rca_document::printable::truncate_chars;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{Document, InputSummary, NodeInfo};
@@ -37,10 +38,10 @@ pub(super) fn nodes(document: &Document) -> Section<'_> {
     let header = ["node", "server", "provider", "address and UUIDs", "starts", "last exit", "clock offset"];
     let mut table = new_table("nodes", &header);
     for node in document.cluster.nodes.iter().filter(|node| is_server(node)) {
-        let host = node.host.as_ref().filter(|host| **host != node.name);
+        let host = node.host.as_ref().filter(|host| NodeId::new(host) != node.name);
         let identifiers: Vec<&str> = node.address.iter().chain(&node.uuids).map(String::as_str).collect();
         table.rows.push(vec![
-            text(host.map_or_else(|| node.name.clone(), |host| format!("{} on {host}", node.name))),
+            text(host.map_or_else(|| node.name.to_string(), |host| format!("{} on {host}", node.name))),
             text(node.server_version.as_deref().unwrap_or("-")),
             text(node.provider_version.as_deref().unwrap_or("-")),
             Cell(identifiers.join(" "), CellKind::Code),

@@ -3,7 +3,8 @@
 use chrono::{DateTime, SecondsFormat};
 use serde_json::{Value, json};
 
-use super::message::{AlertLabels, SinkMessage, detail_fields, summary};
+use super::alert::{AlertEvent, AlertKind};
+use super::message::{AlertLabels, SinkMessage};
 
 /// Interval at which open alerts are sent again, as Prometheus does, because Alertmanager keeps alerts only in memory.
 pub const RESEND_INTERVAL_SECS: u64 = 60;
@@ -20,14 +21,14 @@ pub fn request_body(messages: &[&SinkMessage], user_labels: &AlertLabels, now: i
 /// Returns the alert for one message. Alertmanager identifies an alert by its labels, so everything that can change is an
 /// annotation.
 fn alert(message: &SinkMessage, user_labels: &AlertLabels, now: i64) -> Value {
-    let fields = message.fields();
+    let event = AlertEvent::of(message);
     let mut labels = message.labels.clone();
     labels.insert("alertname".to_owned(), "GaleraIncident".to_owned());
     labels.extend(user_labels.clone());
-    let (summary, confidence) = (summary(&fields), fields["confidence"].to_string());
+    let (summary, confidence) = (event.summary(), json!(event.confidence).to_string());
     let annotations: Value =
-        detail_fields(&fields).chain([("summary", &*summary), ("confidence", &confidence)]).collect();
-    let end = if fields["type"] == "resolved" { message.at } else { now + ALERT_LIFETIME_MS };
+        event.details().into_iter().chain([("summary", &*summary), ("confidence", &confidence)]).collect();
+    let end = if event.kind == AlertKind::Resolved { message.at } else { now + ALERT_LIFETIME_MS };
     // Alertmanager rejects an alert that ends before it starts, which can happen when the clock is set back.
     let (start, end) = (format_rfc3339(message.since.min(end)), format_rfc3339(end));
     json!({ "labels": labels, "annotations": annotations, "startsAt": start, "endsAt": end })

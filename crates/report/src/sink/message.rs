@@ -66,33 +66,3 @@ pub(crate) fn identity_labels(fields: &Value) -> AlertLabels {
     let known = labels.into_iter().filter(|(_, value)| !value.is_empty());
     known.map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
 }
-
-/// Returns the effect of an incident, followed by its title.
-pub(crate) fn summary(fields: &Value) -> String {
-    match (string_at(fields, "/impact"), string_at(fields, "/title")) {
-        ("", title) => title.to_owned(),
-        (impact, title) => format!("{impact} Cause: {title}"),
-    }
-}
-
-/// Returns the details that an on-call engineer needs, as flat pairs of name and value. Empty values are omitted.
-pub(crate) fn detail_fields(fields: &Value) -> impl Iterator<Item = (&'static str, &str)> {
-    const POINTERS: [(&str, &str); 15] = [
-        ("effect", "/effect"),
-        ("impact", "/impact"),
-        ("node", "/node"),
-        ("rule", "/rule"),
-        ("category", "/category"),
-        ("description", "/cause"),
-        ("proof", "/evidence/0/text"),
-        ("check", "/check/run"),
-        ("check_on", "/check/on"),
-        ("fix", "/fix/text"),
-        ("fix_risk", "/fix/risk"),
-        ("first_seen", "/first_seen"),
-        ("diagnosis_id", "/diagnosis_id"),
-        ("news", "/news"),
-        ("resolution", "/resolution"),
-    ];
-    POINTERS.iter().map(|(name, pointer)| (*name, string_at(fields, pointer))).filter(|(_, text)| !text.is_empty())
-}

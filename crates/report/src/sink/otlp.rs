@@ -1,9 +1,12 @@
 //! Builds the request body for OpenTelemetry's `POST /v1/logs` in the OTLP JSON encoding. Each event becomes a log
 //! record with an event name.
 
+use galera_rca_rules::schema::Severity;
 use serde_json::{Value, json};
 
-use super::message::{AlertLabels, SinkMessage, detail_fields, string_at, summary};
+use super::alert::{AlertEvent, AlertKind};
+use super::message::{AlertLabels, SinkMessage};
+use crate::labels::severity_name;
 
 const NAME: &str = "galera-rca";
 const VERSION: &str = env!("CARGO_PKG_VERSION");
@@ -20,41 +23,43 @@ pub fn request_body(message: &SinkMessage, user_labels: &AlertLabels) -> Value {
 }
 
 fn log_record(message: &SinkMessage) -> Value {
-    let fields = message.fields();
-    let kind = string_at(&fields, "/type");
-    let severity = if kind == "resolved" { "info" } else { string_at(&fields, "/severity") };
+    let event = AlertEvent::of(message);
+    let kind: &str = event.kind.into();
+    let severity = event.severity.filter(|_| event.kind != AlertKind::Resolved).unwrap_or(Severity::Info);
+
     let namespaced = |name: &str, value: &str| attribute(&format!("galera_rca.{name}"), value);
     let mut attributes = vec![
         attribute("log.record.uid", &message.event_id),
         attribute("db.system.name", "mariadb"),
         // The type is repeated as an attribute, because older receivers drop `eventName`.
         namespaced("type", kind),
-        json!({ "key": "galera_rca.confidence", "value": { "doubleValue": fields["confidence"] } }),
+        json!({ "key": "galera_rca.confidence", "value": { "doubleValue": event.confidence } }),
     ];
     attributes.extend(
         message.labels.iter().filter(|(name, _)| *name != "severity").map(|(name, value)| namespaced(name, value)),
     );
-    attributes.push(namespaced("severity", string_at(&fields, "/severity")));
-    attributes.extend(detail_fields(&fields).map(|(name, value)| namespaced(name, value)));
+    attributes.push(namespaced("severity", event.severity.map_or("", severity_name)));
+    attributes.extend(event.details().into_iter().map(|(name, value)| namespaced(name, value)));
+
     let nanoseconds = format!("{}000000", message.at);
     json!({
         "timeUnixNano": nanoseconds,
         "observedTimeUnixNano": nanoseconds,
         "eventName": format!("galera_rca.alert.{kind}"),
         "severityNumber": severity_number(severity),
-        "severityText": severity,
-        "body": { "stringValue": summary(&fields) },
+        "severityText": severity_name(severity),
+        "body": { "stringValue": event.summary() },
         "attributes": attributes,
     })
 }
 
 /// Maps a severity to the first number of OpenTelemetry's range FATAL, ERROR, WARN or INFO.
-fn severity_number(severity: &str) -> u8 {
+fn severity_number(severity: Severity) -> u8 {
     match severity {
-        "critical" => 21,
-        "error" => 17,
-        "warning" => 13,
-        _ => 9,
+        Severity::Critical => 21,
+        Severity::Error => 17,
+        Severity::Warning => 13,
+        Severity::Info => 9,
     }
 }
 

@@ -249,7 +249,8 @@ fn build_row(
 fn insert_diagnoses(logs: &[&Log], document: &Document, entries: &mut [Vec<TimelineEntry>]) {
     for diagnosis in &document.diagnoses {
         let Some(evidence) = diagnosis.evidence.first() else { continue };
-        let Some((log, entries)) = logs.iter().zip(&mut *entries).find(|(log, _)| log.node_id() == evidence.node)
+        let Some((log, entries)) =
+            logs.iter().zip(&mut *entries).find(|(log, _)| evidence.node.is_only(&log.node_id()))
         else {
             continue;
         };

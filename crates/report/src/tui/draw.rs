@@ -190,7 +190,7 @@ impl Viewer<'_> {
     fn quoted_evidence_rows(&self, quote: &Evidence, area: Rect) -> Vec<StyledRow> {
         let position = format!(" {}:{}", summary::short_file_name(&self.document, &quote.input), quote.line);
         let mut rows = vec![title_bar(
-            StyledRow::new(quote.node.name(), BOLD).with_text(&position, DIM),
+            StyledRow::new(&quote.node.to_string(), BOLD).with_text(&position, DIM),
             "cited line only",
             area.width,
         )];

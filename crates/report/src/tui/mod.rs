@@ -172,7 +172,7 @@ impl<'a> Viewer<'a> {
         // Logs from the same export share an input name and may share line numbers, so try the evidence's own node
         // first.
         let (same_node, others): (Vec<_>, Vec<_>) =
-            (0..self.logs.len()).partition(|log| self.logs[*log].log.node_id() == evidence.node);
+            (0..self.logs.len()).partition(|log| evidence.node.is_only(&self.logs[*log].log.node_id()));
         match same_node
             .into_iter()
             .chain(others)
@@ -205,7 +205,7 @@ impl<'a> Viewer<'a> {
         let Some(second) = second else { return 0 };
         let is_same_second = |evidence: &&Evidence| {
             let at = evidence.time.map(|time| lines.log.clock.correct(time.instant()));
-            evidence.node == lines.log.node_id() && at.is_some_and(|at| (at - second).num_seconds() == 0)
+            evidence.node.is_only(&lines.log.node_id()) && at.is_some_and(|at| (at - second).num_seconds() == 0)
         };
         self.selected_topic()
             .citations()

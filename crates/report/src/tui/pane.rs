@@ -110,7 +110,8 @@ impl LogPane<'_> {
     fn evidence_for(&self, line: &DisplayLine) -> Option<&Evidence> {
         self.topic.citations().filter(|evidence| file_line_number(evidence.line) == line.number).find(|evidence| {
             let (text, quoted) = (line.text.trim(), evidence.text.trim_end_matches('…').trim());
-            let is_same = text.contains(quoted) || (quoted.contains(text) && evidence.node == self.lines.log.node_id());
+            let is_same =
+                text.contains(quoted) || (quoted.contains(text) && evidence.node.is_only(&self.lines.log.node_id()));
             is_same && evidence.input == self.lines.file_name(line.file)
         })
     }

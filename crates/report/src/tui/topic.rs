@@ -157,7 +157,12 @@ fn unexplained_topic(message: &UnexplainedSummary) -> ListTopic {
         title: format!("{}: {}", message.node, message.template),
         facts: format!("{} · ×{}", message.level, message.count),
         description: "No rule matches this message. Check the lines before it.".to_owned(),
-        evidence: vec![supporting_evidence(&message.node, (&message.input, message.line), message.time, &message.text)],
+        evidence: vec![supporting_evidence(
+            message.node.clone(),
+            (&message.input, message.line),
+            message.time,
+            &message.text,
+        )],
         ..ListTopic::default()
     }
 }
@@ -179,18 +184,24 @@ fn current_state_topic(document: &Document, title: String) -> ListTopic {
         command: node_to_check.map(|node| node.run.clone()).unwrap_or_default(),
         evidence: state_lines
             .map(|line| {
-                supporting_evidence(&line.node, (&line.place.input, line.place.line), line.place.time, &line.text)
+                let place = &line.place;
+                supporting_evidence(line.node.clone(), (&place.input, place.line), place.time, &line.text)
             })
             .collect(),
         ..ListTopic::default()
     }
 }
 
-fn supporting_evidence(node: &str, (input, line): (&str, u64), time: Option<ReportTimestamp>, text: &str) -> Evidence {
+fn supporting_evidence(
+    node: NodeId,
+    (input, line): (&str, u64),
+    time: Option<ReportTimestamp>,
+    text: &str,
+) -> Evidence {
     Evidence {
         input: input.to_owned(),
         line,
-        node: NodeId::new(node),
+        node: node.into(),
         time,
         text: text.to_owned(),
         role: EvidenceRole::Supports,

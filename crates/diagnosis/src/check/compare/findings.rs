@@ -177,7 +177,7 @@ fn to_evidence(citation: &Citation) -> Evidence {
     Evidence {
         input: sanitize(&citation.input),
         line: citation.line,
-        node: NodeId::new(&citation.node),
+        node: NodeId::new(&citation.node).into(),
         time: None,
         text: sanitize(&citation.text),
         role: EvidenceRole::Decisive,
@@ -358,6 +358,8 @@ impl Placeholders for ObservationGroup<'_> {
             _ => &self.blame.nodes[..],
         };
         let nodes = to_ids(nodes);
-        CommandTarget { description: NodeList::from_iter(&nodes).to_string(), nodes, ..CommandTarget::default() }
+        let list = NodeList::from_iter(&nodes);
+        let described_node = list.single().cloned();
+        CommandTarget { description: list.to_string(), described_node, nodes, ..CommandTarget::default() }
     }
 }

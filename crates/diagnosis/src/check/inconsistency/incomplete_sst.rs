@@ -439,7 +439,7 @@ impl FindingText for OmissionText<'_> {
     fn write(&self, observed: ObservedFault) -> Diagnosis {
         let mut diagnosis = self.base.write(observed);
         if let Some(sentence) = &self.passed_on {
-            diagnosis.cause = format!("{} {sentence}", diagnosis.cause);
+            diagnosis.append_to_cause(sentence);
         }
 
         for fix in &mut diagnosis.remedy {
@@ -473,7 +473,7 @@ fn to_evidence(message: LoggedMessage<'_>, model: &ClusterModel<'_>) -> Evidence
     Evidence {
         input: place.input,
         line: place.line,
-        node: log.node_id(),
+        node: log.node_id().into(),
         time: place.time,
         text: sanitize(message.text),
         role: EvidenceRole::Decisive,

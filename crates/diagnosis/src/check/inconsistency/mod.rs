@@ -172,7 +172,7 @@ fn absorb(root: &mut Finding<'_>, symptom: Finding<'_>) {
     root.observed.explains.extend_from_slice(explains);
     let count = *count;
     let written = symptom.text.write(symptom.observed);
-    let (rule, title, node) = (written.rule, written.title, written.node.to_string());
+    let (rule, title, node) = (written.rule, written.title, written.node);
     root.observed.explains.push(FoldedSymptom { rule, tags: written.tags, title, node, count, first: None });
 }
 

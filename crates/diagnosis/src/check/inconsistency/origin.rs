@@ -1,6 +1,7 @@
 //! Decides what the origin of an inconsistency changes in its finding: the nodes at fault, the confidence, the rank, and
 //! what the planner knows about the data. [`super::text`] writes the result.
 
+use galera_rca_document::data::DataAnswer;
 use galera_rca_document::{EvidenceRole, Source};
 use galera_rca_model::cluster::local_changes::{LocalChange, LocalChangeKind};
 use galera_rca_model::cluster::votes::Ballot;
@@ -16,6 +17,22 @@ use crate::check::setting_differences::Difference;
 use crate::check::{self, CheckFinding};
 use crate::finding::Finding;
 use crate::write::diagnosis::MAX_EVIDENCE_LINES;
+
+/// The data that is at risk although the positions of the nodes are equal.
+pub(super) struct DataRisk<'t> {
+    pub answer: DataAnswer,
+    pub nodes: Vec<&'t str>,
+    pub affected: AffectedData<'t>,
+}
+
+/// What differs on the nodes of a [`DataRisk`].
+pub(super) enum AffectedData<'t> {
+    /// The rows that this filter has kept from the other nodes.
+    LocalRows(&'t Difference),
+    Rows,
+    /// Definitions or accounts.
+    Catalog,
+}
 
 /// Returns `root` with the origin that `trace` has found. A setting or a proven difference replaces its text, and makes a
 /// finding even without a `root`.
@@ -120,6 +137,24 @@ impl Trace<'_> {
     /// Returns the filter among the causes that has kept rows on the nodes that have it.
     pub(super) fn filter_with_local_rows(&self) -> Option<&Difference> {
         self.causes.iter().find(|cause| cause.effect().is_some_and(SettingEffect::keeps_rows_local))
+    }
+
+    /// Returns what is at risk, if a filter has kept rows local, or if the nodes differ although all are members.
+    pub(super) fn data_risk(&self) -> Option<DataRisk<'_>> {
+        if let Some(filter) = self.filter_with_local_rows() {
+            let affected = AffectedData::LocalRows(filter);
+            return Some(DataRisk { answer: DataAnswer::AboutToBeLost, nodes: filter.wrong_nodes(), affected });
+        }
+        if !self.is_failure() || self.vote.is_some() {
+            return None;
+        }
+
+        let nodes: Vec<&str> = match &self.change {
+            Some(change) => change.affected_now.clone(),
+            None => self.failing.iter().map(String::as_str).collect(),
+        };
+        let affected = if self.may_have_wrong_rows() { AffectedData::Rows } else { AffectedData::Catalog };
+        Some(DataRisk { answer: DataAnswer::MayDiffer, nodes, affected })
     }
 
     /// Returns the settings that are known to cause the errors, for an input that does not show their values.

@@ -1,6 +1,6 @@
 //! Writes the origin of an inconsistency into its diagnosis: the cause, the events of the chain, and the corrections.
 
-use galera_rca_document::data::{DataAnswer, DataStatement};
+use galera_rca_document::data::DataStatement;
 use galera_rca_document::incident::{EventKind, KeyEvent};
 use galera_rca_document::recovery::InconsistencyOrigin;
 use galera_rca_document::timestamp::ReportTimestamp;
@@ -13,6 +13,7 @@ use galera_rca_rules::schema::{CommandClass, FollowUp, RemedyKind, Risk, RunOn, 
 use galera_rca_text::printable::sanitize;
 use galera_rca_text::prose::format_name_list;
 
+use super::origin::{AffectedData, DataRisk};
 use super::{Proof, Sources, Trace, to_ids};
 use crate::check::CheckFinding;
 use crate::check::compare::CatalogDifferences;
@@ -37,7 +38,9 @@ struct TracedText<'a> {
 impl FindingText for TracedText<'_> {
     fn write(&self, observed: ObservedFault) -> Diagnosis {
         let mut diagnosis = self.base.write(observed);
-        diagnosis.cause = [std::slice::from_ref(&diagnosis.cause), &self.sentences].concat().join(" ");
+        for sentence in &self.sentences {
+            diagnosis.append_to_cause(sentence);
+        }
         diagnosis.verify.splice(0..0, self.checks.iter().cloned());
         if self.is_setting_blamed {
             diagnosis.remedy.clear();
@@ -67,8 +70,9 @@ pub(super) fn add_origin<'a>(
         remedies.extend(warn_of_return(trace, &suspects));
     }
 
-    if let Some((nodes, rows)) = local_rows(trace) {
-        let step = format!("Keep the saved data of {}: no other node has the {rows}.", format_name_list(&nodes));
+    if let Some(filter) = trace.filter_with_local_rows() {
+        let names = format_name_list(&filter.wrong_nodes());
+        let step = format!("Keep the saved data of {names}: no other node has the {}.", describe_local_rows(filter));
         remedies.push(remedy(RemedyKind::Prevention, step));
     }
 
@@ -78,7 +82,7 @@ pub(super) fn add_origin<'a>(
         checks,
         remedies,
         is_setting_blamed: !trace.blamed().is_empty(),
-        origin: trace.has_origin().then(|| InconsistencyOrigin { events, data: data_statement(trace) }),
+        origin: trace.has_origin().then(|| InconsistencyOrigin { events, data: trace.data_risk().map(data_statement) }),
     })
 }
 
@@ -271,44 +275,37 @@ fn correction(difference: &Difference) -> RemedyStep {
     step
 }
 
-/// Returns the nodes on which a filter has kept rows, and a noun phrase for those rows.
-fn local_rows<'t>(trace: &'t Trace<'_>) -> Option<(Vec<&'t str>, String)> {
-    let filter = trace.filter_with_local_rows()?;
+/// Returns a noun phrase for the rows that a filter has kept on its nodes.
+fn describe_local_rows(filter: &Difference) -> String {
     let databases = match &filter.excluded_databases()[..] {
         [] => format!("a database that {} omits", filter.name),
         names => format_name_list(names),
     };
-    Some((filter.wrong_nodes(), format!("rows that its clients wrote to any table of {databases}")))
+    format!("rows that its clients wrote to any table of {databases}")
 }
 
-/// Returns what is at risk although the positions of the nodes are equal.
-fn data_statement(trace: &Trace<'_>) -> Option<DataStatement> {
-    let (answer, nodes, text) = if let Some((nodes, rows)) = local_rows(trace) {
-        let text = format!(
-            "Data is about to be lost: only {} has the {rows}. Save them before an SST.",
-            format_name_list(&nodes)
-        );
-        (DataAnswer::AboutToBeLost, nodes, text)
-    } else if trace.is_failure() && trace.vote.is_none() {
-        let failing = || trace.failing.iter().map(String::as_str).collect();
-        let nodes: Vec<&str> = trace.change.as_ref().map_or_else(failing, |change| change.affected_now.clone());
-        let names = format_name_list(&nodes);
-        let text = if trace.may_have_wrong_rows() {
+/// Writes a risk as a statement about the data.
+fn data_statement(risk: DataRisk<'_>) -> DataStatement {
+    let names = format_name_list(&risk.nodes);
+    let text = match risk.affected {
+        AffectedData::LocalRows(filter) => {
+            let rows = describe_local_rows(filter);
+            format!("Data is about to be lost: only {names} has the {rows}. Save them before an SST.")
+        }
+        AffectedData::Rows => {
             format!("Data may differ: the rows on {names} may be missing or wrong, even on a Synced node.")
-        } else {
+        }
+        AffectedData::Catalog => {
             format!("Data may differ: the definitions or accounts on {names} differ, even on a Synced node.")
-        };
-        (DataAnswer::MayDiffer, nodes, text)
-    } else {
-        return None;
+        }
     };
-    let nodes = to_ids(&nodes);
-    Some(DataStatement {
-        answer,
+
+    DataStatement {
+        answer: risk.answer,
         scope: Default::default(),
-        nodes,
+        nodes: to_ids(&risk.nodes),
         text: sanitize(&text),
         evidence: Vec::new(),
         is_current: true,
-    })
+    }
 }

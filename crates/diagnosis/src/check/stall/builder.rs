@@ -115,9 +115,9 @@ impl<'a> StallDiagnosisBuilder<'a> {
             if !is_victim && self.matched.nodes.iter().all(|node| NodeId::new(&node.name) != status.node) {
                 continue;
             }
-            let line = lines.iter().find(|line| line.node == status.node).or(lines.first());
+            let line = lines.iter().find(|line| line.node.is_only(&status.node)).or(lines.first());
             status.proof = line.map(|line| QuotedLine {
-                node: line.node.to_string(),
+                node: line.node.single().unwrap_or(&status.node).clone(),
                 place: LogPosition { input: line.input.clone(), line: line.line, time: None, at: None },
                 text: line.text.clone(),
             });
@@ -362,7 +362,7 @@ fn to_evidence(line: &StallCitation) -> Evidence {
     Evidence {
         input: escape(&line.position.input),
         line: line.position.line,
-        node: NodeId::new(&line.node),
+        node: NodeId::new(&line.node).into(),
         time: None,
         text: escape(&line.text),
         role: EvidenceRole::Decisive,

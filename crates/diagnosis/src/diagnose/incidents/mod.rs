@@ -351,7 +351,7 @@ pub(super) fn blocked_commits(
     for diagnosis in incident.diagnoses.iter().filter_map(|rank| diagnoses.get(rank - 1)) {
         let is_blocking = table.rule_by_id(&diagnosis.rule).is_some_and(|compiled| compiled.rule.blocks_commits);
         let Some((from, last)) = diagnosis.latest.filter(|_| is_blocking) else { continue };
-        let mut nodes = diagnosis.nodes().filter_map(|id| model.node(incident.cluster, id.name()));
+        let mut nodes = diagnosis.nodes().filter_map(|id| model.node_by_id(incident.cluster, id));
         let Some(node) = nodes.find(|node| node.interval_at(from).is_some_and(|known| known.state.is_available()))
         else {
             continue;

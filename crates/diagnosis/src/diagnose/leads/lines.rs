@@ -89,7 +89,7 @@ pub(super) fn of_unknown_errors(document: &Document) -> Vec<Lead> {
     errors.sort_by_key(|error| std::cmp::Reverse(error.time));
     let to_lead = |error: &UnexplainedSummary| {
         let source = (error.input.as_str(), error.line, &*without_password(&error.text));
-        new_lead(LeadKind::UnusualLine, NodeId::new(&error.node), "", Some(source))
+        new_lead(LeadKind::UnusualLine, error.node.clone(), "", Some(source))
     };
     errors.into_iter().take(MAX_LEADS).map(to_lead).collect()
 }

@@ -257,7 +257,7 @@ fn new_lead(kind: LeadKind, node: NodeId, statement: &str, source: Option<(&str,
     let source = source.map(|(input, line, text)| Evidence {
         input: sanitize(input),
         line,
-        node: node.clone(),
+        node: node.clone().into(),
         time: None,
         text: sanitize(text),
         role: EvidenceRole::Supports,

@@ -68,6 +68,8 @@ pub(crate) trait Placeholders {
 pub(crate) struct CommandTarget {
     /// The target as shown to the user: node names, or a role if the names are unknown.
     pub description: String,
+    /// The node that `description` names, if it names exactly one.
+    pub described_node: Option<NodeId>,
     /// The nodes, or an empty list if the logs do not identify them.
     pub nodes: Vec<NodeId>,
     /// The node for which the command is written.
@@ -227,9 +229,10 @@ fn build_check(definition: &schema::Verify, values: &dyn Placeholders) -> Diagno
 
     let on_node = |node: &TargetNode| {
         let source = node.command(&definition.run, values);
-        NodeCommand { on: node.id.to_string(), run: fill_pending(&source).text, source }
+        NodeCommand { on: node.id.to_string(), node: Some(node.id.clone()), run: fill_pending(&source).text, source }
     };
     let node_variants = target.others.iter().map(on_node).filter(|other| other.run != run.text).collect();
+    let runs_on_host = target.primary.platform.runs_on_container_host(&run.text);
 
     DiagnosisCheck {
         kind: if spec.source.template.is_sql { CommandKind::Sql } else { CommandKind::Shell },
@@ -246,6 +249,7 @@ fn build_check(definition: &schema::Verify, values: &dyn Placeholders) -> Diagno
         missing: run.missing,
         answer: None,
         spec: CheckSpec {
+            shown_on: if runs_on_host { None } else { target.described_node.clone() },
             reads: definition.reads,
             is_first_if_together: definition.first_if_together,
             condition,

@@ -77,7 +77,7 @@ impl CommandWriter<'_> {
             check.run = self.write(&check.spec.source, &check.spec, node);
             check.lookup_command = self.write_lookups(&check.spec, node);
             for variant in &mut check.node_variants {
-                variant.run = self.write(&variant.source, &check.spec, Some(&NodeId::new(&variant.on)));
+                variant.run = self.write(&variant.source, &check.spec, variant.node.as_ref());
             }
 
             if is_mariadb_on_host {
@@ -179,16 +179,16 @@ fn add_journal_fallback(check: &mut DiagnosisCheck) {
 /// command may work, and it creates nothing.
 fn in_copy_of_pod(command: &PendingCommand) -> Option<NodeCommand> {
     let run = fill_with(command.template.in_copy.as_ref()?, &command.values).text;
-    Some(NodeCommand { on: IN_COPY_OF_POD.to_owned(), run, source: PendingCommand::default() })
+    Some(NodeCommand { on: IN_COPY_OF_POD.to_owned(), node: None, run, source: PendingCommand::default() })
 }
 
 /// Takes the values that a check lacks from the option files of its nodes, if all of those have the same.
 fn add_configured_values(check: &mut DiagnosisCheck, configurations: &[NodeConfig]) {
-    // A check for any peer has no nodes, but it is shown with the name of the peer if there is only one.
-    let shown_on = NodeId::new(&check.on);
     let is_target = |config: &&NodeConfig| {
         let node = NodeId::new(&config.name);
-        node == shown_on || check.spec.nodes.contains(&node) || check.spec.target == RunOn::Every
+        check.spec.shown_on.as_ref() == Some(&node)
+            || check.spec.nodes.contains(&node)
+            || check.spec.target == RunOn::Every
     };
     let nodes = Vec::from_iter(configurations.iter().filter(is_target));
     let Some((first, others)) = nodes.split_first().filter(|_| nodes.len() >= check.spec.nodes.len()) else { return };

@@ -32,7 +32,7 @@ pub fn log_position(log: &Log, position: LinePosition) -> LogPosition {
 
 /// Converts a retained log line to its document form, with node and position.
 pub(super) fn quote_line(log: &Log, quote: &EvidenceLine) -> QuotedLine {
-    QuotedLine { node: node_name(log), place: log_position(log, quote.position), text: printable(&quote.text) }
+    QuotedLine { node: log.node_id(), place: log_position(log, quote.position), text: printable(&quote.text) }
 }
 
 pub(super) fn event_position(timed: &TimedEvent) -> LinePosition {

@@ -8,7 +8,7 @@ use galera_rca_model::ids::{LogId, logs_with_ids};
 use galera_rca_model::log::Log;
 use galera_rca_model::process::ServerProcess;
 
-use super::common::{log_position, node_name, quote_line};
+use super::common::{log_position, quote_line};
 use galera_rca_text::printable::sanitize;
 
 /// Number of most recent server processes reported per node.
@@ -42,7 +42,7 @@ fn node_history(model: &ClusterModel<'_>, id: LogId) -> NodeHistory {
     let runs = model.server_processes(id);
     let reported = &runs[runs.len().saturating_sub(MAX_PROCESSES_PER_NODE)..];
     NodeHistory {
-        node: node_name(log),
+        node: log.node_id(),
         lifetimes: reported.iter().map(|&(index, process)| summarize_process(model, id, index, process)).collect(),
         earlier: log.dropped_processes() + runs.len() - reported.len(),
         failed_starts: model.failed_starts(id),
@@ -72,7 +72,7 @@ fn state_periods(model: &ClusterModel<'_>, id: LogId) -> Vec<StatePeriod> {
     for interval in &intervals[intervals.len().saturating_sub(MAX_INTERVALS_PER_NODE)..] {
         let source = &model.logs()[interval.start.log];
         let place = log_position(source, interval.start.position);
-        let proof = QuotedLine { node: node_name(source), place, text: interval.reason.to_string() };
+        let proof = QuotedLine { node: source.node_id(), place, text: interval.reason.to_string() };
         periods.push(StatePeriod { state: interval.state, basis: interval.basis, proof });
     }
     periods

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use galera_rca_document::history::{Transfer, TransferFailure, TransferStep};
+use galera_rca_document::node_id::NodeId;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_log::parse::event::Event;
 use galera_rca_log::parse::exit::{self, code_from_errno_text};
@@ -33,7 +34,7 @@ pub(super) fn collect_transfers(model: &ClusterModel<'_>) -> Vec<Transfer> {
 /// Copies the reason for a transfer to its retries. A joiner that finds no donor repeats the request but logs only once
 /// why it needs state.
 fn propagate_reasons(transfers: &mut [Transfer]) {
-    let mut pending_reasons: BTreeMap<String, String> = BTreeMap::new();
+    let mut pending_reasons: BTreeMap<NodeId, String> = BTreeMap::new();
     for transfer in transfers {
         if transfer.why.is_none() {
             transfer.why = pending_reasons.get(&transfer.joiner).cloned();
@@ -59,8 +60,8 @@ fn build_transfer(model: &ClusterModel<'_>, transfer: &StateTransfer<'_>) -> Tra
     let outcome = facts.outcome(transfer);
     let ended = facts.ended.filter(|_| outcome != TransferOutcome::Unknown);
     Transfer {
-        joiner: sanitize(transfer.joiner),
-        donor: transfer.donor.map(sanitize),
+        joiner: NodeId::new(transfer.joiner),
+        donor: transfer.donor.map(NodeId::new),
         kind: facts.kind(),
         ask_for: logs_to_request(transfer, outcome, method.as_ref()),
         method,

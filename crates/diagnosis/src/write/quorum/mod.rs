@@ -67,14 +67,14 @@ impl<'a> QuorumAnswers<'a> {
 
         if diagnosis.in_service_since.is_none() {
             for sentence in self.describe_lost_tails(&tagged(&[Tag::SilentDeath])) {
-                append(diagnosis, &sentence);
+                diagnosis.append_to_cause(&sentence);
             }
         }
         if let Some(sentence) = self.describe_unlogged_deaths(diagnosis, lines) {
-            append(diagnosis, &sentence);
+            diagnosis.append_to_cause(&sentence);
         }
         if let Some(sentence) = self.describe_tied_vote(&tagged(&[Tag::ApplyError, Tag::VoteError])) {
-            append(diagnosis, &sentence);
+            diagnosis.append_to_cause(&sentence);
         }
 
         let non_primary = tagged(&[Tag::NonPrimary, Tag::QuorumLost]);
@@ -86,7 +86,7 @@ impl<'a> QuorumAnswers<'a> {
         let donor = self.describe_donor_wait(diagnosis, &tagged(&[Tag::NoDonor]));
         let arbitrators = self.describe_reached_arbitrators(&tagged(&[Tag::WaitsForPrimary]));
         for sentence in recovery.iter().chain(&donor).chain(&arbitrators) {
-            append(diagnosis, sentence);
+            diagnosis.append_to_cause(sentence);
         }
     }
 
@@ -230,17 +230,11 @@ pub(crate) fn with_loss_of<'a>(finding: Finding<'a>, model: &ClusterModel<'a>, n
 
 /// Appends the arithmetic of a loss to the cause, and advice on the layout to the remedies.
 fn append_loss(diagnosis: &mut Diagnosis, loss: &QuorumLoss<'_>) {
-    let reason = sentences::quorum_loss(loss);
-    append(diagnosis, &reason);
-    diagnosis.quorum_reason = Some(reason);
+    diagnosis.append_quorum_reason(sentences::quorum_loss(loss));
 
     for flaw in loss.layout_flaws() {
         diagnosis.remedy.push(RemedyStep::new(RemedyKind::Prevention, Risk::Low, sentences::prevention(&flaw)));
     }
-}
-
-fn append(diagnosis: &mut Diagnosis, sentence: &str) {
-    diagnosis.cause = format!("{} {sentence}", diagnosis.cause);
 }
 
 /// Returns whether a line is in the log of `span`, and at most [`CLOCK_SKEW`] outside it.

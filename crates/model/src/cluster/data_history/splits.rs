@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use chrono::NaiveDateTime;
 use galera_rca_log::parse::event::{Event, Gtid};
 use galera_rca_log::parse::vocabulary::ViewStatus;
+use galera_rca_text::node_id::NodeId;
 
 use super::{Fork, NodeData};
 use crate::cluster::ClusterModel;
@@ -53,7 +54,7 @@ pub struct Side {
 
 /// Returns the sides of a split brain, or an empty list if all nodes share one history. Nodes in `excluded` do not form
 /// a side.
-pub fn split_sides(candidates: &[StoppedNode<'_>], model: &ClusterModel<'_>, excluded: &[String]) -> Vec<Side> {
+pub fn split_sides(candidates: &[StoppedNode<'_>], model: &ClusterModel<'_>, excluded: &[NodeId]) -> Vec<Side> {
     let mut separations = BTreeMap::new();
     for candidate in candidates {
         for fork in candidate.data.iter().flat_map(|data| &data.forks) {
@@ -115,15 +116,17 @@ fn first_continuation_without<'a>(
     model: &ClusterModel<'a>,
     last_seen: Option<NaiveDateTime>,
 ) -> Option<(i64, &'a str)> {
+    let node = NodeId::new(name);
     let mut continuations = Vec::new();
     for &id in all.iter().flat_map(|other| other.logs) {
         let log = &model.logs()[id];
-        if log.name() == name {
+        if log.node_id() == node {
             continue;
         }
 
         for span in model.lineage(id).spans.iter().rev() {
-            if span.members.iter().any(|member| model.name_of_id(log, &member.uuid) == Some(name)) {
+            let mut members = span.members.iter().filter_map(|member| model.name_of_id(log, &member.uuid));
+            if members.any(|member| NodeId::new(member) == node) {
                 break;
             }
             if Some(span.from) >= last_seen
@@ -176,9 +179,9 @@ fn record_conflict<'a>(
 struct HistoryConflict {
     at: Option<NaiveDateTime>,
     /// The nodes of the other side, if the log identifies them.
-    peers: Option<BTreeSet<String>>,
+    peers: Option<BTreeSet<NodeId>>,
     /// The nodes of the logging node's side. Used only if `peers` is `None`.
-    own_side: BTreeSet<String>,
+    own_side: BTreeSet<NodeId>,
     own_seqno: Option<i64>,
     group_seqno: Option<i64>,
 }
@@ -192,14 +195,15 @@ impl HistoryConflict {
         &self,
         own_name: &str,
         last_sst: &BTreeMap<&'a str, Option<NaiveDateTime>>,
-        excluded: &[String],
+        excluded: &[NodeId],
     ) -> Vec<&'a str> {
-        let is_other = |name: &str| match &self.peers {
-            Some(peers) => peers.contains(name),
-            None => !self.own_side.contains(name),
+        let is_other = |node: &NodeId| match &self.peers {
+            Some(peers) => peers.contains(node),
+            None => !self.own_side.contains(node),
         };
-        let others: Vec<&str> = last_sst.keys().copied().filter(|name| *name != own_name && is_other(name)).collect();
-        let is_excluded = excluded.iter().any(|name| is_other(name));
+        let others: Vec<&str> =
+            last_sst.keys().copied().filter(|name| *name != own_name && is_other(&NodeId::new(name))).collect();
+        let is_excluded = excluded.iter().any(is_other);
         if others.is_empty() && !is_excluded {
             return vec![UNKNOWN_SIDE];
         }
@@ -217,7 +221,7 @@ fn history_conflicts(candidate: &StoppedNode<'_>, model: &ClusterModel<'_>) -> V
             match &timed.event {
                 Event::GcommView { status: ViewStatus::Primary, members, .. } => {
                     let names = members.iter().filter_map(|member| model.name_of_id(log, &member.uuid));
-                    view = names.map(str::to_owned).collect();
+                    view = names.map(NodeId::new).collect();
                 }
                 Event::HistoryReversed { own_seqno, group_seqno, .. } => conflicts.push(HistoryConflict {
                     at,

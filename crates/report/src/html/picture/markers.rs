@@ -93,13 +93,18 @@ struct Marker<'a> {
     event: Option<&'a KeyEvent>,
 }
 
-/// Draws the markers of the node `name` above its band, whose upper edge is at `top`.
-pub(super) fn draw_lane(document: &Document, name: &str, axis: TimeAxis, top: f64, labels: &mut LabelLayout) -> Markup {
+/// Draws the markers of `node` above its band, whose upper edge is at `top`.
+pub(super) fn draw_lane(
+    document: &Document,
+    node: &NodeId,
+    axis: TimeAxis,
+    top: f64,
+    labels: &mut LabelLayout,
+) -> Markup {
     let events = document.incidents.iter().flat_map(|incident| &incident.events);
-    let node = NodeId::new(name);
-    let mut markers = Vec::from_iter(events.filter(|event| event.nodes.contains(&node)).filter_map(event_marker));
+    let mut markers = Vec::from_iter(events.filter(|event| event.nodes.contains(node)).filter_map(event_marker));
     markers.sort_by_key(|marker| marker.class != "danger");
-    let transfers = document.history.transfers.iter().filter(|transfer| transfer.joiner == name);
+    let transfers = document.history.transfers.iter().filter(|transfer| transfer.joiner == *node);
     markers.extend(transfers.filter_map(transfer_marker));
 
     let mut columns: Vec<f64> = Vec::new();

@@ -80,7 +80,7 @@ fn draw_names(document: &Document, nodes: &[NodeHistory], cluster_top: f64, heig
             @for (lane, node) in nodes.iter().enumerate() {
                 text x="0" y=(px(band_top(lane) + 13.0)) {
                     title { (node.node) }
-                    (truncate_start(&node.node, max_columns))
+                    (truncate_start(node.node.name(), max_columns))
                 }
             }
             text x="0" y=(px(cluster_top + 13.0)) { "cluster" }
@@ -102,7 +102,7 @@ fn draw_node(
     html! {
         g.lane data-node=(node.node) {
             line.rail x1=(LEFT) x2=(RIGHT) y1=(middle) y2=(middle) {}
-            (bands::draw(&node.node, bands, axis, top, column_width, &mut labels))
+            (bands::draw(node.node.name(), bands, axis, top, column_width, &mut labels))
             (markers::draw_lane(document, &node.node, axis, top, &mut labels))
         }
     }

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 
 use chrono::DateTime;
 use galera_rca_document::history::{ClusterHistory, LogPosition};
+use galera_rca_document::node_id::NodeId;
 use galera_rca_document::timestamp::ReportTimestamp;
 
 /// Converts a timestamp to milliseconds since the Unix epoch.
@@ -38,14 +39,14 @@ pub(crate) fn format_duration(milliseconds: i64) -> String {
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct ClockOffsets {
     /// For each node, sorted pairs of a logged time and the offset from then on, both in milliseconds.
-    nodes: BTreeMap<String, Vec<(i64, i64)>>,
+    nodes: BTreeMap<NodeId, Vec<(i64, i64)>>,
 }
 
 impl ClockOffsets {
     /// Derives the offsets from the log positions in the history, which carry both the logged time and the cluster
     /// time.
     pub(crate) fn from_history(history: &ClusterHistory) -> Self {
-        let mut nodes: BTreeMap<String, Vec<(i64, i64)>> = BTreeMap::new();
+        let mut nodes: BTreeMap<NodeId, Vec<(i64, i64)>> = BTreeMap::new();
         for node in &history.nodes {
             let offsets = nodes.entry(node.node.clone()).or_default();
             for run in &node.lifetimes {
@@ -59,7 +60,7 @@ impl ClockOffsets {
     }
 
     /// Returns the last known offset of a node's log in milliseconds.
-    pub(crate) fn last_offset(&self, node: &str) -> Option<i64> {
+    pub(crate) fn last_offset(&self, node: &NodeId) -> Option<i64> {
         self.nodes.get(node)?.last().map(|(_, offset)| *offset)
     }
 }
