@@ -197,7 +197,8 @@ impl<'a> Operator<'a> {
         }
     }
 
-    /// Returns the plan for the server's journal on `host`, without any other evidence.
+    /// Returns the plan for the server's journal on `host`, without any other evidence, as far as it is meant for a
+    /// person who cannot collect more.
     fn plan_from_journal(&self, host: &str) -> Result<Option<Plan>, String> {
         let copy = self.directory.join(format!("{}.log", self.scenario.name));
         let script = r#"server_log $1 | tee "$2" >$desk/$1.log; echo "${log_options:-}""#;
@@ -206,7 +207,13 @@ impl<'a> Operator<'a> {
         let runbook = format!("galera-rca runbook {host}.log {options} --format json 2>/dev/null");
         let json = self.lab.run_as_admin("desk", &runbook)?;
         let plans: Vec<Plan> = serde_json::from_str(&json).map_err(|error| format!("{error}: {json}"))?;
-        Ok(plans.into_iter().next())
+        let Some(mut plan) = plans.into_iter().next() else { return Ok(None) };
+
+        // Following the advice to collect first would leave the checks of the layout in the other steps untested.
+        if matches!(&plan.steps[..], [first, _, ..] if first.action == Action::Collect) {
+            plan.steps.remove(0);
+        }
+        Ok(Some(plan))
     }
 
     /// Runs the printed commands that read a save, with the scenario's script in place of the interactive client.
