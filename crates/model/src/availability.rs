@@ -39,6 +39,9 @@ pub struct Availability {
     pub has_dialed_peers: bool,
     /// The process has been in a view without quorum.
     pub has_non_primary_view: bool,
+    /// The state exchange of the latest view has found no member with a complete state. The members then have no primary
+    /// component, although the group communication layer calls their view `PRIM`.
+    pub has_failed_state_exchange: bool,
     /// The line that shows that the process received a full SST, as opposed to an IST.
     pub sst_received: Option<LinePosition>,
     /// The line at which Percona's SST script began to post-process the received data, if the state has not changed
@@ -92,6 +95,11 @@ impl Availability {
         self.has_dialed_peers |= matches!(event, Event::Connecting { .. });
         self.has_non_primary_view |=
             matches!(event, Event::NonPrimary | Event::GcommView { status: ViewStatus::NonPrimary, .. });
+        match event {
+            Event::GcommView { .. } => self.has_failed_state_exchange = false,
+            Event::Quorum { component, .. } => self.has_failed_state_exchange = *component != ComponentStatus::Primary,
+            _ => {}
+        }
 
         let first_event = *self.first_event.get_or_insert(position);
         // A rotated log can begin during a start, whose first view would look like a loss of quorum.

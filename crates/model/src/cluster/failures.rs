@@ -31,6 +31,7 @@ impl<'a> ClusterModel<'a> {
             // Nothing shows that a start which is missing from the log makes progress.
             OperationalState::Joining if is_unlogged && node.live.status().is_none() => true,
             OperationalState::Joining if self.awaits_primary(node) && self.are_peers_stopped(node) => true,
+            OperationalState::Joining if self.has_met_all_without_primary(node) => true,
             OperationalState::Joining => {
                 self.current_donor_wait(node)
                     .is_some_and(|wait| wait >= MAX_RETRY_TIME || self.is_donor_wait_endless(node))

@@ -156,11 +156,12 @@ impl<'a> ClusterModel<'a> {
     /// Returns whether a starting node is connected to all hosts of its `wsrep_cluster_address`, and none of them is in a
     /// primary component. Waiting cannot create one.
     pub fn has_met_all_without_primary(&self, node: &NodeHistory<'_>) -> bool {
-        let view = self.log_of(node).and_then(|log| log.membership.views().next_back());
+        let Some(log) = self.log_of(node).filter(|_| self.awaits_primary(node)) else { return false };
+        let Some((_, view)) = log.membership.views().next_back() else { return false };
+
+        let has_failed_exchange = log.last_process().is_some_and(|last| last.availability.has_failed_state_exchange);
         let listed = self.count_listed_hosts(node.cluster);
-        self.awaits_primary(node)
-            && listed > 1
-            && view.is_some_and(|(_, view)| !view.is_primary && view.members.len() >= listed)
+        (!view.is_primary || has_failed_exchange) && listed > 1 && view.members.len() >= listed
     }
 
     /// Returns whether a joiner has been refused a donor more than once, and still waits for one.
