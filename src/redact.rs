@@ -116,7 +116,7 @@ pub(crate) fn run(options: &RedactArgs) -> Result<u8> {
         create_directory(directory)?;
         warn_if_map_is_shared(map, directory);
     }
-    LockedMap::continue_with(options.redact_map.as_deref(), &mut redactor)?.save(&redactor.mapping())?;
+    LockedMap::continue_with(options.redact_map.as_deref(), &mut redactor)?.save_from(&redactor)?;
     if let Some(directory) = &options.output {
         write_logs_to_directory(directory, logs, &redactor)?;
         for (name, file) in collection::assign_output_paths(collected, Some(&redactor)) {

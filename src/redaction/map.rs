@@ -48,6 +48,12 @@ impl LockedMap {
         Ok(map)
     }
 
+    /// Saves the pseudonyms of `redactor`, as [`Self::save`] does.
+    pub(crate) fn save_from(self, redactor: &Redactor) -> Result<()> {
+        // The list is a copy of every name, so it is made only for a file.
+        if self.path.is_some() { self.save(&redactor.mapping()) } else { Ok(()) }
+    }
+
     /// Replaces the map with `pairs`, which must include the earlier ones. Only the owner can read the file. Call this
     /// before any output is released, so that every reply can be translated.
     ///

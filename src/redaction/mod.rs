@@ -89,7 +89,7 @@ pub(crate) struct Redaction {
 impl Redaction {
     /// Saves the map. The redactor must learn nothing more.
     pub(crate) fn save_map(self) -> Result<Redactor> {
-        self.map.save(&self.redactor.mapping())?;
+        self.map.save_from(&self.redactor)?;
         Ok(self.redactor)
     }
 

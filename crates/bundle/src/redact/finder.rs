@@ -79,9 +79,14 @@ struct Automata {
 
 impl Automata {
     /// Builds the searchers for these lower-case names. Returns `None` if they would be too large.
-    fn new(literals: &[(&str, KnownName)]) -> Option<Self> {
-        if literals.iter().map(|(literal, _)| literal.len()).sum::<usize>() > MAX_AUTOMATON_BYTES {
-            return None;
+    fn new<'a>(names: impl Iterator<Item = (&'a str, KnownName)>) -> Option<Self> {
+        let (mut literals, mut bytes) = (Vec::new(), 0);
+        for (literal, name) in names {
+            bytes += literal.len();
+            if bytes > MAX_AUTOMATON_BYTES {
+                return None;
+            }
+            literals.push((literal, name));
         }
 
         let mut shape = Shape::default();
@@ -126,22 +131,26 @@ impl SecretFinder {
     /// Builds a searcher for the current contents of `map`.
     pub(crate) fn new(map: &PseudonymMap) -> Self {
         static NEXT_ID: AtomicU64 = AtomicU64::new(0);
-        let (mut names, mut addresses, mut literals) = (Dictionary::default(), HashMap::default(), Vec::new());
-        for (value, index) in map.values() {
-            let name = KnownName { index, kind: map.kind(index), is_common_word: is_common_word(value) };
+        let known_names = || {
+            let describe =
+                |value, index| KnownName { index, kind: map.kind(index), is_common_word: is_common_word(value) };
+            map.values().map(move |(value, index)| (value, describe(value, index)))
+        };
+        let is_address = |value: &str| dotted_quad_end(value.as_bytes(), 0) == Some(value.len());
+
+        let (mut names, mut addresses) = (Dictionary::default(), HashMap::default());
+        for (value, name) in known_names() {
             names.insert(value.as_bytes(), name);
-            if dotted_quad_end(value.as_bytes(), 0) == Some(value.len()) {
-                addresses.insert(value.as_bytes().into(), index);
-            } else {
-                literals.push((value, name));
+            if is_address(value) {
+                addresses.insert(value.as_bytes().into(), name.index);
             }
         }
 
         Self {
             id: NEXT_ID.fetch_add(1, Ordering::Relaxed),
             names,
-            max_name_bytes: literals.iter().map(|(literal, _)| literal.len()).max().unwrap_or(0),
-            automata: Automata::new(&literals),
+            max_name_bytes: map.values().map(|(value, _)| value.len()).max().unwrap_or(0),
+            automata: Automata::new(known_names().filter(|(value, _)| !is_address(value))),
             addresses,
             other_spellings: map.other_spellings().map(|(value, index)| (value.as_bytes().into(), index)).collect(),
             pseudonyms: map.pseudonyms(),
