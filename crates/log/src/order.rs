@@ -199,18 +199,24 @@ impl TimeStepStats {
     /// times clearly increase.
     fn count(&mut self, block: &Block, stop_if_oldest_first: bool) -> bool {
         let is_continuation = |line: &[u8]| !line.is_empty() && parse_line_prefix(line).is_none();
-        let mut lines = block.text.split(|byte| *byte == b'\n').enumerate().peekable();
+        let text = block.text.strip_suffix(b"\n").unwrap_or(&block.text);
+        let mut lines = text.split(|byte| *byte == b'\n').enumerate().peekable();
         let mut previous = None;
         while let Some((index, line)) = lines.next() {
             let above = previous.replace(line);
             let prefix =
                 parse_line_prefix(line).filter(|prefix| matches!(prefix.producer, Producer::Server | Producer::Garbd));
             let Some(timestamp) = prefix.and_then(|prefix| prefix.timestamp) else { continue };
+
+            let below = lines.peek().map(|(_, below)| *below);
             let is_entry_end = block.origins.get(index + 1).is_none_or(|next| !next.raw_range.is_empty());
-            if is_entry_end && matches!(line.last(), Some(b'{' | b':' | b'=')) {
-                self.continuation_balance += isize::from(lines.peek().is_some_and(|(_, below)| is_continuation(below)));
+            // InnoDB's deadlock dumps have empty lines within records, so one may hide the continuation line on its side.
+            let is_beside_empty_line = above.is_some_and(<[u8]>::is_empty) || below.is_some_and(<[u8]>::is_empty);
+            if is_entry_end && !is_beside_empty_line && matches!(line.last(), Some(b'{' | b':' | b'=')) {
+                self.continuation_balance += isize::from(below.is_some_and(is_continuation));
                 self.continuation_balance -= isize::from(above.is_some_and(is_continuation));
             }
+
             let now = (
                 timestamp.utc_or_local(),
                 block.origins.get(index).and_then(|origin| Some(origin.envelope_time?.utc_or_local())),

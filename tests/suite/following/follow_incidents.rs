@@ -273,16 +273,17 @@ fn record(message: &str) -> String {
 }
 
 fn deadlock_dump() -> String {
-    [
-        record("9 [Note] InnoDB: Transactions deadlock detected, dumping detailed information."),
-        record("9 [Note] InnoDB: \n*** (1) TRANSACTION:\n\nTRANSACTION 205608508, ACTIVE 0 sec starting index read"),
-        "mysql tables in use 1, locked 1\nMariaDB thread id 9, OS thread handle 21, query id 85 10.1.0.8 app Updating\n"
-            .to_owned(),
-        record("9 [Note] InnoDB: *** WAITING FOR THIS LOCK TO BE GRANTED:\n"),
-        format!("{RECORD_LOCK} 0: len 4; hex 809d08b6; asc     ;;\n\n"),
-        record("9 [Note] InnoDB: *** WE ROLL BACK TRANSACTION (1)\n"),
-    ]
-    .concat()
+    let mut dump = record("9 [Note] InnoDB: Transactions deadlock detected, dumping detailed information.");
+    for number in [1, 2] {
+        dump += &record(&format!("9 [Note] InnoDB: \n*** ({number}) TRANSACTION:\n"));
+        dump += "TRANSACTION 205608508, ACTIVE 0 sec starting index read\nmysql tables in use 1, locked 1\n";
+        dump += "MariaDB thread id 9, OS thread handle 21, query id 85 10.1.0.8 app Updating\n";
+        for heading in ["WAITING FOR THIS LOCK TO BE GRANTED", "CONFLICTING WITH"] {
+            dump += &record(&format!("9 [Note] InnoDB: *** {heading}:\n"));
+            dump += &format!("{RECORD_LOCK} 0: len 4; hex 809d08b6; asc     ;;\n\n");
+        }
+    }
+    dump + &record("9 [Note] InnoDB: *** WE ROLL BACK TRANSACTION (1)\n")
 }
 
 /// Returns the sorted ids of the rules of the repeatable messages in `lines`.

@@ -235,6 +235,16 @@ fn formats_are_detected_from_a_few_lines() {
 }
 
 #[test]
+fn empty_lines_of_a_deadlock_dump_do_not_suggest_a_reversed_log() {
+    let transaction = "2026-11-02 10:15:30 9 [Note] InnoDB: \n*** (1) TRANSACTION:\n\nUPDATE orders SET paid = 1\n\
+                       2026-11-02 10:15:30 9 [Note] InnoDB: *** WAITING FOR THIS LOCK TO BE GRANTED:\n\n\
+                       RECORD LOCKS space id 58 page no 306\n\n";
+    let dump = transaction.repeat(2);
+
+    assert_eq!(String::from_utf8_lossy(&decode_to_text(dump.as_bytes())), dump);
+}
+
+#[test]
 fn changing_labels_do_not_split_one_server() {
     let mut entries = sample_entries(KILLED_SAMPLE);
     entries.retain(|entry| entry.host == "node3");
