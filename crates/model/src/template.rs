@@ -7,7 +7,7 @@ const MAX_TEMPLATE_CHARS: usize = 240;
 /// `Member # (#) left`.
 pub fn template(message: &[u8]) -> String {
     let text = String::from_utf8_lossy(&message[..message.len().min(MAX_TEMPLATE_CHARS * 4)]);
-    let mut out = String::new();
+    let mut out = String::with_capacity(text.len());
     for (index, part) in text.split('\'').enumerate() {
         if index % 2 == 1 {
             out.push_str("'…'");
@@ -18,13 +18,14 @@ pub fn template(message: &[u8]) -> String {
             break;
         }
     }
-    out.chars().take(MAX_TEMPLATE_CHARS).collect()
+
+    if out.len() <= MAX_TEMPLATE_CHARS { out } else { out.chars().take(MAX_TEMPLATE_CHARS).collect() }
 }
 
 /// Appends `text` to `out`, replacing each word that contains a digit with `#`.
 fn mask_numbers(text: &str, out: &mut String) {
-    for word in text.split_inclusive(|c: char| c.is_whitespace() || "()[]{},;=\"".contains(c)) {
-        let end = word.trim_end_matches(|c: char| c.is_whitespace() || "()[]{},;=\"".contains(c)).len();
+    for word in text.split_inclusive(is_delimiter) {
+        let end = word.trim_end_matches(is_delimiter).len();
         let (token, delimiter) = word.split_at(end);
         if token.bytes().any(|byte| byte.is_ascii_digit()) {
             if !(out.ends_with("# ") && delimiter.is_empty()) {
@@ -35,6 +36,10 @@ fn mask_numbers(text: &str, out: &mut String) {
         }
         out.push_str(delimiter);
     }
+}
+
+fn is_delimiter(character: char) -> bool {
+    character.is_whitespace() || matches!(character, '(' | ')' | '[' | ']' | '{' | '}' | ',' | ';' | '=' | '"')
 }
 
 #[cfg(test)]

@@ -65,11 +65,15 @@ impl UnexplainedMessages {
 
 /// Merges all groups other than the [`KEPT_TEMPLATES`] latest ones into one.
 fn merge_oldest(groups: &mut BTreeMap<String, UnexplainedGroup>) {
-    let mut by_age = Vec::from_iter(std::mem::take(groups));
-    by_age.sort_by_key(|(_, group)| group.last_number);
-    groups.extend(by_age.split_off(by_age.len().saturating_sub(KEPT_TEMPLATES)));
+    let mut numbers = Vec::from_iter(groups.values().map(|group| group.last_number));
+    numbers.sort_unstable();
+    let Some(&first_kept) = numbers.iter().nth_back(KEPT_TEMPLATES - 1) else { return };
 
-    let merged = by_age.into_iter().map(|(_, group)| group).reduce(|older, newer| UnexplainedGroup {
+    let removed = groups.extract_if(.., |_, group| group.last_number < first_kept);
+    let mut oldest = Vec::from_iter(removed.map(|(_, group)| group));
+    oldest.sort_unstable_by_key(|group| group.last_number);
+
+    let merged = oldest.into_iter().reduce(|older, newer| UnexplainedGroup {
         count: older.count + newer.count,
         last_time: newer.last_time,
         last_number: newer.last_number,
