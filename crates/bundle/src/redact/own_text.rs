@@ -21,11 +21,16 @@ const PHRASES: &str = concat!("\n", include_str!(concat!(env!("OUT_DIR"), "/phra
 static OWN_TEXT: LazyLock<String> = LazyLock::new(|| {
     let mut text: String = advice_sources().chain([PHRASES]).collect();
     text.extend(serde_json::to_string(compare_rules()));
-    for loaded in galera_rca_builtin::rules(&[]).unwrap_or_default() {
-        let rule = loaded.rule;
+
+    // The rules are decoded one at a time, because all of them together need about 10 MB.
+    let rules = galera_rca_builtin::rule_table(&[]).map(|table| table.rules).unwrap_or_default();
+    for compiled in rules.into_values() {
+        let rule = compiled.rule;
         text.extend(serde_json::to_string(&(rule.title, rule.diagnosis, rule.alternatives, rule.verify, rule.remedy)));
     }
-    text.replace("\\\"", "\"").to_ascii_lowercase()
+
+    text.make_ascii_lowercase();
+    text.replace("\\\"", "\"")
 });
 
 /// Returns whether the bytes `range` of `text`, which this program wrote, are its own and not from an input.
