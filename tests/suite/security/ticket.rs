@@ -271,12 +271,17 @@ impl Recording {
     }
 }
 
+/// The archives that hold the collections of many unrelated clusters with the same node names, and so are not one incident.
+const ARCHIVES_OF_MANY_CLUSTERS: [&str; 2] = ["tests/conditions/facts.tar.xz", "tests/sweep/episodes.tar.xz"];
+
 /// Adds the directories with an `incident.toml`, and the archives outside them.
 fn find_recordings(directory: &Path, recordings: &mut Vec<Recording>) {
     for entry in fs::read_dir(directory).expect("a directory").flatten() {
         let (path, name) = (entry.path(), entry.file_name().display().to_string());
         if path.join("incident.toml").exists() {
             recordings.push(Recording::from_directory(name, path));
+        } else if ARCHIVES_OF_MANY_CLUSTERS.iter().any(|archive| path.ends_with(archive)) {
+            continue;
         } else if let Some((stem, _)) = name.split_once(".tar.") {
             recordings.push(Recording {
                 name: stem.to_owned(),
