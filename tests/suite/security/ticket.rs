@@ -278,10 +278,12 @@ const ARCHIVES_OF_MANY_CLUSTERS: [&str; 2] = ["tests/conditions/facts.tar.xz", "
 fn find_recordings(directory: &Path, recordings: &mut Vec<Recording>) {
     for entry in fs::read_dir(directory).expect("a directory").flatten() {
         let (path, name) = (entry.path(), entry.file_name().display().to_string());
+        if ARCHIVES_OF_MANY_CLUSTERS.iter().any(|archive| path.ends_with(archive)) {
+            continue;
+        }
+
         if path.join("incident.toml").exists() {
             recordings.push(Recording::from_directory(name, path));
-        } else if ARCHIVES_OF_MANY_CLUSTERS.iter().any(|archive| path.ends_with(archive)) {
-            continue;
         } else if let Some((stem, _)) = name.split_once(".tar.") {
             recordings.push(Recording {
                 name: stem.to_owned(),
