@@ -1,6 +1,6 @@
 //! Writes the model's answer on whether clients can write, and what the next failure would cost.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use chrono::NaiveDateTime;
 
@@ -189,7 +189,7 @@ fn describe_serving_nodes(model: &ClusterModel<'_>, document: &Document, nodes: 
         let sides = sides.join("; ");
         return format!("Clients {can} write on separate sides ({sides}), which do not replicate to each other.");
     }
-    if has_split(document) && serving.len() > 1 {
+    if has_split(document) && have_different_histories(model, &serving) {
         return format!("Clients {can} write on {}, which are not all in the same cluster.", join_as_prose(&serving));
     }
 
@@ -221,6 +221,19 @@ fn describe_sides(model: &ClusterModel<'_>, serving: &[&NodeStatus]) -> Vec<Stri
 
     sides.retain(|side| !side.is_empty());
     sides
+}
+
+/// Returns whether the `serving` nodes are known to have different state UUIDs.
+///
+/// A diagnosed split does not answer this, because the nodes of its second side may have failed since.
+fn have_different_histories(model: &ClusterModel<'_>, serving: &[&NodeStatus]) -> bool {
+    let mut uuids = BTreeSet::new();
+    for node in model.nodes() {
+        if serving.iter().any(|status| status.node == node.id()) {
+            uuids.extend(model.state_uuid_of(node));
+        }
+    }
+    uuids.len() > 1
 }
 
 /// Returns whether the cluster has several members, and all data nodes but one are known to have left it.

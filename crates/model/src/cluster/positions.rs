@@ -121,6 +121,25 @@ impl ClusterModel<'_> {
         (position, last_primary_view)
     }
 
+    /// Returns the state UUID of the cluster that a node was last in, from its status snapshot or else from its own log.
+    pub fn state_uuid_of(&self, node: &NodeHistory<'_>) -> Option<String> {
+        if let Some(uuid) = node.live.status().and_then(|status| status.state_uuid.clone()) {
+            return Some(uuid);
+        }
+
+        for timed in self.log_of(node)?.event_log.events.iter().rev() {
+            let uuid = match &timed.event {
+                Event::Quorum { group_uuid, .. } => group_uuid,
+                Event::ServerConnected { position, .. } => &position.uuid,
+                _ => continue,
+            };
+            if !is_nil_uuid(uuid) {
+                return Some(uuid.to_string());
+            }
+        }
+        None
+    }
+
     /// Returns the position in the `grastate.dat` that `collect` has read together with the log of a node.
     pub(super) fn collected_position(&self, node: &NodeHistory<'_>) -> Option<&Gtid> {
         node.live.collection?;
