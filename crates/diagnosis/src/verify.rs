@@ -140,10 +140,15 @@ pub(crate) fn target_nodes(spec: &CheckSpec, observed_by: &[NodeId], members: &B
 
 /// Says that a check belongs on the `targets`, none of which can be reached.
 pub(crate) fn describe_remote(spec: &CheckSpec, targets: &[NodeId]) -> String {
-    let place = match targets {
-        [] => run_on_label(spec.target).to_owned(),
-        _ => NodeList::from_iter(targets).to_string(),
-    };
+    if targets.is_empty() {
+        // Neither --ssh nor --on can select a node that has no name.
+        return format!(
+            "the logs do not identify the node to check ({}); run the check there",
+            run_on_label(spec.target)
+        );
+    }
+
+    let place = NodeList::from_iter(targets);
     match spec.condition {
         Some(_) => format!("this host is not {place}; pass --ssh for each node, or --on NAME if it is"),
         None => format!("this host is not {place}; run the check there, or pass --on NAME if it is"),
@@ -178,6 +183,13 @@ mod tests {
     fn pipeline_of(run: &str) -> Result<Vec<Vec<String>>, SkipReason> {
         let spec = CheckSpec { run: run.to_owned(), ..Default::default() };
         read_only_pipeline(&DiagnosisCheck { spec, safe: true, ..DiagnosisCheck::default() })
+    }
+
+    #[test]
+    fn no_option_is_suggested_for_an_unidentified_node() {
+        let spec = CheckSpec { target: RunOn::Donor, ..Default::default() };
+        assert!(describe_remote(&spec, &[NodeId::new("db1")]).contains("--on NAME"));
+        assert!(!describe_remote(&spec, &[]).contains("--"));
     }
 
     #[test]
