@@ -350,7 +350,11 @@ pub struct NodeInfo {
     /// How the last process ended: `running`, `shutdown`, `abort`, `crash`, `killed`, `silent` (its log ends while
     /// those of its peers continue), `recovery` or `unknown`.
     pub last_ending: ProcessEnding,
+    /// The host, pod or container that the journal, syslog or a log store names.
     pub host: Option<String>,
+    /// True if `host` is a machine whose name is not that of the node, apart from its domain.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub differs_from_host: bool,
     /// The node's most recent UUIDs in the group, oldest first. Each start generates a new one.
     #[serde(default)]
     pub uuids: Vec<String>,

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use chrono::{NaiveDateTime, TimeDelta};
+use galera_rca_log::format::LogFormat;
 use galera_rca_log::index::BlockIndex;
 use galera_rca_log::parse::event::{Event, GaleraId};
 use galera_rca_log::parse::line_prefix::{Producer, parse_line_prefix};
@@ -19,6 +20,7 @@ use super::facts::{LogFact, LogFacts};
 use super::hash::HashMap;
 use super::history_line::HistoryLine;
 use super::identity::LogIdentities;
+use super::identity::id::{is_specific_host, short_host};
 use super::membership::Membership;
 use super::process::{EvidenceLine, LinePosition, ServerProcess};
 use super::quorum_log::QuorumLog;
@@ -199,6 +201,17 @@ impl Log {
         let is_given = self.label.is_some() || self.assigned_name.is_some() || self.identity.own_name().is_some();
         let is_numbered = self.stem.contains(|letter: char| letter.is_ascii_digit());
         self.name() != UNNAMED_NODE && (is_given || self.is_collected || is_numbered)
+    }
+
+    /// Returns whether the journal or syslog gives the machine another name than the display name, apart from a domain.
+    ///
+    /// `wsrep_node_name` can be any text. After an option file was copied, it is even the name of another host.
+    pub fn differs_from_host(&self) -> bool {
+        let Some(file) = self.files.iter().find(|file| file.host.is_some()) else { return false };
+        let is_machine = file.container.is_none() && !file.is_from_pod && file.format != LogFormat::Prefixed.name();
+        let host = short_host(file.host.as_deref().unwrap_or_default());
+
+        is_machine && is_specific_host(host) && !host.eq_ignore_ascii_case(short_host(self.name()))
     }
 
     /// Returns `false` for the log of an asynchronous source or replica that runs without Galera next to the cluster.

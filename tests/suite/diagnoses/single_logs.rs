@@ -13,9 +13,10 @@ use galera_rca_plan::Action;
 
 use crate::support::analysis::document_in;
 use crate::support::incidents::{
-    DiagnosingCommand, Incident, are_all_incidents_selected, check_each, describe_failures, incidents_to_vary,
-    unpacked_evidence,
+    DiagnosingCommand, Incident, are_all_incidents_selected, check_each, describe_failures, incident,
+    incidents_to_vary, unpack, unpacked_evidence,
 };
+use crate::support::repo_root;
 use crate::support::screen_properties::render;
 use crate::support::truth::is_first_diagnosis_right;
 
@@ -84,6 +85,24 @@ fn one_log_gets_a_true_answer_or_the_way_to_one() {
         assert!(100 * answered >= MIN_PERCENT_ANSWERED * failures.len(), "{summary}");
         assert!(100 * needless <= MAX_PERCENT_NEEDLESS * proven.len(), "{summary}");
     }
+}
+
+/// The last lines of db3 show only the name that it has from the option file of db2, which is healthy.
+#[test]
+fn screen_names_the_host_of_a_server_with_another_name() {
+    let sandbox = unpack(&repo_root().join(incident("address-of-another-node")));
+    let journal = fs::read_to_string(sandbox.path("case/db3.node/journal.log")).expect("the journal of db3");
+    let lines = Vec::from_iter(journal.lines());
+    sandbox.write("alone/whole.log", &journal);
+    sandbox.write("alone/end.log", lines[lines.len() - 50..].join("\n"));
+
+    let whole = document_in(&sandbox.path("alone"), &["whole.log".to_owned()]);
+    assert!(!whole.cluster.nodes[0].differs_from_host);
+
+    let end = document_in(&sandbox.path("alone"), &["end.log".to_owned()]);
+    assert!(end.cluster.nodes[0].differs_from_host);
+    let screen = render(&end, 80, false);
+    assert!(screen.contains("db3"), "{screen}");
 }
 
 /// Analyzes the log of each node of an incident alone.

@@ -101,6 +101,7 @@ fn summarize_node(model: &ClusterModel<'_>, id: LogId, backup: Option<&str>) -> 
         starts: log.dropped_starts + log.processes.iter().filter(|process| process.start_seen).count(),
         last_ending: model.process_end(id, log.processes.len().saturating_sub(1)).0,
         host: log.files.iter().find_map(|file| file.host.as_deref().map(sanitize)),
+        differs_from_host: log.differs_from_host(),
         uuids: recent_uuids(log),
     }
 }

@@ -247,6 +247,7 @@ impl<'a> FirstScreen<'a> {
         let outage = summary::describe_outage(document).filter(|_| !summary::is_cluster_shut_down(document));
         self.add_service(outage.as_deref());
         self.add_node_groups();
+        self.add_hosts_of_faulty_nodes();
 
         // During a failure, an outage that is over changes nothing about the repair.
         let priority = if document.is_open_failure() { Explanation } else { Fact };
@@ -290,6 +291,21 @@ impl<'a> FirstScreen<'a> {
             let note = format!("These are the states at the end of incident {}.", incident.number);
             self.layout.add_text("STATUS", Fact, note);
         }
+    }
+
+    /// Adds the host of each node with an open fault, if its name differs. CHECK and FIX give only the name of the node.
+    fn add_hosts_of_faulty_nodes(&mut self) {
+        let document = self.document;
+        let faults = Vec::from_iter(document.diagnoses.iter().filter(|diagnosis| diagnosis.effect.is_some()));
+
+        let mut sentences = Vec::new();
+        for node in &document.cluster.nodes {
+            let Some(host) = node.host.as_ref().filter(|_| node.differs_from_host) else { continue };
+            if faults.iter().any(|fault| fault.node.contains(&node.name)) {
+                sentences.push(format!("The log of {} is from the host {host}.", node.name));
+            }
+        }
+        self.layout.add_text("STATUS", Fact, sentences.join(" "));
     }
 
     /// Adds the time zone, and the time to which the states refer.
