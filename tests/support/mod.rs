@@ -6,6 +6,7 @@
 pub(crate) mod agreement;
 pub(crate) mod analysis;
 pub(crate) mod browser;
+pub(crate) mod causes;
 pub(crate) mod chaos;
 #[cfg(target_os = "linux")]
 pub(crate) mod cluster;

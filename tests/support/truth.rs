@@ -8,7 +8,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::sync::LazyLock;
 
-use galera_rca_document::cause::Cause;
 use galera_rca_document::data::DataAnswer;
 use galera_rca_document::node_status::{Answer, NodeStatus};
 use galera_rca_document::{Diagnosis, Document};
@@ -47,6 +46,9 @@ pub(crate) struct Fault {
     pub kind: Option<String>,
     /// A pattern of the rule ids that describe it, if it is more specific than any kind.
     pub rule: Option<String>,
+    /// A word that the title of its diagnosis must contain, such as the name of a setting.
+    #[serde(default)]
+    pub subject: String,
     /// The nodes that have it. Empty if they are not known.
     #[serde(default)]
     pub nodes: Vec<String>,
@@ -138,42 +140,18 @@ fn is_said_to_serve(status: &NodeStatus) -> Option<bool> {
 impl Fault {
     /// Returns the expression for the ids of the rules that describe the fault. Panics if its kind does not exist.
     pub(crate) fn rules(&self) -> Regex {
-        match (&self.kind, &self.rule) {
-            (Some(kind), None) => whole(&FAULT_KINDS.get(kind).unwrap_or_else(|| panic!("no kind {kind}")).join("|")),
-            (None, Some(rule)) => whole(rule),
-            (None, None) => whole(".*"),
-            (Some(kind), Some(_)) => panic!("the fault {kind} also has a rule"),
-        }
+        let of_kind = |kind: &String| FAULT_KINDS.get(kind).unwrap_or_else(|| panic!("no kind {kind}"));
+        let patterns = Vec::from_iter(self.kind.iter().flat_map(of_kind).chain(&self.rule).map(String::as_str));
+        if patterns.is_empty() { whole(".*") } else { whole(&patterns.join("|")) }
     }
 
-    fn may_be_on(&self, node: &str) -> bool {
+    pub(crate) fn may_be_on(&self, node: &str) -> bool {
         self.nodes.is_empty() || self.nodes.iter().any(|own| own == node)
     }
 
-    /// Returns whether an open diagnosis describes the fault, or has a folded symptom that does.
-    fn is_reported(&self, document: &Document) -> bool {
-        let rules = self.rules();
-        document.diagnoses.iter().filter(|diagnosis| diagnosis.in_service_since.is_none()).any(|diagnosis| {
-            let is_on_node = !diagnosis.node_known || diagnosis.nodes().any(|node| self.may_be_on(node.name()));
-            let mut folded = diagnosis.explains.iter().filter(|symptom| rules.is_match(&symptom.rule));
-            (rules.is_match(&diagnosis.rule) && is_on_node)
-                || folded.any(|symptom| symptom.node.to_string().split(", ").any(|node| self.may_be_on(node)))
-        })
-    }
-
-    /// Returns whether an entry of CAUSE is about the fault, by its diagnosis or by one of its events.
-    fn is_described_by(&self, cause: &Cause, document: &Document) -> bool {
-        let diagnosis = cause.diagnosis.and_then(|rank| document.diagnosis_with_rank(rank));
-        let is_on_node = diagnosis.is_some_and(|diagnosis| !diagnosis.node_known)
-            || cause.nodes.is_empty()
-            || cause.nodes.iter().any(|node| self.may_be_on(node.name()));
-        let rules = self.rules();
-        is_on_node && names_of(cause, document).iter().any(|name| rules.is_match(name))
-    }
-
-    fn label(&self) -> String {
-        let name = self.kind.as_deref().or(self.rule.as_deref()).unwrap_or("the fault");
-        if self.nodes.is_empty() { name.to_owned() } else { format!("{name} on {}", self.nodes.join(", ")) }
+    /// Returns its kind, or else the pattern of its rules.
+    pub(crate) fn name(&self) -> &str {
+        self.kind.as_deref().or(self.rule.as_deref()).unwrap_or("the fault")
     }
 }
 
@@ -189,8 +167,8 @@ pub(crate) fn is_first_diagnosis_right(faults: &[Fault], first: &Diagnosis) -> b
     !described.is_empty() && (!first.node_known || first.nodes().map(NodeId::name).all(has_fault))
 }
 
-/// Returns the differences between the diagnoses and the faults.
-pub(crate) fn missed_faults(faults: &[Fault], document: &Document) -> Vec<String> {
+/// Returns what is wrong with the first diagnosis, or else the alarms if there was no fault.
+pub(crate) fn misses_of_first_diagnosis(faults: &[Fault], document: &Document) -> Vec<String> {
     let mut misses = Vec::new();
     if faults.is_empty() {
         let alarms = document.diagnoses.iter().filter(|diagnosis| diagnosis.severity > Severity::Info);
@@ -201,51 +179,6 @@ pub(crate) fn missed_faults(faults: &[Fault], document: &Document) -> Vec<String
         Some(first) if is_first_diagnosis_right(faults, first) => {}
         Some(first) => misses.push(format!("{} on {} is first", first.rule, first.node)),
         None => misses.push("there is no diagnosis".to_owned()),
-    }
-    for fault in faults {
-        if !fault.over && !fault.hidden && !fault.is_reported(document) {
-            misses.push(format!("{} has no open diagnosis", fault.label()));
-        }
-    }
-    misses
-}
-
-/// Returns the rule of an entry of CAUSE, or else the kinds and rules of its events. A kind has the prefix `event-`.
-fn names_of(cause: &Cause, document: &Document) -> Vec<String> {
-    let rule_of = |rank: Option<usize>| Some(document.diagnosis_with_rank(rank?)?.rule.clone());
-    let ranks = cause.diagnosis.iter().chain(&cause.further_diagnoses);
-    let mut names = Vec::from_iter(ranks.filter_map(|rank| rule_of(Some(*rank))));
-    for event in &cause.events {
-        names.push(format!("event-{}", keyword(event.kind)));
-        names.extend(rule_of(event.diagnosis));
-    }
-    if names.is_empty() {
-        names.push("unlogged".to_owned());
-    }
-    names
-}
-
-/// Returns the differences between the entries of CAUSE and the faults that the evidence shows. A clean shutdown, and a fault
-/// that is over, need no entry.
-pub(crate) fn missed_causes(faults: &[Fault], document: &Document) -> Vec<String> {
-    let (mut misses, mut described) = (Vec::new(), BTreeSet::new());
-    for cause in &document.causes {
-        let own = (0..faults.len()).filter(|index| faults[*index].is_described_by(cause, document));
-        let mut own = own.filter(|index| !described.contains(index)).collect::<Vec<_>>();
-        // One diagnosis can stand for the same kind of fault on several nodes, but not for two kinds.
-        if let Some(first) = own.first().map(|index| &faults[*index]).filter(|_| cause.events.is_empty()) {
-            own.retain(|index| (&faults[*index].kind, &faults[*index].rule) == (&first.kind, &first.rule));
-        }
-        if own.is_empty() {
-            misses.push(format!("{} on {} is listed", names_of(cause, document)[0], join_names(&cause.nodes, ", ")));
-        }
-        described.extend(own);
-    }
-    for (index, fault) in faults.iter().enumerate() {
-        let is_optional = fault.hidden || fault.over || fault.kind.as_deref() == Some("stop");
-        if !is_optional && !described.contains(&index) {
-            misses.push(format!("{} is not listed", fault.label()));
-        }
     }
     misses
 }

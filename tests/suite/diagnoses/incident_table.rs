@@ -20,7 +20,7 @@ use crate::support::incidents::{
     is_input_selected, selected_incidents,
 };
 use crate::support::truth::{self, Expected, FAULT_KINDS, Fault, keyword, outline_of};
-use crate::support::{agreement, assert_snapshot, copies, plan_properties, repo_root, screen_properties};
+use crate::support::{agreement, assert_snapshot, causes, copies, plan_properties, repo_root, screen_properties};
 
 const HEADER: &str = "incident | verdict | first diagnosis | data | plan";
 const KNOWN_MISSES: &str = "tests/incidents/known_misses.toml";
@@ -61,6 +61,8 @@ struct Findings {
     limited_rows: usize,
     /// How the entries of CAUSE differ from the faults. `None` if no fault is known, or the screen is a list of incidents.
     missed_causes: Option<Vec<String>>,
+    /// One row for each variant whose CAUSE is not exact.
+    missed_causes_of_variants: Vec<String>,
 }
 
 /// The selected incidents, and the findings of each by its name.
@@ -127,6 +129,9 @@ fn cause_lists_exactly_the_faults() {
         rows.extend((!misses.is_empty()).then(|| format!("{name}: {}", misses.join("; "))));
     }
     let exact = compared - rows.len();
+
+    rows.push("Variants:".to_owned());
+    rows.extend(results().findings.values().flat_map(|found| found.missed_causes_of_variants.clone()));
     assert_snapshot("causes", &format!("CAUSE is exact in {exact} of {compared} incidents.\n{}", rows.join("\n")));
     assert!(100 * exact >= MIN_PERCENT_OF_EXACT_CAUSES * compared, "CAUSE is exact in only {exact} of {compared}");
 }
@@ -233,9 +238,7 @@ fn examine(incident: &Incident) -> Findings {
         let flaws = screen_properties::violations(&incident.directory, &document, &first_screen);
         findings.misses.extend(flaws.iter().map(|flaw| format!("{name}: {flaw}")));
     }
-    let faults =
-        incident.truth.faults.as_deref().filter(|faults| !faults.is_empty() && !document.leads_with_incidents());
-    findings.missed_causes = faults.map(|faults| truth::missed_causes(faults, &document));
+    findings.missed_causes = score_causes(incident.truth.faults.as_deref(), &document);
     findings.screen_rows = screen_properties::count_rows(&first_screen);
     findings.limited_rows = screen_properties::count_limited_rows(&first_screen);
     findings.reports = first_screen;
@@ -244,6 +247,8 @@ fn examine(incident: &Incident) -> Findings {
         let (document, arguments) = (incident.analyze(&variant.arguments, None), variant.arguments.join(" "));
         let label = format!("{name} {arguments}");
         findings.compare(incident, &label, &document, variant.faults.as_deref(), &variant.expected);
+        let misses = score_causes(variant.faults.as_deref(), &document).filter(|misses| !misses.is_empty());
+        findings.missed_causes_of_variants.extend(misses.map(|misses| format!("{label}: {}", misses.join("; "))));
         findings.reports += &format!("\n==== {arguments}\n{}", render(&document, None));
         findings.add_reports(&document, &incident.snapshots);
     }
@@ -259,6 +264,12 @@ fn examine(incident: &Incident) -> Findings {
     findings
 }
 
+/// Returns how CAUSE differs from the `faults`, or `None` if no fault is known or the screen is a list of incidents.
+fn score_causes(faults: Option<&[Fault]>, document: &Document) -> Option<Vec<String>> {
+    let faults = faults.filter(|faults| !faults.is_empty() && !document.leads_with_incidents())?;
+    Some(causes::describe_misses(faults, document))
+}
+
 impl Findings {
     /// Adds the misses, the violations and the row of one document. `label` names its evidence.
     fn compare(
@@ -272,7 +283,7 @@ impl Findings {
         let mut misses = incident.truth.contradictions(document);
         misses.extend(expected.misses(document));
         misses.extend(incident.must_not.misses(document));
-        misses.extend(faults.iter().flat_map(|faults| truth::missed_faults(faults, document)));
+        misses.extend(faults.iter().flat_map(|faults| truth::misses_of_first_diagnosis(faults, document)));
         self.misses.extend(misses.iter().map(|miss| format!("{label}: {miss}")));
         self.violations.extend(violations_of_diagnoses(document).iter().map(|problem| format!("{label}: {problem}")));
 

@@ -14,6 +14,8 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 
+use super::truth;
+
 /// The file of a saved episode that contains everything except the evidence and the transcript.
 const INDEX_FILE: &str = "episode.json";
 
@@ -89,6 +91,9 @@ pub(crate) struct TracedAction {
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Fault {
     pub name: String,
+    /// Its kind in `tests/incidents/faults.toml`, if an event can stand for it in CAUSE or several actions share it.
+    #[serde(default)]
+    pub kind: Option<String>,
     /// The nodes that a diagnosis may blame.
     pub nodes: Vec<String>,
     /// A regular expression for the whole id of each rule that describes the fault.
@@ -147,6 +152,21 @@ pub(crate) enum ServerState {
     Down,
     /// The state changed while the evidence was collected, as in a restart loop.
     Changing,
+}
+
+impl Fault {
+    /// Returns the fault as the truth of a labeled incident has it.
+    pub(crate) fn to_label(&self) -> truth::Fault {
+        truth::Fault {
+            kind: self.kind.clone(),
+            rule: Some(self.rules.split_whitespace().collect()),
+            subject: self.subject.clone(),
+            nodes: self.nodes.clone(),
+            first: false,
+            over: false,
+            hidden: !self.is_shown,
+        }
+    }
 }
 
 impl Truth {

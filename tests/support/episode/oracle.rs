@@ -7,6 +7,7 @@ use std::fmt;
 use std::path::Path;
 use std::process::Command;
 
+use galera_rca_document::Document;
 use galera_rca_document::timestamp::ReportTimestamp;
 use regex::Regex;
 use serde::Deserialize;
@@ -14,6 +15,7 @@ use serde_json::Value;
 
 use super::chain::{self, ReportedIncident};
 use super::{Episode, Fault, ServerState, Truth};
+use crate::support::causes;
 use crate::support::wait::TimedCommand as _;
 
 /// The names of the checks, in the order of [`Judgment::outcomes`].
@@ -48,7 +50,7 @@ pub(crate) struct Judgment {
     pub status: Outcome,
     /// Whether the first diagnosis is a fault in force, and blames no other node.
     pub first_cause: Outcome,
-    /// Whether, in addition, all other faults are diagnosed and none is invented.
+    /// Whether, in addition, CAUSE lists all other faults and invents none.
     pub cause: Outcome,
     pub chain: Outcome,
     pub history: Outcome,
@@ -73,6 +75,9 @@ struct Answer {
     #[serde(default)]
     incidents: Vec<ReportedIncident>,
     totals: Option<ReportedTotals>,
+    /// The whole output.
+    #[serde(skip)]
+    json: Vec<u8>,
 }
 
 #[derive(Deserialize)]
@@ -95,11 +100,6 @@ struct ReportedDiagnosis {
     #[serde(default)]
     confidence_level: String,
     in_service_since: Option<Value>,
-    role: Option<String>,
-    effect: Option<Value>,
-    /// The findings that are folded under it.
-    #[serde(default)]
-    explains: Vec<ReportedDiagnosis>,
 }
 
 /// Runs `program` on the evidence of `episode`, which is in `directory`, and applies all checks.
@@ -134,7 +134,7 @@ pub(crate) fn judge(episode: &Episode, directory: &Path, program: &str) -> Judgm
         if is_incident && episode.installation.is_none() {
             judgment.first_cause = check_first_cause(&answer, &round.truth, &episode.faults);
             judgment.cause = match &judgment.first_cause {
-                Outcome::Passed => check_other_causes(&answer, &episode.faults),
+                Outcome::Passed => check_causes(&answer.json, &episode.faults),
                 other => other.clone(),
             };
             let names_fault = answer.diagnoses.first().is_some_and(|first| first.is_justified_by(&episode.faults));
@@ -155,7 +155,9 @@ fn analyze(program: &str, archive: &Path) -> Result<Answer, String> {
     let mut command = Command::new(program);
     command.env_clear().env("GALERA_RCA_CONFIG", "").env("TZ", "UTC").args(["analyze", "--format=json"]).arg(archive);
     let output = command.timed_output().expect("the program starts");
-    serde_json::from_slice(&output.stdout).map_err(|error| format!("the output is not one document: {error}"))
+    let answer: Answer =
+        serde_json::from_slice(&output.stdout).map_err(|error| format!("the output is not one document: {error}"))?;
+    Ok(Answer { json: output.stdout, ..answer })
 }
 
 fn check_states(answer: &Answer, truth: &Truth, unseen_nodes: &[String]) -> Outcome {
@@ -235,20 +237,16 @@ fn check_first_cause(answer: &Answer, truth: &Truth, faults: &[Fault]) -> Outcom
     Outcome::Failed(format!("{first} is first, with [{}] in force", names.join(", ")))
 }
 
-/// Requires that every fault which the evidence shows is diagnosed, and that no failure has an invented cause.
-fn check_other_causes(answer: &Answer, faults: &[Fault]) -> Outcome {
-    let open = || answer.diagnoses.iter().filter(|diagnosis| diagnosis.in_service_since.is_none());
-    if let Some(missed) =
-        faults.iter().find(|fault| fault.is_shown && !open().any(|diagnosis| diagnosis.mentions(fault)))
-    {
-        return Outcome::Failed(format!("{} on {} is not diagnosed", missed.name, missed.nodes.join(" or ")));
-    }
-    let is_cause_of_failure =
-        |diagnosis: &&ReportedDiagnosis| diagnosis.role.as_deref() == Some("cause") && diagnosis.effect.is_some();
-    match open().filter(is_cause_of_failure).find(|diagnosis| !diagnosis.is_justified_by(faults)) {
-        Some(invented) => Outcome::Failed(format!("no fault in force is {} on {}", invented.rule, invented.node)),
-        None => Outcome::Passed,
-    }
+/// Requires that CAUSE lists every fault which the evidence shows, and no other.
+fn check_causes(json: &[u8], faults: &[Fault]) -> Outcome {
+    let document: Document = match serde_json::from_slice(json) {
+        Ok(document) => document,
+        Err(error) => return Outcome::Failed(format!("the output is not a document: {error}")),
+    };
+
+    let labels = Vec::from_iter(faults.iter().map(Fault::to_label));
+    let misses = causes::describe_misses(&labels, &document);
+    if misses.is_empty() { Outcome::Passed } else { Outcome::Failed(misses.join("; ")) }
 }
 
 fn check_history(answer: &Answer, truth: &Truth) -> Outcome {
@@ -292,10 +290,6 @@ impl ReportedDiagnosis {
         let described =
             Vec::from_iter(faults.iter().filter(|fault| self.describes(fault)).flat_map(|fault| &fault.nodes));
         self.node.split(", ").all(|node| described.iter().any(|name| *name == node))
-    }
-
-    fn mentions(&self, fault: &Fault) -> bool {
-        self.describes(fault) || self.explains.iter().any(|folded| folded.describes(fault))
     }
 
     fn describes(&self, fault: &Fault) -> bool {

@@ -57,6 +57,7 @@ pub(super) struct Primitive {
     pub(super) requires: String,
     pub(super) run: String,
     pub(super) in_force: Option<String>,
+    pub(super) kind: Option<String>,
     pub(super) rules: String,
     pub(super) blames: Blame,
     pub(super) shown_by: String,

@@ -273,7 +273,7 @@ impl<'a> Incident<'a> {
             consequences.push(Instance { primitive, node, other, witnesses, seed });
         }
         for instance in self.performed.iter().chain(&consequences) {
-            let Primitive { in_force, rules, shown_by, .. } = instance.primitive;
+            let Primitive { in_force, kind, rules, shown_by, .. } = instance.primitive;
             if !rules.is_empty() && self.holds(instance, in_force.as_deref().unwrap_or(DEFAULT_IN_FORCE)) {
                 let (name, nodes) = (instance.name(), instance.blamed(&self.nodes));
                 let is_shown = self.holds(instance, shown_by);
@@ -288,7 +288,7 @@ impl<'a> Incident<'a> {
                 }
                 let nodes =
                     if undone.is_empty() { nodes } else { undone.iter().map(|(member, _)| member.clone()).collect() };
-                self.episode.faults.push(Fault { name, nodes, rules, subject, is_shown, undone });
+                self.episode.faults.push(Fault { name, kind: kind.clone(), nodes, rules, subject, is_shown, undone });
             }
         }
         Ok(is_whole)
