@@ -3,6 +3,7 @@
 #![cfg(target_os = "linux")]
 
 mod host_facts;
+mod passwords;
 mod waits;
 
 use std::fs;

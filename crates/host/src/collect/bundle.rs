@@ -1,6 +1,6 @@
 //! The options of a collection run, and the bundle of files collected from one node.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io::{self, Seek as _, Write as _};
 use std::path::{Component, Path, PathBuf};
@@ -13,6 +13,7 @@ use galera_rca_node::layout::NOT_COLLECTED_FILE;
 
 use super::error::ToolError;
 use super::output::SavedOutput;
+use super::passwords::mask_passwords;
 use super::shell::{self, StderrMode};
 
 /// Receives the progress of one node, or of the selection of the nodes, and provides its clock.
@@ -133,6 +134,8 @@ pub struct NodeBundle {
     /// Whether a time limit has expired, so that the files of the other nodes are at least that old.
     pub(super) has_timed_out: bool,
     pub(super) container_logs: Vec<ContainerLog>,
+    /// The keys of the files that are still as the node has sent them.
+    pub(super) unmasked: BTreeSet<PathBuf>,
 }
 
 impl NodeBundle {
@@ -151,7 +154,9 @@ impl NodeBundle {
     }
 
     /// Adds a file under `path`, with root and `..` components removed so that it stays inside the node directory.
+    /// [`Self::finish`] masks its passwords.
     pub(super) fn add_file(&mut self, path: &Path, file: File) {
+        self.unmasked.insert(relative_path(path));
         self.files.insert(relative_path(path), file);
     }
 
@@ -164,7 +169,7 @@ impl NodeBundle {
             self.files.remove(path.as_ref()).map_or_else(tempfile::tempfile, Ok).map_err(temporary_file_error)?;
         file.seek(io::SeekFrom::End(0))?;
         file.write_all(text.as_bytes()).map_err(temporary_file_error)?;
-        self.add_file(path.as_ref(), file);
+        self.files.insert(relative_path(path.as_ref()), file);
         Ok(())
     }
 
@@ -216,8 +221,31 @@ impl NodeBundle {
         self.add_file(Path::new(path), output.file);
     }
 
-    /// Completes the bundle: records whether a log is missing, and writes the file that lists all gaps.
+    /// Replaces each log that has a password with a masked copy, which is not compressed.
+    fn mask_logs(&mut self) -> io::Result<()> {
+        for mut path in std::mem::take(&mut self.unmasked) {
+            let Some(log) = self.files.get(&path) else { continue };
+            let Some(masked) = mask_passwords(log).map_err(temporary_file_error)? else { continue };
+            if !masked.is_complete {
+                self.gaps.push(format!("the end of {} is missing, because it is damaged or too long", path.display()));
+            }
+
+            self.files.remove(&path);
+            let has_suffix =
+                path.extension().is_some_and(|suffix| ["gz", "xz", "zst"].iter().any(|own| suffix == *own));
+            if has_suffix && !self.files.contains_key(&path.with_extension("")) {
+                path.set_extension("");
+            }
+            self.files.insert(path, masked.file);
+        }
+        Ok(())
+    }
+
+    /// Completes the bundle: masks the passwords in its logs, records whether a log is missing, and writes the file that
+    /// lists all gaps.
     pub(super) fn finish(mut self) -> io::Result<Self> {
+        self.mask_logs()?;
+
         let not_found = format!("{NO_LOG_LINES}; specify the server's option file with --config");
         match (self.connection_error.take(), self.log_error.take()) {
             (ended, why) if self.has_log => {

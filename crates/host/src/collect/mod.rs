@@ -17,6 +17,7 @@ mod metrics;
 mod node;
 mod output;
 mod pacemaker;
+mod passwords;
 pub mod pods;
 mod processes;
 mod queries;

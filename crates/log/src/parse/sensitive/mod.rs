@@ -3,18 +3,21 @@
 //!
 //! There are four detectors: known message formats (`patterns`), values after keys such as `password` (`secrets`), SQL
 //! syntax (`statement`), and values that are recognizable by themselves, such as IP addresses (`heuristics`). Each
-//! takes a line and returns byte ranges.
+//! takes a line and returns byte ranges. For all of them, `secret_end` decides where a password ends.
 
 pub mod allowlist;
 pub mod heuristics;
+mod mask;
 mod patterns;
 mod pseudonym;
+mod secret_end;
 mod secrets;
 pub mod shape;
 mod span;
 pub mod statement;
 mod variables;
 
+pub use mask::PasswordMask;
 pub use pseudonym::AddressClass;
 pub use secrets::{SecretKind, first_secret_keyword, secret_kind};
 pub use span::{NameKind, SensitiveSpan, SpanKind, name_kind_for_field};
@@ -36,17 +39,22 @@ pub fn may_contain_password(line: &str) -> bool {
 
 /// Returns the byte offset of the first password in `text`, if it contains one.
 pub fn first_password(text: &str) -> Option<usize> {
-    let bytes = text.as_bytes();
-    let mut spans = secrets::find_spans(bytes);
-    if patterns::may_contain_secret(text, &text.to_ascii_lowercase()) {
-        spans.extend(patterns::find_spans(bytes).0);
+    password_spans(text.as_bytes()).iter().map(|span| text.floor_char_boundary(span.start)).min()
+}
+
+/// Returns the passwords in a line. The spans are unordered and may overlap.
+fn password_spans(line: &[u8]) -> Vec<SensitiveSpan> {
+    let (mut spans, text) = (secrets::find_spans(line), String::from_utf8_lossy(line));
+    if patterns::may_contain_secret(&text, &text.to_ascii_lowercase()) {
+        spans.extend(patterns::find_spans(line).0);
     }
+
     // `(using password: YES)` contains no password.
-    let is_password = |span: &&SensitiveSpan| {
+    spans.retain(|span| {
         span.kind == SpanKind::Password
-            && !allowlist::is_allowlisted(&String::from_utf8_lossy(&bytes[span.start..span.end]))
-    };
-    spans.iter().filter(is_password).map(|span| text.floor_char_boundary(span.start)).min()
+            && !allowlist::is_allowlisted(&String::from_utf8_lossy(&line[span.start..span.end]))
+    });
+    spans
 }
 
 /// Returns the names, values, statements and passwords in a line. The spans are unordered and may overlap. The
@@ -55,7 +63,10 @@ pub fn find_sensitive_spans(line: &[u8]) -> Vec<SensitiveSpan> {
     let (mut spans, generic_spans) = patterns::find_spans(line);
     // Another pattern may have matched a generic name too, such as each backquoted part of mysql.slow_log.
     spans.retain(|span| !generic_spans.iter().any(|generic| generic.contains(*span)));
-    spans.extend(secrets::find_spans(line));
+    for span in secrets::find_spans(line) {
+        spans.push(span);
+        spans.extend(first_word_of_unquoted(line, span));
+    }
     spans.extend(variables::parts(line));
     if let Some(sql) = statement::find_statement(line) {
         // Prefer a span from a known message format, which identifies the end of the statement more precisely.
@@ -69,4 +80,13 @@ pub fn find_sensitive_spans(line: &[u8]) -> Vec<SensitiveSpan> {
         span.end = statement::true_end(line, *span);
     }
     spans
+}
+
+/// Returns the first word of a password without quotes. That may be all of it, and must then be found in other lines too.
+fn first_word_of_unquoted(line: &[u8], span: SensitiveSpan) -> Option<SensitiveSpan> {
+    let is_quoted = line.get(span.end).is_some_and(|byte| b"'\"`\\".contains(byte));
+    let word = line[span.start..span.end].split(u8::is_ascii_whitespace).next()?;
+    let end = span.start + word.len() - word.iter().rev().take_while(|byte| b"),.".contains(byte)).count();
+    (span.kind == SpanKind::Password && !is_quoted && span.start < end && end < span.end)
+        .then_some(SensitiveSpan { end, ..span })
 }

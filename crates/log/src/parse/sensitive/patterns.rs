@@ -8,12 +8,14 @@ use aho_corasick::{AhoCorasick, AhoCorasickKind};
 use regex::bytes::Regex;
 
 use super::allowlist::{is_system_schema, is_vendor_domain};
+use super::secret_end::{Unquoted, secret_end};
 use super::span::{NameKind, SensitiveSpan, SpanKind};
 
 /// Known message formats, as pairs of trigger literals and a regular expression.
 ///
 /// Triggers are lowercase, separated by `|` and matched ignoring case; every line in the format contains at least one.
-/// The name of a capture group says what it holds. A trailing digit only keeps group names unique.
+/// The name of a capture group says what it holds. A trailing digit only keeps group names unique. A password at the end of
+/// a match is extended to [`secret_end`].
 ///
 /// Results are cached by the `shape` module, which must know each pattern that distinguishes between numbers.
 const PATTERNS: &[(&str, &str)] = &[
@@ -42,38 +44,36 @@ const PATTERNS: &[(&str, &str)] = &[
     // Passwords without a key; those after a key are found by the `secrets` module
     (
         "identified ",
-        r#"(?i)identified\s+(?:by|with\s+\S+\s+(?:by|as|using))\s+(?:password\s+)?['"](?<password>[^'"]+)['"]"#,
+        r#"(?i)identified\s+(?:by|(?:with|via)\s+\S+\s+(?:by|as|using))\s+(?:password\s+)?\\*['"](?<password>.)"#,
     ),
+    ("password(", r#"(?i)password\(\\*['"](?<password>[^'"]|['"][^)])"#),
     (
         "-p",
-        r#"(?:mysql|mariadb|mysqldump|mysqladmin|mariabackup|xtrabackup)\b[^\n]* -p(?:'(?<password>[^']+)|"(?<password2>[^"]+)|(?<password3>[^\s'-][^\s']*))"#,
+        r#"(?:mysql|mariadb|mysqldump|mysqladmin|mariabackup|xtrabackup)\b[^\n]* -p(?:['"](?<password>\S)|(?<password2>[^\s'"-]))"#,
     ),
     (" -u", r#"(?:^|[\s/'])(?:mysql|mariadb)(?:-?admin|-?dump)?(?: [^|\n]*)? -u ?['"]?(?<user>[^\s'"]+)"#),
     (" -h", r#"(?:^|[\s/'])(?:mysql|mariadb)(?:-?admin|-?dump)?(?: [^|\n]*)? -h ?['"]?(?<host>[^\s'"]+)"#),
     // The encryption key of an SST, as wsrep_sst_mariabackup passes it to openssl.
     (
         "openssl|sshpass",
-        r#"(?:openssl'? enc[^|\n]* -[kK] |-pass(?:in|out)? '?pass:|sshpass -p ?)(?:'(?<password>[^']+)|"(?<password2>[^"]+)|(?<password3>[^\s']+))"#,
+        r#"(?:openssl'? enc[^|\n]* -[kK] |-pass(?:in|out)? ['"]?pass:|sshpass -p ?)['"]?(?<password>\S)"#,
     ),
-    ("curl", r#"curl\b[^|\n]* (?:-u|--user) ?['"]?(?<user>[^\s:'"]+):(?<password>[^\s'"]+)"#),
+    ("curl", r#"curl\b[^|\n]* (?:-u|--user) ?['"]?(?<user>[^\s:'"]+):['"]?(?<password>\S)"#),
     ("bearer |basic ", r#"(?i)(?:authorization['"]?: *['"]?basic|\bbearer) (?<password>[^\s'"]+)"#),
     // A joiner's address, with the common name of its certificate and the secret that authenticates its donor.
     ("@", r"(?:[|'>](?<host>[^\s|'>:@/]+) ?)?:(?<password>[^\s:@'/]+)@(?:\[[^\]]+\]|(?<host2>[^\s:/']+)):[0-9]+/"),
-    ("@tcp(", r#"(?<user>[^\s:'"=]+):(?<password>\S+)@tcp\((?<host>[^:)]+)[^)]*\)(?:/(?<schema>[^\s?'"]+))?"#),
+    (
+        "@tcp(",
+        r#"(?<user>[^\s:'"=]+):(?<password>\S+|[^\s:][^:]*)@tcp\((?<host>[^:)]+)[^)]*\)(?:/(?<schema>[^\s?'"]+))?"#,
+    ),
     ("password is generated", r"password is generated for (?<user>[^\s@]+)@(?<host>[^\s:]+): (?<password>\S+)"),
     (
         "://",
         r#"://(?<user>[^\s:/@'"]*):(?<password>\S+)@(?<host>[^\s:/@'"\[\]]+)(?::[0-9]+)?(?:/(?<schema>[^\s/?'"]+))?"#,
     ),
     ("://", r#"://(?<user>[^\s:/@'"]+)@(?<host>[^\s:/@'"\[\]]+)"#),
-    (
-        "pcs|ipmitool|fence_",
-        r#"\b(?:pcs|ipmitool|fence_\w+)\b[^|\n]* -[pP] (?:'(?<password>[^']+)|"(?<password2>[^"]+)|(?<password3>\S+))"#,
-    ),
-    (
-        "admin",
-        r#"(?:mysql|mariadb-)admin(?: [^|\n]*)? (?:old-)?password (?:'(?<password>[^']+)|"(?<password2>[^"]+)|(?<password3>[^\s'"]+))"#,
-    ),
+    ("pcs|ipmitool|fence_", r#"\b(?:pcs|ipmitool|fence_\w+)\b[^|\n]* -[pP] ['"]?(?<password>\S)"#),
+    ("admin", r#"(?:mysql|mariadb-)admin(?: [^|\n]*)? (?:old-)?password ['"]?(?<password>\S)"#),
     // A parameter of a Pacemaker resource, as it is added to the CIB or changed in it.
     ("nvpair", r#"(?i)nvpair[^>]*(?:passw|secret|token)[^>]*?(?: value="(?<password>[^"]+)|@value=(?<password2>.+))"#),
     // The path of a webhook is its token. That of another URL can hold one too, unless it is as short as a probe's.
@@ -325,10 +325,22 @@ pub(super) fn find_spans(line: &[u8]) -> (Vec<SensitiveSpan>, Vec<SensitiveSpan>
         is_triggered[PREFILTER.pattern_by_trigger[hit.pattern().as_usize()]] = true;
     }
     for pattern in (0..PATTERNS.len()).filter(|&index| is_triggered[index]).map(compiled_pattern) {
+        let mut password_end = 0;
         for captures in pattern.regex.captures_iter(line) {
             let groups = pattern.groups.iter().filter_map(|(group, kind)| Some((captures.get(*group)?, *kind)));
             let match_spans = groups.map(|(text, kind)| SensitiveSpan { start: text.start(), end: text.end(), kind });
-            let match_spans: Vec<SensitiveSpan> = match_spans.collect();
+            let mut match_spans: Vec<SensitiveSpan> = match_spans.collect();
+            if let Some(last) = match_spans.last_mut()
+                && last.kind == SpanKind::Password
+                && last.end == captures.get_match().end()
+            {
+                // A match inside the previous password would only examine the same text again.
+                if last.start < password_end {
+                    continue;
+                }
+                password_end = last.end.max(secret_end(line, last.start, Unquoted::Word));
+                last.end = password_end;
+            }
             let is_generic_match = match_spans.iter().any(|span| is_generic(line, *span));
             if is_generic_match { &mut generic_spans } else { &mut spans }.extend(match_spans);
         }

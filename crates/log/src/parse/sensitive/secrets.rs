@@ -1,14 +1,13 @@
 //! Finds secrets by the key that precedes them: `password=…`, `--encrypt-key=…`, `"token":"…"`,
 //! `wsrep_sst_auth = "user:…"`.
-//!
-//! A quoted value extends to its closing quote, including the adjacent quoted pieces that a shell or SQL concatenates.
-//! An unquoted value extends to the next whitespace, or to the end of the line if the setting starts the line.
 
 use std::ops::Range;
 use std::sync::LazyLock;
 
 use aho_corasick::AhoCorasick;
 
+use super::allowlist::is_allowlisted;
+use super::secret_end::{Unquoted, secret_end};
 use super::span::{NameKind, SensitiveSpan, SpanKind};
 
 /// A name that contains one of these holds a secret. `_` also stands for `-`.
@@ -137,7 +136,7 @@ pub(super) fn find_spans(line: &[u8]) -> Vec<SensitiveSpan> {
     let mut cursor = 0;
     while let Some((name, kind)) = next_secret_name(line, cursor) {
         cursor = name.end;
-        if is_ordinary_word(&line[name.clone()], &line[name.end..]) {
+        if is_ordinary_word(&line[name.clone()], &line[name.end..]) || is_file_name(line, &name) {
             continue;
         }
         let Some(value) = find_value(line, name.start, cursor).or_else(|| table_cell(line, &name)) else { continue };
@@ -151,6 +150,13 @@ pub(super) fn find_spans(line: &[u8]) -> Vec<SensitiveSpan> {
 fn is_ordinary_word(name: &[u8], rest: &[u8]) -> bool {
     let is_bare = LAST_WORDS.iter().any(|word| name.eq_ignore_ascii_case(word.as_bytes()));
     (is_bare && rest.starts_with(b": ")) || (name == b"PWD" && rest.starts_with(b"=/"))
+}
+
+/// Recognizes the path in `/run/secrets/root_password: Permission denied`, which an error follows.
+fn is_file_name(line: &[u8], name: &Range<usize>) -> bool {
+    let has_colon = line[name.end..].starts_with(b": ") || line[name.end..].starts_with(b"': ");
+    let mut word = line[..name.start].iter().rev().take_while(|byte| is_key_byte(byte) || b"./".contains(byte));
+    has_colon && word.any(|byte| *byte == b'/')
 }
 
 /// Returns the value in a row of `SHOW VARIABLES` whose name is at `name`, unless the server has masked it.
@@ -168,14 +174,8 @@ fn attached_passwords(line: &[u8]) -> Vec<SensitiveSpan> {
         if option < checked || (option > 0 && !b" \t'\"=".contains(&line[option - 1])) {
             continue;
         }
-        let mut start = option + 2;
-        let end = if let Some(quote) = quote_at(line, start) {
-            start += quote.len();
-            find_closing_quote(line, start, quote)
-        } else {
-            start
-                + line[start..].iter().take_while(|byte| !byte.is_ascii_whitespace() && !b"'\"".contains(byte)).count()
-        };
+        let start = option + 2 + quote_at(line, option + 2).map_or(0, <[u8]>::len);
+        let end = secret_end(line, start, Unquoted::Word);
         checked = end;
         let is_other_option = OPTIONS_WITH_P.iter().any(|other| other.as_bytes() == &line[option..end]);
         if end - start >= MIN_PASSWORD_BYTES && !is_other_option {
@@ -222,22 +222,31 @@ fn find_value(line: &[u8], keyword_start: usize, mut cursor: usize) -> Option<st
     };
     cursor += separator_len;
     cursor += count_spaces(cursor);
-    if let Some(quote) = quote_at(line, cursor) {
-        let start = cursor + quote.len();
-        let end = find_closing_quote(line, start, quote);
-        return (start < end).then_some(start..end);
-    }
     let rest = line.get(cursor..)?;
-    let length = if begins_line && separator_len == 1 {
-        rest.trim_ascii_end().len()
-    } else {
-        let word_len = rest.iter().position(u8::is_ascii_whitespace).unwrap_or(rest.len());
-        // Drop trailing punctuation, as in `(using password: YES)`.
-        word_len - rest[..word_len].iter().rev().take_while(|byte| matches!(byte, b')' | b',' | b'.')).count()
-    };
     // In `--password --x`, the next word is another option, not a value.
-    let is_value = length > 0 && !(separator_len == 0 && rest.starts_with(b"-"));
-    is_value.then_some(cursor..cursor + length)
+    if separator_len == 0 && rest.starts_with(b"-") {
+        return None;
+    }
+
+    let unquoted = if line[..cursor].ends_with(b": ") && starts_with_harmless_word(rest) {
+        Unquoted::Word
+    } else if begins_line && separator_len == 1 {
+        Unquoted::Line
+    } else if from_key_start {
+        Unquoted::Option
+    } else {
+        Unquoted::Setting
+    };
+    let start = cursor + quote_at(line, cursor).map_or(0, <[u8]>::len);
+    let end = secret_end(line, start, unquoted);
+    (start < end).then_some(start..end)
+}
+
+/// Recognizes the text after the colon in `(using password: YES)` and `password: set, port: 3306`.
+fn starts_with_harmless_word(text: &[u8]) -> bool {
+    let length = text.iter().take_while(|byte| byte.is_ascii_alphabetic()).count();
+    let is_whole_word = text.get(length).is_none_or(|byte| b" ,)".contains(byte));
+    length > 0 && is_whole_word && is_allowlisted(&String::from_utf8_lossy(&text[..length]))
 }
 
 /// Returns the quote at `offset`, including any backslashes that escape it inside an enclosing string.
@@ -245,26 +254,6 @@ fn quote_at(line: &[u8], offset: usize) -> Option<&[u8]> {
     let rest = line.get(offset..)?;
     let escapes = rest.iter().take_while(|byte| **byte == b'\\').count();
     matches!(rest.get(escapes), Some(b'"' | b'\'' | b'`')).then(|| &rest[..=escapes])
-}
-
-/// Returns the offset of the closing quote, or the line length if there is none.
-///
-/// The shell's `'one'\''two'` and SQL's `'one''two'` continue after a quote, so a quote ends the value only if the next
-/// byte cannot continue it.
-fn find_closing_quote(line: &[u8], start: usize, quote: &[u8]) -> usize {
-    let mut cursor = start;
-    while let Some(end) = memchr::memmem::find(&line[cursor..], quote).map(|offset| cursor + offset) {
-        let after_quote = end + quote.len();
-        let is_escaped =
-            quote.len() == 1 && line[start..end].iter().rev().take_while(|b| **b == b'\\').count() % 2 == 1;
-        let ends_value =
-            line.get(after_quote).is_none_or(|byte| !byte.is_ascii_alphanumeric() && !b"'\"\\`_$".contains(byte));
-        if ends_value && !is_escaped {
-            return end;
-        }
-        cursor = after_quote;
-    }
-    line.len()
 }
 
 #[cfg(test)]
@@ -294,6 +283,16 @@ mod tests {
             ("GENERATED ROOT PASSWORD: one", &["one"]),
             ("(using password: YES)", &["YES"]),
             ("the password is wrong", &[]),
+            ("parameter :  '--file_key_management_filekey=one 'two' 'three''", &["one 'two' 'three'"]),
+            ("run '--password=one two' '--x=1'", &["one two"]),
+            ("run --password=one two --x", &["one two"]),
+            ("run --password=one two: 32 (Broken pipe)", &["one two"]),
+            ("run password=one two user=app", &["one two"]),
+            ("run password='one' user='app' isn't valid", &["one"]),
+            ("run password='the dogs' food' user='app'", &["the dogs' food"]),
+            (r"mariadb -pone\ two shop", &[r"one\ two"]),
+            ("with password: set, port: 3306", &["set"]),
+            ("cannot open /run/secrets/root_password: Permission denied", &[]),
             ("password", &[]),
             ("password=", &[]),
             ("password='one", &["one"]),
