@@ -1,7 +1,7 @@
 //! The work of one iteration of `follow`: reads new lines, repeats the analysis when it is due, updates the incidents and
 //! emits the changes as events.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::time::{Duration, Instant, SystemTime};
 
@@ -22,6 +22,7 @@ use galera_rca_model::log::Log;
 use galera_rca_model::state::OperationalState;
 use galera_rca_rules::schema::Severity;
 use galera_rca_rules::table::RuleTable;
+use galera_rca_rules::tag::Tag;
 use galera_rca_session::{FollowAnalysis, ScannedInputs, SettledRules};
 use galera_rca_text::node_id::NodeId;
 
@@ -59,8 +60,10 @@ pub(crate) struct LogFollower<'a> {
     /// The ids of the rules whose diagnoses are discarded (`--ignore`).
     pub ignored_rules: Vec<String>,
     pub dispatcher: EventDispatcher,
-    /// With `--live`: the poller of the running nodes, and the directory in which snapshots are saved.
-    pub polling: Option<(BackgroundPoller, PathBuf)>,
+    /// With `--live`: the poller of the running nodes, and the directory of `--save`.
+    pub polling: Option<(BackgroundPoller, Option<PathBuf>)>,
+    /// The refusals of this program's login that have been reported.
+    refused_logins: BTreeSet<String>,
     /// The latest analysis, or `None` before the first one.
     analysis: Option<(FollowAnalysis, ScannedInputs)>,
     schedule: AnalysisSchedule,
@@ -120,6 +123,7 @@ impl<'a> LogFollower<'a> {
             exit_condition: None,
             ignored_rules: Vec::new(),
             polling: None,
+            refused_logins: BTreeSet::new(),
             dispatcher,
             analysis: None,
             schedule: AnalysisSchedule::new(Instant::now()),
@@ -215,6 +219,15 @@ impl<'a> LogFollower<'a> {
         if events.iter().any(is_stall) {
             events.extend(self.save_snapshots());
         }
+        for refusal in document.diagnoses.iter().filter(|diagnosis| diagnosis.tags.contains(&Tag::OwnLoginRefused)) {
+            if self.refused_logins.insert(refusal.cause.clone()) {
+                let text = format!(
+                    "{} (--live cannot detect blocked commits there; check --user and --defaults-file)",
+                    refusal.cause
+                );
+                events.push(FollowEvent::Note(self.notice("galera-rca".to_owned(), text)));
+            }
+        }
         let (open, sinks) = (self.incidents.open_incidents(), &mut self.dispatcher.sinks);
         sinks.enqueue(&events, scanned);
         sinks.enqueue(&self.incidents.replay_openings(&input, |status| sinks.is_any_unaware_of(status)), scanned);
@@ -274,10 +287,10 @@ impl<'a> LogFollower<'a> {
     }
 
     /// Saves the current status snapshots, because the evidence of a stall is often gone a minute later. Returns a note
-    /// with the result, or `None` without `--live`.
+    /// with the result, or `None` without `--save`.
     fn save_snapshots(&self) -> Option<FollowEvent> {
-        let text = match save_timestamped_snapshots(&self.polling.as_ref()?.1, &self.inputs.session.node_files.statuses)
-        {
+        let directory = self.polling.as_ref()?.1.as_ref()?;
+        let text = match save_timestamped_snapshots(directory, &self.inputs.session.node_files.statuses) {
             Ok(directory) => format!("saved snapshots; to analyze them, run: galera-rca stall {}", directory.display()),
             Err(error) => format!("cannot save snapshots: {error:#}"),
         };

@@ -140,8 +140,8 @@ pub(crate) struct FollowArgs {
     #[arg(default_value = polling::DEFAULT_QUERY_TIMEOUT, help_heading = help::CONNECTION)]
     pub live_timeout: Duration,
     /// Save snapshots in DIR each time a new stall is detected.
-    #[arg(long, value_name = "DIR", default_value = ".", help_heading = help::CONNECTION)]
-    pub save: PathBuf,
+    #[arg(long, value_name = "DIR", help_heading = help::CONNECTION)]
+    pub save: Option<PathBuf>,
     #[command(flatten)]
     pub sinks: SinkArgs,
 }

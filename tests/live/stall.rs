@@ -60,7 +60,7 @@ impl Drop for SqlClient {
     }
 }
 
-fn socket(node: &TestNode) -> &str {
+pub(super) fn socket(node: &TestNode) -> &str {
     &node.options["socket"]
 }
 
@@ -138,8 +138,10 @@ fn check_forgotten_table_lock([first, _, third]: &[TestNode; 3], (_holder, id): 
     let sandbox = Sandbox::new();
     let live = format!("--live={}", socket(first));
     let error_log = first.log_path().display().to_string();
-    let follower =
-        FollowProcess::start(&sandbox, &["--format=ndjson", "--interval=1s", "--synced-period=1", &live, &error_log]);
+    let follower = FollowProcess::start(
+        &sandbox,
+        &["--format=ndjson", "--interval=1s", "--synced-period=1", "--save=.", &live, &error_log],
+    );
     let opened = follower.wait_for_event("an alert", |event| event["rule"] == "stall-table-lock");
     follower.wait_for("galera-stall-");
     apply_remedy(diagnosis, third);

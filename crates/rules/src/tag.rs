@@ -85,6 +85,8 @@ pub enum Tag {
     MembersAbsent,
     /// It reports a name or an address that belongs to another node, as in a copied option file.
     CopiedIdentity,
+    /// A server has refused the login of this program, which says nothing about the cluster.
+    OwnLoginRefused,
     /// `collect` could not reach the node.
     NotCollected,
     /// A change to all nodes, such as a CA rotation, has been made on only some of them.

@@ -239,6 +239,15 @@ fn a_full_disk_is_resolved_when_its_server_commits_again() {
 }
 
 #[test]
+fn a_refused_login_of_this_program_is_no_incident() {
+    let refusal = "Access denied for user 'root'@'localhost' (using password: NO)";
+    let mut replay = replay_member(&[&format!("10:05:00 9 [Warning] {refusal}")]);
+    replay.poll("node1", format!("ERROR 1045 (28000): {refusal}\n"));
+    replay.wait(120);
+    assert!(replay.events.iter().all(|(_, event)| event.as_incident().is_none()), "{}", replay.text());
+}
+
+#[test]
 fn a_full_disk_is_closed_when_its_lines_stop_and_opens_again_with_the_next() {
     let mut replay = replay_member(&[&format!("10:05:00 {DISK_FULL}"), &format!("10:15:00 {DISK_FULL}")]);
     replay.wait(600);

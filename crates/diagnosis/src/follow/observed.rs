@@ -120,7 +120,8 @@ pub fn observe(
     // The findings of `--live` belong to no incident of the logs.
     let mut live = Vec::from_iter(document.diagnoses.iter().filter(|found| {
         let is_open = found.severity >= Severity::Warning && !found.is_resolved();
-        is_open && document.incident_of(found).is_none() && !observer.is_about_planned_outage(found)
+        let is_about_cluster = !found.tags.contains(&Tag::OwnLoginRefused);
+        is_open && is_about_cluster && document.incident_of(found).is_none() && !observer.is_about_planned_outage(found)
     }));
     let mut live_failures = Vec::from_iter(live.extract_if(.., |found| found.effect.is_some()));
 
