@@ -73,6 +73,11 @@ pub(crate) struct VerifyArgs {
     /// If several nodes run on this host, put the node name before each file, as in db1=/etc/mysql/db1.cnf.
     #[arg(long, value_name = "[NAME=]FILE", value_parser = parse_optionally_named_file)]
     pub config: Vec<(Option<String>, PathBuf)>,
+    /// Do not test any port.
+    ///
+    /// The checks that need a test of a group port then remain inconclusive. No other command tests ports.
+    #[arg(long)]
+    pub no_port_probes: bool,
     /// Time limit for each probe or command.
     #[arg(long, value_name = "DURATION", default_value = "5s", value_parser = parse_wait)]
     pub timeout: Duration,
@@ -111,7 +116,7 @@ pub(crate) fn run(options: &VerifyArgs) -> Result<u8> {
 
     let (document, ids) = (&analysis.document, || local.keys().cloned().collect());
     let checks = plan(document, &analysis.scanned.logs, &NodeLocations { local: ids(), examined: ids() });
-    let commands = Vec::from_iter(checks.iter().map(|check| commands_for(document, check, &local, &context)));
+    let commands = Vec::from_iter(checks.iter().map(|check| commands_for(options, document, check, &local, &context)));
     let shown = checks.iter().zip(&commands).map(|(check, own)| (check, own.iter().map(describe_command).collect()));
     let mut plan_text = Vec::new();
     report::write_plan(
@@ -141,7 +146,7 @@ pub(crate) fn run(options: &VerifyArgs) -> Result<u8> {
     }
     let mut option_files = Vec::new();
     for node in local.values().filter(|_| has_probes || options.yes) {
-        let examined = node.examine(&subjects_of(&node.before_examination(), document, &checks), &context);
+        let examined = node.examine(&subjects_of(options, &node.before_examination(), document, &checks), &context);
         option_files.extend(node.has_checkable_config().then(|| NodeOptionFiles {
             node: Some(node.name.clone()),
             configuration: examined.config.configuration.clone(),
@@ -201,7 +206,7 @@ fn check_of<'a>(document: &'a Document, planned: &PlannedCheck) -> &'a Diagnosis
 }
 
 /// Returns what must be examined on `node` for `checks`, and for the alternative causes of their diagnoses.
-fn subjects_of(node: &ExaminedNode, document: &Document, checks: &[PlannedCheck]) -> Subjects {
+fn subjects_of(options: &VerifyArgs, node: &ExaminedNode, document: &Document, checks: &[PlannedCheck]) -> Subjects {
     let (id, mut subjects) = (NodeId::new(node.name()), Subjects::default());
     for check in checks {
         let CheckMethod::Decide { nodes } = &check.method else { continue };
@@ -212,11 +217,16 @@ fn subjects_of(node: &ExaminedNode, document: &Document, checks: &[PlannedCheck]
             condition.add_subjects(node, &mut subjects);
         }
     }
+
+    if options.no_port_probes {
+        subjects.peers.clear();
+    }
     subjects
 }
 
 /// Returns the commands that run on this host for a check.
 fn commands_for(
+    options: &VerifyArgs,
     document: &Document,
     check: &PlannedCheck,
     local: &BTreeMap<NodeId, &LocalNode>,
@@ -226,7 +236,7 @@ fn commands_for(
     match &check.method {
         CheckMethod::Decide { .. } => {
             for node in local.values() {
-                let subjects = subjects_of(&node.before_examination(), document, std::slice::from_ref(check));
+                let subjects = subjects_of(options, &node.before_examination(), document, std::slice::from_ref(check));
                 commands.extend(node.planned_commands(&subjects, context));
             }
         }

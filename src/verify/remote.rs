@@ -28,14 +28,14 @@ pub(super) fn run(options: &VerifyArgs) -> Result<u8> {
     let targets = options.hosts.iter().map(|login| parse_target(login)).collect::<Result<Vec<_>>>()?;
     let archive =
         cache_path(ARCHIVE_NAME).context("cannot determine the cache directory for the collected logs; set HOME")?;
+    let port_tests =
+        if options.no_port_probes { "" } else { "          Test the group ports of the peers with socat.\n" };
     let plan_text = format!(
         "PLAN      Over SSH, on {}:\n\
          \x20         Run the read-only commands of 'galera-rca collect', and save the\n\
          \x20         result as {}.\n\
          \x20         Examine the paths, programs and names that the diagnoses name with\n\
-         \x20         namei, ls, id, stat, findmnt, getent and 'command -v'.\n\
-         \x20         Connect to the group ports of the peers with socat or nc, and\n\
-         \x20         with 'openssl s_client' if a cipher is in question.\n",
+         \x20         namei, ls, id, stat, findmnt, getent and 'command -v'.\n{port_tests}",
         options.hosts.join(", "),
         sanitize(&archive.to_string_lossy())
     );
@@ -60,7 +60,7 @@ pub(super) fn run(options: &VerifyArgs) -> Result<u8> {
     let mut hosts = Vec::new();
     for (target, bundle) in targets.iter().zip(bundles) {
         let node = nodes.iter().find(|node| is_host_of(target, node));
-        let question = node.map(|node| (node, subjects_of(node, &analysis.document, &checks)));
+        let question = node.map(|node| (node, subjects_of(options, node, &analysis.document, &checks)));
         hosts.push(Examination { target, bundle, question });
     }
     collect.examine_hosts(hosts, options.timeout, &archive)?;

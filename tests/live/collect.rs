@@ -21,7 +21,7 @@ use crate::support::{RunOutput, Sandbox, read_sample, repo_root, run_command};
 const SSH_PORT: u16 = 2222;
 
 /// A child process that is killed when this value is dropped.
-struct Daemon(Child);
+pub(super) struct Daemon(Child);
 
 impl Drop for Daemon {
     fn drop(&mut self) {
@@ -60,7 +60,7 @@ fn start_sshd(sandbox: &Sandbox, node: &TestNode) -> Daemon {
 }
 
 /// Starts an `sshd` for each node, and writes an `ssh_config` in which the nodes are db1, db2 and so on.
-fn start_ssh_servers(sandbox: &Sandbox, cluster: &TestCluster) -> Vec<Daemon> {
+pub(super) fn start_ssh_servers(sandbox: &Sandbox, cluster: &TestCluster) -> Vec<Daemon> {
     let key = sandbox.path("key").display().to_string();
     run("ssh-keygen", ["-q", "-t", "ed25519", "-N", "", "-f", &key]);
     let known_hosts = sandbox.write("known", format!("* {}", fs::read_to_string(format!("{key}.pub")).expect("a key")));

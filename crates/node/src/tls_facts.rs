@@ -13,7 +13,8 @@ pub const TLS_FACTS_FILE: &str = "tls.json";
 pub struct TlsFacts {
     /// The certificate, key and CA files that could be examined.
     pub files: Vec<FileStatus>,
-    /// The certificates that the server presented on its group port, as PEM or as a description. Empty if it was not probed.
+    /// The certificates that the server presented on its group port, as PEM or as a description. Only
+    /// archives of 0.8.0 and earlier have them.
     pub presented: String,
     pub arbitrator: Option<ArbitratorTls>,
 }
@@ -42,7 +43,8 @@ pub struct ArbitratorTls {
     pub options: String,
     /// The same options of the running process, if they are known.
     pub running_options: Option<String>,
-    /// The certificates that it presented on its group port, as PEM or as a description. Empty if it was not probed.
+    /// The certificates that it presented on its group port, as PEM or as a description. Only
+    /// archives of 0.8.0 and earlier have them.
     pub presented: String,
 }
 

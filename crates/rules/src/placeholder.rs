@@ -101,7 +101,9 @@ fn parse_placeholder(inside: &str) -> Option<TemplateSegment<'_>> {
         None => (inside, None),
     };
     let (name, part) = match name.split_once('.') {
-        Some((name, part)) if matches!(part, "host" | "port" | "folder" | "duration") => (name, Some(part)),
+        Some((name, part)) if matches!(part, "host" | "bracketed" | "port" | "folder" | "duration") => {
+            (name, Some(part))
+        }
         Some(_) => return None,
         None => (name, None),
     };

@@ -147,8 +147,8 @@ fn to_shell_argument(value: &str, kind: CaptureType, inside_quotes: bool) -> Opt
     (!inside_quotes || word == value).then_some(word)
 }
 
-/// Looks up a placeholder and extracts the requested `part` (`host`, `folder`, `duration` or `port`). Returns `None` if
-/// the result is unknown or blank.
+/// Looks up a placeholder and extracts the requested `part` (`host`, `bracketed`, `folder`, `duration` or `port`). Returns
+/// `None` if the result is unknown or blank.
 pub fn resolve_placeholder(
     name: &str,
     part: Option<&str>,
@@ -158,7 +158,10 @@ pub fn resolve_placeholder(
     // The path of a log identifies an input, so it must stay as the user gave it.
     let value = if kind == CaptureType::Path && name != "log" { collapse_slashes(value) } else { value };
     match part {
-        Some("host") => Some((host_of(&value).to_owned(), CaptureType::Host)),
+        Some("bracketed") if host_of(&value).contains(':') => {
+            Some((format!("[{}]", host_of(&value)), CaptureType::Address))
+        }
+        Some("host" | "bracketed") => Some((host_of(&value).to_owned(), CaptureType::Host)),
         Some("folder") => Some((value[..=value.rfind('/')?].to_owned(), kind)),
         Some("duration") => Some((readable_duration(&value).unwrap_or(value), CaptureType::Text)),
         Some(_) => {
@@ -234,6 +237,7 @@ mod tests {
     fn commands_quote_by_type() {
         assert_eq!(fill_command("ls -l {path}", &lookup).text, "ls -l '/srv/my data/key.pem'");
         assert_eq!(fill_command("nc -vz {address.host} {address.port}", &lookup).text, "nc -vz fd00::3 4567");
+        assert_eq!(fill_command("TCP:{address.bracketed}:1", &lookup).text, "TCP:'[fd00::3]':1");
         assert_eq!(
             fill_command("openssl s_client -connect {address}", &lookup).text,
             "openssl s_client -connect '[fd00::3]:4567'"

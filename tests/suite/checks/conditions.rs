@@ -63,11 +63,7 @@ fn saved_facts_agree_with_the_truth() {
 
 #[test]
 fn facts_that_only_verify_gathers_are_redacted() {
-    let cases = [
-        ("key-hidden-by-unit", "path-component"),
-        ("group-port-dropped", "peer-port"),
-        ("no-shared-cipher", "handshake"),
-    ];
+    let cases = [("key-hidden-by-unit", "path-component"), ("group-port-dropped", "peer-port")];
     let facts = saved_facts(&cases.map(|(case, _)| format!("{case}.faulty")));
     for (case, fact) in cases {
         let output = facts.run(&["redact", "-o", case, &format!("{case}.faulty")]);

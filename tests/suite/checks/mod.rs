@@ -6,7 +6,6 @@ mod check_agreement;
 mod check_status;
 mod check_tls;
 mod conditions;
-mod handshake;
 mod readiness;
 mod trust_table;
 mod upgrade;

@@ -59,7 +59,7 @@ fn a_refuted_fault_of_a_node_in_service_is_no_failure() {
 
 #[test]
 fn fixture_covers_every_condition_with_a_decision() {
-    // These have their own tests, which need a running process, a list of peers, or nodes that perform a TLS handshake.
+    // These have their own tests, which need a running process, a list of peers, or several hosts.
     let mut tested_elsewhere = Vec::from_iter(cases().into_iter().map(|case| case.condition));
     tested_elsewhere.push("server-running".to_owned());
     let fixture = VerifyFixture::new();
@@ -428,4 +428,10 @@ fn peers_are_recognized_by_their_addresses() {
         // A refused connection proves no firewall, because the peer may be stopped.
         assert_eq!(answer["result"], if expected.contains("no longer") { "refuted" } else { "unclear" });
     }
+
+    let output = fixture.run_with_log(&log(&with_open_port), &["--yes", "--format=json", "--no-port-probes"]);
+    let why = diagnosis_of(&output, "bench")["verified"]["why"].to_string();
+    assert_eq!(why.matches("was not tested").count(), 2, "{why}");
+    listener.set_nonblocking(true).expect("a socket");
+    assert!(listener.accept().is_err(), "the listener has received a connection");
 }

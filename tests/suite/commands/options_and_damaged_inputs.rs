@@ -209,6 +209,7 @@ const OPTION_CASES: &[(&str, &str, &str, OptionEffect)] = &[
     ("verify", "--dry-run --on node1 {}", "--on node3", Removes("this host is not node3")),
     ("verify", "--yes --on node3 {}", "--config node3=my.cnf", Adds("server-cert.pem")),
     ("verify", "", "--timeout 1s", Unchanged),
+    ("verify", "--dry-run --ssh db1.invalid", "--no-port-probes", Removes("socat")),
     ("verify", "--dry-run", "--ssh db1.invalid", Adds("Over SSH, on db1.invalid")),
     ("verify", "", "--ssh-config absent", Adds("cannot be used with")),
     // The commands that these options produce are checked by the tests of `verify`.

@@ -71,10 +71,8 @@ const NETWORK_AND_PROCESS_ALLOWLIST: &[(&str, &str, &str)] = &[
     ("src/open/screen.rs", "Command::new", "runs a fixed script that restores the terminal after a crash"),
     ("src/pager.rs", "Command::new", "runs the user's pager, with no log text in the command"),
     ("crates/host/src/collect/shell.rs", "Command::new", "runs the user's ssh, kubectl, docker or podman"),
-    ("crates/host/src/probe/handshake.rs", "TcpStream", "makes one short connection to a peer's group port"),
-    ("crates/host/src/probe/handshake/connection.rs", "TcpStream", "uses that same connection"),
     ("crates/host/src/probe/local_node.rs", "UdpSocket", "binds an address to see if it is local, and sends nothing"),
-    ("crates/host/src/probe/port.rs", "TcpStream", "checks whether a port accepts connections, and sends nothing"),
+    ("crates/host/src/probe/port.rs", "Socket::new", "tests whether a port is open, without completing a connection"),
     ("crates/host/src/probe/program.rs", "Command::new", "runs read-only commands with consent, without a shell"),
 ];
 
@@ -333,7 +331,7 @@ fn only_the_program_prints() {
 
 #[test]
 fn only_allowlisted_files_use_the_network_or_start_processes() {
-    let names = ["TcpStream", "UdpSocket", "TcpListener", "Agent::", "Command::new"];
+    let names = ["TcpStream", "Socket::new", "UdpSocket", "TcpListener", "Agent::", "Command::new"];
     assert_restricted(&names, "network and process access must be on the allowlist", |file, name| {
         NETWORK_AND_PROCESS_ALLOWLIST.iter().any(|(path, allowed, _)| file.is_in(&[path]) && *allowed == name)
     });

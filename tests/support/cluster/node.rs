@@ -257,6 +257,11 @@ impl TestNode {
         }
     }
 
+    /// Returns the id of the server process. Panics if none was started.
+    pub(crate) fn process_id(&self) -> u32 {
+        self.server.as_ref().expect("a server").id()
+    }
+
     /// Returns how the last server process ended, or `None` if it still runs or none was started. Once it has ended,
     /// this kills any child processes that it left behind.
     pub(crate) fn exit_status(&mut self) -> Option<ExitStatus> {

@@ -194,7 +194,7 @@ impl<'a> NodeCollector<'a> {
         self.bundle.peers = find_peers(&self.files.node, &status, &own_names);
 
         self.collect_sessions()?;
-        self.collect_tls(&status, &arbitrator)?;
+        self.collect_tls(&arbitrator)?;
         self.collect_catalog()?;
         let is_in_sst = self.collect_metrics_and_facts()?;
         let first_size = self.options.observer.elapsed();

@@ -80,7 +80,6 @@ impl SshTarget {
         // The collection has the addresses and the listeners already.
         facts.add_subjects(&Scope { needs_addresses: false, ports: BTreeSet::new(), ..subjects.facts.clone() });
         facts.add_peers(&node.config, subjects);
-        facts.add_handshakes(&node.config, subjects);
         if facts.commands().is_empty() {
             return Ok(());
         }

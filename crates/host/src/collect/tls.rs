@@ -1,17 +1,14 @@
-//! Collects the certificates of a server and of `garbd`, the times and modes of their TLS files, and the certificates that
-//! they present on their group ports. Only certificates are read from a file, so no private key leaves the host.
+//! Collects the certificates of a server and of `garbd`, and the times and modes of their TLS files. Only certificates are
+//! read from a file, so no private key leaves the host.
 
 use std::collections::BTreeSet;
 use std::io;
 use std::path::Path;
-use std::time::Duration;
 
 use galera_rca_node::configuration::ProviderOptionSet;
-use galera_rca_node::status::parse_snapshots;
 use galera_rca_node::tls_facts::{ArbitratorTls, FileStatus, TLS_FACTS_FILE, TlsFacts};
 use galera_rca_readiness::NodeConfig;
-use galera_rca_readiness::tls::settings::{Encryption, group_address, tls_settings};
-use galera_rca_rules::command::check_read_only;
+use galera_rca_readiness::tls::settings::tls_settings;
 
 use super::bundle::NodeBundle;
 use super::connection::{RemoteCommand, Sudo};
@@ -21,8 +18,6 @@ use super::node::NodeCollector;
 pub(super) const SHOW_ARBITRATOR_OPTIONS: [&str; 6] =
     ["grep", "-H", "-E", "^ *(export +)?GALERA_OPTIONS=", "/etc/default/garb", "/etc/sysconfig/garb"];
 pub(super) const SHOW_ARBITRATOR_PROCESS: [&str; 4] = ["pgrep", "-a", "-x", "garbd"];
-
-const PROBE_TIME_LIMIT: Duration = Duration::from_secs(2);
 
 /// Matches one certificate. One that lacks its last line ends before the next block, whatever that contains.
 const CERTIFICATE_PATTERN: &str = "[-]{5}BEGIN [A-Z0-9 ]*CERTIFICATE[-]{5}[^-]*([-]{5}END [A-Z0-9 ]*[-]{5})?";
@@ -39,27 +34,19 @@ const ARBITRATOR_OPTIONS: [&str; 7] = [
 
 impl NodeCollector<'_> {
     /// Collects all of this in one batch; see [`TlsRequests::new`] for the arguments.
-    pub(super) fn collect_tls(&mut self, status: &str, arbitrator: &[String; 2]) -> io::Result<()> {
+    pub(super) fn collect_tls(&mut self, arbitrator: &[String; 2]) -> io::Result<()> {
         let requests =
-            TlsRequests::new(&self.files.node, &self.files.datadir, status, arbitrator.each_ref().map(String::as_str));
-        let mut commands =
+            TlsRequests::new(&self.files.node, &self.files.datadir, arbitrator.each_ref().map(String::as_str));
+        let commands =
             Vec::from_iter(requests.reads().iter().map(|argv| RemoteCommand::new(argv).with_sudo(Sudo::Optional)));
-        let read_count = commands.len();
-        for argv in requests.probes() {
-            commands.push(RemoteCommand {
-                time_limit: Some(PROBE_TIME_LIMIT),
-                ..RemoteCommand::new(&argv).with_sudo(Sudo::Never)
-            });
-        }
         let answers = self.connection.run_all(&commands)?;
         for answer in answers.iter().take(requests.certificates.len()) {
             if answer.has_failed() && !answer.is_absent() && !answer.message.is_empty() {
                 self.bundle.gaps.push(answer.message.clone());
             }
         }
-        let mut reads = Vec::from_iter(answers.into_iter().map(|answer| answer.text));
-        let probes = reads.split_off(read_count);
-        requests.save(&reads, &probes, &mut self.bundle)
+        let reads = Vec::from_iter(answers.into_iter().map(|answer| answer.text));
+        requests.save(&reads, &mut self.bundle)
     }
 }
 
@@ -70,14 +57,11 @@ struct TlsRequests<'a> {
     certificates: BTreeSet<String>,
     keys: BTreeSet<String>,
     arbitrator: Option<ArbitratorTls>,
-    /// The group ports of the server and of the arbitrator, if those run with TLS.
-    addresses: [Option<String>; 2],
 }
 
 impl<'a> TlsRequests<'a> {
-    /// `status` has the variables of the running server. `arbitrator` is the output of [`SHOW_ARBITRATOR_OPTIONS`] and
-    /// [`SHOW_ARBITRATOR_PROCESS`]. Each may be empty.
-    fn new(node: &NodeConfig, datadir: &'a Path, status: &str, arbitrator: [&str; 2]) -> Self {
+    /// `arbitrator` is the output of [`SHOW_ARBITRATOR_OPTIONS`] and [`SHOW_ARBITRATOR_PROCESS`]. Each may be empty.
+    fn new(node: &NodeConfig, datadir: &'a Path, arbitrator: [&str; 2]) -> Self {
         let (mut certificates, mut keys) = (BTreeSet::new(), BTreeSet::new());
         for settings in tls_settings(node) {
             certificates.extend(settings.ca_file.into_iter().chain([settings.certificate]).map(|file| file.path));
@@ -89,22 +73,7 @@ impl<'a> TlsRequests<'a> {
         certificates.extend(["socket.ssl_cert", "socket.ssl_ca"].into_iter().filter_map(path_of));
         keys.extend(path_of("socket.ssl_key"));
 
-        // The option files may be newer than the process, and a port without TLS would log the probe as a warning.
-        let address = |running: Option<&str>, encryption: fn(&ProviderOptionSet) -> Encryption| {
-            let options = ProviderOptionSet::parse(running?);
-            (encryption(&options) != Encryption::Off).then(|| group_address(&options, None))
-        };
-        let snapshots = parse_snapshots(status);
-        let addresses = [
-            address(
-                snapshots.iter().find_map(|snapshot| snapshot.text("wsrep_provider_options")),
-                Encryption::of_server,
-            ),
-            address(arbitrator.as_ref().and_then(|own| own.running_options.as_deref()), Encryption::of_arbitrator),
-        ];
-        // The allowlist refuses the ports of state transfers.
-        let addresses = addresses.map(|address| address.filter(|address| check_read_only(&probe(address)).is_ok()));
-        Self { datadir, certificates, keys, arbitrator, addresses }
+        Self { datadir, certificates, keys, arbitrator }
     }
 
     /// Returns the commands that examine files, and that may need `sudo`.
@@ -125,13 +94,8 @@ impl<'a> TlsRequests<'a> {
         commands
     }
 
-    /// Returns the handshakes with the group ports. They offer no certificate, so each one ends with a refusal.
-    fn probes(&self) -> Vec<[&str; 5]> {
-        self.addresses.iter().flatten().map(|address| probe(address)).collect()
-    }
-
-    /// Stores the standard output of the commands of [`Self::reads`] and [`Self::probes`], whatever their exit status.
-    fn save(&self, reads: &[String], probes: &[String], bundle: &mut NodeBundle) -> io::Result<()> {
+    /// Stores the standard output of the commands of [`Self::reads`], whatever their exit status.
+    fn save(&self, reads: &[String], bundle: &mut NodeBundle) -> io::Result<()> {
         let mut facts = TlsFacts { arbitrator: self.arbitrator.clone(), ..TlsFacts::default() };
         if let [contents @ .., targets, links] = reads {
             for (path, content) in self.certificates.iter().zip(contents) {
@@ -146,15 +110,6 @@ impl<'a> TlsRequests<'a> {
                 facts.files.push(FileStatus { changed: target.changed.max(link.changed), ..target });
             }
         }
-        let mut outputs = probes.iter();
-        let [of_server, of_arbitrator] = self
-            .addresses
-            .each_ref()
-            .map(|address| address.as_ref().and_then(|_| outputs.next()).map(|text| certificates_in(text)));
-        facts.presented = of_server.unwrap_or_default();
-        if let Some(arbitrator) = &mut facts.arbitrator {
-            arbitrator.presented = of_arbitrator.unwrap_or_default();
-        }
         if facts == TlsFacts::default() { Ok(()) } else { bundle.append_text(TLS_FACTS_FILE, &facts.to_json()) }
     }
 
@@ -166,18 +121,6 @@ impl<'a> TlsRequests<'a> {
             (Path::new(name) == self.datadir.join(path)).then_some(status)
         })
     }
-}
-
-fn probe(address: &str) -> [&str; 5] {
-    ["openssl", "s_client", "-showcerts", "-connect", address]
-}
-
-/// Returns the certificates in the output of `openssl s_client`, without the secrets of its session.
-fn certificates_in(output: &str) -> String {
-    const BEGIN: &str = "-----BEGIN CERTIFICATE-----";
-    const END: &str = "-----END CERTIFICATE-----\n";
-    let bodies = output.split(BEGIN).skip(1).filter_map(|rest| rest.split_once(END));
-    bodies.flat_map(|(body, _)| [BEGIN, body, END]).collect()
 }
 
 /// Returns `None` if neither the file nor the command line shows the options of an arbitrator.
@@ -203,27 +146,17 @@ fn parse_arbitrator([configuration, processes]: [&str; 2]) -> Option<ArbitratorT
 
 #[cfg(test)]
 mod tests {
+    use galera_rca_rules::command::check_read_only;
+
     use super::*;
 
     const CONFIGURATION: &str =
         "/etc/default/garb:GALERA_OPTIONS=\"socket.ssl=yes;socket.ssl_cert=/c.pem;socket.ssl_key=/k.pem\"";
 
-    fn requests(running_options: &str) -> TlsRequests<'static> {
-        let process = format!("7 /usr/bin/garbd -g shop -o {running_options} -w /var/tmp");
-        TlsRequests::new(&NodeConfig::default(), Path::new("/data"), "", [CONFIGURATION, &process])
-    }
-
-    #[test]
-    fn only_a_group_port_that_runs_with_tls_is_probed() {
-        assert_eq!(requests("socket.ssl=yes; base_port=5567").probes(), [probe("127.0.0.1:5567")]);
-        assert!(requests("gmcast.segment=1").probes().is_empty());
-        assert!(requests("socket.ssl=yes;base_port=4568").probes().is_empty());
-    }
-
     #[test]
     #[cfg_attr(not(target_os = "linux"), ignore = "needs the GNU tools of a database host")]
     fn a_key_in_a_certificate_file_is_not_read() {
-        let mut commands = requests("").reads();
+        let mut commands = TlsRequests::new(&NodeConfig::default(), Path::new("/data"), [CONFIGURATION, ""]).reads();
         assert!(commands.iter().all(|argv| check_read_only(&Vec::from_iter(argv.iter().map(String::as_str))).is_ok()));
         assert!(commands.iter().all(|argv| argv[0] == "stat" || !argv.contains(&"/k.pem".to_owned())));
         let block = |label, body| format!("-----BEGIN {label}-----\n{body}\n-----END {label}-----\n");

@@ -64,12 +64,10 @@ pub(crate) enum Endpoint<'a> {
 /// Returns the reason why the command must not run.
 pub(crate) fn check_command(command: &CommandSpec) -> Result<(), ActivationError> {
     for stage in &command.stages {
-        let Some((program, arguments)) = stage.split_first() else { continue };
-        match program.as_str() {
-            "mariadb" | "mysql" => check_client(arguments)?,
-            "nc" => check_port_probe(arguments)?,
-            "openssl" if arguments.iter().any(|word| word == "s_client") => check_port_probe(arguments)?,
-            _ => {}
+        if let Some((program, arguments)) = stage.split_first()
+            && matches!(program.as_str(), "mariadb" | "mysql")
+        {
+            check_client(arguments)?;
         }
     }
     Ok(())
@@ -146,16 +144,6 @@ fn check_client(arguments: &[String]) -> Result<(), ActivationError> {
         check_local_server(Endpoint::Tcp(SocketAddr::new(address, port)))?;
     }
     Ok(())
-}
-
-/// Checks `nc … HOST PORT`, `openssl s_client -connect HOST:PORT` and `openssl s_client -host HOST -port PORT`.
-fn check_port_probe(arguments: &[String]) -> Result<(), ActivationError> {
-    let value_of = |option: &str| arguments.iter().skip_while(|word| *word != option).nth(1).map(String::as_str);
-    let operands = arguments.last_chunk().map(|[host, port]| (host.as_str(), port.as_str()));
-    let target = value_of("-connect").and_then(|target| target.rsplit_once(':'));
-    let Some((host, port)) = target.or(value_of("-host").zip(value_of("-port"))).or(operands) else { return Ok(()) };
-    let Ok(port) = port.parse() else { return Ok(()) };
-    addresses_of(host).into_iter().try_for_each(|address| check_address(SocketAddr::new(address, port)))
 }
 
 fn check_local_server(endpoint: Endpoint<'_>) -> Result<(), ActivationError> {

@@ -46,7 +46,6 @@ impl LocalNode {
     pub fn planned_commands(&self, subjects: &Subjects, context: &ProbeContext) -> Vec<CommandSpec> {
         let mut facts = FactSelection::default();
         facts.add_subjects(&subjects.facts);
-        facts.add_handshakes(&self.config(), subjects);
         let mut commands =
             Vec::from_iter(facts.commands().into_iter().map(|own| CommandSpec { stages: vec![own.argv], user: None }));
         if subjects.needs_status {
@@ -58,13 +57,12 @@ impl LocalNode {
     /// Gathers the facts about the node and its `subjects`, with the permissions of the caller.
     pub fn examine(&self, subjects: &Subjects, context: &ProbeContext) -> ExaminedNode {
         let mut node = self.before_examination();
-        let mut facts = FactSelection::for_local_node(
+        let facts = FactSelection::for_local_node(
             &node.config,
             self.has_checkable_config(),
             &subjects.facts,
             &self.failed_calls,
         );
-        facts.add_handshakes(&node.config, subjects);
         node.config.host = facts.gather_with_drop_ins(&node.config, context.timeout).into();
         node.config = node.config.with_group_suffix();
         node.listed_ports = facts.scope.ports;

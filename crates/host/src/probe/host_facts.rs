@@ -1,5 +1,5 @@
 //! Chooses what is examined on the host of a server, and runs the commands of [`galera_rca_node::host_facts`] on this host.
-//! `collect` runs the same commands through its shell, in one round trip. None of those connects to a port of a server.
+//! `collect` runs the same commands through its shell, in one round trip. Only `verify --ssh` adds tests of ports.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -121,8 +121,6 @@ impl FactSelection {
             needs_mounts: _,
             cluster_ports: _,
             peers: _,
-            dials_with_socat: _,
-            handshakes: _,
             markers: _,
             protected_paths: _,
         } = asked;
@@ -158,13 +156,6 @@ impl FactSelection {
     pub(crate) fn add_peers(&mut self, node: &NodeConfig, subjects: &Subjects) {
         let peers = subjects.peers.iter().filter(|(host, port)| may_dial(node, host, *port));
         self.scope.peers.extend(peers.take(MAX_SUBJECTS).cloned());
-        self.scope.dials_with_socat = node.host.program("socat").is_some_and(|socat| socat.value.is_installed);
-    }
-
-    /// Adds the handshakes with the peers.
-    pub(crate) fn add_handshakes(&mut self, node: &NodeConfig, subjects: &Subjects) {
-        let attempts = subjects.handshakes.iter().filter(|attempt| may_dial(node, &attempt.host, attempt.port));
-        self.scope.handshakes.extend(attempts.take(MAX_SUBJECTS).cloned());
     }
 
     /// Adds the firewall, the mounts and the server's unit. `running_unit` is the unit of its process, if known.

@@ -10,7 +10,6 @@ pub mod client;
 pub(crate) mod container;
 pub mod examine;
 pub mod file;
-pub mod handshake;
 pub mod host_facts;
 pub mod journal;
 pub mod kolla;

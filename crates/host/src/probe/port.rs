@@ -1,7 +1,7 @@
-//! Tests whether a TCP port on another host accepts connections, using one connection that is closed immediately.
+//! Tests whether a TCP port on another host is open. This is the only probe of a port that runs inside the program.
 
-use std::io::ErrorKind;
-use std::net::{IpAddr, SocketAddr, TcpStream};
+use std::io::{self, ErrorKind};
+use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
 use galera_rca_node::host_facts::PortState;
@@ -46,12 +46,31 @@ fn try_connect(address: SocketAddr, timeout: Duration) -> PortState {
     if let Err(error) = activation::check_address(address) {
         return PortState::Unknown(error.to_string());
     }
-    match TcpStream::connect_timeout(&address, timeout) {
-        Ok(_) => PortState::Open,
+    match dial_half_open(address, timeout) {
+        Ok(()) => PortState::Open,
         Err(error) if error.kind() == ErrorKind::ConnectionRefused => PortState::Refused,
         Err(error) if error.kind() == ErrorKind::TimedOut => PortState::Unreachable("no response".to_owned()),
+        Err(error) if error.kind() == ErrorKind::Unsupported => PortState::Unknown(error.to_string()),
         Err(error) => PortState::Unreachable(error.to_string()),
     }
+}
+
+/// Waits for the answer to a SYN, and then resets the connection. Only the kernel of the peer takes part in that, so the
+/// listening program receives no connection.
+#[cfg(target_os = "linux")]
+fn dial_half_open(address: SocketAddr, timeout: Duration) -> io::Result<()> {
+    use socket2::{Domain, Socket, Type};
+
+    let socket = Socket::new(Domain::for_address(address), Type::STREAM, None)?;
+    // Linux then delays the ACK that would complete the connection by 200 ms (`tcp_rcv_synsent_state_process`).
+    socket.set_tcp_quickack(false)?;
+    socket.set_linger(Some(Duration::ZERO))?;
+    socket.connect_timeout(&address.into(), timeout)
+}
+
+#[cfg(not(target_os = "linux"))]
+fn dial_half_open(_: SocketAddr, _: Duration) -> io::Result<()> {
+    Err(io::Error::new(ErrorKind::Unsupported, "ports are tested only on Linux"))
 }
 
 /// Resolves a host name as the server would, or parses an IP address. The lookup is abandoned after `timeout`.
@@ -65,6 +84,7 @@ pub fn resolve_host(host: &str, timeout: Duration) -> Result<Vec<IpAddr>, Resolv
     resolve(host, timeout)
 }
 
+#[cfg(target_os = "linux")]
 #[cfg(test)]
 mod tests {
     use std::net::{Ipv4Addr, Ipv6Addr, TcpListener};
@@ -77,6 +97,8 @@ mod tests {
         let listener = TcpListener::bind("127.0.0.1:0").expect("a free port");
         let port = listener.local_addr().expect("an address").port();
         assert_eq!(probe_port("127.0.0.1", port, second), PortState::Open);
+        listener.set_nonblocking(true).expect("a socket");
+        assert!(listener.accept().is_err(), "the listener has received a connection");
         drop(listener);
         assert_eq!(probe_port("127.0.0.1", port, second), PortState::Refused);
         assert!(matches!(probe_port("127.0.0.1", 4568, second), PortState::Unknown(_)));

@@ -34,7 +34,6 @@ pub enum KeyFormat {
 pub struct PrivateKey {
     pub format: KeyFormat,
     pub key_type: KeyType,
-    der: Vec<u8>,
     material: KeyMaterial,
 }
 
@@ -46,13 +45,6 @@ enum KeyMaterial {
     Ed25519 { seed: Vec<u8> },
     Described(KeyDescription),
     Other,
-}
-
-impl PrivateKey {
-    /// Returns the DER encoding of the key. It is secret: use it only to set up a connection, never in output.
-    pub fn secret_der(&self) -> &[u8] {
-        &self.der
-    }
 }
 
 impl fmt::Debug for PrivateKey {
@@ -68,12 +60,7 @@ impl fmt::Debug for PrivateKey {
 pub fn read_key(pem: &[u8]) -> Result<PrivateKey, PemError> {
     if is_description(pem) {
         let key = FileDescription::parse(pem).ok_or(PemError::DamagedDescription)?.read_key()?;
-        return Ok(PrivateKey {
-            format: key.format,
-            key_type: key.key_type,
-            der: Vec::new(),
-            material: KeyMaterial::Described(key),
-        });
+        return Ok(PrivateKey { format: key.format, key_type: key.key_type, material: KeyMaterial::Described(key) });
     }
     let blocks = parse_blocks(pem, EXPECTED_CONTENT)?;
     let key = blocks.iter().find(|block| block.label.ends_with("PRIVATE KEY"));
@@ -96,7 +83,7 @@ fn read_block(block: &PemBlock) -> Result<PrivateKey, PemError> {
         _ => None,
     };
     let (form, key, parts) = parsed.ok_or(PemError::Invalid { line, wanted: EXPECTED_CONTENT })?;
-    Ok(PrivateKey { format: form, key_type: key, der, material: parts })
+    Ok(PrivateKey { format: form, key_type: key, material: parts })
 }
 
 /// Returns the elements of a DER sequence, or `None` if `der` is not a complete sequence.

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use galera_rca_log::parse::sensitive::NameKind;
 
-use super::{Cited, FactList, HEADER, HandshakeAttempt, HostFacts, Section, all_facts, format_fact};
+use super::{Cited, FactList, HEADER, HostFacts, Section, all_facts, format_fact};
 
 /// A fact with more lines than this is left unknown, because a part of it would prove nothing.
 const MAX_ROWS: usize = 5_000;
@@ -94,10 +94,6 @@ pub struct Scope {
     pub hosts: BTreeSet<String>,
     /// The hosts and group ports to dial.
     pub peers: BTreeSet<(String, u16)>,
-    /// Whether they are dialed with `socat`, which Debian installs with the server, instead of `nc`.
-    pub dials_with_socat: bool,
-    /// The TLS handshakes to try.
-    pub handshakes: BTreeSet<HandshakeAttempt>,
     pub programs: BTreeSet<String>,
     /// The paths whose existence, owner and mode are needed.
     pub paths: BTreeSet<PathBuf>,

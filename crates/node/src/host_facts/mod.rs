@@ -16,7 +16,6 @@ mod declaration;
 mod directives;
 mod files;
 mod firewall;
-mod handshake;
 mod network;
 mod process;
 mod unit;
@@ -29,7 +28,6 @@ pub use self::declaration::{Answer, Content, Examined, FactCommand, Privilege, S
 pub use self::directives::UnitDirective;
 pub use self::files::{FileEntry, FileMetadata, INSTALLED, MISSING, Program};
 pub use self::firewall::{FIREWALL_TOOLS, Firewall, FirewallTool};
-pub use self::handshake::{Handshake, HandshakeAttempt};
 pub use self::network::{
     ADDRESS_NETWORKS, AddressNetworks, Connection, Endpoint, InterfaceAddress, Listener, PeerPort, PortState,
     Resolution,
@@ -60,7 +58,6 @@ fn all_facts() -> impl Iterator<Item = &'static Fact> {
         volumes::FACTS,
         process::FACTS,
         access::FACTS,
-        handshake::FACTS,
         firewall::FACTS,
     ];
     subjects.into_iter().flatten()
@@ -118,8 +115,6 @@ pub struct HostFacts {
     pub wait_channels: Option<FactList<String>>,
     /// The results of dialing the group ports of peers. Only `verify` asks for them.
     pub peer_ports: Option<FactList<PeerPort>>,
-    /// The results of TLS handshakes with those ports.
-    pub handshakes: Option<FactList<Handshake>>,
     /// See [`Self::walk`].
     pub path_steps: Option<FactList<Examined<PathStep>>>,
     /// See [`Self::changes`].

@@ -70,7 +70,7 @@ pub(super) const FACTS: &[Fact] = &[
     },
     Fact {
         name: "peer-port",
-        commands: |scope| scope.peers.iter().map(|(host, port)| dial(scope, host, *port)).collect(),
+        commands: |scope| scope.peers.iter().map(|(host, port)| dial(host, *port)).collect(),
         rows: |scope, answers| {
             Some(scope.peers.iter().zip(answers).map(|(peer, answer)| peer_port(peer, answer)).collect())
         },
@@ -168,14 +168,11 @@ fn list_connections(scope: &Scope) -> Vec<FactCommand> {
     FactCommand::new(&["ss", "-tin", &format!("( {} )", filter.join(" or "))]).only_if(!filter.is_empty())
 }
 
-fn dial(scope: &Scope, host: &str, port: u16) -> FactCommand {
-    let command = if scope.dials_with_socat {
-        let host = if host.contains(':') { format!("[{host}]") } else { host.to_owned() };
-        FactCommand::new(&["socat", "-u", "/dev/null", &format!("TCP:{host}:{port},connect-timeout=3")])
-    } else {
-        FactCommand::new(&["nc", "-z", "-v", "-w", "3", host, &port.to_string()])
-    };
-    command.waiting_for(Wait::Connection)
+/// Returns a half-open test of a port: with these options, `socat` resets the connection before it is complete.
+fn dial(host: &str, port: u16) -> FactCommand {
+    let host = if host.contains(':') { format!("[{host}]") } else { host.to_owned() };
+    let address = format!("TCP:{host}:{port},connect-timeout=3,defer-accept,linger=0,close");
+    FactCommand::new(&["socat", "-u", "/dev/null", &address]).waiting_for(Wait::Connection)
 }
 
 /// Reads lines such as `2: eth0    inet 10.0.0.1/24 brd 10.0.0.255 scope global eth0`.
@@ -239,11 +236,10 @@ fn connections(output: &str) -> Option<Rows> {
     Some(rows)
 }
 
-/// Reads the result of `socat`, or of `nc` in the words of the OpenBSD, the traditional and the Nmap implementation.
+/// Reads the result of [`dial`].
 fn peer_port((host, port): &(String, u16), answer: &Answer) -> Vec<String> {
     let message = answer.error.to_lowercase();
-    let is_unreachable =
-        ["timed out", "timeout", "no route", "is unreachable"].iter().any(|words| message.contains(words));
+    let is_unreachable = ["timed out", "no route", "is unreachable"].iter().any(|words| message.contains(words));
     let (state, reason) = match answer.status {
         Some(0) => ("open", ""),
         Some(1) if message.contains("refused") => ("refused", ""),
@@ -277,7 +273,7 @@ fn parse_resolution(cells: &[&str]) -> Option<Resolution> {
     Some(Resolution { name: name.into(), addresses: addresses.split_whitespace().map(str::to_owned).collect() })
 }
 
-pub(super) fn parse_endpoint(address: &str, port: &str) -> Option<Endpoint> {
+fn parse_endpoint(address: &str, port: &str) -> Option<Endpoint> {
     Some(Endpoint { address: address.into(), port: port.parse().ok()? })
 }
 

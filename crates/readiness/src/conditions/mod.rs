@@ -108,9 +108,7 @@ impl BoundCondition {
                 decider @ (FileExists | FileReadable | FileWritable | FileSystemWritable | Space | Inodes | GcacheFits
                 | ProgramInstalled | SstScriptInstalled),
             ) => files::add_subjects(decider, self, node, &mut subjects.facts),
-            Some(
-                decider @ (AddressLocal | NameResolves | PortFree | GroupPortOpen | GroupPortAnswers | CipherInCommon),
-            ) => {
+            Some(decider @ (AddressLocal | NameResolves | PortFree | GroupPortOpen | GroupPortAnswers)) => {
                 network::add_subjects(decider, self, node, subjects);
             }
             Some(Tls(aspect)) => tls::add_subjects(aspect, self, node, subjects),
@@ -152,7 +150,6 @@ impl BoundCondition {
             Decider::GroupPortOpen | Decider::GroupPortAnswers => {
                 network::reaches_peers(decider, self, node, circumstances)
             }
-            Decider::CipherInCommon => network::has_cipher_in_common(node),
             Decider::Tls(aspect) => tls::decide(aspect, self, node, last_seen),
             Decider::SameClusterName
             | Decider::PrimaryExists

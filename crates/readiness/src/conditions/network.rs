@@ -4,7 +4,7 @@ use galera_rca_model::facts::LogFact;
 use galera_rca_node::configuration::address::{
     DEFAULT_GROUP_PORT, is_loopback, is_wildcard, parse_cluster_address, split_host_port,
 };
-use galera_rca_node::host_facts::{Handshake, HandshakeAttempt, Listener, PortState};
+use galera_rca_node::host_facts::{Listener, PortState};
 use galera_rca_node::ip::Address;
 use galera_rca_rules::tables::Decider;
 
@@ -39,16 +39,6 @@ pub(super) fn add_subjects(decider: Decider, condition: &BoundCondition, node: &
 
     if matches!(decider, Decider::GroupPortOpen | Decider::GroupPortAnswers) {
         subjects.peers.extend(named_or_listed(condition, node));
-    }
-    let path_in = |option| Some(node.datadir.join(node.setting(option)?).to_string_lossy().into_owned());
-    if decider == Decider::CipherInCommon
-        && let Some((certificate, key)) = path_in("socket.ssl_cert").zip(path_in("socket.ssl_key"))
-    {
-        for (host, port) in named_or_listed(condition, node) {
-            let ciphers = node.setting("socket.ssl_cipher").filter(|list| !list.is_empty()).map(str::to_owned);
-            let (certificate, key) = (certificate.clone(), key.clone());
-            subjects.handshakes.insert(HandshakeAttempt { host, port, certificate, key, ciphers });
-        }
     }
 }
 
@@ -200,24 +190,6 @@ pub(super) fn reaches_peers(
         [Some(is_met)] => Decision::new(is_met, observations.join(", ")),
         _ => Decision::Unknown(observations.join(", ")),
     })
-}
-
-/// Decides whether the node can agree on a cipher with each peer that answers.
-pub(super) fn has_cipher_in_common(node: &ExaminedNode) -> Outcome {
-    let handshakes = node.config.host.handshakes.iter().flat_map(|list| &list.items).map(|item| &item.value);
-    let mut decision = Decision::Unknown(format!("{} has tried no handshake", node.name()));
-    for Handshake { peer, has_agreed } in
-        handshakes.filter(|own| !is_own_group_port(node, &own.peer.address, own.peer.port))
-    {
-        let subject = format!("the handshake of {} with {}", node.name(), peer.address);
-        match has_agreed {
-            Ok(false) => return Ok(Decision::Unmet(format!("{subject} finds no cipher in common"))),
-            Ok(true) => decision = Decision::Met(format!("{subject} agrees on a cipher")),
-            Err(_) if matches!(decision, Decision::Met(_)) => {}
-            Err(reason) => decision = Decision::Unknown(format!("{subject} has failed: {reason}")),
-        }
-    }
-    Ok(decision)
 }
 
 /// Returns the host, if it is known, and the port on which the server could not listen.

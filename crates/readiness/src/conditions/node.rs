@@ -8,7 +8,7 @@ use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::facts::{LogFact, LogFacts};
 use galera_rca_model::state::OperationalState;
 use galera_rca_node::configuration::address::split_host_port;
-use galera_rca_node::host_facts::{HandshakeAttempt, PeerPort, PortState, Scope};
+use galera_rca_node::host_facts::{PeerPort, PortState, Scope};
 use galera_rca_node::storage::FileSystem;
 use galera_rca_text::quote::node_argument;
 use galera_rca_text::timestamp::ReportTimestamp;
@@ -16,7 +16,6 @@ use galera_rca_text::timestamp::ReportTimestamp;
 use super::{Argument, BoundCondition, Decision};
 use crate::NodeConfig;
 use crate::configuration::listening_ports;
-use crate::tls::live::ProbedPort;
 use crate::tls::{TlsFile, TlsFileSet};
 
 /// The setting that each logged path comes from. A path that is configured now takes precedence over the logged one.
@@ -35,12 +34,10 @@ pub struct Subjects {
     pub facts: Scope,
     /// The hosts and group ports to connect to.
     pub peers: BTreeSet<(String, u16)>,
-    /// The handshakes that OpenSSL must try on the host.
-    pub handshakes: BTreeSet<HandshakeAttempt>,
     /// The certificates and keys to read.
     pub tls_files: BTreeSet<PathBuf>,
-    /// Whether the node's certificate must be offered to the members.
-    pub needs_handshakes: bool,
+    /// Whether the TLS files for group communication must be read.
+    pub needs_group_files: bool,
     /// Whether the server must be asked for its component.
     pub needs_status: bool,
 }
@@ -59,7 +56,7 @@ pub enum ServerState {
     Unknown(String),
 }
 
-/// The TLS files of a node on this host, and its handshakes with the members.
+/// The TLS files of a node on this host.
 #[derive(Clone, Debug)]
 pub struct TlsProbe {
     /// The time at which the certificates must be valid.
@@ -70,8 +67,11 @@ pub struct TlsProbe {
     pub group: Option<TlsFileSet>,
     /// Those of the other nodes on the same host.
     pub neighbors: Vec<TlsFileSet>,
-    pub ports: Vec<ProbedPort>,
-    /// When the CA file was changed, if the server has run since before that.
+    /// The address of a member on another host, if there is one.
+    pub remote_member: Option<String>,
+    /// When the certificate was changed, if the server has run since before that.
+    pub certificate_changed: Option<DateTime<FixedOffset>>,
+    /// The same for the CA file.
     pub ca_file_changed: Option<DateTime<FixedOffset>>,
 }
 

@@ -1,4 +1,4 @@
-//! Selects the files and handshakes from which [`LiveTls`] decides a condition about TLS.
+//! Selects the files from which [`LiveTls`] decides a condition about TLS.
 
 use std::path::Path;
 
@@ -10,7 +10,7 @@ use super::{BoundCondition, ExaminedNode, Outcome, Subjects};
 use crate::tls::live::LiveTls;
 use crate::tls::{TlsFile, TlsFileSet};
 
-/// Returns whether a handshake shows the aspect, so that the certificates which the members have loaded matter too.
+/// Returns whether a handshake shows the aspect, so that the files of the other members matter too.
 fn is_about_handshake(aspect: TlsAspect) -> bool {
     !matches!(aspect, TlsAspect::CertificateFormat | TlsAspect::KeyFormat | TlsAspect::KeyPassword | TlsAspect::KeyPair)
 }
@@ -22,7 +22,7 @@ pub(super) fn add_subjects(
     subjects: &mut Subjects,
 ) {
     subjects.tls_files.extend((0..condition.arguments.len()).flat_map(|index| node.path_of(condition, index)));
-    subjects.needs_handshakes |= is_about_handshake(aspect);
+    subjects.needs_group_files |= is_about_handshake(aspect);
 }
 
 /// Decides an aspect of the file in the first argument. The second argument is its CA file or its key.
@@ -45,8 +45,13 @@ pub(super) fn decide(
     if let Some(files) = group.filter(|_| is_about_handshake(aspect)) {
         let may_have_older_ca_file =
             probe.ca_file_changed.zip(last_seen).is_some_and(|(time, logged)| !is_since(time, logged));
-        let (neighbors, ports) = (probe.neighbors.clone(), probe.ports.clone());
-        return Ok(LiveTls { files: files.clone(), neighbors, ports, may_have_older_ca_file }.decide(aspect, probe.at));
+        let facts = LiveTls {
+            files: files.clone(),
+            neighbors: probe.neighbors.clone(),
+            remote_member: probe.remote_member.clone(),
+            may_have_older_files: may_have_older_ca_file || probe.certificate_changed.is_some(),
+        };
+        return Ok(facts.decide(aspect, probe.at));
     }
 
     let mut named = named.into_iter();
@@ -54,6 +59,6 @@ pub(super) fn decide(
     let (ca_file, key) = if is_about_handshake(aspect) { (named.next(), None) } else { (None, named.next()) };
     let has_password = node.setting("socket.ssl_password_file").is_some();
     let files = TlsFileSet { key, has_password, ..TlsFileSet::new(node.name(), file, ca_file) };
-    let facts = LiveTls { files, neighbors: Vec::new(), ports: Vec::new(), may_have_older_ca_file: false };
+    let facts = LiveTls { files, neighbors: Vec::new(), remote_member: None, may_have_older_files: false };
     Ok(facts.decide(aspect, probe.at))
 }

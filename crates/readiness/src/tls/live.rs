@@ -1,8 +1,8 @@
-//! Decides conditions about TLS from the files and handshakes of a host, with the checks that also judge a collection.
+//! Decides conditions about TLS from the files of a host, with the checks that also judge a collection.
 
 use chrono::{DateTime, Utc};
 use galera_rca_node::certificate::{
-    CertError, Certificate, PemError, key_matches_certificate, read_certificates, read_key, validate_chain,
+    CertError, PemError, key_matches_certificate, read_certificates, read_key, validate_chain,
 };
 use galera_rca_rules::tables::TlsAspect;
 
@@ -15,22 +15,10 @@ pub(crate) struct LiveTls {
     pub files: TlsFileSet,
     /// The files of the other nodes on the same host.
     pub neighbors: Vec<TlsFileSet>,
-    /// The group ports of the cluster, including that of the node itself.
-    pub ports: Vec<ProbedPort>,
-    /// The server has run since before its CA file was changed, and has logged the fault after that change.
-    pub may_have_older_ca_file: bool,
-}
-
-/// The result of a handshake in which the node's certificate was offered.
-#[derive(Clone, Debug)]
-pub struct ProbedPort {
-    pub address: String,
-    /// Whether the member runs on this host, so that its files on disk are known.
-    pub is_local: bool,
-    /// The certificates that it presented. Empty if it did not answer with TLS.
-    pub chain: Vec<Certificate>,
-    /// Whether it accepted the node's certificate, if the handshake got that far.
-    pub has_accepted: Option<bool>,
+    /// The address of a member whose files are on another host, if there is one.
+    pub remote_member: Option<String>,
+    /// Whether the running server may have other files in memory than on disk.
+    pub may_have_older_files: bool,
 }
 
 impl LiveTls {
@@ -42,24 +30,9 @@ impl LiveTls {
             TlsAspect::KeyFormat => judge_format(key, read_key),
             TlsAspect::KeyPassword => self.judge_password(key),
             TlsAspect::KeyPair => self.judge_key_pair(key),
-            TlsAspect::Encryption => Ok(self.judge_encryption()),
             _ => self.judge_handshakes(aspect, now),
         };
         decision.unwrap_or_else(|unknown| unknown)
-    }
-
-    /// Looks for a member that greets without TLS.
-    fn judge_encryption(&self) -> Decision {
-        if let Some(port) = self.ports.iter().find(|port| port.chain.is_empty() && port.has_accepted == Some(true)) {
-            return Decision::Unmet(format!("{} does not use TLS", port.address));
-        }
-        match self.ports.iter().find(|port| port.chain.is_empty() && !port.is_local) {
-            Some(port) => Decision::Unknown(format!("{} did not answer with TLS", port.address)),
-            None if self.ports.iter().all(|port| port.chain.is_empty()) => {
-                Decision::Unknown("no member has answered".to_owned())
-            }
-            None => Decision::Met("every member that was asked uses TLS".to_owned()),
-        }
     }
 
     fn judge_password(&self, key: &TlsFile) -> Result<Decision, Decision> {
@@ -95,9 +68,6 @@ impl LiveTls {
             handshakes.push((certificate.clone(), &own.presented_chain, neighbor));
             handshakes.push((neighbor.files.certificate.path.clone(), &neighbor.presented_chain, &own));
         }
-        for port in &self.ports {
-            handshakes.push((format!("the certificate that {} has loaded", port.address), &port.chain, &own));
-        }
         for (owner, chain, verifier) in handshakes {
             let errors = validate_chain(chain, &verifier.ca_certificates, now);
             if let Some(error) = errors.iter().find(|error| aspect_of(error) == Some(aspect)) {
@@ -107,15 +77,11 @@ impl LiveTls {
         }
         let result = format!("{certificate} and {ca_file} do not have this fault");
         let is_valid = Acceptance::of(&own.presented_chain, &own.ca_certificates, now) == Acceptance::Accepted;
-        if let Some(port) = self.ports.iter().find(|port| is_valid && port.has_accepted == Some(false)) {
-            let reason = format!("{} refuses {certificate}, although {ca_file} verifies it", port.address);
-            return Ok(if is_about_trust { Decision::Unmet(reason) } else { Decision::Unknown(reason) });
-        }
-        Ok(match self.ports.iter().find(|port| is_valid && !port.is_local && port.has_accepted.is_none()) {
-            Some(port) if is_about_trust => {
-                Decision::Unknown(format!("{result}, but {} could not be tested", port.address))
+        Ok(match &self.remote_member {
+            Some(address) if is_valid && is_about_trust => {
+                Decision::Unknown(format!("{result}, but only 'galera-rca verify --ssh' reads the files of {address}"))
             }
-            _ if self.may_have_older_ca_file => {
+            _ if self.may_have_older_files => {
                 Decision::Unknown(format!("{result}, but the server may not have reloaded them"))
             }
             _ => Decision::Met(result),

@@ -1,7 +1,7 @@
 //! Finds the running members that have other TLS files in memory than on disk.
 //!
-//! The certificate on the group port proves that. Nothing shows the loaded CA file, and a reload logs nothing, so an
-//! older CA file can only be inferred from a refusal that no file on disk explains.
+//! Nothing shows the loaded files, and a reload logs nothing, so older files can only be inferred from a refusal that no
+//! file on disk explains. Archives of 0.8.0 and earlier also have the certificate that a member has presented.
 
 use chrono::TimeDelta;
 use galera_rca_node::certificate::{Certificate, validate_chain};
@@ -9,7 +9,6 @@ use galera_rca_rules::schema::CaptureType;
 use galera_rca_text::node_id::NodeId;
 
 use super::member::{LoggedRefusal, Member};
-use super::settings::group_address;
 use super::{ParsedTlsFiles, TlsPurpose, ValidityWindow};
 use crate::CheckFinding;
 use crate::repair::Change;
@@ -165,12 +164,6 @@ fn reload_finding(member: &Member<'_>, check_id: &'static str) -> Option<CheckFi
             copies.push(format!("{new} to {old}"));
         }
     }
-    let node_address = member.configuration.and_then(|node| node.server.value("wsrep_node_address"));
-    let options = member.running_options.as_ref().or(member.configuration.map(|node| &node.provider));
-    let address = group_address(&options.cloned().unwrap_or_default(), node_address);
-    let finding = files.finding(check_id).with_value("address", address, CaptureType::Address);
-    let leaf = member.group.as_ref()?.chain.first()?;
-    let finding = finding.with_text("expected", format!("on {}: {}, {}", member.name, leaf.issuer, leaf.not_after));
     let change = if copies.is_empty() {
         Change::ReloadTls
     } else {
@@ -180,5 +173,5 @@ fn reload_finding(member: &Member<'_>, check_id: &'static str) -> Option<CheckFi
         );
         Change::Manual { text: galera_rca_text::printable::sanitize(&text), paste: String::new() }
     };
-    Some(CheckFinding { change: Some(change), ..finding })
+    Some(CheckFinding { change: Some(change), ..files.finding(check_id) })
 }

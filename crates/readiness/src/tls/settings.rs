@@ -3,7 +3,7 @@
 
 use galera_rca_model::identity::id::host_of;
 use galera_rca_node::configuration::ProviderOptionSet;
-use galera_rca_node::configuration::address::{HostAndPort, is_ipv6, is_loopback, is_wildcard};
+use galera_rca_node::configuration::address::{is_loopback, is_wildcard};
 use galera_rca_node::configuration::load::FileLine;
 use galera_rca_rules::tables::value::parse_bool;
 
@@ -35,19 +35,6 @@ impl Encryption {
     /// Reads the options of `garbd`, which does not enable TLS because of the file names alone.
     pub fn of_arbitrator(options: &ProviderOptionSet) -> Self {
         if options.get("socket.ssl").is_some() { Self::of_server(options) } else { Self::Off }
-    }
-}
-
-/// Returns `HOST:PORT` at which a member with these provider options is reached from its own host.
-pub fn group_address(options: &ProviderOptionSet, node_address: Option<&str>) -> String {
-    let listen = options.get("gmcast.listen_addr").and_then(HostAndPort::parse);
-    let base_port = options.get("base_port").and_then(|port| port.parse().ok());
-    let advertised_port = node_address.and_then(HostAndPort::parse).and_then(|address| address.port);
-    let port = listen.as_ref().and_then(|address| address.port).or(base_port).or(advertised_port).unwrap_or(4567);
-    match listen.map(|address| address.host).filter(|host| !is_wildcard(host)) {
-        Some(host) if is_ipv6(&host) => format!("[{}]:{port}", host.trim_matches(['[', ']'])),
-        Some(host) => format!("{host}:{port}"),
-        None => format!("127.0.0.1:{port}"),
     }
 }
 

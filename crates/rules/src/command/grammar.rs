@@ -224,9 +224,10 @@ fn check_special_values(program: &str, parsed: &ParsedArguments<'_>) -> Result<(
     }
 }
 
-/// Returns the port of an address of the form `TCP:HOST:PORT,connect-timeout=3`, or `None` for any other address.
+/// Returns the port in the address of a half-open test, or `None` for any other address.
 fn socat_port(address: &str) -> Option<u16> {
-    let (host, port) = address.strip_prefix("TCP:")?.strip_suffix(",connect-timeout=3")?.rsplit_once(':')?;
+    const OPTIONS: &str = ",connect-timeout=3,defer-accept,linger=0,close";
+    let (host, port) = address.strip_prefix("TCP:")?.strip_suffix(OPTIONS)?.rsplit_once(':')?;
     let is_name = host.chars().all(|letter| letter.is_ascii_alphanumeric() || "-_.".contains(letter));
     let ipv6 = host.strip_prefix('[').and_then(|host| host.strip_suffix(']'));
     let is_address = ipv6.is_some_and(|address| address.parse::<core::net::Ipv6Addr>().is_ok());

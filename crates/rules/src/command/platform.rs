@@ -193,6 +193,11 @@ const HOST_QUERIES: &[HostQuery] = &[
 const HOST_PROGRAMS: &[&str] =
     &["chronyc", "iostat", "iptables", "journalctl", "last", "nc", "nft", "ping", "tcpdump", "timedatectl"];
 
+/// Returns whether a command runs on the host of a container. A test of a port does, because the container may be stopped.
+fn is_for_host(run: &str) -> bool {
+    HOST_PROGRAMS.contains(&program(run)) || run.starts_with("socat -u /dev/null ")
+}
+
 /// Programs that minimal hosts usually lack.
 const OPTIONAL_PROGRAMS: [&str; 9] =
     ["chronyc", "iostat", "iptables", "last", "nc", "nm", "ping", "readelf", "tcpdump"];
@@ -370,7 +375,7 @@ impl Platform {
         let (program, arguments) = run.split_once(' ').unwrap_or((&run, ""));
         let is_client = matches!(program, "mariadb" | "mysql");
         let runs_outside_container =
-            HOST_PROGRAMS.contains(&program) || WORKSTATION_PROGRAMS.contains(&program) || run.contains("{log}");
+            is_for_host(&run) || WORKSTATION_PROGRAMS.contains(&program) || run.contains("{log}");
         if self.is_host() || runs_outside_container {
             return AdaptedCommand { run, needs_running_server: is_client, ..AdaptedCommand::default() };
         }
@@ -413,7 +418,7 @@ impl Platform {
 
     /// Returns true if the server runs in a container and the command must run on that container's host.
     pub fn runs_on_container_host(&self, run: &str) -> bool {
-        !self.is_host() && HOST_PROGRAMS.contains(&program(run))
+        !self.is_host() && is_for_host(run)
     }
 
     /// Returns the form of a `grep` or `tail` of `{log}` that reads from the journal or the container's output. Returns

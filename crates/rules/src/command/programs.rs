@@ -29,6 +29,8 @@ const fn manual(
     AllowedProgram { name, options, operands, manual_reason }
 }
 
+const CONNECTS: &str = "it connects to a port";
+
 const GREP_OPTIONS: &str =
     "-a -b -c -E -F -h -H -i -I -l -L -n -o -P -q -r -R -s -v -w -x -z -e: -m: -A: -B: -C: --include= --exclude=";
 const X509_OPTIONS: &str = "!-in: -inform: -noout -subject -issuer -dates -startdate -enddate -serial -text -fingerprint \
@@ -104,7 +106,7 @@ pub(crate) const PROGRAMS: &[AllowedProgram] = &[
     manual("mysqld --help", "--verbose", "", "it loads the server's plugins"),
     automatic("mysqld --version", "", ""),
     automatic("namei", "-l -m -o -v -x", "FILE..."),
-    automatic("nc", "!-z -4 -6 -n -v -w:", "HOST PORT"),
+    manual("nc", "!-z -4 -6 -n -v -w:", "HOST PORT", CONNECTS),
     automatic("nft", "-a -n", "list ruleset|list tables"),
     automatic("nm", "-C -D -g -u", "FILE..."),
     automatic("openssl ciphers", "-s -stdname -tls1_2 -tls1_3 -v -V", "|CIPHERS"),
@@ -113,10 +115,11 @@ pub(crate) const PROGRAMS: &[AllowedProgram] = &[
     // Without `-noout` or `-pubout`, the private key would be printed.
     automatic("openssl pkey", "!-in: !-noout -check -inform:", ""),
     automatic("openssl pkey", "!-in: !-pubout -inform:", ""),
-    automatic(
+    manual(
         "openssl s_client",
         "-brief -CAfile: -cert: -cert_chain: -cipher: -connect: -host: -key: -port: -servername: -showcerts -tls1_2 -tls1_3 -verify_return_error",
         "",
+        CONNECTS,
     ),
     // Without `-certs`, a private key in the file would be printed.
     automatic("openssl storeutl", "!-certs -noout -text", "FILE"),
@@ -142,7 +145,7 @@ pub(crate) const PROGRAMS: &[AllowedProgram] = &[
     automatic("rsync --version", "", ""),
     automatic("sha256sum", "-b", "FILE..."),
     automatic("socat -V", "", ""),
-    manual("socat -u /dev/null", "", "ADDRESS", "it connects to another host"),
+    manual("socat -u /dev/null", "", "ADDRESS", CONNECTS),
     automatic("sort", "-b -d -f -g -h -i -M -n -r -R -s -u -V -k: -t:", "FILE..."),
     automatic("ss", "-4 -6 -a -e -H -i -l -m -n -o -O -p -s -t -u -x", "FILTER..."),
     automatic("stat", "-c: -f -L -t --format=", "FILE..."),

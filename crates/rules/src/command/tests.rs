@@ -52,7 +52,6 @@ my_print_defaults --mysqld | grep datadir
 my_print_defaults sst mysqld | grep -viE 'auth|pass|secret'
 lsattr -d /srv
 namei -l /srv
-nc -vz -w3 x 4567
 nft list ruleset
 nm -D x
 openssl ciphers -v AES
@@ -60,7 +59,6 @@ openssl crl -in x -noout -nextupdate
 openssl errstr 0A000086
 openssl pkey -in x -noout -check
 openssl pkey -in x -pubout
-openssl s_client -connect x:4567 -brief
 openssl storeutl -noout -text -certs x
 openssl verify -CAfile x y
 openssl version -a
@@ -103,7 +101,9 @@ xtrabackup --version
 /// Read-only commands that a person must run.
 const MANUAL: &str = r#"
 mariadb -u sst -p -e 'SELECT 1'
-socat -u /dev/null TCP:[fd00::1]:4567,connect-timeout=3
+nc -vz -w3 x 8200
+openssl s_client -connect x:443 -brief
+socat -u /dev/null TCP:[fd00::1]:4567,connect-timeout=3,defer-accept,linger=0,close
 mariadb -e 'SELECT 1 FROM mysql.db `where`, shop.stock'
 crm_mon -1 --output-as=xml
 crm_node -n
@@ -251,8 +251,8 @@ namei --x y
 nc x 4567
 nc -l 4567
 nc -vz x 4444
-socat -u /dev/null TCP:x:4444,connect-timeout=3
-socat -u /dev/null TCP:x:4567,fork,connect-timeout=3
+socat -u /dev/null TCP:x:4444,connect-timeout=3,defer-accept,linger=0,close
+socat -u /dev/null TCP:x:4567,fork,connect-timeout=3,defer-accept,linger=0,close
 socat -u /dev/null OPEN:x
 mariadb -u sst -pword -e 'SELECT 1'
 nc -z x 4000-5000

@@ -90,6 +90,8 @@ fn fill_placeholders(template: &str, has_values: bool) -> String {
         match piece {
             TemplateSegment::Text(text) => out.push_str(text),
             TemplateSegment::Placeholder { fallback: Some(fallback), .. } if !has_values => out.push_str(fallback),
+            TemplateSegment::Placeholder { name: "port", .. }
+            | TemplateSegment::Placeholder { part: Some("port"), .. } => out.push('1'),
             TemplateSegment::Placeholder { .. } => out.push('x'),
         }
     }

@@ -63,7 +63,7 @@ impl PlaceholderScope {
             return Some(format!("{{{name}}} is neither a capture nor a fact{hint}"));
         };
         match part {
-            Some("host") if matches!(kind, CaptureType::Address | CaptureType::Host) => None,
+            Some("host" | "bracketed") if matches!(kind, CaptureType::Address | CaptureType::Host) => None,
             Some("port") if *kind == CaptureType::Address => None,
             Some("duration") => None,
             Some("folder") => {

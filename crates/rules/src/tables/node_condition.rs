@@ -84,8 +84,6 @@ pub enum Decider {
     GroupPortOpen,
     /// The group ports accept or refuse a connection, so no packet is dropped.
     GroupPortAnswers,
-    /// The host and its peers agree on a cipher in a handshake.
-    CipherInCommon,
     PrimaryExists,
     SinglePrimary,
     ClusterComplete,
@@ -93,7 +91,7 @@ pub enum Decider {
     Tls(TlsAspect),
 }
 
-/// What is decided about the TLS files and the handshakes of a node.
+/// What is decided about the TLS files of a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum TlsAspect {
@@ -106,8 +104,6 @@ pub enum TlsAspect {
     Strength,
     Usage,
     Trust,
-    /// The peers use TLS too.
-    Encryption,
 }
 
 impl Decider {
