@@ -545,7 +545,7 @@ impl Diagnosis {
             Some(Resolution::LaterStart) => {
                 format!("This problem did not recur when the server was started at {time}.")
             }
-            Some(Resolution::Reconnect) => format!("The connection to the primary component was restored at {time}."),
+            Some(Resolution::Reconnect) => format!("The connection was restored at {time}."),
             Some(Resolution::Replication) => format!("Asynchronous replication was started again at {time}."),
             Some(Resolution::Status) => "The node was in service again when its status was queried.".to_owned(),
             Some(Resolution::OtherDirectory) => {
@@ -608,7 +608,7 @@ pub enum Effect {
 pub enum Resolution {
     /// The node rejoined the primary component.
     Rejoin,
-    /// The node was in a primary component again. It may have failed afterward for another reason.
+    /// The node reached its peers again. It may be out of service for another reason.
     Reconnect,
     /// The node was restarted and served clients again.
     Restart,

@@ -3,7 +3,7 @@
 use galera_rca_log::parse::event::Event;
 use galera_rca_log::parse::vocabulary::{ScriptStep, TransferRole};
 
-use crate::process::EvidenceLine;
+use crate::process::{EvidenceLine, ServerProcess};
 use crate::retain::compaction::StepNumber;
 
 /// A line that a derived event can cite. The event log keeps no text.
@@ -15,9 +15,12 @@ pub struct HistoryLine {
     pub(crate) step: StepNumber,
 }
 
-/// Returns whether the line of an event must be kept as a [`HistoryLine`].
+/// Returns whether the line of an event of `process` must be kept as a [`HistoryLine`].
 #[inline(always)]
-pub(crate) fn is_history_line(event: &Event) -> bool {
+pub(crate) fn is_history_line(event: &Event, process: Option<&ServerProcess>) -> bool {
+    if matches!(event, Event::ServerReady { .. }) {
+        return process.is_some_and(|process| process.start_seen && process.provider_loaded.is_none());
+    }
     matches!(
         event,
         Event::SavedState { .. }

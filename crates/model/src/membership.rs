@@ -24,6 +24,9 @@ const MAX_REMEMBERED_MEMBERS: usize = 64;
 /// Maximum number of failing links tracked at a time. A real cluster has only a few members.
 const MAX_FAILING_LINKS: usize = 64;
 
+/// Number of the latest lines about restored connections that are kept.
+const MAX_RECONNECTIONS: usize = 64;
+
 /// How a member departed from a view.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DepartureKind {
@@ -117,6 +120,10 @@ pub struct Membership {
     unnamed_failure: Option<DepartureKind>,
     /// The running server still asks for relaying, even if it has installed views since it began to.
     pub(crate) lacks_direct_link: bool,
+    /// A connection has been established while the server was asking for relaying.
+    has_new_link: bool,
+    /// The latest lines at which a connection had been established and no peer needed a relay, in log order.
+    pub(crate) reconnections: Vec<LinePosition>,
     /// The node has announced that it aborts, and is closing its connections.
     is_aborting: bool,
     /// The members of the latest view, or `None` if the log begins after that view.
@@ -127,6 +134,7 @@ impl Membership {
     /// Updates the records from an event of `process`.
     pub(crate) fn observe(&mut self, event: &Event, position: LinePosition, process: &ServerProcess, step: StepNumber) {
         self.unanswered_links.observe(event, position);
+        self.observe_reconnection(event, position);
 
         let change = match event {
             Event::GcommView {
@@ -174,6 +182,33 @@ impl Membership {
         };
 
         self.records.push(MembershipRecord { position, process: process.number, change, step });
+    }
+
+    /// Records the line at which the direct connections work again. Relaying also ends if the missing peer is removed from
+    /// the view, so its end counts only after a new connection.
+    fn observe_reconnection(&mut self, event: &Event, position: LinePosition) {
+        let is_restored = match event {
+            Event::ConnectionEstablished { .. } => {
+                self.has_new_link = self.lacks_direct_link;
+                !self.lacks_direct_link
+            }
+            Event::RelayOff => std::mem::take(&mut self.has_new_link),
+            // The timeout of an attempt that another connection has overtaken names no peer.
+            Event::PeerTimeout { peer, .. } if is_nil_uuid(peer) => false,
+            Event::PeerTimeout { .. } | Event::ServerStart { .. } => {
+                self.has_new_link = false;
+                false
+            }
+            _ => false,
+        };
+        if !is_restored {
+            return;
+        }
+
+        if self.reconnections.len() == MAX_RECONNECTIONS {
+            self.reconnections.remove(0);
+        }
+        self.reconnections.push(position);
     }
 
     /// Removes the records that `omissions` hide, except for the last view of each member, the last change in

@@ -441,7 +441,7 @@ impl<'a> Summarizer<'a> {
         };
         self.log.identity.observe(event, &event_line);
 
-        if is_in_window && is_history_line(event) {
+        if is_in_window && is_history_line(event, self.log.processes.last()) {
             let line = EvidenceLine::new(position, text);
             self.log.history_lines.push(HistoryLine { process: process_index, line, step });
         }

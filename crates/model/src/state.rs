@@ -53,6 +53,7 @@ impl OperationalState {
             _ if is_off("wsrep_on") || variable("wsrep_provider") == Some("none") => Self::Standalone,
             Some(state) if state.starts_with("Inconsistent") => Self::Disconnected,
             _ if is_off("wsrep_connected") || component.eq_ignore_ascii_case("Disconnected") => Self::Disconnected,
+            Some(state) if is_receiving_state(state) => Self::Joining,
             _ if !component.eq_ignore_ascii_case("Primary") => Self::NonPrimary,
             Some("Synced") => Self::Synced,
             Some(state) if state.starts_with("Donor") => Self::Donor,
@@ -98,4 +99,12 @@ impl OperationalState {
             Self::Stalled | Self::Joining | Self::Running => (self.as_str(), ""),
         }
     }
+}
+
+/// Returns whether a value of `wsrep_local_state_comment` shows a joiner whose state transfer is not complete.
+///
+/// Such a server reports the status and the size of the last view that its IST has replayed. If it was absent from that
+/// view, the status is `non-Primary` (seen on MariaDB 10.11.19 and 11.8.9). A node without quorum is `Initialized`.
+pub fn is_receiving_state(state_comment: &str) -> bool {
+    state_comment.starts_with("Joining")
 }

@@ -34,6 +34,10 @@ pub const QUIET_PERIOD: TimeDelta = TimeDelta::hours(24);
 /// `mysys/errors.c`).
 pub const INCIDENT_GAP: TimeDelta = TimeDelta::seconds(660);
 
+/// This many equal failures of one node, each within [`INCIDENT_GAP`] of the previous one, are a series. Two can be a fault
+/// and a failed attempt to repair it.
+pub const MIN_SERIES_LENGTH: usize = 3;
+
 /// A symptom may be logged up to this long before its cause, because different threads and scripts write them. It is
 /// twice the default `evs.suspect_timeout`.
 pub const EARLY_SYMPTOM: TimeDelta = TimeDelta::seconds(10);

@@ -43,6 +43,10 @@ pub struct Rule {
     /// What shows that the fault is over. Every built-in cause and symptom declares it; the default is `rejoin`.
     #[serde(default)]
     pub resolved_by: Option<ResolvedBy>,
+    /// The id of the rule for the message with which the server reports the end of this state. A later line of that rule in
+    /// the same log resolves the fault too.
+    #[serde(default)]
+    pub undone_by: Option<String>,
     /// The id of the condition that the line shows to have been unmet. Collected files then decide which node is at
     /// fault, and whether it still is.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -317,7 +317,8 @@ impl RuleTable {
     }
 
     fn referenced_by_conditions(&self) -> HashSet<MatchId> {
-        self.rules.iter().flat_map(|rule| self.dependencies(rule)).collect()
+        let undoing = self.rules.iter().filter_map(|compiled| self.match_id(compiled.rule.undone_by.as_ref()?));
+        self.rules.iter().flat_map(|rule| self.dependencies(rule)).chain(undoing).collect()
     }
 
     /// Returns the match ids that a rule's requirements and evidence refer to.

@@ -23,6 +23,8 @@ pub enum Tag {
     PacemakerAgent,
     /// A backup, a schema change or a batch job causes this stall for as long as it runs.
     RoutineStall,
+    /// It delays the commits of the whole cluster. A stall rule has this tag if it holds up the cluster.
+    SlowCommits,
     /// It is about a bootstrap that was made, refused or left out.
     Bootstrap,
     /// It reports that servers were started after a full outage, and none of them as a bootstrap.
@@ -73,6 +75,10 @@ pub enum Tag {
     FoundNoPeer,
     /// It reports that a peer has stopped responding.
     PeerLost,
+    /// It reports that connections between nodes fail, so it is over once they work again.
+    BrokenLink,
+    /// As a finding in a log, it can keep a running server from answering. As a check, it reports that one did not answer.
+    Unresponsive,
     /// It reports a server that has started, and has reached no primary component.
     FoundNoPrimary,
     /// The server finds this mistake only after its state transfer, so a start that fails earlier does not rule it out.

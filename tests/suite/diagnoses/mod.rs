@@ -12,6 +12,7 @@ mod error_codes;
 mod hosts;
 mod incident_list;
 mod incident_table;
+mod later_evidence;
 mod leads;
 mod log_excerpts;
 mod neighbors;

@@ -413,3 +413,28 @@ fn waiting_node_is_not_blamed_for_a_streaming_transaction() {
     assert_eq!(document["diagnoses"][0]["node_known"], false);
     assert!(!document["diagnoses"].to_string().contains("KILL"), "{document:#}");
 }
+
+#[test]
+fn latency_is_a_fault_only_beyond_what_distance_and_a_join_explain() {
+    let is_slow = |first: &str, second: &str| {
+        let sample = |uptime: u32, latency: &str| {
+            format!(
+                "Uptime\t{uptime}\nwsrep_last_committed\t{uptime}\nwsrep_local_state_comment\tSynced\n\
+                 wsrep_evs_repl_latency\t{latency}\nwsrep_cluster_status\tPrimary\nwsrep_ready\tON\n"
+            )
+        };
+        let document = diagnose_stall(&[("db1-status.txt".to_owned(), sample(70, first) + &sample(74, second))]);
+        top_diagnosis(&document).0 == "stall-commits-slow"
+    };
+
+    // Two sites, with many and with few commits.
+    assert!(!is_slow("0.152/0.19/0.33/0.04/200", "0.152/0.19/0.33/0.04/260"));
+    assert!(!is_slow("0.31/0.45/0.64/0.1/20", "0.31/0.45/0.64/0.1/23"));
+    // A join has delayed one message by a second.
+    assert!(!is_slow("0.0002/0.1004/1.0005/0.3/10", "0.0002/0.0774/1.0005/0.27/13"));
+    assert!(!is_slow("0.0002/0.0004/0.001/0.0001/10", "0.0002/0.0774/1.0005/0.27/13"));
+
+    // A full link, and a delay that no distance explains.
+    assert!(is_slow("0.095/1.203/1.93/0.81/33", "0.095/1.183/1.96/0.81/38"));
+    assert!(is_slow("1.19/1.2/1.22/0.01/30", "1.19/1.2/1.22/0.01/33"));
+}

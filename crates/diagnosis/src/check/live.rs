@@ -4,7 +4,7 @@ use galera_rca_document::MissingEvidence;
 use galera_rca_log::parse::timestamp::Timestamp;
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::cluster::live::{Citation, Collection, LiveFact, LiveObservation, StatusReport, UnitState};
-use galera_rca_model::state::OperationalState;
+use galera_rca_model::state::{OperationalState, is_receiving_state};
 use galera_rca_node::clock::parse_collection_time;
 use galera_rca_node::container::{Container, DescriptionLine};
 use galera_rca_node::layout::{Grouping, node_dir};
@@ -43,6 +43,7 @@ fn status_report(
     let seqno = status.seqno("wsrep_last_committed");
     let earlier_seqno = earlier.and_then(|earlier| earlier.seqno("wsrep_last_committed"));
     let addresses = status.text("wsrep_incoming_addresses").unwrap_or_default().split(',');
+    let has_present_view = !value("wsrep_local_state_comment").is_some_and(is_receiving_state);
 
     StatusReport {
         state: OperationalState::from_status(value),
@@ -51,9 +52,12 @@ fn status_report(
         is_inconsistent: value("wsrep_local_state_comment").is_some_and(|state| state.starts_with("Inconsistent")),
         is_desync_on: value("wsrep_desync").map(|value| matches!(value, "ON" | "1")),
         member_id: status.text("wsrep_gcomm_uuid").map(String::from),
-        cluster_size: status.text("wsrep_cluster_size").and_then(|size| size.parse().ok()),
-        member_addresses: addresses.filter(|address| !address.is_empty()).map(String::from).collect(),
-        view_count: status.seqno("wsrep_cluster_conf_id"),
+        cluster_size: status.text("wsrep_cluster_size").and_then(|size| size.parse().ok()).filter(|_| has_present_view),
+        member_addresses: addresses
+            .filter(|address| has_present_view && !address.is_empty())
+            .map(String::from)
+            .collect(),
+        view_count: status.seqno("wsrep_cluster_conf_id").filter(|_| has_present_view),
         follows_logs: node_dir(&status.input).1 == Grouping::Server,
         is_committing: earlier_seqno.is_some_and(|before| seqno > Some(before)),
     }

@@ -508,7 +508,9 @@ fn prefer_fix(remedies: &mut Vec<RemedyStep>, mut fix: RemedyStep) {
 
     let has_repair = remedies.iter().any(|remedy| remedy.repair.is_some());
     match (fix.repair.as_ref().map(|repair| &repair.change), remedies.iter().position(is_guess)) {
-        (Some(Change::Manual { .. }), Some(index)) if !has_repair => {
+        (None | Some(Change::Manual { .. }), Some(index))
+            if !has_repair && (fix.repair.is_some() || fix.paste.is_empty()) =>
+        {
             let RemedyStep { run, example, values, .. } = remedies.remove(index);
             (fix.run, fix.example, fix.values) = (run, example, values);
         }

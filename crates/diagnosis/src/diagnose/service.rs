@@ -205,6 +205,9 @@ fn describe_serving_nodes(model: &ClusterModel<'_>, document: &Document, nodes: 
             format!(". Each exit of {} can stop writes", sanitize(&format_name_list(&crash_loop.looping)))
         }
         None if has_one_member_left(model, document) => " only. If it fails, all writes stop".to_owned(),
+        None if document.diagnoses.iter().any(|found| found.tags.contains(&Tag::SlowCommits)) => {
+            ", but commits are slow".to_owned()
+        }
         None => describe_relay(model, document).unwrap_or_default(),
     };
     format!("{answer}{remark}.")

@@ -85,6 +85,8 @@ pub struct ObservedIncident {
     pub(super) serving: Vec<NodeId>,
     /// One of them has a log that is followed.
     pub(super) has_observer: bool,
+    /// The members without a log that have not joined since a bootstrap.
+    pub(super) awaited: Vec<NodeId>,
     /// The end of the incident, or its latest change, in cluster time.
     pub(super) to: Option<NaiveDateTime>,
     /// The cluster time of the latest line of a fault or of a failing node.
@@ -179,6 +181,7 @@ impl<'a> Observer<'a> {
             operation: describe_operation(lead, &out, &status, &details),
             serving: self.serving(incident).map(NodeHistory::id).collect(),
             has_observer: self.serving(incident).any(|node| node.log.is_some()),
+            awaited: self.model.nodes().filter(|node| node.is_awaited).map(NodeHistory::id).collect(),
             to: incident.and_then(|incident| instant(incident.to)),
             last_fault: self.last_fault(incident, &diagnoses),
             restored_at: incident.and_then(|incident| instant(self.cluster_outages(incident).last()?.to)),

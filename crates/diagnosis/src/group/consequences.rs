@@ -2,13 +2,14 @@
 //!
 //! - The first error of an operation explains its later errors, on both sides.
 //! - While a node lacks a resource, that explains the errors that need this resource, and their effects on other nodes.
+//! - A fault that keeps a server from answering explains why the queries of this program got no answer.
 //!
 //! A fault that the files or its own line prove is a consequence only if that line names the missing resource.
 //! `diagnose::effect` decides whether a node has survived an error, and [`super::faults`] whether present facts have ended one.
 
 use galera_rca_document::Source;
 use galera_rca_document::node_id::NodeId;
-use galera_rca_model::thresholds::{MIN_ATTEMPTS_PER_START, SAME_EVENT_WINDOW};
+use galera_rca_model::thresholds::{INCIDENT_GAP, MIN_ATTEMPTS_PER_START, SAME_EVENT_WINDOW};
 use galera_rca_rules::schema::{ResolvedBy, Role};
 use galera_rca_rules::tables::NodeCondition;
 use galera_rca_rules::tag::Tag;
@@ -46,18 +47,40 @@ pub(super) fn fold_consequences(faults: &mut Vec<Fault<'_>>) {
             // A check of the host reports only a risk, until it has explained a failure.
             cause.root.role.get_or_insert(Role::Cause);
             cause.root.scope.prevents_bootstrap |= effect.root.scope.prevents_bootstrap;
+            if is_unanswered_query(&effect.root) {
+                cause.root.scope.nodes_out.extend(effect.root.nodes().cloned());
+            }
             cause.add_symptom(effect);
         }
     }
 }
 
 fn explains(cause: &Fault<'_>, effect: &Fault<'_>) -> bool {
-    if !effect.root.is_open() || effect.root.source != Source::Log || !cause.root.is_open() || cause.is_consequence {
+    if !effect.root.is_open() || !cause.root.is_open() || cause.is_consequence {
         return false;
+    }
+    if effect.root.source != Source::Log {
+        return is_unanswered_query(&effect.root) && keeps_from_answering(cause, &effect.root);
     }
     is_other_end(cause, effect)
         || reads_same_line_better(&cause.root, effect)
         || (cause.root.is_open_error() && (lacks_resource_for(cause, effect) || fails_operation_of(cause, effect)))
+}
+
+/// Returns whether a finding reports only that a running server has not answered this program.
+fn is_unanswered_query(finding: &Finding<'_>) -> bool {
+    finding.source == Source::Status && finding.has_tag(Tag::Unresponsive)
+}
+
+/// Returns whether `fault` can keep the server of `query` from answering, and its lines are recent or facts confirm it.
+fn keeps_from_answering(fault: &Fault<'_>, query: &Finding<'_>) -> bool {
+    let cause = &fault.root;
+    let quiet = cause.scope.observed_until.zip(cause.observed.latest).map(|(end, (_, last_line))| end - last_line);
+    let is_current = !fault.confirmations.is_empty() || quiet.is_none_or(|quiet| quiet <= INCIDENT_GAP);
+
+    (cause.has_tag(Tag::Shortage) || cause.has_tag(Tag::Unresponsive))
+        && is_current
+        && query.nodes().all(|node| cause.nodes().any(|own| own == node))
 }
 
 /// Returns the operation whose failure a fault reports, if neither the files nor its line show why that has failed.

@@ -35,6 +35,7 @@ use crate::matching::causality::Causality;
 use crate::matching::progress::{self, Progress};
 use crate::matching::resolution::{self, FaultScope};
 use crate::matching::rule_match::{RuleMatch, RuleMatchId};
+use crate::matching::series::Series;
 use crate::write::commands::checks::Placeholders;
 use crate::write::diagnosis::MAX_EVIDENCE_LINES;
 use crate::write::highlight;
@@ -106,6 +107,8 @@ struct MatchGroup {
     /// The matches of the latest occurrence. Never empty.
     recent: Vec<RuleMatchId>,
     incident: Option<IncidentId>,
+    /// When the node failed in each occurrence of the rule, in time order. Only the last group of a rule and node has them.
+    failures: Vec<NaiveDateTime>,
 }
 
 impl MatchGroup {
@@ -150,9 +153,11 @@ impl<'a> FindingBuilder<'a> {
     /// Returns the groups of the root matches of one rule and node, in time order.
     fn group_occurrences(&self, members: Vec<RuleMatchId>, incidents: &Incidents<'_>) -> Vec<MatchGroup> {
         let mut groups: Vec<MatchGroup> = Vec::new();
+        let mut failures = Vec::new();
         for recent in self.split_into_occurrences(members) {
             let Some(scope) = self.scope(&recent) else { continue };
             let incident = scope.incident(self.model, incidents);
+            failures.extend(scope.start_of_past_failure(self.model));
 
             match groups.last_mut() {
                 Some(group) if !self.ends_group(group, scope.rule, incident) => {
@@ -160,8 +165,13 @@ impl<'a> FindingBuilder<'a> {
                     group.recent = recent;
                     group.incident = incident;
                 }
-                _ => groups.push(MatchGroup { older: Vec::new(), recent, incident }),
+                _ => groups.push(MatchGroup { older: Vec::new(), recent, incident, failures: Vec::new() }),
             }
+        }
+
+        if let Some(last) = groups.last_mut() {
+            failures.dedup();
+            last.failures = failures;
         }
         groups
     }
@@ -220,6 +230,18 @@ impl<'a> FindingBuilder<'a> {
             severity = Severity::Info;
         }
 
+        if fault.is_part_of_join(self.model) {
+            severity = Severity::Info;
+        }
+
+        // The node is in service, so a series is no failure, but it needs a repair.
+        let quiet = self.model.observed_until(fault.last).zip(resolved).map(|(end, resolved)| end - resolved.at);
+        let series =
+            quiet.filter(|_| severity >= Severity::Error).and_then(|quiet| Series::find(&group.failures, quiet));
+        if series.is_some() {
+            (severity, resolved) = (Severity::Warning, None);
+        }
+
         let (confidence, maturity) = self.confidence(compiled, best, lacks_member_log);
         let observed = ObservedFault {
             confidence,
@@ -247,6 +269,7 @@ impl<'a> FindingBuilder<'a> {
             observed,
             scope,
             values,
+            series,
             last_occurrence: LastOccurrence::from_match(self.model, newest, is_silent_end),
             lines: self.rule_lines(&group.recent),
         })

@@ -7,16 +7,18 @@ use std::rc::Rc;
 
 use chrono::{NaiveDateTime, TimeDelta};
 use galera_rca_document::node_id::{NodeId, NodeList};
-use galera_rca_document::{Diagnosis, DiagnosisCheck, Source};
+use galera_rca_document::{Diagnosis, DiagnosisCheck, RemedyStep, Source};
 use galera_rca_log::parse::event::GaleraId;
 use galera_rca_log::parse::vocabulary::ProcessEnding;
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::ids::ClusterId;
 use galera_rca_model::thresholds::{EvsTimeouts, SAME_EVENT_WINDOW};
-use galera_rca_rules::schema::{Blame, CaptureType, Maturity, MultiNodeTexts, Rule, Severity};
+use galera_rca_rules::duration::format_seconds;
+use galera_rca_rules::schema::{Blame, CaptureType, Maturity, MultiNodeTexts, RemedyKind, Risk, Rule, Severity};
 
 use crate::finding::{Finding, FindingText, ObservedFault, RuleConditions, Scope};
 use crate::matching::rule_match::RuleMatch;
+use crate::matching::series::Series;
 use crate::write::commands::checks::{Placeholders, build_alternative, build_checks};
 use crate::write::commands::remedy::for_several_nodes;
 use crate::write::crash;
@@ -36,6 +38,8 @@ pub(crate) struct NodeFinding<'a> {
     pub observed: ObservedFault,
     pub scope: Scope<'a>,
     pub values: MatchPlaceholders<'a>,
+    /// The series that keeps the fault open, although its node has recovered.
+    pub series: Option<Series>,
     pub last_occurrence: LastOccurrence,
     /// The matches of the latest occurrence, and their consequences.
     pub lines: Vec<RuleLines<'a>>,
@@ -160,10 +164,10 @@ fn merge_event<'a>(
     answers: &Rc<QuorumAnswers<'a>>,
 ) -> Option<Finding<'a>> {
     let mut event = event.into_iter();
-    let NodeFinding { rule, severity, precedence, maturity, mut observed, mut scope, values, lines, .. } =
+    let NodeFinding { rule, severity, precedence, maturity, mut observed, mut scope, values, series, lines, .. } =
         event.next()?;
     let (node, answers) = (observed.node.clone(), Rc::clone(answers));
-    let mut text = LogText { model, rule, maturity, node, values, others: Vec::new(), answers, lines };
+    let mut text = LogText { model, rule, maturity, node, values, series, others: Vec::new(), answers, lines };
 
     for other in event {
         text.others.push((other.observed.node.clone().unwrap_or_default(), other.values));
@@ -212,6 +216,7 @@ struct LogText<'a> {
     /// The node at fault that `values` are about.
     node: Option<NodeList>,
     values: MatchPlaceholders<'a>,
+    series: Option<Series>,
     /// The further nodes on which the event happened, each with its values.
     others: Vec<(NodeList, MatchPlaceholders<'a>)>,
     answers: Rc<QuorumAnswers<'a>>,
@@ -224,10 +229,27 @@ impl FindingText for LogText<'_> {
         let mut diagnosis = self.write_rule_text(observed);
         self.answers.explain(&mut diagnosis, self.rule, &self.lines);
         crash::explain(&mut diagnosis, self.rule, &self.lines, self.model);
+
+        if let Some(Series { count, duration }) = self.series {
+            let duration = format_seconds(duration.num_seconds());
+            diagnosis.title = format!("{} ({count} times in {duration})", diagnosis.title);
+            // The node is in service, so it needs neither a start nor new data.
+            diagnosis.remedy.retain(|remedy| !remedy.kind.is_left_to_planner(remedy.risk));
+            if diagnosis.remedy.iter().all(|remedy| remedy.kind == RemedyKind::Prevention) {
+                let step = "Check the network links and the hosts at the times that galera-rca incidents lists.";
+                diagnosis.remedy.insert(0, RemedyStep::new(RemedyKind::Investigate, Risk::None, step.to_owned()));
+            }
+            diagnosis.verify.retain(|check| check.spec.source.template.reads_history);
+        }
         diagnosis
     }
 
     fn conditions(&self) -> RuleConditions {
+        // Between two failures, the present state neither confirms nor refutes their cause.
+        if self.series.is_some() {
+            return RuleConditions::default();
+        }
+
         let mut checks = build_checks(&self.rule.verify, &self.values);
         for (node, values) in &self.others {
             add_checks(&mut checks, node, build_checks(&self.rule.verify, values));

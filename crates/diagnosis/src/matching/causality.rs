@@ -229,6 +229,7 @@ impl<'a> Causality<'a> {
         let peer = burst.first.captures().iter().find(|(name, _)| name == "peer");
         Some(FaultScope {
             rule: self.rule(last)?,
+            table: self.table,
             cluster,
             at_fault: self.blamed[last].names().filter_map(node).collect(),
             named_peer: peer.and_then(|(_, name)| node(name)),

@@ -10,6 +10,7 @@ pub(crate) mod interval_index;
 pub(crate) mod progress;
 pub(crate) mod resolution;
 pub mod rule_match;
+pub(crate) mod series;
 pub(crate) mod trace;
 
 use std::collections::BTreeSet;

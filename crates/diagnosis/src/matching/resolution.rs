@@ -1,11 +1,12 @@
-//! Decides whether a fault is over, from what its rule declares in `resolved_by` and from the outages in the cluster
-//! model.
+//! Decides whether a fault is over, from what its rule declares in `resolved_by`, from the outages in the cluster model,
+//! and from later lines that contradict it.
 //!
 //! A fault belongs to the outage of the node at fault. If that node stayed in service, as a donor does, the fault
 //! belongs to the outages of the nodes that it affected. A clean shutdown neither resolves a fault nor reopens one.
 
 use std::collections::BTreeSet;
 
+use chrono::NaiveDateTime;
 use galera_rca_document::Resolution;
 use galera_rca_model::cluster::incidents::{IncidentId, Incidents};
 use galera_rca_model::cluster::retries::RetriedTransfer;
@@ -15,8 +16,9 @@ use galera_rca_model::log::Log;
 use galera_rca_model::membership::MembershipChange;
 use galera_rca_model::process::ServerProcess;
 use galera_rca_model::state::OperationalState;
-use galera_rca_model::thresholds::{EvsTimeouts, MAX_RETRY_TIME, QUIET_PERIOD};
+use galera_rca_model::thresholds::{EARLY_SYMPTOM, EvsTimeouts, MAX_RETRY_TIME, QUIET_PERIOD};
 use galera_rca_rules::schema::{Blame, ResolvedBy, Role, Rule, Severity};
+use galera_rca_rules::table::RuleTable;
 use galera_rca_rules::tag::Tag;
 
 use crate::finding::Resolved;
@@ -24,6 +26,7 @@ use crate::finding::Resolved;
 /// One occurrence of a fault, with the nodes that it concerns.
 pub(crate) struct FaultScope<'a> {
     pub rule: &'a Rule,
+    pub table: &'a RuleTable,
     /// Index of the cluster.
     pub cluster: ClusterId,
     /// The nodes at fault. Empty if they are unknown.
@@ -129,17 +132,107 @@ impl<'a> FaultScope<'a> {
 
     /// Returns the nodes that are still in an outage that the fault belongs to.
     pub(crate) fn nodes_out(&self, model: &'a ClusterModel<'a>) -> Vec<&'a NodeHistory<'a>> {
+        self.outages(model).into_iter().filter(|tied| tied.outage.end.is_none()).map(|tied| tied.node).collect()
+    }
+
+    /// Returns the outages that the fault belongs to.
+    fn outages(&self, model: &'a ClusterModel<'a>) -> Vec<NodeOutage<'a>> {
         let mut outages = self.own_outages(model);
         outages.extend(self.involved_outages(model));
         if outages.is_empty() && self.may_concern_any_node() {
             outages = outages_at(model, model.nodes_of(self.cluster), self.last);
         }
-        outages.into_iter().filter(|tied| tied.outage.end.is_none()).map(|tied| tied.node).collect()
+        outages
     }
 
-    /// Returns the resolution according to the fault's rule. `faults` holds all faults of the analysis.
+    /// Returns when a node at fault failed because of this occurrence, if its server kept running and all of them are in
+    /// service at the end of the evidence. The model recognizes the restart loops of servers that exit.
+    pub(crate) fn start_of_past_failure(&self, model: &ClusterModel<'_>) -> Option<NaiveDateTime> {
+        let is_exit =
+            |interval: &StateInterval| interval.state.has_ended() && interval.state != OperationalState::Unreachable;
+        let is_interruption =
+            |tied: &NodeOutage<'_>| tied.outage.has_failure && !tied.node.intervals_of(tied.outage).iter().any(is_exit);
+
+        let failures = self.own_outages(model).into_iter().filter(is_interruption);
+        let start = failures.filter_map(|tied| tied.outage.start.at).min();
+        start.filter(|_| self.at_fault.iter().all(|node| node.is_serving()))
+    }
+
+    /// Returns whether the fault is a warning that a node is outside the primary component, although that node has not
+    /// failed. Every joiner rejects queries, and Debian's start script sends some before the node is Synced.
+    pub(crate) fn is_part_of_join(&self, model: &ClusterModel<'_>) -> bool {
+        let is_healthy = |node: &NodeHistory<'_>| {
+            let is_member = matches!(node.present_state(), Some(OperationalState::Joining | OperationalState::Synced));
+            let is_start = match model.outage_of(node, self.last) {
+                Some(outage) => !outage.has_failure,
+                None => node.outages.iter().any(|outage| self.directly_follows(outage)),
+            };
+            is_member && is_start && !model.is_failing(node)
+        };
+        self.reports_state_of_node()
+            && self.rule.severity < Severity::Error
+            && self.subject(model).is_some_and(is_healthy)
+    }
+
+    /// Returns whether the last line may have been written by a client of the server before the end of `outage`.
+    fn directly_follows(&self, outage: &Outage) -> bool {
+        let delay = self.last.at.zip(outage.end.and_then(|end| end.at)).map(|(line, end)| line - end);
+        delay.is_some_and(|delay| delay.abs() <= EARLY_SYMPTOM)
+    }
+
+    /// Returns whether the fault says only that its node is outside the primary component.
+    fn reports_state_of_node(&self) -> bool {
+        self.rule.has_tag(Tag::NonPrimary)
+            && self.rule.role == Role::Symptom
+            && self.rule.resolved_by != Some(ResolvedBy::Replication)
+    }
+
+    /// Returns the resolution of the fault, or `None` if it may be active. `faults` holds all faults of the analysis.
     pub(crate) fn resolve(&self, model: &ClusterModel<'_>, faults: &[FaultScope<'_>]) -> Option<Resolved> {
-        let (line, how) = match self.rule.resolved_by.unwrap_or_default() {
+        let (line, how) = match (self.declared_end(model, faults), self.contrary_evidence(model)) {
+            // A fault that has taken a node out of service lasts until that node is back.
+            (Some(declared), Some(_)) if self.outages(model).iter().any(|tied| !tied.is_intended()) => declared,
+            (Some(declared), Some(contrary)) if declared.0.at < contrary.0.at => declared,
+            (declared, contrary) => contrary.or(declared)?,
+        };
+        resolved_at(model, line, how)
+    }
+
+    /// Returns the later line which shows that what the fault reports is no longer so, whatever has become of its nodes.
+    fn contrary_evidence(&self, model: &ClusterModel<'_>) -> Option<(Moment, Resolution)> {
+        if let Some(rule) = &self.rule.undone_by {
+            let bursts = model.bursts_with_ids(self.last.log, self.table.match_id(rule)?);
+            let mut lines = bursts.flat_map(|(_, burst)| burst.hits()).map(|hit| Moment::of_hit(self.last.log, hit));
+            Some((lines.find(|line| self.last.is_above(*line))?, Resolution::Rejoin))
+        } else if self.rule.has_tag(Tag::BrokenLink) {
+            Some((self.restored_links(model)?, Resolution::Reconnect))
+        } else if self.reports_state_of_node() {
+            let node = self.subject(model).filter(|node| node.present_state() == Some(OperationalState::Synced))?;
+            let since = node.current()?.start;
+            Some((if since.at > self.last.at { since } else { self.last }, Resolution::Rejoin))
+        } else {
+            None
+        }
+    }
+
+    /// Returns the line at which the connections of the observer worked again.
+    fn restored_links(&self, model: &ClusterModel<'_>) -> Option<Moment> {
+        // A rule that counts its lines reports a series, in which each new connection is lost again.
+        let window = self.table.rule_by_id(&self.rule.id).and_then(|compiled| compiled.threshold);
+        let quiet = model.observed_until(self.last).zip(self.last.at).map(|(end, last)| (end - last).num_seconds());
+        if self.rule.resolved_by == Some(ResolvedBy::Time) && quiet < window.map(|(_, seconds)| seconds) {
+            return None;
+        }
+
+        // Relaying also ends when a lost member is removed from the view.
+        let lacks_member = self.outages(model).iter().any(|tied| tied.outage.end.is_none() && !tied.is_intended());
+        let is_starting = self.own_outages(model).iter().any(|tied| tied.outage.end.is_none());
+        if lacks_member || is_starting { model.reunion_after(self.last) } else { model.reconnection_after(self.last) }
+    }
+
+    /// Returns the line that resolves the fault according to the `resolved_by` of its rule.
+    fn declared_end(&self, model: &ClusterModel<'_>, faults: &[FaultScope<'_>]) -> Option<(Moment, Resolution)> {
+        Some(match self.rule.resolved_by.unwrap_or_default() {
             _ if self.is_about_other_directory(model) => (self.last, Resolution::OtherDirectory),
             ResolvedBy::Restart => (self.next_restart(model)?, Resolution::Restart),
             ResolvedBy::Sst | ResolvedBy::SharedHistory => match self.recovery_by_sst(model) {
@@ -152,8 +245,7 @@ impl<'a> FaultScope<'a> {
             ResolvedBy::Time => self.end_of_event(model)?,
             ResolvedBy::Resume => (self.end_of_pause(model)?, Resolution::Rejoin),
             ResolvedBy::Rejoin | ResolvedBy::Reconnect | ResolvedBy::Setting => self.end_of_outage(model, faults)?,
-        };
-        resolved_at(model, line, how)
+        })
     }
 
     /// Returns whether a server has logged the fault while it used another data directory than its present one.

@@ -423,6 +423,8 @@ events! {
     /// Derived: this node became a member under the all-zero state UUID, and the nodes have not received an SST from one
     /// node since.
     "joined-without-position" => JoinedWithoutPosition,
+    /// Derived: this server accepted clients without Galera, and its node has then joined the cluster with the same data.
+    "standalone-data-kept" => StandaloneDataKept,
     /// Derived: an SST replaced data of this node that had diverged from that of the cluster.
     "data-overwritten" => DataOverwritten {
         /// The node on which the histories diverged: the one that was bootstrapped, or else this one.

@@ -98,6 +98,9 @@ pub struct NodeData {
     pub forks: Vec<Fork>,
     /// The seqno of a write-set that the node applied and the winners of a vote did not, unless an SST has followed.
     pub outvoted_at: Option<i64>,
+    /// The line at which the node accepted clients without Galera, if it has since been a member with that data, and
+    /// another node may lack what they wrote.
+    pub kept_standalone_run: Option<Moment>,
     /// The table of the vote that the node has lost, as `schema.table`, if known.
     vote_table: Option<String>,
     /// The node is in service, even if no view that includes it was logged.
@@ -691,6 +694,8 @@ impl Replay<'_, '_> {
             Vec::new()
         };
 
+        let kept_run = node.standalone_run.as_ref().filter(|run| !node.ran_standalone && run.may_differ());
+
         NodeData {
             name: node.name.clone(),
             position: node.data.position(),
@@ -702,6 +707,7 @@ impl Replay<'_, '_> {
             components: node.components.clone(),
             forks,
             outvoted_at: node.outvoted_at,
+            kept_standalone_run: kept_run.map(|run| run.line),
             vote_table: None,
             is_serving: false,
         }

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 
 use chrono::NaiveDateTime;
 
-use super::{ClusterModel, NodeHistory, NodeKey, Outage};
+use super::{ClusterModel, NodeHistory, NodeKey, Outage, StateInterval};
 use crate::ids::ClusterId;
 use crate::membership::{MembershipChange, MembershipRecord};
 use crate::thresholds::{CLOCK_SKEW, EARLY_SYMPTOM, INCIDENT_GAP, SAME_EVENT_WINDOW};
@@ -57,7 +57,7 @@ impl<'a> ClusterModel<'a> {
         }
         outages.sort_by_key(|(node, _, outage)| (node.cluster, outage.start.at));
         for (position, &(node, index, outage)) in outages.iter().enumerate() {
-            let id = result.add_outage(node.cluster, outage);
+            let id = result.add_outage(node, outage);
             result.by_outage.entry((node.cluster, node.name)).and_modify(|ids| ids[index] = id);
             let Some(split_at) = self.return_to_separate_component(node, outage) else { continue };
             let later = outages[position + 1..].iter().take_while(|(other, ..)| other.cluster == node.cluster);
@@ -130,9 +130,13 @@ impl Incidents<'_> {
     }
 
     /// Adds an outage to the latest incident or starts a new one. Outages must be added in the order of their start.
-    fn add_outage(&mut self, cluster: ClusterId, outage: &Outage) -> IncidentId {
-        let (from, to) = (outage.start.at, outage.end.and_then(|end| end.at));
-        let continues = self.incidents.last().is_some_and(|last| last.cluster == cluster && from <= last.accepts_until);
+    fn add_outage(&mut self, node: &NodeHistory<'_>, outage: &Outage) -> IncidentId {
+        let (cluster, from, to) = (node.cluster, outage.start.at, outage.end.and_then(|end| end.at));
+        // A bootstrap ends the outage of one node, but the cluster is whole only when the other members have joined it.
+        let follows_bootstrap = node.intervals_of(outage).first().is_some_and(StateInterval::is_left_out);
+        let continues = self.incidents.last().is_some_and(|last| {
+            last.cluster == cluster && (from <= last.accepts_until || (follows_bootstrap && from <= last.to))
+        });
         if !continues {
             self.incidents.push(Incident { cluster, from, to, is_open: false, has_outage: true, accepts_until: None });
         }

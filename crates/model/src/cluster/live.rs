@@ -102,7 +102,8 @@ pub struct StatusReport {
     pub is_desync_on: Option<bool>,
     /// `wsrep_gcomm_uuid`.
     pub member_id: Option<String>,
-    /// `wsrep_cluster_size`, which includes arbitrators.
+    /// `wsrep_cluster_size`, which includes arbitrators. A joiner reports an old view, so this and the next two fields
+    /// are empty for it.
     pub cluster_size: Option<usize>,
     /// The entries of `wsrep_incoming_addresses`, without the empty ones of arbitrators.
     pub member_addresses: Vec<String>,
@@ -370,7 +371,7 @@ impl<'a> ClusterModel<'a> {
     }
 
     fn observe_status(&self, node: &mut NodeHistory<'a>, snapshot: &'a LiveObservation, status: &StatusReport) {
-        let (log, reported) = (self.log_of(node), status.state);
+        let (log, mut reported) = (self.log_of(node), status.state);
         let logged = node.current().map_or(OperationalState::Unknown, |current| current.state);
         if log.is_some() && logged != OperationalState::Unknown && logged.is_available() != reported.is_available() {
             let is_snapshot_newer = status.is_newer(log, logged, self.current_seqno(node));
@@ -379,6 +380,11 @@ impl<'a> ClusterModel<'a> {
             if !is_snapshot_newer {
                 return;
             }
+        }
+
+        // A joiner handles no new view until its IST ends, so only its log shows that it has lost quorum meanwhile.
+        if (logged, reported) == (OperationalState::NonPrimary, OperationalState::Joining) && status.follows_logs {
+            reported = logged;
         }
 
         node.live.present = Some(snapshot);

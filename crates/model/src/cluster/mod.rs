@@ -29,6 +29,7 @@ mod failures;
 pub mod incidents;
 mod installation;
 pub mod last_view;
+mod links;
 pub mod live;
 mod liveness;
 pub mod local_changes;
@@ -240,11 +241,18 @@ impl<'a> ClusterModel<'a> {
             self.nodes.entry((cluster, name)).or_insert_with(|| NodeHistory::new(cluster, name, None));
         }
 
-        for (key, node) in &mut self.nodes {
+        // What a report means for a node without a log depends on the states of those that have one.
+        let mut nodes = Vec::from_iter(std::mem::take(&mut self.nodes));
+        nodes.sort_by_key(|(_, node)| node.log.is_none());
+        for (key, mut node) in nodes {
+            let mut reports = observations.remove(&key).unwrap_or_default();
+            let witnesses = Vec::from_iter(self.nodes_of(node.cluster).filter(|other| other.log.is_some()));
+            peers::remove_contradicted_absences(&mut reports, &node, &witnesses);
+
             node.is_arbitrator = arbitrator::is_arbitrator(node.name, node.log.map(|log| &logs[log]));
-            let own = own_intervals.remove(key).unwrap_or_default();
-            peers::merge(logs, node, own, &observations.remove(key).unwrap_or_default());
+            peers::merge(logs, &mut node, own_intervals.remove(&key).unwrap_or_default(), &reports);
             node.update_outages();
+            self.nodes.insert(key, node);
         }
     }
 

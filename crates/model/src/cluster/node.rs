@@ -71,6 +71,8 @@ pub struct NodeHistory<'a> {
     pub log: Option<LogId>,
     /// The member is `garbd`, which has no data. See [`super::arbitrator`].
     pub is_arbitrator: bool,
+    /// The node has no log, and has not joined a peer that was bootstrapped without it.
+    pub is_awaited: bool,
     /// The states in chronological order. Empty if no log shows any.
     pub intervals: Vec<StateInterval>,
     /// The outages in chronological order.
@@ -97,6 +99,7 @@ impl<'a> NodeHistory<'a> {
             cluster,
             log,
             is_arbitrator: false,
+            is_awaited: false,
             intervals,
             outages,
             has_sorted_outages: false,
@@ -194,7 +197,7 @@ impl<'a> NodeHistory<'a> {
             let open = self.outages.last_mut().filter(|outage| outage.end.is_none());
             match (open, interval.state) {
                 // A gap in the evidence neither starts nor ends an outage.
-                (_, OperationalState::Unknown) => {}
+                (_, OperationalState::Unknown) if !interval.is_left_out() => {}
                 (Some(outage), state) if state.is_available() => {
                     (outage.end, outage.end_process) = (Some(interval.start), interval.process);
                 }
@@ -203,7 +206,7 @@ impl<'a> NodeHistory<'a> {
                 (None, state) => self.outages.push(Outage {
                     start: interval.start,
                     not_before: interval.not_before.filter(|_| index > 0 || state != OperationalState::Joining),
-                    is_planned: state != OperationalState::Joining && !interval.is_failure(),
+                    is_planned: state != OperationalState::Joining && !interval.is_failure() && !interval.is_left_out(),
                     has_failure: interval.is_failure(),
                     end: None,
                     end_process: None,
@@ -262,6 +265,11 @@ fn goes_backward(intervals: &[StateInterval]) -> bool {
 }
 
 impl StateInterval {
+    /// Returns whether a peer was bootstrapped without the node, which has joined it later. Nothing else is known.
+    pub(super) fn is_left_out(&self) -> bool {
+        (self.state, self.basis) == (OperationalState::Unknown, Basis::PeerLog)
+    }
+
     /// Returns whether the state results from a failure. A server that disconnects without a shutdown request has
     /// failed, whereas its peers cannot distinguish that from a shutdown.
     fn is_failure(&self) -> bool {

@@ -33,6 +33,8 @@ enum Report<'a> {
     LostQuorum,
     /// The node is in the last view of the peer, which is not primary.
     WithoutQuorum,
+    /// The node was in the peer's last primary view, and the peer has then been started as a component of its own.
+    LeftOut,
     /// The node is missing from this view of the peer.
     Departed(&'a Departure, &'a View),
 }
@@ -72,6 +74,21 @@ pub(super) fn collect_observations<'a>(model: &ClusterModel<'a>) -> BTreeMap<Nod
     observations
 }
 
+/// Removes the reports that a bootstrap has left a node out, unless they are all that is known about it: the node has no
+/// log, and none of the `witnesses` was serving in another component at that time.
+pub(super) fn remove_contradicted_absences(
+    observations: &mut Vec<Observation<'_>>,
+    node: &NodeHistory<'_>,
+    witnesses: &[&NodeHistory<'_>],
+) {
+    observations.retain(|Observation { report, moment, at, .. }| {
+        let may_see_node = |witness: &&NodeHistory<'_>| {
+            witness.log != Some(moment.log) && witness.interval_at(*at).is_some_and(|own| own.state.is_available())
+        };
+        !matches!(report, Report::LeftOut) || (node.log.is_none() && !witnesses.iter().any(may_see_node))
+    });
+}
+
 /// Turns the membership records of one log, which it takes in log order, into reports about nodes.
 struct ReportReader<'m, 'a> {
     model: &'m ClusterModel<'a>,
@@ -86,6 +103,8 @@ struct ReportReader<'m, 'a> {
     members: &'a [GaleraId],
     /// The process that logged that view, if it is primary.
     process_with_quorum: Option<usize>,
+    /// The members of the latest primary view so far, and the process that logged it.
+    last_primary: Option<(&'a [GaleraId], usize)>,
     /// The reports that have not been taken yet, each with the display name of its node.
     reports: Vec<(&'a str, Report<'a>)>,
 }
@@ -100,6 +119,7 @@ impl<'m, 'a> ReportReader<'m, 'a> {
             has_own_states: !log.event_log.of_kinds(&["shift"]).is_empty(),
             members: &[],
             process_with_quorum: None,
+            last_primary: None,
             reports: Vec::new(),
         }
     }
@@ -134,6 +154,15 @@ impl<'m, 'a> ReportReader<'m, 'a> {
         }
 
         if view.is_primary {
+            let previous = self.last_primary.replace((&view.members, record.process));
+            if let Some((expected, _)) =
+                previous.filter(|(_, process)| *process != record.process && view.members.len() == 1)
+            {
+                for member in expected {
+                    self.report_id(member, Report::LeftOut);
+                }
+            }
+
             // After a short partition a member returns without a message, so only the quorum result shows it.
             let report = if view.joiners == Some(0) { Report::Synced } else { Report::Member };
             self.report_members(view, report);
@@ -232,6 +261,14 @@ pub(super) fn merge(
             Report::Departed(departure, view) => {
                 apply_departure(logs, node, observation, departure.kind, view, next_own)
             }
+            Report::LeftOut if node.is_serving() => {
+                node.push(observed_interval(
+                    observation,
+                    OperationalState::Unknown,
+                    "missing from a bootstrapped view",
+                ));
+            }
+            Report::LeftOut => {}
             Report::LostQuorum | Report::WithoutQuorum => apply_non_primary_view(logs, node, observation, next_own),
             _ if is_in_tail || is_outside_own_log(logs, node, observation, next_own) => {
                 apply_presence(node, observation)
@@ -241,6 +278,9 @@ pub(super) fn merge(
     }
 
     own.for_each(|interval| node.push(interval));
+
+    // Only its return shows that the node was out of service. Until then, it may be serving in another component.
+    node.is_awaited = node.intervals.pop_if(|last| last.is_left_out()).is_some();
 }
 
 /// Sets the earliest beginning of the first of the `own` states, if that is a failed start or a recovery.

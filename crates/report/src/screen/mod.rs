@@ -209,6 +209,17 @@ impl<'a> FirstScreen<'a> {
             let text =
                 format!("The cluster needs no repair. About the latest failure ({}): {}", latest.node, remedy.step);
             self.layout.add_text("FIX", Fact, text);
+        } else if let Some(latest) = document.diagnoses.first()
+            && document.totals.iter().flat_map(|totals| &totals.recurring).any(|cause| cause.rule == latest.rule)
+            && let Some(remedy) = latest.remedy.iter().find(|remedy| {
+                matches!(remedy.kind, RemedyKind::Fix | RemedyKind::Prevention) && remedy.risk != Risk::DataLoss
+            })
+        {
+            let text = format!(
+                "The latest failure ({}) has occurred before. If its cause is still present: {}",
+                latest.node, remedy.step
+            );
+            self.layout.add_text("FIX", Fact, text);
         }
 
         self.add_input_problem();

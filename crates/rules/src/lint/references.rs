@@ -61,6 +61,7 @@ fn references(rule: &Rule) -> Vec<(String, &str)> {
     }
     // Fragment expansion shifts the indexes of the entries, so locate them by name only.
     references.extend(rule.explains.iter().map(|entry| ("explains".to_owned(), explained_name(entry))));
+    references.extend(rule.undone_by.iter().map(|name| ("undone_by".to_owned(), name.as_str())));
     references.extend(rule.unlike.iter().map(|name| ("unlike".to_owned(), name.as_str())));
     references
 }

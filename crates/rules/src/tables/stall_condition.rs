@@ -20,7 +20,7 @@ keyword_enum! {
         Paused,
         /// The share of all flow control pauses that this node requested.
         OwnPauses,
-        /// The group message latency in milliseconds, beyond twice the lowest latency.
+        /// The group message latency in milliseconds, beyond twice the lowest latency or beyond 700 ms.
         Delay,
         /// The share of the node's transactions that lost a conflict with another node.
         Conflicts,

@@ -152,6 +152,7 @@ impl FindingText for StallDiagnosisBuilder<'_> {
         result.title = subject.title(&rule.title, render);
         result.cause = subject.cause(&rule.cause, render);
 
+        result.tags.extend((rule.holds_up == StallScope::Cluster).then_some(Tag::SlowCommits));
         let stall = self.stall_details(&fill::fill_text(&rule.avoid, &lookup));
         result.impact = self.impact_text(&stall.victims);
         result.alternatives.extend(self.other_suspects());

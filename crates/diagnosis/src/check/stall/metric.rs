@@ -235,11 +235,15 @@ fn own_pauses_percent(node: &NodeSample) -> Option<MetricValue> {
     Some(derived_value(node, percent, SENT, "% of the pauses"))
 }
 
-/// Returns by how much the mean latency of group messages exceeds twice the minimum. The citation notes the mean.
+/// Returns by how much the mean latency of group messages exceeds what the distance between the nodes explains, which is
+/// twice the minimum. The citation notes the mean.
 fn replication_delay_ms(node: &NodeSample) -> Option<MetricValue> {
+    /// Two round trips between the most distant sites, which take about 350 ms each.
+    const MAX_DISTANCE_MS: f64 = 700.0;
+
     let (mean, min) = replication_latency_ms(node)?;
     let citation = derived_value(node, mean, "wsrep_evs_repl_latency", "ms per message").citation;
-    Some(MetricValue::new(mean - 2.0 * min, citation))
+    Some(MetricValue::new(mean - (2.0 * min).min(MAX_DISTANCE_MS), citation))
 }
 
 /// Returns the percentage of local transactions that failed certification or were aborted by an applier.
@@ -275,6 +279,9 @@ pub(crate) fn unsampled_member_count(node: &NodeSample, all_nodes: &[NodeSample]
 
 /// Returns the mean latency of group messages between the two snapshots, and the minimum of the current reporting
 /// period, in milliseconds. Returns `None` if there were too few messages.
+///
+/// Slow commits leave only a few messages between two snapshots. Their mean then counts only as far as the earlier
+/// messages confirm it, without the slowest one: each join delays one message by a second.
 pub fn replication_latency_ms(node: &NodeSample) -> Option<(f64, f64)> {
     const NAME: &str = "wsrep_evs_repl_latency";
     /// With fewer messages, a single late one would dominate the mean.
@@ -286,9 +293,15 @@ pub fn replication_latency_ms(node: &NodeSample) -> Option<(f64, f64)> {
     let [old_min, old_mean, old_max, _, old_count] = parse(node.baseline.as_ref()?.text(NAME)?)?;
     // The provider resets these statistics every minute.
     let is_same_period = count >= old_count && min <= old_min && max >= old_max;
-    let (sum, count) =
-        if is_same_period { (mean * count - old_mean * old_count, count - old_count) } else { (mean * count, count) };
-    (count >= MIN_MESSAGES).then(|| (1e3 * sum / count, 1e3 * min))
+    let (old_sum, sum) = (old_mean * old_count, mean * count);
+    let (new_sum, new_count) = if is_same_period { (sum - old_sum, count - old_count) } else { (sum, count) };
+    if new_count >= MIN_MESSAGES {
+        return Some((1e3 * new_sum / new_count, 1e3 * min));
+    }
+
+    let total_count = old_count + new_count;
+    let usual_mean = (old_sum + new_sum - max.max(old_max)) / (total_count - 1.0);
+    (new_count >= 2.0 && total_count >= MIN_MESSAGES).then(|| (1e3 * usual_mean.min(new_sum / new_count), 1e3 * min))
 }
 
 /// Counts the blocking transactions that belong to no client of `node`, and cites the first. Returns `None` if there is none.

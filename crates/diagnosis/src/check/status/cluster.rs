@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use galera_rca_model::state::is_receiving_state;
 use galera_rca_node::state_file::NIL_STATE_UUID;
 use galera_rca_node::status::StatusSnapshot;
 use galera_rca_rules::schema::CaptureType;
@@ -23,6 +24,10 @@ pub(crate) struct NodePosition {
 /// Returns the findings from comparing the latest snapshot of each node. `stopped` gives the positions of nodes that
 /// are not running.
 pub(crate) fn findings(snapshots: &[&StatusSnapshot], stopped: &[NodePosition]) -> Vec<CheckFinding> {
+    // A joiner reports an old view, and already has its donor.
+    let mut snapshots = snapshots.to_vec();
+    snapshots.retain(|snapshot| !snapshot.text("wsrep_local_state_comment").is_some_and(is_receiving_state));
+
     let members: Vec<&StatusSnapshot> = snapshots.iter().copied().filter(|snapshot| is_primary(snapshot)).collect();
     let mut findings: Vec<CheckFinding> =
         [check_same_history(&members), check_same_view(&members), check_cluster_size(&members)]

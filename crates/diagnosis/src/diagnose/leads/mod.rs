@@ -158,7 +158,7 @@ fn is_unproven(document: &Document, diagnosis: &Diagnosis) -> bool {
     let reports_only_state = matches!(diagnosis.source, Source::Model | Source::Status)
         && diagnosis.role != Some(Role::Cause)
         && diagnosis.fails.is_none()
-        && diagnosis.tags.iter().all(|tag| *tag == Tag::Membership);
+        && diagnosis.tags.iter().all(|tag| matches!(tag, Tag::Membership | Tag::Unresponsive));
     let is_symptom = diagnosis.is_symptom() || diagnosis.follows_error;
     diagnosis.is_beside_unknown_error
         || (is_symptom && !diagnosis.tags.iter().any(|tag| matches!(tag, Tag::ServerDeath | Tag::Bootstrap)))

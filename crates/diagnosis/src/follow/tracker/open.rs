@@ -316,6 +316,9 @@ fn describe_next_step(observed: &ObservedIncident) -> Option<String> {
 /// Describes an effect that is no worse than an earlier one.
 fn describe_effect(observed: &ObservedIncident) -> String {
     match observed.status.effect {
+        Impact::None if !observed.awaited.is_empty() => {
+            format!("The cluster is still without {}.", format_name_list(&observed.awaited))
+        }
         Impact::None => "All nodes are in service.".to_owned(),
         Impact::NodeOut => describe_nodes_out(&observed.status.nodes_out),
         _ => observed.details.impact.clone(),

@@ -93,6 +93,8 @@ pub(super) struct NodeState<'a> {
     /// The node's position has advanced while it was in no primary component, so its files were replaced.
     pub is_restored: bool,
     pub ran_standalone: bool,
+    /// The latest run without Galera that accepted clients from the network, unless the data has been replaced since.
+    pub standalone_run: Option<StandaloneRun>,
     /// The node refused to join because it was ahead of the group.
     pub was_rejected: bool,
     pub has_lost_vote: bool,
@@ -104,6 +106,24 @@ pub(super) struct NodeState<'a> {
     /// The branch from which the node has received a part of an IST.
     ist_branch: Option<usize>,
     sst_detector: SstDetector,
+}
+
+/// A run of a server without Galera. What clients wrote in it has no seqno, so no IST transfers or removes it.
+#[derive(Clone, Debug)]
+pub(super) struct StandaloneRun {
+    /// The line at which the server was ready for connections.
+    pub line: Moment,
+    /// A primary component has been bootstrapped from the data since, which makes it the data of the cluster.
+    is_bootstrapped: bool,
+    /// The indexes of the nodes that have joined by IST after that bootstrap, with data from before the run.
+    missed_by: BTreeSet<usize>,
+}
+
+impl StandaloneRun {
+    /// Returns whether another node may lack what was written in the run.
+    pub(super) fn may_differ(&self) -> bool {
+        !self.is_bootstrapped || !self.missed_by.is_empty()
+    }
 }
 
 /// The state of a cluster's data, from the first view to the end of the logs.
@@ -367,6 +387,9 @@ impl<'m, 'a> Replay<'m, 'a> {
         let continues = entry.formation.is_none() && has_parent && entry.previous.is_some();
         let had_state = node.has_state && continues;
         node.enter_view(index);
+        if let Some(run) = &mut node.standalone_run {
+            run.is_bootstrapped |= entry.formation == Some(Formation::Bootstrap);
+        }
         if had_state {
             node.data.reach(gtid.seqno);
         } else if !entry.has_state {
@@ -421,6 +444,18 @@ impl<'m, 'a> Replay<'m, 'a> {
             *data = Data { unverified: data.unverified.or(group.unverified), ..group };
         }
         self.mark_member(index, line);
+    }
+
+    /// Records the runs without Galera whose data the cluster has adopted, and that a node which joins by IST has never had.
+    fn record_missed_standalone_runs(&mut self, joiner: usize) {
+        let Some(&(last_join, _)) = self.nodes[joiner].components.last() else { return };
+        for (_, node) in self.nodes.iter_mut().enumerate().filter(|(index, _)| *index != joiner) {
+            if let Some(run) =
+                node.standalone_run.as_mut().filter(|run| run.is_bootstrapped && last_join.at < run.line.at)
+            {
+                run.missed_by.insert(joiner);
+            }
+        }
     }
 
     /// Records that a node has the state of its current view.
@@ -503,7 +538,7 @@ impl<'m, 'a> Replay<'m, 'a> {
         if continues {
             node.data.reach(view.first_seqno());
         } else {
-            (node.was_rejected, node.ran_standalone) = (false, false);
+            (node.was_rejected, node.ran_standalone, node.standalone_run) = (false, false, None);
             self.nodes[member].data = self.data_of_donor(index, None);
         }
         self.mark_member(member, line);
@@ -657,8 +692,15 @@ impl<'m, 'a> Replay<'m, 'a> {
                     self.remove_data(index, line);
                 }
             }
-            Event::ServerReady { .. } => {
-                node.ran_standalone |= process.is_some_and(|process| is_standalone_run(self.model, line.log, process));
+            Event::ServerReady { port, .. }
+                if process.is_some_and(|process| is_standalone_run(self.model, line.log, process)) =>
+            {
+                node.ran_standalone = true;
+                // A server without networking logs the port 0.
+                if *port != Some(0) {
+                    node.standalone_run =
+                        Some(StandaloneRun { line, is_bootstrapped: false, missed_by: BTreeSet::new() });
+                }
             }
             Event::SavedState { uuid, seqno, .. } => {
                 node.has_no_saved_state = is_nil_uuid(uuid);
@@ -686,6 +728,7 @@ impl<'m, 'a> Replay<'m, 'a> {
                 if node.is_in_view && !node.has_state =>
             {
                 node.is_paused = false;
+                self.record_missed_standalone_runs(index);
                 self.catch_up(index, line);
             }
             Event::Shift { to, seqno, .. } => {
@@ -868,6 +911,10 @@ impl<'m, 'a> Replay<'m, 'a> {
         let node = &mut self.nodes[index];
         (node.ran_standalone, node.was_rejected, node.is_paused) = (false, false, false);
         (node.has_lost_vote, node.outvoted_at, node.error_won_at, node.is_unexplained) = (false, None, None, false);
+        node.standalone_run = None;
+        for run in self.nodes.iter_mut().filter_map(|node| node.standalone_run.as_mut()) {
+            run.missed_by.remove(&index);
+        }
     }
 }
 

@@ -294,6 +294,7 @@ impl NodeData {
             components: Vec::new(),
             forks: Vec::new(),
             outvoted_at: None,
+            kept_standalone_run: None,
             vote_table: None,
             is_serving: false,
         }

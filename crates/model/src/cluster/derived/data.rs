@@ -1,7 +1,8 @@
 //! Turns the history of each cluster's data into events that rules match: a fork, a node with another history, a primary
-//! component without positions, and an SST that overwrote transactions.
+//! component without positions, a member that has kept the data of a run without Galera, and an SST that overwrote
+//! transactions.
 //!
-//! The first three are derived only while data is at risk, so their rules need no other condition for being resolved.
+//! The first four are derived only while data is at risk, so their rules need no other condition for being resolved.
 
 use compact_str::CompactString;
 use galera_rca_log::parse::event::Event;
@@ -69,6 +70,9 @@ fn events_of_cluster(model: &ClusterModel<'_>, cluster: ClusterId, history: &Dat
             }
         }
     }
+
+    let standalone_runs = history.nodes.iter().filter_map(|node| node.kept_standalone_run);
+    events.extend(standalone_runs.map(|line| (line, Event::StandaloneDataKept)));
 
     for point in forks {
         events.extend(fork_events(history, point).into_iter().map(|event| (point.line, event)));
