@@ -5,7 +5,8 @@
 //! the evidence and the operator's choices, and it knows nothing about rules or faults. It enforces six rules:
 //!
 //! 1. Every start can end in an SST, so a node that may have writes that the cluster lacks starts only after its data
-//!    has been moved aside, or copied, verified and deleted. This includes an excluded pod that scaling creates. A repair can reconnect such a node too, so it is stopped first.
+//!    has been moved aside, or copied, verified and deleted. This includes an excluded pod that scaling creates. A repair can
+//!    reconnect such a node too, so it is stopped first, and so is a node that could restore an older view with it.
 //! 2. The members of the main primary component keep their data and their quorum, unless the operator has chosen with `--keep`. A
 //!    presumed member may be stopped after a check that it is not Primary. A plan has one source of the right data.
 //! 3. Where two sets of data compete, nothing is started or replaced until a person has chosen one.
@@ -19,7 +20,7 @@ use galera_rca_rules::schema::Risk;
 use galera_rca_text::node_id::NodeId;
 use galera_rca_text::prose::format_name_list;
 
-use self::safeguards::{Doubts, SimulatedArbitrator};
+use self::safeguards::{Doubts, SimulatedArbitrator, can_reconnect};
 pub(crate) use self::safeguards::{must_stop_arbitrator, with_safeguards};
 use super::shell::Shell;
 use super::state::{ClusterState, Condition, EvidenceGap, KeepBasis, Node};
@@ -264,6 +265,19 @@ impl<'a> Simulation<'a> {
             let id = &running.node.id;
             return Err(format!(
                 "{id} may have writes that the cluster lacks, and could rejoin before they are saved."
+            ));
+        }
+
+        let is_unchanged = |node: &&SimulatedNode<'_>| node.condition == node.node.condition;
+        let unchanged = || self.nodes.iter().filter(is_unchanged).map(|node| node.node);
+        if can_reconnect(step)
+            && self.members().next().is_none()
+            && let Some(outdated) = unchanged().find(|node| node.is_outdated_survivor())
+            && let Some(later) = unchanged().find(|node| node.may_have_restarted_since_last_view())
+        {
+            return Err(format!(
+                "{} could restore a primary component without the later writes of {}.",
+                outdated.id, later.id
             ));
         }
 

@@ -546,6 +546,18 @@ impl Node {
         self.last_view == LastView::LeftEarlier || self.was_dropped()
     }
 
+    /// Returns whether the node runs without quorum, and the primary component had continued without it. If the members
+    /// come back, it can restore its own, older view, and they abort because they are ahead of that.
+    pub(crate) fn is_outdated_survivor(&self) -> bool {
+        self.condition == Condition::NonPrimary && self.last_view == LastView::LeftEarlier
+    }
+
+    /// Returns whether the node was in the last primary view, and its server may have been started again since. Such a
+    /// server has no view that would prevail over that of an outdated survivor.
+    pub(crate) fn may_have_restarted_since_last_view(&self) -> bool {
+        !self.has_left_earlier() && self.condition.may_connect() && self.condition != Condition::NonPrimary
+    }
+
     /// Returns whether the node may have later transactions than `other`, and no evidence shows its position.
     pub(crate) fn may_be_ahead_of(&self, other: &Self) -> bool {
         let is_known = self.condition.is_member() || !matches!(self.position, Position::Unknown | Position::AtLeast(_));

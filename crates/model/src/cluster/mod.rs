@@ -214,7 +214,7 @@ impl<'a> ClusterModel<'a> {
         model.remove_backup_clients();
         model.index_recoveries();
 
-        // An empty file says nothing, unless it stands for a node that the other logs show.
+        // Even a current file says nothing if it is empty, unless it stands for a node that the other logs show.
         model.nodes.retain(|_, node| !node.intervals.is_empty() || node.log.is_some_and(|log| has_lines(&logs[log])));
         model.forget_answers();
         model
@@ -225,6 +225,12 @@ impl<'a> ClusterModel<'a> {
         let logs = self.logs;
         let mut own_intervals = BTreeMap::new();
         for (key @ (cluster, name), own_logs) in logs_by_node(logs) {
+            // A file that a rotation has emptied shows no more than a missing one, unless it is known to be current.
+            let is_evidence = |log: &Log| has_lines(log) || log.is_collected || log.is_growing;
+            if !own_logs.iter().any(|log| is_evidence(&logs[*log])) {
+                continue;
+            }
+
             let mut node = NodeHistory::new(cluster, name, own_logs.last().copied());
             node.has_chronological_log = own_logs.iter().all(|log| logs[*log].is_chronological());
             own_intervals.insert(key, own_log::own_intervals(logs, &own_logs, &mut node));

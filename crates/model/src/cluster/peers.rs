@@ -523,7 +523,11 @@ fn has_reacted(
 ) -> bool {
     let timeouts = EvsTimeouts::of(log);
     let (before, after) = views_around(node, log, observation.at);
-    if before.is_some_and(|before| has_parted_from_peer(before.view, peer_view)) {
+    // In an old copy of the log, that view precedes a return that only the peers show.
+    let seen_since = node.current().filter(|current| current.basis == Basis::PeerLog && current.state.is_available());
+    let is_latest =
+        |before: &TimedView<'_>| seen_since.is_none_or(|seen| seen.start.at <= Some(before.at + CLOCK_SKEW));
+    if before.filter(is_latest).is_some_and(|before| has_parted_from_peer(before.view, peer_view)) {
         return true;
     }
 

@@ -92,11 +92,16 @@ impl Planner<'_> {
         }
     }
 
-    /// Appends a repair. It may let nodes reconnect, so those whose data must be saved are stopped first.
+    /// Appends a repair. It may let nodes reconnect, so those whose data must be saved are stopped first, and so are
+    /// those that would form a primary component with older data.
     pub(super) fn push_fix(&mut self, fix: Step) {
         // The nodes of a comparison are connected already.
         if !self.state.is_comparison {
             self.stop_diverged_nodes(RunbookStage::Fix, Condition::may_connect);
+        }
+        let has_member = self.nodes.iter().any(|node| node.condition.is_member());
+        if !has_member && self.nodes.iter().any(Node::may_have_restarted_since_last_view) {
+            self.stop_outdated_survivors(RunbookStage::Fix);
         }
         self.push(fix);
     }

@@ -3,7 +3,7 @@
 use std::ops::ControlFlow::{self, Continue};
 
 use galera_rca_model::cluster::last_view::LastView;
-use galera_rca_rules::tables::RunbookStage::Rejoin;
+use galera_rca_rules::tables::RunbookStage::{self, Rejoin};
 
 use super::situation::Situation;
 use super::{Planner, append, is_absent, is_trusted};
@@ -20,15 +20,9 @@ pub(super) fn needs_full_stop(state: &ClusterState, nodes: &[Node]) -> bool {
     let mut survivors = nodes.iter().filter(|node| node.condition == Condition::NonPrimary);
     // Such a node cannot be started in order to restore the quorum.
     let lacks_container = nodes.iter().any(|node| node.has_bootstrap_container && node.condition == Condition::Down);
-    (is_beyond_repair || lacks_container || survivors.all(is_outdated_survivor))
+    (is_beyond_repair || lacks_container || survivors.all(Node::is_outdated_survivor))
         && !state.has_unseen_members
         && !Steps::new(state).has_stateful_set()
-}
-
-/// Returns whether a node runs without quorum, and the primary component had continued without it. If the members come back,
-/// it can restore its own, older view, and they abort because they are ahead of that.
-fn is_outdated_survivor(node: &Node) -> bool {
-    node.condition == Condition::NonPrimary && node.last_view == LastView::LeftEarlier
 }
 
 fn has_lost_uuid(state: &ClusterState) -> bool {
@@ -189,10 +183,8 @@ impl Planner<'_> {
             self.examine_if_unexplained(node);
         }
 
-        if !absent.is_empty() && !is_outdated_survivor(best) {
-            for node in self.select(is_outdated_survivor) {
-                self.push(steps.stop(&node, Rejoin, ", so that it cannot restore its own, older view"));
-            }
+        if !absent.is_empty() && !best.is_outdated_survivor() {
+            self.stop_outdated_survivors(Rejoin);
         }
         self.start_absent_members(&absent);
         self.start_arbitrators_for_quorum(can_force);
@@ -206,6 +198,13 @@ impl Planner<'_> {
 
         for node in absent {
             self.push(steps.wait_for_join(node).joining(2).omitted_from_outline());
+        }
+    }
+
+    /// Stops the nodes without quorum that could restore an older view than the last primary one.
+    pub(super) fn stop_outdated_survivors(&mut self, stage: RunbookStage) {
+        for node in self.select(Node::is_outdated_survivor) {
+            self.push(self.steps.stop(&node, stage, ", so that it cannot restore its own, older view"));
         }
     }
 

@@ -496,7 +496,7 @@ fn forms_primary_component(step: &Step) -> bool {
 }
 
 /// Returns whether a step is a repair after which running servers may reach each other again.
-fn can_reconnect(step: &Step) -> bool {
+pub(super) fn can_reconnect(step: &Step) -> bool {
     let needs_start = step.repair.as_ref().is_some_and(|repair| repair.takes_effect == TakesEffect::AtNextStart);
     step.action == Action::ReloadTls || (step.action == Action::Fix && step.repair.is_some() && !needs_start)
 }

@@ -225,6 +225,12 @@ impl ClusterModel<'_> {
             others.iter().any(|other| self.was_last_member(other) && !history.is_contained(other.name));
         let has_other_component =
             history.nodes.iter().filter_map(NodeData::divergence).any(|divergence| divergence.is_likely);
+        // A node that is ahead of the members for no logged reason shows a fork, which may be at any earlier seqno.
+        let has_unlogged_fork = history
+            .nodes
+            .iter()
+            .filter_map(NodeData::divergence)
+            .any(|divergence| divergence.reason == Reason::AheadOfCluster);
 
         for node in others {
             if history.node(node.name).is_some_and(|data| data.divergence().is_some()) {
@@ -246,7 +252,8 @@ impl ClusterModel<'_> {
                 history.mark_unique(node.name, reason, true);
             } else if self.has_never_joined(node) {
                 continue;
-            } else if (lacks_last_member && (is_corroborated || self.was_last_member(node)))
+            } else if has_unlogged_fork
+                || (lacks_last_member && (is_corroborated || self.was_last_member(node)))
                 || self.may_have_been_passed_over(node, &members)
             {
                 history.mark_unique(node.name, Reason::AheadOfCluster, false);
