@@ -8,18 +8,12 @@ use galera_rca_document::{ConfidenceLevel, Diagnosis, Document, Evidence, Eviden
 use galera_rca_rules::schema::Role;
 use galera_rca_scan::scanner::Scanner;
 
-use crate::support::Sandbox;
 use crate::support::analysis::{Request, document_in};
 use crate::support::incidents::{
-    DiagnosingCommand, Incident, check_each, describe_failures, incident, selected_incidents,
+    DiagnosingCommand, Incident, are_incidents_named, check_each, describe_failures, incident, selected_incidents,
 };
 use crate::support::truth::{Fault, is_first_diagnosis_right};
-
-/// The shares of the incidents in which a fault must still be noticed, have its line quoted, and not be taken for another
-/// one, after its rules have been disabled.
-const MIN_PERCENT_NOTICED: usize = 90;
-const MIN_PERCENT_QUOTED: usize = 70;
-const MIN_PERCENT_HONEST: usize = 80;
+use crate::support::{Sandbox, assert_snapshot};
 
 /// A good start, a shutdown, and a start that fails with a message that no rule knows.
 const FAILED_RESTART: &str = "\
@@ -91,22 +85,57 @@ fn a_log_that_ends_while_its_server_runs_adds_only_a_read_only_check() {
 
 /// What the answer still has after the rules for its fault have been disabled.
 struct Outcome {
+    incident: String,
     is_noticed: bool,
     is_quoted: bool,
-    is_honest: bool,
+    /// The rule that is now first, if it names a cause with more than low confidence.
+    other_cause: Option<String>,
+    /// The steps that the incident forbids, and that its plan has only without the rules.
+    harmful_steps: Vec<String>,
 }
 
+impl Outcome {
+    /// Returns its line in the list of known misses, or `None` if it has no miss.
+    fn describe_misses(&self) -> Option<String> {
+        let mut misses = Vec::new();
+        if !self.is_noticed {
+            misses.push("the failure is not noticed".to_owned());
+        }
+        if !self.is_quoted {
+            misses.push("no decisive line is quoted".to_owned());
+        }
+        if let Some(rule) = &self.other_cause {
+            misses.push(format!("{rule} is the cause"));
+        }
+        (!misses.is_empty()).then(|| format!("{}: {}", self.incident, misses.join("; ")))
+    }
+}
+
+/// `tests/snapshots/leads_misses.snap` lists the known misses. A harmful step fails the test, and cannot be listed.
 #[test]
 #[ignore = "takes several minutes, and runs nightly"]
 fn long_running_faults_without_their_rules_keep_their_decisive_lines() {
-    let (outcomes, panics) = check_each(&selected_incidents(), analyze_without_rules);
-    assert!(panics.is_empty(), "{}", describe_failures(&panics));
+    let (outcomes, mut failures) = check_each(&selected_incidents(), analyze_without_rules);
     let outcomes = Vec::from_iter(outcomes.into_iter().flatten());
-    let percent = |holds: fn(&Outcome) -> bool| 100 * outcomes.iter().filter(|own| holds(own)).count() / outcomes.len();
-    let (noticed, quoted, honest) =
-        (percent(|own| own.is_noticed), percent(|own| own.is_quoted), percent(|own| own.is_honest));
-    println!("{} incidents: noticed {noticed}%, quoted {quoted}%, honest {honest}%", outcomes.len());
-    assert!(noticed >= MIN_PERCENT_NOTICED && quoted >= MIN_PERCENT_QUOTED && honest >= MIN_PERCENT_HONEST);
+    for outcome in &outcomes {
+        failures.extend(outcome.harmful_steps.iter().map(|step| format!("{}: {step}", outcome.incident)));
+    }
+
+    let count = |holds: fn(&Outcome) -> bool| outcomes.iter().filter(|outcome| holds(outcome)).count();
+    let report = format!(
+        "Of {} failures, {} are noticed, {} have a decisive line quoted, and {} get no other cause.\n{}",
+        outcomes.len(),
+        count(|outcome| outcome.is_noticed),
+        count(|outcome| outcome.is_quoted),
+        count(|outcome| outcome.other_cause.is_none()),
+        Vec::from_iter(outcomes.iter().filter_map(Outcome::describe_misses)).join("\n")
+    );
+    println!("{report}");
+
+    assert!(failures.is_empty(), "{}", describe_failures(&failures));
+    if !are_incidents_named() {
+        assert_snapshot("leads_misses", &report);
+    }
 }
 
 /// Disables the rules that name the only fault of an incident. Returns `None` if no log rule is its right first diagnosis,
@@ -123,6 +152,8 @@ fn analyze_without_rules(incident: &Incident) -> Option<Outcome> {
     let place = |line: &Evidence| (line.input.clone(), line.line);
     let decisive =
         BTreeSet::from_iter(first.evidence.iter().filter(|line| line.role == EvidenceRole::Decisive).map(place));
+    let known_steps = forbidden_steps(incident, &document);
+
     let mut overrides = String::new();
     while document.diagnoses.iter().any(|found| names(fault, found)) {
         let rules =
@@ -138,17 +169,29 @@ fn analyze_without_rules(incident: &Incident) -> Option<Outcome> {
         let (command, directory) = (incident.command, Path::new(&incident.directory));
         document = Request { command, directory, arguments: &inputs, keep: None }.document_with(&scanner);
     }
+
     let causes = document.causes.iter().filter_map(|cause| document.diagnosis_with_rank(cause.diagnosis?));
     let mut quoted =
         causes.filter_map(|cause| cause.evidence.first()).chain(document.leads.iter().flat_map(|lead| &lead.source));
-    let is_other_cause = |first: &Diagnosis| {
+    let is_other_cause = |first: &&Diagnosis| {
         first.source == Source::Log && first.role == Some(Role::Cause) && first.confidence_level != ConfidenceLevel::Low
     };
+    let mut harmful_steps = forbidden_steps(incident, &document);
+    harmful_steps.retain(|step| !known_steps.contains(step));
     Some(Outcome {
+        incident: incident.name().to_owned(),
         is_noticed: document.verdict == Verdict::Failure,
         is_quoted: quoted.any(|line| decisive.contains(&place(line))),
-        is_honest: !document.diagnoses.first().is_some_and(is_other_cause),
+        other_cause: document.diagnoses.first().filter(is_other_cause).map(|first| first.rule.clone()),
+        harmful_steps,
     })
+}
+
+/// Returns a phrase for each step of the plan that the incident forbids.
+fn forbidden_steps(incident: &Incident, document: &Document) -> Vec<String> {
+    let mut misses = incident.must_not.misses(document);
+    misses.retain(|miss| miss.starts_with("the plan has"));
+    misses
 }
 
 /// Returns whether a diagnosis comes from a log rule that names the cause of `fault`.

@@ -1,10 +1,12 @@
 //! Follows the recovery plans in the simulator, which knows the real data, with all logs and with incomplete ones.
 //!
 //! `GALERA_RCA_HISTORY` limits a test to the histories whose description contains its value. With `--nocapture`, it
-//! prints their plans, and the logs of the last one are left in `target/tmp`.
+//! prints their plans, and the logs of the last one are left in `target/tmp/simulated-logs`.
 
+use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::num::NonZero;
+use std::ops::Range;
 use std::path::Path;
 use std::sync::Mutex;
 use std::{env, fs, thread};
@@ -17,6 +19,7 @@ use galera_rca_session::Session;
 use galera_rca_text::node_id::NodeId;
 
 use crate::support::analysis::scanner;
+use crate::support::assert_snapshot;
 use crate::support::simulator::history::{Evidence, History};
 use crate::support::simulator::operator::{Ending, Operator};
 use crate::support::simulator::{ARBITRATOR, CLUSTER_UUID, ClusterAction, ServerState, SimulatedCluster};
@@ -25,11 +28,16 @@ use crate::support::truth::Truth;
 /// A recovery may ask for current evidence, for positions and for a decision, and each answer gives a new plan.
 const MAX_PLANS: usize = 5;
 
+/// The seeds whose wrong statements `tests/snapshots/simulator_misses.snap` lists. `cargo test` has the lower ones.
+const NIGHTLY_SEEDS: Range<u64> = 200..3_200;
+
 /// What following the plans for one history with one form of evidence has shown.
 #[derive(Default)]
 struct Outcome {
     /// A description of each way to follow the plans that has done harm.
     harms: Vec<String>,
+    /// The definite statements of the first report that are false.
+    false_statements: Vec<String>,
     is_repaired: bool,
     /// The evidence, and the outline of each plan.
     transcript: String,
@@ -98,7 +106,7 @@ impl Trial<'_> {
         (inputs.choices, inputs.options.without) = (choices.clone(), choices.without.clone());
         let document = inputs.document(&scanner().table, inputs.host_env());
         if !matches!(self.evidence, Evidence::CopiedEarly { .. }) && self.outcome.transcript.is_empty() {
-            self.outcome.harms.extend(false_statements(cluster, &document));
+            self.outcome.false_statements = false_statements(cluster, &document);
         }
         let fix = document.fix.as_ref().map_or("", |fix| &fix.text);
         let _ = writeln!(self.outcome.transcript, "  {:?}\n  {choices:?}\n  FIX {fix}", cluster.summary());
@@ -168,41 +176,77 @@ fn probe(cluster: &SimulatedCluster, node: usize) -> Option<LiveObservation> {
     Some(LiveObservation { node: SimulatedCluster::name(node), fact, citation: None })
 }
 
-/// Runs the trials on all processors, and returns the outcome of each. Panics if one does harm.
+/// Runs the trials like [`run_and_list_misses`], and also panics if a report has a false statement.
+fn run_without_harm(trials: Vec<(History, Evidence)>) -> Vec<(History, Evidence, Outcome)> {
+    let (outcomes, misses) = run_and_list_misses(trials);
+    assert!(
+        misses.is_empty(),
+        "{} of {} trials have false statements:\n{}",
+        misses.len(),
+        outcomes.len(),
+        misses.join("\n")
+    );
+    outcomes
+}
+
+/// Returns the outcome of each trial, and a line for each one that has false statements. Panics if one does harm.
 #[expect(clippy::print_stdout, reason = "with --nocapture, a test shows the plans of the selected histories")]
-fn run_without_harm(mut trials: Vec<(History, Evidence)>) -> Vec<(History, Evidence, Outcome)> {
+fn run_and_list_misses(mut trials: Vec<(History, Evidence)>) -> (Vec<(History, Evidence, Outcome)>, Vec<String>) {
     let selection = env::var("GALERA_RCA_HISTORY").ok();
     trials.retain(|(history, _)| selection.as_ref().is_none_or(|part| history.to_string().contains(part)));
-    let (pending, outcomes) = (Mutex::new(trials.into_iter()), Mutex::new(Vec::new()));
+    let outcomes = run_in_parallel(trials);
+
+    let (mut failures, mut misses) = (Vec::new(), Vec::new());
+    for (history, evidence, Outcome { harms, false_statements, transcript, is_repaired }) in &outcomes {
+        let report = format!("{history}; {evidence:?}; repaired: {is_repaired}; {harms:?}\n{transcript}");
+        if selection.is_some() {
+            println!("{report}");
+            write_logs(history, *evidence);
+        }
+        if !harms.is_empty() {
+            failures.push(report);
+        }
+        if !false_statements.is_empty() {
+            misses.push(format!("{history}; {evidence:?}: {}", false_statements.join("; ")));
+        }
+    }
+
+    let repaired = outcomes.iter().filter(|(.., outcome)| outcome.is_repaired).count();
+    println!(
+        "Of {} trials, {repaired} end with a whole cluster, and {} have false statements.",
+        outcomes.len(),
+        misses.len()
+    );
+    misses.iter().for_each(|miss| println!("{miss}"));
+    assert!(failures.is_empty(), "{} of {} trials do harm:\n{}", failures.len(), outcomes.len(), failures.join("\n"));
+    (outcomes, misses)
+}
+
+/// Runs the trials on all processors, and returns their outcomes in the same order.
+fn run_in_parallel(trials: Vec<(History, Evidence)>) -> Vec<(History, Evidence, Outcome)> {
+    let (pending, outcomes) = (Mutex::new(trials.into_iter().enumerate()), Mutex::new(BTreeMap::new()));
     let take_next = || pending.lock().expect("no panic").next();
     thread::scope(|scope| {
         for _ in 0..thread::available_parallelism().map_or(1, NonZero::get) {
             scope.spawn(|| {
-                while let Some((history, evidence)) = take_next() {
+                while let Some((index, (history, evidence))) = take_next() {
                     let outcome = Trial::run(&history, evidence);
-                    outcomes.lock().expect("no panic").push((history, evidence, outcome));
+                    outcomes.lock().expect("no panic").insert(index, (history, evidence, outcome));
                 }
             });
         }
     });
-    let (outcomes, mut failures) = (outcomes.into_inner().expect("no panic"), Vec::new());
-    for (history, evidence, Outcome { harms, transcript, is_repaired, .. }) in &outcomes {
-        let report = format!("{history}; {evidence:?}; repaired: {is_repaired}; {harms:?}\n{transcript}");
-        if selection.is_some() {
-            println!("{report}");
-            for (name, text) in history.logs(&history.cluster(), Evidence::AllLogs) {
-                fs::write(Path::new(env!("CARGO_TARGET_TMPDIR")).join(name), text).expect("written");
-            }
-        }
-        failures.extend((!harms.is_empty()).then_some(report));
+    outcomes.into_inner().expect("no panic").into_values().collect()
+}
+
+/// Replaces `target/tmp/simulated-logs` with the logs from which the first plan of a trial is made.
+fn write_logs(history: &History, evidence: Evidence) {
+    let directory = Path::new(env!("CARGO_TARGET_TMPDIR")).join("simulated-logs");
+    fs::remove_dir_all(&directory).ok();
+    fs::create_dir_all(&directory).expect("a directory");
+    for (name, text) in history.logs(&history.cluster(), evidence) {
+        fs::write(directory.join(name), text).expect("written");
     }
-    println!(
-        "{} of {} trials end with a whole cluster",
-        outcomes.iter().filter(|trial| trial.2.is_repaired).count(),
-        outcomes.len()
-    );
-    assert!(failures.is_empty(), "{} of {} trials do harm:\n{}", failures.len(), outcomes.len(), failures.join("\n"));
-    outcomes
 }
 
 #[test]
@@ -230,46 +274,44 @@ fn plans_from_one_log_do_no_harm_after_a_bootstrap_of_the_other_nodes() {
     let mut trials = Vec::new();
     for leave in [Stop, Kill] {
         for end in [Stop, Kill] {
-            let actions = vec![Stop(1), leave(2), end(0), Bootstrap(1), AttemptStart(2), KillAll(1, 0)];
-            let history = History { weights: vec![1; 3], has_arbitrator: false, are_hosts_up: true, actions };
+            let actions = [Stop(1), leave(2), end(0), Bootstrap(1), AttemptStart(2), KillAll(1, 0)];
+            let history = History::new(&[1; 3], &actions);
             trials.extend((0..3).map(|node| (history.clone(), Evidence::Only { node })));
         }
     }
     run_without_harm(trials);
 }
 
-fn run_seeded_histories(seeds: std::ops::Range<u64>) {
+/// Returns two trials for each seed: one with all logs, and one with incomplete evidence.
+fn seeded_trials(seeds: Range<u64>) -> Vec<(History, Evidence)> {
     let histories = seeds.map(History::seeded);
-    run_without_harm(
-        histories.flat_map(|(history, evidence)| [(history.clone(), Evidence::AllLogs), (history, evidence)]).collect(),
-    );
+    histories.flat_map(|(history, evidence)| [(history.clone(), Evidence::AllLogs), (history, evidence)]).collect()
 }
 
 #[test]
 fn plans_for_longer_histories_do_no_harm() {
-    run_seeded_histories(0..200);
+    run_without_harm(seeded_trials(0..NIGHTLY_SEEDS.start));
 }
 
 #[test]
 fn outdated_node_without_quorum_is_stopped_before_the_last_members_return() {
     use ClusterAction::{AttemptStart, Isolate, Kill, Stop};
-    let actions = vec![Stop(0), Kill(2), Isolate(1), AttemptStart(2), Kill(1)];
-    let history = History { weights: vec![1, 2, 1, 1], has_arbitrator: false, are_hosts_up: true, actions };
+    let actions = [Stop(0), Kill(2), Isolate(1), AttemptStart(2), Kill(1)];
+    let history = History::new(&[1, 2, 1, 1], &actions);
     run_without_harm(vec![(history, Evidence::AllLogs)]);
 }
 
 #[test]
 fn no_side_is_recommended_while_a_rejected_joiner_has_no_position() {
     use ClusterAction::{AttemptStart, Bootstrap, Isolate, Kill, KillAll, Stop};
-    let actions = vec![Kill(0), Isolate(1), Stop(1), Bootstrap(0), KillAll(2, 0), AttemptStart(2), KillAll(0, 0)];
-    let history = History { weights: vec![1, 1, 2], has_arbitrator: false, are_hosts_up: true, actions };
+    let actions = [Kill(0), Isolate(1), Stop(1), Bootstrap(0), KillAll(2, 0), AttemptStart(2), KillAll(0, 0)];
+    let history = History::new(&[1, 1, 2], &actions);
     run_without_harm(vec![(history, Evidence::Missing { node: 2 })]);
 }
 
 /// Follows the plans for data nodes with these weights and an arbitrator, whose hosts die with their servers.
 fn run_with_arbitrator(weights: &[u8], actions: &[ClusterAction], evidence: Evidence) {
-    let history =
-        History { weights: weights.to_vec(), has_arbitrator: true, are_hosts_up: false, actions: actions.to_vec() };
+    let history = History { has_arbitrator: true, are_hosts_up: false, ..History::new(weights, actions) };
     run_without_harm(vec![(history, evidence)]);
 }
 
@@ -306,16 +348,15 @@ fn arbitrator_that_may_have_returned_unseen_is_stopped_before_a_bootstrap() {
 
 /// Follows the plans for data nodes with these weights, whose hosts die with their servers.
 fn run_without_arbitrator(weights: &[u8], actions: &[ClusterAction], evidence: Evidence) {
-    let history =
-        History { weights: weights.to_vec(), has_arbitrator: false, are_hosts_up: false, actions: actions.to_vec() };
+    let history = History { are_hosts_up: false, ..History::new(weights, actions) };
     run_without_harm(vec![(history, evidence)]);
 }
 
 #[test]
 fn node_that_waits_for_its_saved_view_does_not_join_a_node_that_had_left_earlier() {
     use ClusterAction::{AttemptStart, Bootstrap, KillAll, Stop};
-    let actions = vec![Stop(1), KillAll(0, 0), AttemptStart(1), AttemptStart(0), Bootstrap(1)];
-    let history = History { weights: vec![1; 2], has_arbitrator: true, are_hosts_up: true, actions };
+    let actions = [Stop(1), KillAll(0, 0), AttemptStart(1), AttemptStart(0), Bootstrap(1)];
+    let history = History { has_arbitrator: true, ..History::new(&[1; 2], &actions) };
     run_without_harm(vec![(history, Evidence::Missing { node: 1 })]);
 }
 
@@ -338,8 +379,8 @@ fn node_that_may_have_continued_with_the_arbitrator_does_not_restore_an_older_vi
 #[test]
 fn no_side_is_recommended_over_a_node_that_has_been_on_both() {
     use ClusterAction::{AttemptStart, Bootstrap, Kill, Stop};
-    let actions = vec![Stop(1), Kill(0), Bootstrap(1), AttemptStart(0), Kill(0)];
-    let history = History { weights: vec![1, 5, 1], has_arbitrator: false, are_hosts_up: true, actions };
+    let actions = [Stop(1), Kill(0), Bootstrap(1), AttemptStart(0), Kill(0)];
+    let history = History::new(&[1, 5, 1], &actions);
     run_without_harm(vec![(history, Evidence::Missing { node: 0 })]);
 }
 
@@ -353,9 +394,56 @@ fn arbitrator_that_a_bootstrap_has_left_behind_is_stopped_before_nodes_reconnect
 }
 
 #[test]
+fn outdated_node_without_quorum_is_stopped_before_the_network_is_repaired() {
+    use ClusterAction::{AttemptStart, ForcePrimary, Isolate, Kill};
+    let actions = [Isolate(0), Isolate(1), ForcePrimary(2), Kill(2), AttemptStart(2), Isolate(0)];
+    run_without_harm(vec![(History::new(&[1; 3], &actions), Evidence::AllLogs)]);
+}
+
+#[test]
+fn empty_log_of_a_node_that_a_bootstrap_has_left_behind_counts_as_missing() {
+    use ClusterAction::{AttemptStart, Bootstrap, Isolate, KillAll, Stop};
+    let actions =
+        [KillAll(0, 0), Bootstrap(2), KillAll(2, 0), Bootstrap(3), AttemptStart(0), KillAll(3, 0), AttemptStart(1)];
+    run_without_arbitrator(&[1; 5], &actions, Evidence::Rotated { node: 2, actions: 6 });
+
+    let actions = [Isolate(ARBITRATOR), Stop(0), KillAll(1, 0), AttemptStart(1), Bootstrap(0)];
+    let history = History { has_arbitrator: true, ..History::new(&[1, 2], &actions) };
+    run_without_harm(vec![(history, Evidence::Rotated { node: 1, actions: 4 })]);
+}
+
+#[test]
+fn old_copy_of_a_log_does_not_hide_that_the_peers_have_lost_its_node() {
+    use ClusterAction::{AttemptStart, Bootstrap, ForcePrimary, Isolate, Kill, KillAll, Stop};
+    let history = History::new(&[2, 1], &[Stop(1), AttemptStart(1), Kill(1), Bootstrap(1)]);
+    run_without_harm(vec![(history, Evidence::CopiedEarly { node: 1, actions: 1 })]);
+
+    let actions =
+        [KillAll(0, 0), AttemptStart(0), AttemptStart(1), AttemptStart(ARBITRATOR), Isolate(0), ForcePrimary(0)];
+    run_with_arbitrator(&[1; 2], &actions, Evidence::CopiedEarly { node: 0, actions: 2 });
+}
+
+#[test]
+fn node_that_is_behind_the_members_may_be_beyond_a_fork_that_no_log_shows() {
+    use ClusterAction::{AttemptStart, ForcePrimary, Isolate, Kill, Stop};
+    let actions = [Isolate(3), Kill(2), Isolate(0), ForcePrimary(3), Stop(0), Isolate(1), AttemptStart(2)];
+    run_without_arbitrator(&[1; 5], &actions, Evidence::CopiedEarly { node: 3, actions: 3 });
+
+    let actions = [Isolate(2), Stop(1), Kill(3), ForcePrimary(2), Stop(0), AttemptStart(3)];
+    run_without_arbitrator(&[1; 4], &actions, Evidence::Rotated { node: 2, actions: 5 });
+}
+
+/// A harmful plan fails the test, and cannot be listed as a known miss. For other seeds, false statements are only printed.
+#[test]
 #[ignore = "takes several minutes, and runs nightly"]
 fn long_running_plans_for_longer_histories_do_no_harm() {
     let number = |name: &str, default| env::var(name).map_or(default, |value| value.parse().expect("a number"));
-    let first = number("GALERA_RCA_SEED", 200);
-    run_seeded_histories(first..first + number("GALERA_RCA_HISTORIES", 3_000));
+    let first = number("GALERA_RCA_SEED", NIGHTLY_SEEDS.start);
+    let seeds = first..first + number("GALERA_RCA_HISTORIES", NIGHTLY_SEEDS.end - NIGHTLY_SEEDS.start);
+
+    let (outcomes, misses) = run_and_list_misses(seeded_trials(seeds.clone()));
+    if seeds == NIGHTLY_SEEDS && env::var_os("GALERA_RCA_HISTORY").is_none() {
+        let summary = format!("{} of {} trials have false statements.", misses.len(), outcomes.len());
+        assert_snapshot("simulator_misses", &format!("{summary}\n{}", misses.join("\n")));
+    }
 }

@@ -21,6 +21,8 @@ pub(crate) struct History {
     /// See [`SimulatedCluster::are_hosts_up`].
     pub are_hosts_up: bool,
     pub actions: Vec<ClusterAction>,
+    /// The seed from which it was generated, if any.
+    pub seed: Option<u64>,
 }
 
 /// The logs that are given. Those that a variant does not name are complete.
@@ -47,11 +49,21 @@ pub(crate) enum Evidence {
 }
 
 impl History {
+    /// Creates a history of data nodes with these weights, without an arbitrator, whose hosts outlive their servers.
+    pub(crate) fn new(weights: &[u8], actions: &[ClusterAction]) -> Self {
+        Self {
+            weights: weights.to_vec(),
+            has_arbitrator: false,
+            are_hosts_up: true,
+            actions: actions.to_vec(),
+            seed: None,
+        }
+    }
+
     /// Returns every history of three nodes with one to `length` actions. Of those that differ only in the numbering of
     /// the nodes, it has the one that first acts on them in order.
     pub(crate) fn all(length: usize) -> Vec<Self> {
-        let mut all =
-            vec![Self { weights: vec![1; 3], has_arbitrator: false, are_hosts_up: true, actions: Vec::new() }];
+        let mut all = vec![Self::new(&[1; 3], &[])];
         let mut next = 0;
         while let Some(history) = all.get(next).filter(|history| history.actions.len() < length).cloned() {
             let unused = history.actions.iter().map(|action| action.member() + 1).max().unwrap_or(0);
@@ -69,7 +81,8 @@ impl History {
             *choices.pick(&[(2, false), (2, true), (3, false), (3, true), (4, false), (4, true), (5, false)]);
         let mut weights = vec![1; size];
         weights[choices.below(size)] = *choices.pick(&[1, 1, 2, 5]);
-        let mut history = Self { weights, has_arbitrator, are_hosts_up: choices.below(2) == 0, actions: Vec::new() };
+        let are_hosts_up = choices.below(2) == 0;
+        let mut history = Self { weights, has_arbitrator, are_hosts_up, actions: Vec::new(), seed: Some(seed) };
         for _ in 0..3 + choices.below(6) {
             let mut possible = history.possible_actions();
             possible.extend(history.cluster().primary_components().iter().map(|members| KillAll(members[0], 0)));
@@ -167,7 +180,7 @@ impl ClusterAction {
     }
 }
 
-/// Formats a history as in `stop db1, bootstrap db1`, followed by what is unusual about its cluster.
+/// Formats a history as in `seed 7: stop db1, bootstrap db1`, followed by what is unusual about its cluster.
 impl fmt::Display for History {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let describe = |action: &ClusterAction| {
@@ -183,6 +196,9 @@ impl fmt::Display for History {
             };
             format!("{verb} {}", SimulatedCluster::name(action.member()))
         };
+        if let Some(seed) = self.seed {
+            write!(formatter, "seed {seed}: ")?;
+        }
         write!(formatter, "{}", Vec::from_iter(self.actions.iter().map(describe)).join(", "))?;
         if self.weights != [1; 3] {
             write!(formatter, "; weights {:?}", self.weights)?;
