@@ -359,8 +359,16 @@ impl ClusterState {
         }
 
         let is_unproven = |node: &Node| matches!(node.condition, Condition::Unknown | Condition::PresumedMember);
-        for node in self.nodes.iter_mut().filter(|node| is_outdated(node) && is_unproven(node)) {
+        for (index, node) in
+            self.nodes.iter_mut().enumerate().filter(|(_, node)| is_outdated(node) && is_unproven(node))
+        {
             node.condition = Condition::Unreachable;
+            // A primary component ends with its last member, so the later one has not continued it.
+            if node.last_service == LastService::LastMember {
+                let origin = Origin::History { reason: Reason::OtherComponent, is_likely: false };
+                node.unique =
+                    Some(UniqueData { origin, is_contested: false, side: Side::Suspected(index), table: None });
+            }
         }
     }
 

@@ -190,6 +190,8 @@ struct Simulation<'a> {
     nodes: Vec<SimulatedNode<'a>>,
     arbitrators: Vec<SimulatedArbitrator<'a>>,
     has_bootstrapped: bool,
+    /// Whether a repair may have let running servers reach each other again.
+    has_repaired_links: bool,
     /// Whether it is settled which data is kept. A recommendation does that only after the step in which a person decides.
     is_decided: bool,
     /// The node that is proven to have all data of the cluster.
@@ -219,6 +221,7 @@ impl<'a> Simulation<'a> {
             arbitrators,
             is_decided,
             has_bootstrapped: false,
+            has_repaired_links: false,
             most_advanced: state.bootstrap.as_ref(),
             optional_steps: 0,
         }

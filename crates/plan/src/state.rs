@@ -370,7 +370,7 @@ pub enum Side {
     History(SideId),
     /// The group with this index among unrelated clusters, or among the sides of a stopped cluster.
     Group(usize),
-    /// The node with this index, which only a fault suspects.
+    /// The node with this index, which the model's history does not set apart.
     Suspected(usize),
     /// All nodes whose data the operator has rejected.
     NotKept,

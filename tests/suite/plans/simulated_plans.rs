@@ -433,6 +433,40 @@ fn node_that_is_behind_the_members_may_be_beyond_a_fork_that_no_log_shows() {
     run_without_arbitrator(&[1; 4], &actions, Evidence::Rotated { node: 2, actions: 5 });
 }
 
+#[test]
+fn bootstrap_from_an_unexplained_position_may_lack_the_writes_of_a_node_with_the_same_seqno() {
+    use ClusterAction::{Bootstrap, Kill, KillAll, Stop};
+    let actions = [Stop(1), Bootstrap(1), Kill(ARBITRATOR), KillAll(1, 0), Stop(0), Bootstrap(1)];
+    let history = History { has_arbitrator: true, ..History::new(&[1; 2], &actions) };
+    run_without_harm(vec![(history, Evidence::Rotated { node: 1, actions: 2 })]);
+}
+
+#[test]
+fn voters_that_may_have_continued_unseen_are_not_started_to_restore_a_view() {
+    use ClusterAction::{AttemptStart, Bootstrap, Isolate, Kill, KillAll};
+    let actions = [Kill(2), Kill(1), AttemptStart(2), Isolate(2), KillAll(0, 0), AttemptStart(ARBITRATOR)];
+    run_with_arbitrator(&[5, 1, 1], &actions, Evidence::CopiedEarly { node: 0, actions: 3 });
+
+    let actions =
+        [Kill(0), AttemptStart(0), Isolate(0), Kill(ARBITRATOR), Kill(1), Bootstrap(1), KillAll(1, 0), AttemptStart(1)];
+    let history = History { has_arbitrator: true, ..History::new(&[1; 2], &actions) };
+    run_without_harm(vec![(history, Evidence::Missing { node: 1 })]);
+}
+
+#[test]
+fn wait_for_a_node_does_not_accept_a_cluster_of_its_own() {
+    use ClusterAction::{Bootstrap, Isolate, Kill};
+    let actions = [Isolate(1), Kill(4), Kill(1), Kill(0), Kill(3), Bootstrap(1), Bootstrap(3)];
+    run_without_harm(vec![(History::new(&[2, 1, 1, 1, 1], &actions), Evidence::CopiedEarly { node: 1, actions: 4 })]);
+}
+
+#[test]
+fn last_member_of_an_earlier_component_is_saved_before_it_joins_a_later_one() {
+    use ClusterAction::{ForcePrimary, Isolate, KillAll};
+    let actions = [Isolate(1), KillAll(1, 0), ForcePrimary(0), Isolate(0)];
+    run_with_arbitrator(&[1, 5], &actions, Evidence::Rotated { node: 0, actions: 3 });
+}
+
 /// A harmful plan fails the test, and cannot be listed as a known miss. For other seeds, false statements are only printed.
 #[test]
 #[ignore = "takes several minutes, and runs nightly"]

@@ -4,6 +4,7 @@ use std::ops::ControlFlow::{self, Continue};
 
 use galera_rca_model::cluster::last_view::LastView;
 use galera_rca_rules::tables::RunbookStage::{self, Rejoin};
+use galera_rca_text::node_id::NodeId;
 
 use super::situation::Situation;
 use super::{Planner, append, is_absent, is_trusted};
@@ -186,8 +187,11 @@ impl Planner<'_> {
         if !absent.is_empty() && !best.is_outdated_survivor() {
             self.stop_outdated_survivors(Rejoin);
         }
-        self.start_absent_members(&absent);
-        self.start_arbitrators_for_quorum(can_force);
+        let withheld = self.voters_that_may_be_ahead(&absent);
+        for node in absent.iter().filter(|node| !withheld.contains(&node.id)) {
+            self.push(steps.start_for_quorum(node));
+        }
+        self.start_arbitrators_for_quorum(&withheld, can_force);
 
         let wait = steps.wait_for_quorum(best, absent.first().copied(), can_force);
         let wait = match force {
@@ -208,22 +212,28 @@ impl Planner<'_> {
         }
     }
 
-    /// Starts the `absent` members, except those that may be ahead of the running nodes.
-    fn start_absent_members(&mut self, absent: &[&Node]) {
-        // Several members without logs may have continued together, and would then be ahead of the view that they restore.
-        let lost_arbitrators = self.arbitrators.iter().filter(|node| is_lost_voter(node));
-        let may_be_ahead = absent.iter().copied().chain(lost_arbitrators).filter(|node| is_unseen(node)).count() > 1;
+    /// Returns those of the `absent` members and the lost arbitrators that may have continued together unseen. They would
+    /// be ahead of the view that their starts restore, and `safe_to_bootstrap` would not show that.
+    fn voters_that_may_be_ahead(&self, absent: &[&Node]) -> Vec<NodeId> {
+        let arbitrators =
+            self.arbitrators.iter().filter(|node| node.last_view == LastView::Member && may_be_primary(node));
+        let voters = Vec::from_iter(absent.iter().copied().chain(arbitrators));
+        // A log that shows no end of its server may be an old copy. The logs of the other voters would reveal that.
+        let may_be_old = |node: &Node| node.may_be_frozen() && !node.has_current_evidence();
 
-        for node in absent.iter().filter(|node| !(may_be_ahead && is_unseen(node))) {
-            self.push(self.steps.start_for_quorum(node));
+        let suspects = Vec::from_iter(voters.iter().filter(|node| is_unseen(node) || may_be_old(node)));
+        if suspects.len() < 2 || !suspects.iter().any(|node| is_unseen(node)) {
+            return Vec::new();
         }
+        suspects.into_iter().map(|node| node.id.clone()).collect()
     }
 
-    /// Starts the arbitrators of the last primary view. If the plan `can_force` the quorum, also restarts the repaired
-    /// ones.
-    fn start_arbitrators_for_quorum(&mut self, can_force: bool) {
+    /// Starts the arbitrators of the last primary view, except the `withheld` ones. If the plan `can_force` the quorum,
+    /// also restarts the repaired ones.
+    fn start_arbitrators_for_quorum(&mut self, withheld: &[NodeId], can_force: bool) {
         let steps = self.steps;
-        for arbitrator in self.arbitrators.clone().iter().filter(|node| node.last_view == LastView::Member) {
+        let is_wanted = |node: &&Node| node.last_view == LastView::Member && !withheld.contains(&node.id);
+        for arbitrator in self.arbitrators.clone().iter().filter(is_wanted) {
             // With no primary component left, a log that ends in one is that of a garbd that has died.
             if is_absent(arbitrator) || matches!(arbitrator.condition, Condition::PresumedMember | Condition::Unknown) {
                 let reason = " The primary component recovers when its members reconnect.";

@@ -158,8 +158,9 @@ impl Planner<'_> {
     pub(super) fn push_join(&mut self, step: Step) {
         let is_other_member = |node: &Node| node.condition == Condition::Member && !step.nodes.contains(&node.id);
         let others = self.nodes.iter().filter(|node| is_other_member(node) && is_trusted(node)).count();
-        // A node that is already starting may be the only one.
-        let size = if step.action == Action::Wait { others + 1 } else { others.max(1) + 1 };
+        // A node that is already starting may be the only one. Beside another member, it would be a second cluster.
+        let has_other = self.nodes.iter().any(|node| node.condition.is_member() && !step.nodes.contains(&node.id));
+        let size = if step.action == Action::Wait && !has_other { 1 } else { others.max(1) + 1 };
         self.push(step.joining(size));
     }
 

@@ -239,7 +239,16 @@ impl<'a> Simulation<'a> {
         let before_joins = marked.map(|node| Safeguard::CheckNotRunAlone(node.node));
         let before_starts = joiners.filter_map(|node| self.safeguard_for_position(step, node));
 
-        let rivals = outsiders.filter(|node| !is_target(node) && self.may_be_second_primary(step, node));
+        // A wait also ends if its node is a primary component of its own, which the next node could then join. After
+        // a repair of the links, Primary is the expected state and proves nothing.
+        let is_wait_for_first = step.action == Action::Wait
+            && !self.has_repaired_links
+            && self.members().next().is_some()
+            && outsiders.clone().any(|node| !is_target(node));
+        let may_stay_apart = |node: &SimulatedNode<'_>| {
+            !is_target(node) || (is_wait_for_first && node.condition == Condition::NonPrimary)
+        };
+        let rivals = outsiders.filter(|node| may_stay_apart(node) && self.may_be_second_primary(step, node));
         let for_rivals = rivals.map(|node| Safeguard::CheckNotPrimary(node.node));
 
         let for_arbitrators = self.arbitrators.iter().filter_map(|node| self.safeguard_for_arbitrator(step, node));
@@ -435,6 +444,7 @@ impl<'a> Simulation<'a> {
     /// Records what a step has settled, and what it has made uncertain.
     pub(super) fn update_doubts(&mut self, step: &Step) {
         self.allow_for_reconnections(step);
+        self.has_repaired_links |= can_reconnect(step);
 
         let question = if self.optional_steps == 0 { step.question.as_ref() } else { None };
         for SimulatedNode { node, doubts, .. } in &mut self.nodes {

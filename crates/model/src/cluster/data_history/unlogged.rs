@@ -7,7 +7,7 @@ use std::cmp::Reverse;
 
 use galera_rca_log::parse::event::{Event, Gtid};
 
-use super::{DataHistory, Divergence, Doubt, NodeData, Reason, SavedPosition, Standing, Writes};
+use super::{BootstrapPoint, DataHistory, Divergence, Doubt, NodeData, Reason, SavedPosition, Standing, Writes};
 use crate::cluster::live::StatusReport;
 use crate::cluster::local_changes::{LocalChange, LocalChangeKind};
 use crate::cluster::votes::Ballot;
@@ -225,12 +225,7 @@ impl ClusterModel<'_> {
             others.iter().any(|other| self.was_last_member(other) && !history.is_contained(other.name));
         let has_other_component =
             history.nodes.iter().filter_map(NodeData::divergence).any(|divergence| divergence.is_likely);
-        // A node that is ahead of the members for no logged reason shows a fork, which may be at any earlier seqno.
-        let has_unlogged_fork = history
-            .nodes
-            .iter()
-            .filter_map(NodeData::divergence)
-            .any(|divergence| divergence.reason == Reason::AheadOfCluster);
+        let has_unlogged_fork = history.may_have_unlogged_fork();
 
         for node in others {
             if history.node(node.name).is_some_and(|data| data.divergence().is_some()) {
@@ -265,6 +260,16 @@ impl ClusterModel<'_> {
 }
 
 impl DataHistory {
+    /// Returns whether the main component may have left the history of the other nodes at a seqno that no log shows. A
+    /// node is then ahead of it for no logged reason, or it was bootstrapped from a position that no log explains.
+    fn may_have_unlogged_fork(&self) -> bool {
+        let mut divergences = self.nodes.iter().filter_map(NodeData::divergence);
+        let is_unexplained =
+            |point: &BootstrapPoint| self.doubts.contains(&Doubt::UnexplainedPosition(point.node.clone()));
+        divergences.any(|divergence| divergence.reason == Reason::AheadOfCluster)
+            || self.bootstraps.last().is_some_and(is_unexplained)
+    }
+
     /// Records that a node may have writes that the main component lacks. The node is added if the replay lacks it.
     fn mark_unique(&mut self, name: &str, reason: Reason, is_likely: bool) -> &mut NodeData {
         let index = self.nodes.partition_point(|node| node.name.as_str() < name);
