@@ -20,6 +20,7 @@ pub(crate) mod option_files;
 pub(crate) mod pki;
 pub(crate) mod plan_properties;
 pub(crate) mod prerequisites;
+pub(crate) mod printed_commands;
 pub(crate) mod replay;
 pub(crate) mod screen_properties;
 pub(crate) mod seeded;

@@ -4,7 +4,7 @@ use std::process::Command;
 use std::sync::LazyLock;
 
 use galera_rca_plan::{Action, FixOutline, NodeRole, Outline, Plan, Step};
-use galera_rca_report::command::wrap_command;
+use galera_rca_report::command::{is_sql, wrap_command};
 use galera_rca_report::runbook;
 use galera_rca_report::text::TextOptions;
 use galera_rca_rules::lint::find_server_operation;
@@ -24,23 +24,44 @@ static OPERATES_SERVER: LazyLock<Regex> =
 static REMOVES_DATA: LazyLock<Regex> = LazyLock::new(|| compile(r"-exec (rm|mv) |-type f [^&]* -delete"));
 static REQUIRES_STOP: LazyLock<Regex> =
     LazyLock::new(|| compile(r"pgrep|\.State\.Status|\.state\.running|sleep-forever &&"));
+static INSTALLS_PACKAGE: LazyLock<Regex> = LazyLock::new(|| compile(r"(apt-get|apt|dnf|yum|zypper) (-\S+ )*install"));
+static KEEPS_SERVER: LazyLock<Regex> = LazyLock::new(|| compile(r"apt-get -s .*-server' \|\| refuse .* install "));
+/// What a command can do that harms the wrong node, and the refusal that must precede it.
+static GUARDED_CHANGES: LazyLock<[(Regex, &str); 3]> = LazyLock::new(|| {
+    [
+        (r"(?i)wsrep_on ?= ?(OFF|0)", "refuse 'the server must be out of service"),
+        (r"pc[._]bootstrap ?=", "refuse 'the server must be non-Primary"),
+        (
+            r#"safe_to_bootstrap: 1/|galera_new_cluster|mysql@bootstrap|[' ]wsrep_new_cluster[' ]|"--wsrep-new-cluster"|-bootstrap -v true"#,
+            "refuse 'the server must be stopped",
+        ),
+    ]
+    .map(|(change, refusal)| (compile(change), refusal))
+});
 static STEP_NUMBER: LazyLock<Regex> = LazyLock::new(|| compile(r"\n\n {10}\d+\. |\nSTEPS"));
 static LONG_PATH: LazyLock<Regex> = LazyLock::new(|| compile(r"/[-\w./]{60}"));
+static PLACEHOLDER: LazyLock<Regex> = LazyLock::new(|| compile(r"<([a-z_0-9]+)>"));
+static INNER_SCRIPT: LazyLock<Regex> = LazyLock::new(|| compile("sh -c '[^']*'"));
 static VARIABLE: LazyLock<Regex> = LazyLock::new(|| compile(r"\$\{?([a-z_]+)"));
 
 /// Returns a sentence for each property that `plan` lacks.
 pub(crate) fn violations(plan: &Plan) -> Vec<String> {
-    let branch_steps = plan.steps.iter().flat_map(|step| &step.branches).flat_map(|branch| &branch.steps);
+    let steps = || plan.steps.iter().chain(&plan.continuation);
+    let branch_steps = steps().flat_map(|step| &step.branches).flat_map(|branch| &branch.steps);
     let (mut problems, mut script) = (Vec::new(), String::new());
-    for step in plan.steps.iter().chain(branch_steps) {
+    for step in steps().chain(branch_steps) {
         if let Some(clause) =
             find_server_operation(&step.text).filter(|_| matches!(step.action, Action::Fix | Action::Inspect))
         {
             problems.push(format!("the safety check cannot see '{clause}'"));
         }
         let commands = step.run.iter().chain(step.postcondition.iter().map(|check| &check.run));
-        script.extend(commands.clone().map(|command| wrap_command(command, 40).join("\n") + "\n"));
-        for command in commands.map(String::as_str).chain(step.paste.lines()).chain(step.example.lines()) {
+        let examples = step.example.lines().filter(|line| !is_sql(line));
+        for command in commands.clone().map(|command| command.as_str()).chain(examples) {
+            script += &(wrap_command(command, 40).join("\n") + "\n");
+        }
+        problems.extend(unlisted_placeholders(plan, step));
+        for command in commands.map(|command| command.as_str()).chain(step.paste.lines()).chain(step.example.lines()) {
             problems.extend(check_command(step, command).err().map(|problem| format!("{problem}: {command}")));
         }
     }
@@ -50,8 +71,21 @@ pub(crate) fn violations(plan: &Plan) -> Vec<String> {
     problems.extend(hidden.map(|step| format!("FIX leaves out the check '{}'", step.text)));
     let syntax = Command::new("sh").args(["-nc", &script]).timed_output().expect("sh");
     problems.extend(String::from_utf8_lossy(&syntax.stderr).lines().map(str::to_owned));
+    problems.extend(plan.obstacles.iter().filter(|obstacle| obstacle.contains("has no value for")).cloned());
     problems.extend(violations_of_text(plan));
     problems.extend(violations_after_sst(plan));
+    problems
+}
+
+/// Checks that the plan says how to find each value that the commands of `step` lack.
+fn unlisted_placeholders(plan: &Plan, step: &Step) -> Vec<String> {
+    let mut problems = Vec::new();
+    for command in step.commands().map(|command| command.as_str()).chain([step.paste.as_str()]) {
+        for found in PLACEHOLDER.captures_iter(command) {
+            let is_listed = plan.placeholders.iter().any(|placeholder| placeholder.name == found[1]);
+            problems.extend((!is_listed).then(|| format!("{} is not listed: {command}", &found[0])));
+        }
+    }
     problems
 }
 
@@ -92,6 +126,15 @@ fn violations_of_text(plan: &Plan) -> Vec<String> {
     problems
 }
 
+/// Returns a problem if `command` switches replication off, forces a primary component or marks a node as safe, without
+/// checking the state of the server first.
+pub(crate) fn missing_guard(command: &str) -> Option<&'static str> {
+    let is_unguarded = |(change, refusal): &(Regex, &str)| {
+        change.find(command).is_some_and(|found| !command[..found.start()].contains(refusal))
+    };
+    GUARDED_CHANGES.iter().any(is_unguarded).then_some("this does not refuse on the wrong node")
+}
+
 fn check_command(step: &Step, command: &str) -> Result<(), &'static str> {
     use Action::{Bootstrap, ForcePrimary, MoveDataAside, Restart, Start, Stop};
     if OPERATES_SERVER.is_match(command) && !matches!(step.action, Start | Stop | Restart | Bootstrap | ForcePrimary) {
@@ -102,11 +145,17 @@ fn check_command(step: &Step, command: &str) -> Result<(), &'static str> {
     {
         return Err("data is removed without a guard");
     }
+    if let Some(problem) = missing_guard(command) {
+        return Err(problem);
+    }
+    if INSTALLS_PACKAGE.is_match(command) && !KEEPS_SERVER.is_match(command) && !step.example.contains(" mask ") {
+        return Err("a package command can restart the server");
+    }
     let is_set = |name: &str| {
         command.contains(&format!("{name}="))
             || [" in", ";"].iter().any(|end| command.contains(&format!("for {name}{end}")))
     };
-    let lacks_arguments = command.contains("\"$@\"") && !command.contains("set -- ") && !command.contains("bash -c");
+    let lacks_arguments = INNER_SCRIPT.replace_all(command, "").contains("\"$@\"") && !command.contains("set -- ");
     if lacks_arguments || VARIABLE.captures_iter(command).any(|variable| !is_set(&variable[1])) {
         return Err("this needs the shell of an earlier command");
     }

@@ -131,7 +131,7 @@ fn fix_for(
 
     if diagnosis.source == Source::Model {
         let remedy = diagnosis.remedy.first()?;
-        return Some(FixOutline::advice(remedy.step.clone(), remedy.risk, Vec::new()));
+        return Some(FixOutline::advice(remedy.with_warning(), remedy.risk, Vec::new()));
     }
 
     let fault = open_faults.iter().find(|fault| fault.rank == diagnosis.rank)?;

@@ -134,6 +134,9 @@ pub enum Requirement {
     Quorum,
 }
 
+/// The sentence, without its period, that follows an instruction to install something.
+pub(crate) const PACKAGE_WARNING: &str = "A package command can restart the server";
+
 /// One step of the fix.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct RemedyStep {
@@ -173,6 +176,9 @@ pub struct RemedyStep {
     /// Whether the server must be stopped for it.
     #[serde(skip)]
     pub is_offline: bool,
+    /// The program or package that it installs with the package manager, which can upgrade and restart the server.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub installs: Option<String>,
     /// The templates of the commands for a root shell on a systemd host.
     #[serde(skip)]
     pub run: Vec<String>,
@@ -214,9 +220,18 @@ impl RemedyStep {
             then,
             is_online,
             is_offline,
+            installs: None,
             run,
             example,
             values,
+        }
+    }
+
+    /// Returns the instruction for a reader who has no plan, which would protect the server from a package command.
+    pub fn with_warning(&self) -> String {
+        match self.installs {
+            Some(_) => format!("{} {PACKAGE_WARNING}.", self.step),
+            None => self.step.clone(),
         }
     }
 

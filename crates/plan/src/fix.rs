@@ -13,9 +13,9 @@ use galera_rca_text::quote::node_argument;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::command::Command;
 use super::fault::{OpenFault, RemedyStep};
 use super::numbering::{is_same_operation, number_steps};
-use super::placeholders::may_have_placeholder;
 use super::planner::request_for_cause;
 use super::state::{ClusterState, Condition, Node};
 use super::steps::Steps;
@@ -154,7 +154,9 @@ impl FixOutline {
         let is_join = |item: &&mut OutlineItem| {
             item.action == Action::Start && item.precondition == Precondition::PrimaryComponent
         };
-        let branch_steps = plan.steps.iter().flat_map(|step| &step.branches).flat_map(|branch| &branch.steps);
+        // The branch of a package command stops the last member before it bootstraps that.
+        let branches = plan.steps.iter().filter(|step| step.installs.is_none()).flat_map(|step| &step.branches);
+        let branch_steps = branches.flat_map(|branch| &branch.steps);
         if !plan.steps.iter().chain(&plan.continuation).chain(branch_steps).any(forms_component)
             && let Some(first_join) = items.iter_mut().find(is_join)
         {
@@ -349,7 +351,7 @@ impl Operation<'_> {
         let step = self.first();
         if step.subject == Some(Subject::Evidence) {
             // `collect` prints the first screen of the new plan itself.
-            return Vec::from_iter(step.run.first().cloned());
+            return Vec::from_iter(step.run.first().map(Command::to_string));
         }
 
         let is_manual =
@@ -357,17 +359,12 @@ impl Operation<'_> {
         // The text of a typed repair is exact, and its command is mostly guards.
         let is_first =
             self.is_first_change && step.repair.is_none() && is_repair(step.action) && step.action != Action::Bootstrap;
-        let is_ready =
-            matches!(&step.run[..], [only] if only.len() <= MAX_FIRST_COMMAND_BYTES && !may_have_placeholder(only));
+        let is_ready = matches!(&step.run[..], [only] if only.len() <= MAX_FIRST_COMMAND_BYTES && only.is_complete());
         let has_one_command = self.steps.iter().all(|other| other.run == step.run);
         let is_harmless = step.risk != Risk::DataLoss && step.action != Action::RecoverPosition;
 
         let is_shown = has_one_command && is_harmless && if is_first { is_ready } else { is_manual };
-        let mut commands = if is_shown { step.run.clone() } else { Vec::new() };
-        if matches!(step.change(), Some(Change::Install { .. })) {
-            commands.extend(step.example.lines().map(str::to_owned));
-        }
-        commands
+        step.run.iter().filter(|_| is_shown).map(Command::to_string).collect()
     }
 
     /// Returns its sentence with the nodes. For a safeguard and a start, that is only a part of the sentence.
@@ -452,7 +449,7 @@ pub fn success_check(state: &ClusterState, at_fault: &[NodeId], is_cause_confirm
     if node.reason() == Some(Reason::NoPosition) {
         return None;
     }
-    let run = Steps::new(state).shell(&node.id).sql(&format!("SHOW STATUS LIKE '{variable}'"));
+    let run = Steps::new(state).shell(&node.id).sql(&format!("SHOW STATUS LIKE '{variable}'")).to_string();
     Some(SuccessCheck { is_cause_confirmed, on: node.id.to_string(), run, expected })
 }
 

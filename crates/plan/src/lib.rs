@@ -22,6 +22,7 @@
 //! ```
 
 pub mod bootstrap;
+mod command;
 pub mod fault;
 mod fix;
 pub mod from_model;
@@ -35,11 +36,13 @@ pub mod procedure;
 mod question;
 mod repairs;
 pub mod safety;
+mod script;
 mod shell;
 mod sizes;
 pub mod state;
 mod steps;
 
+pub use command::{Command, Line};
 pub use fix::{FixOutline, OutlineItem, SuccessCheck, success_check};
 use galera_rca_readiness::repair::{Change, Repair};
 use galera_rca_rules::schema::Risk;
@@ -145,13 +148,15 @@ pub struct Step {
     pub text: String,
     /// The commands to run on each of `nodes`, in order. Each works in a new shell. Empty if a person must carry out
     /// `text`.
-    pub run: Vec<String>,
+    #[schemars(with = "Vec<String>")]
+    pub run: Vec<Command>,
     /// Suggested text for an option file, or a suggested command, to review before use.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub paste: String,
     /// Commands that show how `text` is carried out, and that a person reviews and adapts. One on each line.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    pub example: String,
+    #[serde(default, skip_serializing_if = "str::is_empty")]
+    #[schemars(with = "String")]
+    pub example: Command,
     pub risk: Risk,
     /// What must be true before the next step, in words. May be empty.
     pub check: String,
@@ -188,6 +193,9 @@ pub struct Step {
     /// Whether it runs a deployment tool, which generates the option files again. Not serialized.
     #[serde(skip)]
     pub runs_play: bool,
+    /// The program or package that it installs with the package manager. Not serialized.
+    #[serde(skip)]
+    pub installs: Option<String>,
     /// The nodes that it bans before it makes its change, so that the change cannot let them rejoin. Not serialized.
     #[serde(skip)]
     pub banned_nodes: Vec<NodeId>,
@@ -245,6 +253,11 @@ pub enum Outline {
 }
 
 impl Step {
+    /// Iterates over its commands, its postcondition and its example, without those of its branches.
+    pub fn commands(&self) -> impl Iterator<Item = &Command> {
+        self.run.iter().chain(self.postcondition.iter().map(|check| &check.run)).chain([&self.example])
+    }
+
     /// Returns the words that precede `check`. The check of a cause describes the fault, which nobody should wait for.
     pub fn check_lead_in(&self) -> &'static str {
         match self.action {
@@ -269,7 +282,8 @@ impl Step {
 /// A read-only command, and the output that shows that a step has succeeded on a node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Postcondition {
-    pub run: String,
+    #[schemars(with = "String")]
+    pub run: Command,
     /// Words that must all appear in the output, delimited by white space.
     pub expected_words: Vec<String>,
     /// Words that must not appear in the output.

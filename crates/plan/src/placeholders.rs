@@ -1,90 +1,137 @@
-//! Lists the placeholders in the commands of a plan, each with the command that finds its value.
+//! Decides which values a plan may ask a person for, and lists them with the commands that find them.
+
+use std::collections::BTreeSet;
 
 use galera_rca_rules::tables::Placeholder;
 use galera_rca_rules::tables::platform::Operation;
 
 use crate::Step;
+use crate::command::Command;
+use crate::safety::Violation;
 use crate::shell::Shell;
 
-/// The commands that print the paths of the TLS files.
-const PROVIDER_TLS_FILES: &str = "sudo my_print_defaults --mysqld | grep -oE 'socket.ssl_(cert|key|ca) *=[^;]*'";
-const SST_TLS_FILES: &str = "sudo my_print_defaults --mysqld sst | grep -E '^--(t|ssl.)(cert|key|ca)='";
+/// How a person finds a value.
+#[derive(Clone, Copy)]
+enum Lookup {
+    /// An earlier step has printed it.
+    None,
+    Run(&'static str),
+    Operation(Operation),
+    Sql(&'static str),
+}
 
-/// Returns whether a person may have to insert a value into a command.
-pub(crate) fn may_have_placeholder(command: &str) -> bool {
-    command.contains('<')
+const INSTANCES: Lookup = Lookup::Operation(Operation::ListInstances);
+const PACEMAKER_RESOURCES: Lookup = Lookup::Run("sudo pcs resource config");
+const PROVIDER_TLS_FILES: Lookup =
+    Lookup::Run("sudo my_print_defaults --mysqld | grep -oE 'socket.ssl_(cert|key|ca) *=[^;]*'");
+const SST_TLS_FILES: Lookup = Lookup::Run("sudo my_print_defaults --mysqld sst | grep -E '^--(t|ssl.)(cert|key|ca)='");
+
+/// The name and the meaning of every value that a plan may ask for.
+const FILLABLE: &[(&str, &str, Lookup)] = &[
+    ("container", "the container of the node that the step names", INSTANCES),
+    ("namespace", "the namespace of the pods", Lookup::Run("kubectl get statefulsets --all-namespaces")),
+    ("position", "the UUID:SEQNO that the chosen node has printed", Lookup::None),
+    ("pod", "the pod that the step names", INSTANCES),
+    ("pods", "the names of all server pods", INSTANCES),
+    ("stateful_set", "the name of a pod without its number", INSTANCES),
+    ("ordinal", "the number at the end of the name of the pod that the step names", INSTANCES),
+    ("first_ordinal", "the lowest number at the end of the name of a pod", INSTANCES),
+    ("replicas", "the number of server pods", INSTANCES),
+    ("resource", "the name of the resource of the type ocf:heartbeat:galera", PACEMAKER_RESOURCES),
+    ("clone", "the name of the promotable clone of that resource", PACEMAKER_RESOURCES),
+    ("node", "Pacemaker's name for the host that the step names", Lookup::Run("sudo crm_node -n")),
+    ("inventory", "the inventory file with which the site was deployed", Lookup::Run("ls /etc/kolla")),
+    ("context", "the context in which the evidence was collected", Lookup::Run("kubectl config get-contexts")),
+    ("kubeconfig", "the file with which the evidence was collected", Lookup::Run("ls ~/.kube")),
+    ("datadir", "the data directory, without a final slash", Lookup::Operation(Operation::FindDatadir)),
+    ("ssl_cert", "the path in socket.ssl_cert", PROVIDER_TLS_FILES),
+    ("ssl_key", "the path in socket.ssl_key", PROVIDER_TLS_FILES),
+    ("ssl_ca", "the path in socket.ssl_ca", PROVIDER_TLS_FILES),
+    ("sst_cert", "the path in tcert, or else in ssl-cert", SST_TLS_FILES),
+    ("sst_key", "the path in tkey, or else in ssl-key", SST_TLS_FILES),
+    ("sst_ca", "the path in tca, or else in ssl-ca", SST_TLS_FILES),
+    (
+        "ca_key",
+        "the private key of the cluster's CA. If it is not on a node, ask whoever has issued the other certificates",
+        Lookup::Run("sudo find /etc /root -iname '*ca*key*' -type f"),
+    ),
+    (
+        "password",
+        "what follows the colon in wsrep_sst_auth, in this file",
+        Lookup::Run("sudo grep -rls wsrep.sst.auth /etc/mysql /etc/my.cnf*"),
+    ),
+    (
+        "account_file",
+        "an option file whose [client] group has the user and the password of an account that may log in to each node \
+         from here, with the privileges SELECT, SHOW VIEW, TRIGGER, PROCESS and SLAVE MONITOR",
+        Lookup::Sql("SELECT user, host FROM mysql.user"),
+    ),
+    ("database", "a database of your application", Lookup::Sql("SHOW DATABASES")),
+];
+
+/// Returns whether a plan may ask a person for the value with this name.
+pub(crate) fn is_fillable(name: &str) -> bool {
+    FILLABLE.iter().any(|(fillable, ..)| *fillable == name)
+}
+
+/// Returns the names of the values that the commands of `step` and of its branches lack.
+fn open_values(step: &Step) -> BTreeSet<&str> {
+    let branch_steps = step.branches.iter().flat_map(|branch| &branch.steps);
+    std::iter::once(step).chain(branch_steps).flat_map(Step::commands).flat_map(Command::open_values).collect()
+}
+
+/// Checks that a person can supply every value that the commands of `steps` lack.
+///
+/// # Errors
+/// Returns the first step that lacks another value.
+pub(crate) fn check(steps: &[Step]) -> Result<(), Violation> {
+    for (index, step) in steps.iter().enumerate() {
+        if let Some(name) = open_values(step).into_iter().find(|name| !is_fillable(name)) {
+            let missing = format!("The next step cannot be printed, because its command has no value for '{name}'.");
+            return Err(Violation { index, missing });
+        }
+    }
+    Ok(())
 }
 
 /// Returns the placeholders that `steps` and their branches contain. `shell` is that of any node.
 pub(crate) fn find(steps: &[Step], shell: &Shell) -> Vec<Placeholder> {
-    let branch_steps = steps.iter().flat_map(|step| &step.branches).flat_map(|branch| &branch.steps);
-    let mut commands: Vec<&str> = Vec::new();
-    for step in steps.iter().chain(branch_steps) {
-        let check = step.postcondition.as_ref().map(|postcondition| &postcondition.run);
-        commands.extend(step.run.iter().chain(check).chain([&step.paste, &step.example]).map(String::as_str));
-    }
-
-    if !commands.iter().any(|command| may_have_placeholder(command)) {
-        return Vec::new();
-    }
-
+    let open = BTreeSet::from_iter(steps.iter().flat_map(open_values));
     let mut placeholders = Vec::new();
-    for (name, meaning, run) in all_placeholders(shell) {
-        let marker = format!("<{name}>");
-        if commands.iter().any(|command| command.contains(&marker)) {
-            placeholders.push(Placeholder { name: name.to_owned(), meaning: meaning.to_owned(), run });
-        }
+    for &(name, meaning, lookup) in FILLABLE.iter().filter(|(name, ..)| open.contains(name)) {
+        let (meaning, lookup) = match name {
+            "resource" if !shell.is_host() => {
+                ("the name of the MariaDB resource", Lookup::Run("kubectl get mariadb --all-namespaces"))
+            }
+            _ => (meaning, lookup),
+        };
+        let run = match lookup {
+            Lookup::None => String::new(),
+            Lookup::Run(command) => command.to_owned(),
+            Lookup::Operation(operation) => shell.commands(operation).concat(),
+            Lookup::Sql(statement) => shell.sql(statement).to_string(),
+        };
+        placeholders.push(Placeholder { name: name.to_owned(), meaning: meaning.to_owned(), run });
     }
     placeholders
 }
 
-/// Returns the name and the meaning of every placeholder, and the command that finds its value.
-fn all_placeholders(shell: &Shell) -> Vec<(&'static str, &'static str, String)> {
-    let instances = shell.commands(Operation::ListInstances).concat();
-    let (resource, list_resources) = match shell.is_host() {
-        true => ("the name of the resource of the type ocf:heartbeat:galera", "sudo pcs resource config"),
-        false => ("the name of the MariaDB resource", "kubectl get mariadb --all-namespaces"),
-    };
+#[cfg(test)]
+mod tests {
+    use galera_rca_rules::tables::RunbookStage;
+    use galera_rca_text::fill::CommandValues;
 
-    vec![
-        ("container", "the container of the node that the step names", instances.clone()),
-        ("namespace", "the namespace of the pods", "kubectl get statefulsets --all-namespaces".to_owned()),
-        ("position", "the UUID:SEQNO that the chosen node has printed", String::new()),
-        ("pod", "the pod that the step names", instances.clone()),
-        ("pods", "the names of all server pods", instances.clone()),
-        ("stateful_set", "the name of a pod without its number", instances.clone()),
-        ("ordinal", "the number at the end of the name of the pod that the step names", instances.clone()),
-        ("first_ordinal", "the lowest number at the end of the name of a pod", instances.clone()),
-        ("replicas", "the number of server pods", instances),
-        ("resource", resource, list_resources.to_owned()),
-        ("clone", "the name of the promotable clone of that resource", list_resources.to_owned()),
-        ("node", "Pacemaker's name for the host that the step names", "sudo crm_node -n".to_owned()),
-        ("inventory", "the inventory file with which the site was deployed", "ls /etc/kolla".to_owned()),
-        ("context", "the context in which the evidence was collected", "kubectl config get-contexts".to_owned()),
-        ("kubeconfig", "the file with which the evidence was collected", "ls ~/.kube".to_owned()),
-        ("datadir", "the data directory, without a final slash", shell.commands(Operation::FindDatadir).concat()),
-        ("ssl_cert", "the path in socket.ssl_cert", PROVIDER_TLS_FILES.to_owned()),
-        ("ssl_key", "the path in socket.ssl_key", PROVIDER_TLS_FILES.to_owned()),
-        ("ssl_ca", "the path in socket.ssl_ca", PROVIDER_TLS_FILES.to_owned()),
-        ("sst_cert", "the path in tcert, or else in ssl-cert", SST_TLS_FILES.to_owned()),
-        ("sst_key", "the path in tkey, or else in ssl-key", SST_TLS_FILES.to_owned()),
-        ("sst_ca", "the path in tca, or else in ssl-ca", SST_TLS_FILES.to_owned()),
-        (
-            "ca_key",
-            "the private key of the cluster's CA. If it is not on a node, ask whoever has issued the other certificates",
-            "sudo find /etc /root -iname '*ca*key*' -type f".to_owned(),
-        ),
-        (
-            "password",
-            "what follows the colon in wsrep_sst_auth, in this file",
-            "sudo grep -rls wsrep.sst.auth /etc/mysql /etc/my.cnf*".to_owned(),
-        ),
-        (
-            "account_file",
-            "an option file whose [client] group has the user and the password of an account that may log in to each node \
-             from here, with the privileges SELECT, SHOW VIEW, TRIGGER, PROCESS and SLAVE MONITOR",
-            shell.sql("SELECT user, host FROM mysql.user"),
-        ),
-        ("database", "a database of your application", shell.sql("SHOW DATABASES")),
-    ]
+    use super::*;
+    use crate::{Action, Line};
+
+    #[test]
+    fn only_a_listed_value_may_be_missing() {
+        let step = |template| Step {
+            run: vec![Command::fill(template, &CommandValues::new())],
+            ..Step::new(RunbookStage::Rejoin, Action::Fix, "")
+        };
+        let list = Line::Capture { name: "files", command: step("find {directory}/").run.remove(0) };
+        let in_branch = step("true").or_else("", vec![Step { run: vec![Command::script(&[list])], ..step("") }]);
+        assert_eq!(check(&[step("docker start {container}"), in_branch]).map_err(|violation| violation.index), Err(1));
+    }
 }

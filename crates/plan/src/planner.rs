@@ -13,6 +13,7 @@ mod fixes;
 mod isolation;
 mod manual_bootstrap;
 mod obstacles;
+mod packages;
 mod platform;
 mod quorum;
 mod rejoin;
@@ -46,7 +47,8 @@ pub fn plan(observed: &ClusterState, repairs: &Repairs) -> Option<Plan> {
     let mut plan = unchecked_plan(repairs)?;
     let steps = Steps::new(&repairs.state);
 
-    if let Err(violation) = safety::check(observed, &plan.steps) {
+    let violations = [safety::check(observed, &plan.steps).err(), placeholders::check(&plan.steps).err()];
+    if let Some(violation) = violations.into_iter().flatten().min_by_key(|violation| violation.index) {
         tracing::debug!("plan: step {} is not safe: {}", violation.index + 1, violation.missing);
         plan.steps.truncate(violation.index);
         let stage = plan.steps.last().map_or(RunbookStage::Rejoin, |last| last.stage.max(RunbookStage::Rejoin));
@@ -54,7 +56,7 @@ pub fn plan(observed: &ClusterState, repairs: &Repairs) -> Option<Plan> {
         plan.obstacles = vec![violation.missing];
     }
 
-    if let Err(violation) = safety::check_continuation(observed, &plan) {
+    if let Err(violation) = safety::check_continuation(observed, &plan).and(placeholders::check(&plan.continuation)) {
         tracing::debug!("plan: the manual bootstrap is not safe: {}", violation.missing);
         plan.continuation.clear();
     }
@@ -104,7 +106,7 @@ fn continue_with_recommendation(first: &mut Plan, observed: &ClusterState, repai
 
     let earlier = [earlier, std::slice::from_ref(decision)].concat();
     let continuation = finish(&before_steps, &earlier, continuation);
-    match safety::check(&observed, &[&earlier[..], &continuation].concat()) {
+    match safety::check(&observed, &[&earlier[..], &continuation].concat()).and(placeholders::check(&continuation)) {
         Ok(()) => {
             decision.offers_continuation = true;
             first.continuation = continuation;
@@ -315,7 +317,10 @@ impl<'a> Planner<'a> {
         };
         let workplace = self.steps.describe_workplace().or_else(|| describe_unnamed_nodes(&self.planned));
 
-        let complete = |planned| tls::repair_together(repairs, obstacles::remove_before_starts(repairs, planned));
+        let complete = |planned| {
+            let repaired = tls::repair_together(repairs, obstacles::remove_before_starts(repairs, planned));
+            packages::protect_members(&repairs.state, repaired)
+        };
         let steps = complete(self.planned);
         let continuation = manual_bootstrap::own_steps(complete(self.manual_bootstrap), &steps);
 

@@ -7,10 +7,10 @@ use galera_rca_text::node_id::NodeId;
 use galera_rca_text::prose::format_name_list;
 use galera_rca_text::quote::shell_word;
 
-use crate::Step;
 use crate::sizes::UNKNOWN_DATADIR;
 use crate::state::{ClusterState, Node};
 use crate::steps::Steps;
+use crate::{Command, Step};
 
 /// Why a procedure cannot use the evidence that it was given.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
@@ -157,10 +157,10 @@ fn check_layout(procedure: &Procedure, save: &RunbookStep, steps: Steps<'_>, nod
 
 /// Returns the steps that do the `task` of `template` on `node`.
 fn carry_out(task: DataTask, template: &RunbookStep, steps: Steps<'_>, node: &Node) -> Vec<RunbookStep> {
-    let running = |run| vec![RunbookStep { run, task: None, ..template.clone() }];
+    let running = |run: Vec<Command>| vec![RunbookStep { run: as_text(&run), task: None, ..template.clone() }];
     match task {
         DataTask::SetOwner => running(steps.saver(node).set_owner()),
-        DataTask::Read => running(steps.saver(node).read_saved_data().lines().map(str::to_owned).collect()),
+        DataTask::Read => running(steps.saver(node).read_saved_data()),
         DataTask::Save => {
             let mut saving = Vec::new();
             for step in steps.clear_for_backup(node) {
@@ -174,6 +174,10 @@ fn carry_out(task: DataTask, template: &RunbookStep, steps: Steps<'_>, node: &No
     }
 }
 
+fn as_text(commands: &[Command]) -> Vec<String> {
+    commands.iter().map(Command::to_string).collect()
+}
+
 /// Converts a step of a plan into one at the stage and the place of `template`. Its postcondition becomes a last command.
 fn as_procedure_step(step: Step, template: &RunbookStep) -> RunbookStep {
     let (mut run, mut check) = (step.run, "no command has failed".to_owned());
@@ -182,5 +186,5 @@ fn as_procedure_step(step: Step, template: &RunbookStep) -> RunbookStep {
         run.push(postcondition.run);
     }
 
-    RunbookStep { text: step.text, run, check, risk: step.risk, task: None, ..template.clone() }
+    RunbookStep { text: step.text, run: as_text(&run), check, risk: step.risk, task: None, ..template.clone() }
 }

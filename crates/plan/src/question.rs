@@ -6,6 +6,7 @@ use galera_rca_rules::tables::platform::Operation;
 use galera_rca_text::fill::CommandValues;
 use galera_rca_text::quote::shell_word;
 
+use crate::command::Command;
 use crate::shell::Shell;
 use crate::{Action, Outline, Postcondition, Step};
 
@@ -116,17 +117,21 @@ impl Question {
                 (shell.sql(POSITION_QUERY), expected, Vec::new())
             }
             Self::IsStopped => (shell.commands(Operation::IsActive).pop()?, Vec::new(), running_states(shell)),
-            Self::HasNotRunAlone => (format!("{} && echo unmarked", read("")?), words(&["unmarked"]), Vec::new()),
+            Self::HasNotRunAlone => (read("")?.between("", " && echo unmarked"), words(&["unmarked"]), Vec::new()),
             Self::HasPosition => return None,
             Self::IsNotAheadOf(limit) => (compare_with_limit(&read("")?, limit), words(&["included"]), Vec::new()),
             Self::IsAtRecoveredPosition(position) => (read("")?, vec![position.to_string()], Vec::new()),
             Self::IsAtSavedSeqno { seqno, may_be_reset } => {
-                let pattern = if *may_be_reset { format!("({seqno}|-1)") } else { seqno.to_string() };
-                (read(&pattern)?, words(&["seqno:"]), Vec::new())
+                (read(&seqno_pattern(*seqno, *may_be_reset))?, words(&["seqno:"]), Vec::new())
             }
         };
         Some(Postcondition { run, expected_words, forbidden_words })
     }
+}
+
+/// Returns the regular expression for the values that answer [`Question::IsAtSavedSeqno`] with yes.
+pub(crate) fn seqno_pattern(seqno: i64, may_be_reset: bool) -> String {
+    if may_be_reset { format!("({seqno}|-1)") } else { seqno.to_string() }
 }
 
 fn words(words: &[&str]) -> Vec<String> {
@@ -146,13 +151,13 @@ fn running_states(shell: &Shell) -> Vec<String> {
 
 /// Returns a pipeline that prints `included` if the command `print_position` prints the state UUID of `limit`, with
 /// its seqno or a lower one.
-fn compare_with_limit(print_position: &str, limit: &Gtid) -> String {
+fn compare_with_limit(print_position: &Command, limit: &Gtid) -> Command {
     let Gtid { uuid, seqno } = limit;
     let uuid = shell_word(uuid, CaptureType::Uuid).unwrap_or_default();
 
     let select_seqno = format!(r#"awk -F': ?' '$2 == "{uuid}" {{ print $3 }}'"#);
     let compare = format!(r#"awk '{{ print }} /^[0-9]+$/ && $1 <= {seqno} {{ print "included" }}'"#);
-    format!("{print_position} | {select_seqno} | {compare}")
+    print_position.between("", &format!(" | {select_seqno} | {compare}"))
 }
 
 impl Step {

@@ -10,14 +10,17 @@ use galera_rca_node::state_file::NIL_STATE_UUID;
 use galera_rca_node::storage::Storage;
 use galera_rca_rules::command::platform::{Platform, Supervisor};
 use galera_rca_rules::schema::CaptureType;
-use galera_rca_rules::tables::platform::{Manager, Operation};
-use galera_rca_text::fill::{CommandValues, FilledCommand, fill_with};
+use galera_rca_rules::tables::platform::{LineTemplate, Manager, Operation};
+use galera_rca_text::fill::CommandValues;
 use galera_rca_text::node_id::NodeId;
 use galera_rca_text::quote::shell_word;
 use galera_rca_text::sudo::with_sudo;
+use std::convert::identity;
 
+use crate::command::{Command, Line};
 use crate::host::{BootstrapSetting, Host, usable_directory};
 use crate::layout::DataLayout;
+use crate::placeholders::is_fillable;
 use crate::state::{ClusterState, Node};
 
 /// Builds the commands for one node.
@@ -81,44 +84,82 @@ impl Shell {
     }
 
     /// Returns the commands for an operation, or none if a person must carry it out.
-    pub(crate) fn commands(&self, operation: Operation) -> Vec<String> {
+    pub(crate) fn commands(&self, operation: Operation) -> Vec<Command> {
         self.commands_with(operation, "", CommandValues::new())
     }
 
     /// Returns the commands for an operation that writes the file [`Self::file_name`] with this `suffix`.
-    pub(crate) fn commands_to_file(&self, operation: Operation, suffix: &str) -> Vec<String> {
+    pub(crate) fn commands_to_file(&self, operation: Operation, suffix: &str) -> Vec<Command> {
         self.commands_with(operation, "", paths([("file", &self.file_name(suffix))]))
     }
 
-    /// Returns the commands for an operation. `arguments` is a template without untrusted text, whose placeholders
-    /// refer to `values`.
-    pub(crate) fn commands_with(&self, operation: Operation, arguments: &str, values: CommandValues) -> Vec<String> {
-        let templates = self.host.platform.templates(operation, arguments);
-        templates.iter().map(|template| self.fill(template, values.clone()).text).collect()
+    /// Returns the commands for an operation, each of which works in a new shell. `arguments` is a template without
+    /// untrusted text, whose placeholders refer to `values`.
+    pub(crate) fn commands_with(&self, operation: Operation, arguments: &str, values: CommandValues) -> Vec<Command> {
+        let lines = self.lines(operation, arguments, values);
+        let mut commands = Vec::new();
+        for line in &lines {
+            match line {
+                Line::Run(command) if !self.host.platform.is_chained(operation) => commands.push(command.clone()),
+                _ => return vec![Command::script(&lines)],
+            }
+        }
+        commands
     }
 
-    /// Returns the command that runs SQL. The statement must not contain untrusted text, or characters that are special
-    /// inside double quotes.
-    pub(crate) fn sql(&self, statement: &str) -> String {
+    /// Returns the lines of an operation, after the one that finds the data directory if they need that.
+    pub(crate) fn lines(&self, operation: Operation, arguments: &str, values: CommandValues) -> Vec<Line> {
+        let mut lookup = None;
+        let mut lines = Vec::new();
+        for template in self.host.platform.lines(operation, arguments) {
+            lines.push(match template {
+                LineTemplate::Run(template) => Line::Run(self.fill(&template, values.clone(), &mut lookup)),
+                LineTemplate::Require { require, condition } => {
+                    Line::Require { test: self.fill(&require, values.clone(), &mut lookup), condition }
+                }
+            });
+        }
+        lookup.into_iter().chain(lines).collect()
+    }
+
+    /// Returns the command for a template that is not from the platform's table. `edit` completes the filled template.
+    fn command_from(&self, template: &str, values: CommandValues, edit: fn(Command) -> Command) -> Command {
+        let mut lookup = None;
+        let command = edit(self.fill(template, values, &mut lookup));
+        match lookup {
+            Some(lookup) => Command::script(&[lookup, Line::Run(command)]),
+            None => command,
+        }
+    }
+
+    /// Returns a filter that succeeds only if its input has the position of the node.
+    pub(crate) fn find_position(&self) -> Command {
+        self.command_from("grep -qwF {position}", CommandValues::new(), identity)
+    }
+
+    /// Returns the command that runs SQL. The statement is a template without untrusted text, and without characters that
+    /// are special inside double quotes.
+    pub(crate) fn sql(&self, statement: &str) -> Command {
         let arguments = format!("-e \"{statement}\"");
-        self.commands_with(self.host.platform.client_operation(&arguments), &arguments, CommandValues::new()).concat()
+        let operation = self.host.platform.client_operation(&arguments);
+        self.commands_with(operation, &arguments, CommandValues::new()).pop().unwrap_or_default()
     }
 
     /// Returns the command that sets a provider option to 1. A server with the provider plugin enabled accepts only the
     /// plugin's variable, with `plugin_value`.
-    pub(crate) fn set_provider_option(&self, option: &'static str, plugin_value: &'static str) -> String {
+    pub(crate) fn set_provider_option(&self, option: &'static str, plugin_value: &'static str) -> Command {
         let classic = self.sql(&format!("SET GLOBAL wsrep_provider_options='{option}=1'"));
         if self.host.platform.is_mysql || !self.host.may_have_provider_plugin {
             return classic;
         }
         let variable = option.replace('.', "_");
-        format!("{classic} || {}", self.sql(&format!("SET GLOBAL wsrep_provider_{variable}={plugin_value}")))
+        classic.or_else(self.sql(&format!("SET GLOBAL wsrep_provider_{variable}={plugin_value}")))
     }
 
     /// Returns the command that makes the provider load its TLS files. With the provider plugin, as in MariaDB 11.8,
     /// setting `wsrep_provider_options` fails with error 1210, and MySQL has no `FLUSH SSL`. Outside a primary component,
     /// `FLUSH SSL` fails with error 1047, so it is only for a server that `is_member`.
-    pub(crate) fn reload_tls(&self, is_member: bool) -> String {
+    pub(crate) fn reload_tls(&self, is_member: bool) -> Command {
         if is_member && self.host.may_have_provider_plugin && !self.host.platform.is_mysql {
             return self.sql("FLUSH SSL");
         }
@@ -127,7 +168,7 @@ impl Shell {
 
     /// Returns the commands of a rule's remedy, or none if one of them lacks a value. In a container only SQL is run,
     /// because changes to its files or services would not last.
-    pub(crate) fn remedy(&self, templates: &[String], values: &CommandValues) -> Vec<String> {
+    pub(crate) fn remedy(&self, templates: &[String], values: &CommandValues) -> Vec<Command> {
         let platform = &self.host.platform;
         let mut commands = Vec::new();
         for template in templates {
@@ -140,19 +181,19 @@ impl Shell {
                 }
             }
 
-            let command = self.fill(&template, values.clone());
+            let command = self.command_from(&template, values.clone(), |command| command.rewritten(with_sudo));
             let can_run = (platform.is_host() && !platform.is_foreign(&template)) || adapted.needs_running_server;
-            if !command.missing.is_empty() || !can_run {
+            if !command.is_complete() || !can_run {
                 return Vec::new();
             }
-            commands.push(with_sudo(&command.text));
+            commands.push(command);
         }
         commands
     }
 
-    /// Returns the lines of a rule's example, with placeholders for unknown values. A container gets only the
-    /// lines that are written for `kubectl`, because all others are written for a host.
-    pub(crate) fn example(&self, templates: &[String], values: &CommandValues) -> String {
+    /// Returns the lines of a rule's example, or none if it lacks a value that a plan cannot ask for. A container gets only
+    /// the lines that are written for `kubectl`, because all others are written for a host.
+    pub(crate) fn example(&self, templates: &[String], values: &CommandValues) -> Command {
         let mut values = values.clone();
         values.extend(
             self.host.tls_files.iter().map(|(name, path)| ((*name).to_owned(), (path.clone(), CaptureType::Path))),
@@ -163,12 +204,16 @@ impl Shell {
         let mut lines = Vec::new();
         for template in templates {
             if template.starts_with("kubectl ") {
-                lines.push(self.fill(&self.host.platform.insert_names(template), values.clone()).text);
+                lines.push(self.command_from(&self.host.platform.insert_names(template), values.clone(), identity));
             } else if self.is_host() {
-                lines.push(self.fill(template, values.clone()).text);
+                // The command may become a script, whose end a comment would hide.
+                let commented = template.split_once(" # ").filter(|(code, _)| code.contains("{datadir}"));
+                lines.extend(commented.map(|(_, comment)| Command::complete(format!("# {comment}"))));
+                let code = commented.map_or(template.as_str(), |(code, _)| code.trim_end());
+                lines.push(self.command_from(code, values.clone(), identity));
             }
         }
-        lines.join("\n")
+        Some(Command::joined(&lines, "\n")).filter(|example| example.open_values().all(is_fillable)).unwrap_or_default()
     }
 
     /// Returns the relative file name `NODE-SUFFIX`, in which all special characters of the node's name are replaced.
@@ -185,17 +230,15 @@ impl Shell {
         if is_plain { self.file_name(suffix) } else { self.file_name(&format!("{}-{suffix}", self.number)) }
     }
 
-    /// Inserts `values` and what is known about the node. An unknown data directory is asked from the server on a host,
-    /// and is the default one in a container.
-    fn fill(&self, template: &str, mut values: CommandValues) -> FilledCommand {
+    /// Inserts `values` and what is known about the node. An unknown data directory is the default one in a container. On a
+    /// host, the command reads it from a variable, and `lookup` is set to the line that must assign that first.
+    fn fill(&self, template: &str, mut values: CommandValues, lookup: &mut Option<Line>) -> Command {
         let mut template = template.to_owned();
-        if self.has_position_placeholder {
-            template = template.replace("{position}", "<position>");
+        if !self.has_position_placeholder {
+            // This is the server's own value for an unknown position.
+            let position = self.position.as_ref().map_or_else(|| format!("{NIL_STATE_UUID}:-1"), Gtid::to_string);
+            values.insert("position".to_owned(), (position, CaptureType::Host));
         }
-
-        // This is the server's own value for an unknown position.
-        let position = self.position.as_ref().map_or_else(|| format!("{NIL_STATE_UUID}:-1"), Gtid::to_string);
-        values.insert("position".to_owned(), (position, CaptureType::Host));
         values
             .extend(self.position.as_ref().map(|gtid| ("uuid".to_owned(), (gtid.uuid.to_string(), CaptureType::Uuid))));
         values.extend(self.host.provider.clone().map(|path| ("provider".to_owned(), (path, CaptureType::Path))));
@@ -209,14 +252,17 @@ impl Shell {
 
         if let Some(datadir) = &self.host.layout.datadir {
             values.insert("datadir".to_owned(), (datadir.clone(), CaptureType::Path));
-        } else if let Some(query) = self.host.platform.templates(Operation::PrintDatadir, "").pop() {
-            template = template.replace("{datadir}", &format!("\"$({query})\""));
+        } else if let Some(query) = self.host.platform.template(Operation::PrintDatadir, "") {
+            if template.contains("{datadir}") {
+                template = template.replace("{datadir}", "\"$datadir\"");
+                *lookup = Some(Line::Capture { name: "datadir", command: Command::complete(query) });
+            }
         } else {
             let datadir = self.host.layout.state_dir.as_deref().unwrap_or(DEFAULT_DATADIRS[0]);
             values.insert("datadir".to_owned(), (datadir.to_owned(), CaptureType::Path));
         }
 
-        fill_with(&template, &values)
+        Command::fill(&template, &values)
     }
 
     pub(crate) fn is_host(&self) -> bool {

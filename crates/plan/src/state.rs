@@ -518,6 +518,11 @@ impl Node {
         self.condition == Condition::Down && self.is_observed && is_behind
     }
 
+    /// Returns whether a manager keeps trying to bootstrap the node. Each attempt moves its position further ahead.
+    pub(crate) fn is_bootstrapped_repeatedly(&self) -> bool {
+        self.is_in_bootstrap_loop || (self.runs.has_tried_bootstrap && self.is_refused_by_supervisor)
+    }
+
     /// Returns whether the server is down, and systemd does not start it again.
     pub(crate) fn has_inactive_unit(&self) -> bool {
         self.condition == Condition::Down && self.unit.as_ref().is_some_and(|unit| !unit.is_active)

@@ -7,6 +7,7 @@ mod choice;
 mod deployment;
 mod evidence;
 mod isolation;
+mod packages;
 mod platform;
 mod positions;
 mod primary;
@@ -20,6 +21,7 @@ use galera_rca_model::cluster::data_history::Reason;
 use galera_rca_text::node_id::NodeId;
 use galera_rca_text::quote::node_argument;
 
+pub(crate) use self::packages::Downtime;
 pub(crate) use self::tables::SstJoiner;
 use crate::shell::Shell;
 use crate::state::{ClusterState, Condition, Node, Origin};

@@ -1,4 +1,4 @@
-//! Wraps a shell command over several lines so that it can be read, and still does the same when it is pasted.
+//! Wraps a shell command or an SQL statement over several lines so that it can be read, and still does the same when it is pasted.
 
 use std::ops::Range;
 
@@ -10,7 +10,8 @@ pub(crate) const DOCUMENT_WIDTH: usize = 88;
 /// Wraps `command` to `width` columns, and puts each part of a chain in parentheses on a line of its own.
 ///
 /// A line is broken only where that changes nothing for the shell, or for the reader of a quoted SQL statement, script or
-/// JSON value, so it can still be too long. A command that already has several lines is returned as it is.
+/// JSON value, so it can still be too long. A command that already has several lines is returned as it is. A statement for
+/// the SQL client gets no backslashes.
 ///
 /// ```
 /// let lines = galera_rca_report::command::wrap_command("( test -d /data && ls -l /data )", 80);
@@ -23,7 +24,8 @@ pub fn wrap_command(command: &str, width: usize) -> Vec<String> {
 
     let syntax = scan(command);
     if let Some(start) = syntax.comment.filter(|_| display_width(command) > width) {
-        let options = textwrap::Options::new(width).subsequent_indent("# ").break_words(false);
+        let marker = if is_sql(command) { "-- " } else { "# " };
+        let options = textwrap::Options::new(width).subsequent_indent(marker).break_words(false);
         let comment = textwrap::wrap(&command[start..], options.word_splitter(textwrap::WordSplitter::NoHyphenation));
         let code = wrap_command(command[..start].trim_end(), width).into_iter().filter(|line| !line.is_empty());
         return comment.into_iter().map(String::from).chain(code).collect();
@@ -39,6 +41,15 @@ pub fn wrap_command(command: &str, width: usize) -> Vec<String> {
         }
     }
     fill_lines(&command, &scan(&command).breaks, width)
+}
+
+/// Returns whether `text` begins like an SQL statement. No program has such a name.
+pub fn is_sql(text: &str) -> bool {
+    const VERBS: [&str; 15] = [
+        "ALTER", "CHECK", "CHECKSUM", "CREATE", "DELETE", "DROP", "FLUSH", "GRANT", "INSERT", "KILL", "SELECT", "SET",
+        "SHOW", "START", "STOP",
+    ];
+    text.split_once(' ').is_some_and(|(verb, _)| VERBS.contains(&verb))
 }
 
 /// Ends each line at the last of the `breaks` that fits, or at an operator if that leaves the line a quarter full.
@@ -118,17 +129,18 @@ fn scan(command: &str) -> Syntax {
     // Each open quotation or parenthesis, with the character that closes it.
     let mut open: Vec<(char, Language)> = Vec::new();
     let mut is_escaped = false;
+    let outermost = if is_sql(command) { Language::FreeForm } else { Language::Shell };
 
     for (at, character) in command.char_indices() {
         let (before, after) = (&command[..at], &command[at + character.len_utf8()..]);
-        let (closer, language) = open.last().copied().unwrap_or((' ', Language::Shell));
+        let (closer, language) = open.last().copied().unwrap_or((' ', outermost));
         let single_quote = open.iter().position(|(closer, _)| *closer == '\'');
 
         match (character, language) {
             _ if std::mem::take(&mut is_escaped) => {}
             // Nothing hides the end of single quotes, whatever has been opened in them.
             ('\'', _) if let Some(depth) = single_quote => {
-                let is_shell_word = open[..depth].last().is_none_or(|(_, outer)| *outer == Language::Shell);
+                let is_shell_word = open[..depth].last().map_or(outermost, |(_, outer)| *outer) == Language::Shell;
                 if is_shell_word && open[depth].1 == Language::Literal {
                     literals.extend(before.rfind('\'').map(|start| start..at + 1));
                 }
@@ -144,6 +156,10 @@ fn scan(command: &str) -> Syntax {
             }
             ('#', Language::Shell) if before.is_empty() || before.ends_with(' ') => {
                 comment = open.is_empty().then_some(at);
+                break;
+            }
+            ('-', Language::FreeForm) if open.is_empty() && after.starts_with("- ") => {
+                comment = Some(at);
                 break;
             }
             (' ', Language::Shell) if !after.starts_with([' ', '#', ')']) && before != "(" => {
@@ -180,10 +196,10 @@ fn shell_break_after(before: &str, is_in_chain: bool) -> Break {
 /// Returns the language of the quotation that `quote` opens between the texts `before` and `after`.
 fn quoted_language(before: &str, quote: char, after: &str) -> Language {
     const STATEMENTS: [&str; 5] = ["SHOW ", "SELECT ", "SET ", "GRANT ", "CREATE "];
-    let is_sql = before.ends_with("e ") && STATEMENTS.iter().any(|verb| after.starts_with(verb));
+    let is_statement = before.ends_with("e ") && STATEMENTS.iter().any(|verb| after.starts_with(verb));
     let is_json = (before.ends_with(" -p ") || before.ends_with('=')) && after.starts_with("{\"");
     match quote {
-        _ if is_sql || is_json => Language::FreeForm,
+        _ if is_statement || is_json => Language::FreeForm,
         '\'' if before.ends_with("sh -c ") => Language::Shell,
         _ => Language::Literal,
     }

@@ -18,6 +18,8 @@ use super::labels::{diagnosis_label, risk_class_and_label};
 use super::sections::runbook::{ListedStep, StepList};
 use super::sections::{self, Block, Cell, CellKind, Detail, DiagnosisLabel, Item, Section, SectionKind, Table};
 use super::terms::TermExplainer;
+use textwrap::core::Word;
+
 use crate::command::wrap_command;
 use crate::screen;
 use crate::ticket::Ticket;
@@ -490,11 +492,41 @@ impl TextWriter<'_> {
     }
 }
 
-/// Wraps `text` to `width` columns (at least 20) and escapes hidden characters, so it is safe for untrusted text.
+/// Wraps `text` to `width` columns (at least 20) and escapes hidden characters, so it is safe for untrusted text. A command
+/// in backticks stays on one line, so that it can be copied.
 pub fn wrap(text: &str, width: usize) -> Vec<String> {
     // Dates, option names and file names must not be split at their hyphens.
-    let options = textwrap::Options::new(width.max(20)).word_splitter(textwrap::WordSplitter::NoHyphenation);
+    let options = textwrap::Options::new(width.max(20))
+        .word_splitter(textwrap::WordSplitter::NoHyphenation)
+        .word_separator(textwrap::WordSeparator::Custom(words_and_commands))
+        .break_words(!has_command(text));
     textwrap::wrap(text, options).iter().map(|line| printable(line.as_bytes())).collect()
+}
+
+/// The beginnings of the commands in backticks that sentences have.
+const QUOTED_COMMANDS: [&str; 4] = ["`galera-rca ", "`sudo ", "`systemctl ", "`kolla-ansible "];
+
+/// Returns whether a sentence has a command or a statement, in which a break inside a word would go unnoticed.
+fn has_command(text: &str) -> bool {
+    text.contains(" SET GLOBAL ") || QUOTED_COMMANDS.iter().any(|start| text.contains(start))
+}
+
+/// Splits `line` after its spaces, apart from those in one of the [`QUOTED_COMMANDS`].
+fn words_and_commands(line: &str) -> Box<dyn Iterator<Item = Word<'_>> + '_> {
+    let mut words = Vec::new();
+    let (mut start, mut command_end) = (0, 0);
+    for (at, character) in line.char_indices() {
+        if character != ' ' && at > command_end && line[..at].ends_with(' ') {
+            words.push(Word::from(&line[start..at]));
+            start = at;
+        }
+        if character == '`' && QUOTED_COMMANDS.iter().any(|command| line[at..].starts_with(command)) {
+            command_end = line[at + 1..].find('`').map_or(command_end, |length| at + 1 + length);
+        }
+    }
+
+    words.extend((start < line.len()).then(|| Word::from(&line[start..])));
+    Box::new(words.into_iter())
 }
 
 /// Returns the color of a line in a diff.

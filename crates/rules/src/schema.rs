@@ -743,6 +743,10 @@ pub struct Remedy {
     /// Whether the step changes files that a running server uses. A recovery plan stops that server first.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub offline: bool,
+    /// The program or package that the step installs with the package manager, which can restart the server. A recovery
+    /// plan protects the members, and has the command for a name that it knows.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub installs: Option<String>,
     /// Commands that carry out the step as root on a systemd host. They are printed in a recovery plan, and never run.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub run: Vec<String>,
@@ -782,6 +786,7 @@ impl Remedy {
             then,
             online,
             offline,
+            installs: None,
             run,
             example,
             only: None,

@@ -117,6 +117,49 @@ install_package() {
     for program in $programs; do cp -a --remove-destination "$lab/desk/root$program" "$lab/$1/root$program"; done
 }
 
+# repack PACKAGE VERSION DIRECTORY: builds an installed package of the workstation with another version, and prints its entry
+# for the index of a mirror.
+repack() {
+    local root=$lab/desk/root tree=$lab/package file=$1_${2#*:}.deb part installed
+    installed=$(on desk "dpkg-query -W -f '\${Version}' $1")
+    mkdir -p $tree/DEBIAN
+    (cd $root && while read -r part; do [ -d ".$part" ] || ! [ -e ".$part" ] || echo ".$part"; done <"var/lib/dpkg/info/$1.list" |
+        tar -cf - -T -) | tar -C $tree -xf -
+    for part in conffiles config postinst postrm preinst prerm templates triggers; do
+        [ ! -e "$root/var/lib/dpkg/info/$1.$part" ] || cp "$root/var/lib/dpkg/info/$1.$part" $tree/DEBIAN/$part
+    done
+    on desk "dpkg -s $1" | sed -e '/^Status:/d; /^Conffiles:/d; /^ \//d' -e "s/$installed/$2/g" >$tree/DEBIAN/control
+    dpkg-deb --build -Znone $tree "$3/$file" >/dev/null
+    cat $tree/DEBIAN/control
+    printf 'Filename: ./%s\nSize: %s\nSHA256: %s\n\n' "$file" "$(stat -c %s "$3/$file")" "$(sha256sum <"$3/$file" | cut -d ' ' -f 1)"
+    rm -r $tree
+}
+
+server_version() { on "$1" "dpkg-query -W -f '\${Version}' mariadb-server"; }
+has_mirror() { [ -d "$lab/$1/root/srv/mirror" ]; }
+
+# offer_update HOST [PACKAGE]: removes mariadb-backup, and gives the host a mirror with a newer release of MariaDB. Of the
+# installed release, the mirror has only PACKAGE. Fails unless a plain installation would then upgrade the server.
+offer_update() {
+    local root=$lab/$1/root version package
+    version=$(server_version "$1")
+    mkdir "$root/srv/mirror"
+    {
+        for package in mariadb-{common,client,client-core,server,server-core,backup}; do repack $package "$version+1" "$root/srv/mirror"; done
+        [ -z "${2:-}" ] || repack "$2" "$version" "$root/srv/mirror"
+    } >"$root/srv/mirror/Packages"
+    echo 'deb [trusted=yes] file:/srv/mirror ./' >"$root/etc/apt/sources.list"
+    echo 'APT::Get::Assume-Yes "true"; Dpkg::Options:: "--force-unsafe-io";' >"$root/etc/apt/apt.conf.d/99lab"
+    on "$1" 'apt-get -qq update && dpkg -r mariadb-backup && apt-get -s install mariadb-backup' | grep '^Inst mariadb-server '
+}
+
+server_process() { on "$1" 'systemctl show --value -p MainPID mariadb'; }
+
+# has_ended_by_signal HOST: succeeds if a signal has ended the server since the host got its mirror.
+has_ended_by_signal() {
+    on "$1" "journalctl --sync; journalctl -u mariadb --since=@$(stat -c %Y "$lab/$1/root/srv/mirror")" | grep -qE 'code=(killed|dumped)|got signal'
+}
+
 server_log() { on "$1" 'journalctl --sync; journalctl -u mariadb'; }
 stop() { on "$1" 'systemctl stop mariadb'; }
 # Returns when the start has failed, or has been hanging for a while.

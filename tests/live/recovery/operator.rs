@@ -68,6 +68,8 @@ pub(super) struct Scenario {
     /// Whether the operator takes the manual bootstrap where a plan ends with the offer of one.
     #[serde(default)]
     bootstraps_manually: bool,
+    /// A stopped host whose data is older than that of the node to bootstrap.
+    behind: Option<String>,
     /// Whether the repaired cluster is unfit for further scenarios.
     #[serde(default)]
     pub(super) discards_cluster: bool,
@@ -115,6 +117,8 @@ pub(super) struct Operator<'a> {
     /// The number of steps that have changed something.
     changes: usize,
     has_read_save: bool,
+    /// The commands that have run and that would harm a healthy member, each with its host.
+    dangerous_commands: Vec<(String, String)>,
     /// The number of the current plan, from 1.
     pub(super) rounds: usize,
     steps: usize,
@@ -137,6 +141,7 @@ impl<'a> Operator<'a> {
             donor_tables: None,
             changes: 0,
             has_read_save: false,
+            dangerous_commands: Vec::new(),
             rounds: 0,
             steps: 0,
             commands: 0,
@@ -172,7 +177,12 @@ impl<'a> Operator<'a> {
                 continue;
             }
             let lost: Vec<&str> = self.scenario.lost.iter().map(String::as_str).collect();
-            self.lab.run("for lost; do nodes=${nodes/$lost}; done; check_cluster", &lost)?;
+            let check_cluster = "for lost; do nodes=${nodes/$lost}; done; check_cluster";
+            self.lab.run(check_cluster, &lost)?;
+            for (host, command) in std::mem::take(&mut self.dangerous_commands) {
+                self.expect_refusal(&host, &command)?;
+                self.lab.run(check_cluster, &lost)?;
+            }
             return self
                 .lab
                 .run(&self.scenario.verify, &[])
@@ -180,6 +190,30 @@ impl<'a> Operator<'a> {
                 .map_err(|output| format!("`verify` failed: {output}"));
         }
         Err("the plans keep asking for evidence".to_owned())
+    }
+
+    /// Pastes a command on a `host` on which it must refuse.
+    fn expect_refusal(&mut self, host: &str, command: &str) -> Result<(), String> {
+        let result = self.lab.run_as_admin(host, &format!("(\n{command}\n)"));
+        self.note(&format!("\nBy mistake, {host}$ {command}\n{}", result.as_ref().unwrap_or_else(|output| output)));
+        match result {
+            Err(output) if output.contains("Not done: ") => Ok(()),
+            _ => Err(format!("`{command}` has not refused on {host}")),
+        }
+    }
+
+    /// Runs the example of a step on each of its hosts that has a mirror. Returns whether there was one.
+    fn install_from_mirror(&mut self, step: &Step) -> Result<bool, String> {
+        let has_mirror = |host: &&str| self.lab.run("declare -F has_mirror && has_mirror $1", &[host]).is_ok();
+        let hosts = Vec::from_iter(step.nodes.iter().map(NodeId::name).filter(has_mirror));
+        for host in &hosts {
+            for command in step.example.lines().map(super::lab::as_printed) {
+                let result = self.lab.run_as_admin(host, &format!("(\n{command}\n)"));
+                self.note(&format!("{host}$ {command}\n{}", result.as_ref().unwrap_or_else(|output| output)));
+                result.map_err(|_| format!("`{command}` failed on {host}"))?;
+            }
+        }
+        Ok(!hosts.is_empty())
     }
 
     /// Checks that a plan has either read the save back, or has refused as expected without a change.
@@ -311,7 +345,7 @@ impl<'a> Operator<'a> {
                 for command in downloads {
                     self.lab.run_as_admin("desk", command)?;
                 }
-                let commands = <[String; 2]>::try_from(commands.to_vec()).ok();
+                let commands = <[String; 2]>::try_from(Vec::from_iter(commands.iter().map(ToString::to_string))).ok();
                 self.next_commands = commands.filter(|[_, runbook]| runbook.contains(" --node "));
                 return Ok(Progress::PlanAgain);
             }
@@ -351,7 +385,16 @@ impl<'a> Operator<'a> {
             // Each command gets a new shell, as if it were pasted into another terminal.
             for command in &step.run {
                 self.commands += 1;
+                let is_dangerous = matches!(step.action, Action::MarkSafe | Action::Bootstrap | Action::ForcePrimary)
+                    || command.contains("wsrep_on=OFF");
                 let command = super::lab::as_printed(command);
+                if is_dangerous {
+                    if let Some(behind) = &scenario.behind {
+                        self.expect_refusal(behind, &command)?;
+                    }
+                    self.dangerous_commands.push((host.to_owned(), command.clone()));
+                }
+
                 let result = self.lab.run_as_admin(host, &format!("(\n{command}\n)"));
                 self.note(&format!("{host}$ {command}\n{}", result.as_ref().unwrap_or_else(|output| output)));
                 match result {
@@ -417,6 +460,10 @@ impl<'a> Operator<'a> {
     /// Supplies what `step` asks a person for, on the hosts on which it asks for it. A typed change is made exactly as the
     /// step names it, whether or not that is the right repair.
     fn provide(&mut self, step: &Step) -> Result<(), String> {
+        if step.example.contains("apt-get") && self.install_from_mirror(step)? {
+            return Ok(());
+        }
+
         match step.change() {
             // The printed command must make the change.
             Some(

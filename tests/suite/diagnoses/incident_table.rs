@@ -20,7 +20,9 @@ use crate::support::incidents::{
     is_input_selected, selected_incidents,
 };
 use crate::support::truth::{self, Expected, FAULT_KINDS, Fault, keyword, outline_of};
-use crate::support::{agreement, assert_snapshot, causes, copies, plan_properties, repo_root, screen_properties};
+use crate::support::{
+    agreement, assert_snapshot, causes, copies, plan_properties, printed_commands, repo_root, screen_properties,
+};
 
 const HEADER: &str = "incident | verdict | first diagnosis | data | plan";
 const KNOWN_MISSES: &str = "tests/incidents/known_misses.toml";
@@ -285,7 +287,8 @@ impl Findings {
         misses.extend(incident.must_not.misses(document));
         misses.extend(faults.iter().flat_map(|faults| truth::misses_of_first_diagnosis(faults, document)));
         self.misses.extend(misses.iter().map(|miss| format!("{label}: {miss}")));
-        self.violations.extend(violations_of_diagnoses(document).iter().map(|problem| format!("{label}: {problem}")));
+        let violations = [violations_of_diagnoses(document), printed_commands::violations(document)].concat();
+        self.violations.extend(violations.iter().map(|problem| format!("{label}: {problem}")));
 
         let first = document.diagnoses.first();
         if let Some((first, faults)) = first.zip(faults.filter(|faults| !faults.is_empty())) {

@@ -156,12 +156,12 @@ fn aborted_start_is_recovered_by_the_next_start() {
 }
 
 #[test]
-fn bootstrap_command_matches_the_server_version() {
+fn statement_of_a_remedy_matches_the_server_version() {
     for (release, by_plugin) in [("10.11.18", false), ("11.8.9", true)] {
-        let lost = "2026-12-22 15:00:00 0 [Note] WSREP: view(view_id(NON_PRIM,aaaa1111-9ddf,6) memb {\n";
-        let document = analyze_case("change-buffer-line-but-synced", |log| log.replace("10.11.18", release) + lost);
+        let failure = "2026-12-22 15:00:00 0 [Warning] WSREP: Setting parameter 'socket.ssl_reload' to '1' failed: Bad value '/etc/mysql/ssl/server-key.pem' for SSL parameter 'socket.ssl_key': 92274804: 'error:05800074:x509 certificate routines::key values mismatch'\n";
+        let document = analyze_case("change-buffer-line-but-synced", |log| log.replace("10.11.18", release) + failure);
         let remedy = document["diagnoses"][0]["remedy"].to_string();
-        assert!(remedy.contains("pc.bootstrap=1"), "{remedy}");
-        assert_eq!(remedy.contains("SET GLOBAL wsrep_provider_pc_bootstrap=ON"), by_plugin, "{remedy}");
+        assert!(remedy.contains("socket.ssl_reload=1"), "{remedy}");
+        assert_eq!(remedy.contains("SET GLOBAL wsrep_provider_socket_ssl_reload=1"), by_plugin, "{remedy}");
     }
 }

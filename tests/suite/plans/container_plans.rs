@@ -24,7 +24,10 @@ fn runbook(case: &str, options: &[&str]) -> Plan {
 
 /// Returns the text and the commands of the steps, without their branches.
 fn transcript(steps: &[Step]) -> String {
-    steps.iter().map(|step| format!("{}\n{}\n{}\n", step.text, step.run.join("\n"), step.paste)).collect()
+    steps
+        .iter()
+        .map(|step| format!("{}\n{}\n{}{}\n", step.text, step.run.join("\n"), step.paste, step.example))
+        .collect()
 }
 
 #[test]
@@ -36,7 +39,7 @@ fn commands_are_valid_and_belong_to_one_platform() {
             let steps = runbook(case, &[]).steps;
             let text = transcript(&steps);
             assert!([foreign, "systemctl", "<pod>"].iter().all(|word| !text.contains(word)), "{case}: {text}");
-            let commands: Vec<&str> = steps.iter().flat_map(|step| &step.run).map(String::as_str).collect();
+            let commands: Vec<&str> = steps.iter().flat_map(|step| &step.run).map(|command| command.as_str()).collect();
             let lacks_namespace = |command: &&&str| command.contains("kubectl") && !command.contains(" -n ");
             assert_eq!(commands.iter().find(lacks_namespace), None, "{case}");
             let check = Command::new("sh").args(["-nc", &commands.join("\n")]).timed_status();

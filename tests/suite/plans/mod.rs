@@ -8,6 +8,7 @@ mod plan;
 mod plan_partial_evidence;
 mod plan_safety;
 mod plan_saving;
+mod printed_commands;
 mod runbook_steps;
 mod simulated_plans;
 mod suggested_commands;

@@ -3,8 +3,8 @@
 use std::path::Path;
 
 use assert_cmd::Command;
+use galera_rca_plan::{Command as PlanCommand, Line};
 use galera_rca_report::command::wrap_command;
-use galera_rca_rules::command::platform::{chain, with_refusal};
 use galera_rca_text::quote::single_quote;
 use proptest::prelude::*;
 use regex::Regex;
@@ -101,11 +101,29 @@ fn a_typo_takes_four_steps_and_a_rebuild_seven() {
     }
 }
 
+fn run_line(command: &str) -> Line {
+    Line::Run(PlanCommand::complete(command))
+}
+
+#[test]
+fn no_line_of_a_script_runs_after_a_failure() {
+    let output = |lines: &[Line]| paste(&PlanCommand::script(lines), repo_root()).text();
+    let capture = |command| Line::Capture { name: "files", command: PlanCommand::complete(command) };
+    assert_eq!(output(&[capture("echo a"), run_line("echo deleted $files")]), "deleted a\n");
+    assert_eq!(output(&[capture("false"), run_line("echo deleted $files")]), "");
+
+    let either = PlanCommand::complete("echo first").or_else(PlanCommand::complete("echo second"));
+    assert_eq!(output(&[run_line("false"), Line::Run(either)]), "");
+}
+
 #[test]
 fn a_refusal_names_the_condition_that_failed() {
     let sandbox = Sandbox::new();
-    let guards = ["a", "b"].map(|file| with_refusal(&format!("test -e {file}"), &format!("{file} must exist")));
-    let lines = wrap_command(&chain(&[&guards[..], &["echo done".to_owned()]].concat()), 80);
+    let guard = |file| Line::Require {
+        test: PlanCommand::complete(format!("test -e {file}")),
+        condition: format!("{file} must exist"),
+    };
+    let lines = wrap_command(&PlanCommand::script(&[guard("a"), guard("b"), run_line("echo done")]), 80);
     for (expected, file) in
         [((1, "Not done: a must exist.\n"), "a"), ((1, "Not done: b must exist.\n"), "b"), ((0, "done\n"), "c")]
     {
@@ -123,7 +141,8 @@ proptest! {
     fn wrapping_changes_no_argument(values in prop::collection::vec(r#"[a '"\\#$()&|;,`]{1,12}"#, 1..6), width in 10..60usize) {
         let words = Vec::from_iter(values.iter().map(|value| single_quote(value))).join(" ");
         let print = format!("printf '[%s]' {words}");
-        let command = chain(&[format!("all=\"$({print} | cat)\""), format!("sh -c 'true; printf \"( %s )\" \"$@\"' sh \"$all\" {words}")]);
+        let lines = [format!("all=\"$({print} | cat)\""), format!("sh -c 'true; printf \"( %s )\" \"$@\"' sh \"$all\" {words}")];
+        let command = PlanCommand::script(&lines.map(|line| run_line(&line)));
         let (original, wrapped) = (paste(&command, repo_root()), paste(&wrap_command(&command, width).join("\n"), repo_root()));
         prop_assert_eq!((wrapped.code, wrapped.text()), (0, original.text()));
     }

@@ -52,7 +52,7 @@ fn describe(steps: &[Step]) -> String {
     let mut lines = Vec::new();
     for step in steps {
         lines.push(step.text.clone());
-        lines.extend(step.run.iter().chain(step.postcondition.iter().map(|check| &check.run)).cloned());
+        lines.extend(step.run.iter().chain(step.postcondition.iter().map(|check| &check.run)).map(ToString::to_string));
     }
     lines.join("\n")
 }

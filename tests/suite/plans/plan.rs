@@ -456,7 +456,7 @@ fn an_inconsistent_node_is_dumped_and_its_data_is_moved_aside() {
     assert!(dump.contains(" shop t > ") && copy.contains(".saved-") && delete.contains("rm -r"), "{changes:#?}");
     assert_eq!([stop, start], ["db3: sudo systemctl stop mariadb", "db3: sudo systemctl start mariadb"]);
     let report = Sandbox::new().run_at_root(&["analyze", "--format=json", case]).text();
-    assert!(report.contains("galera-rca compare --rows shop.t "), "{report}");
+    assert!(report.contains("`galera-rca compare --rows shop.t`"), "{report}");
 }
 
 #[test]

@@ -366,7 +366,7 @@ fn a_masked_unit_is_unmasked_before_the_start() {
     let nodes = vec![node("db1", Condition::Member), Node { unit, ..node("db2", Condition::Down) }];
     let state = ClusterState { nodes, ..ClusterState::default() };
     let steps = plan(&state, &Repairs::none(&state)).expect("a plan").steps;
-    let commands: Vec<&String> = steps.iter().flat_map(|step| &step.run).collect();
+    let commands: Vec<_> = steps.iter().flat_map(|step| step.run.clone()).collect();
     assert_eq!(commands, ["sudo systemctl unmask mariadb", "sudo systemctl start mariadb"]);
 }
 

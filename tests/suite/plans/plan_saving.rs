@@ -1,6 +1,7 @@
 //! Tests that the steps of a plan do what they say at any size of data, and that a person can read them. The commands
 //! that save data are run on files in a temporary directory. `live::recovery` runs them on real servers.
 
+use std::borrow::Borrow;
 use std::fs::{self, File};
 use std::os::unix::fs::PermissionsExt;
 use std::process::{Command, Stdio};
@@ -78,7 +79,7 @@ impl Case {
     }
 
     /// Runs commands in the sandbox, and returns whether all succeeded and what they printed.
-    fn shell(&self, commands: &[String]) -> (bool, String) {
+    fn shell(&self, commands: &[impl Borrow<str>]) -> (bool, String) {
         let script = format!("PATH=$PWD/bin:$PATH; sudo() {{ \"$@\"; }}\n{}", commands.join("\n"));
         let output = Command::new("sh").args(["-ec", &script]).current_dir(self.0.path("")).timed_output().expect("sh");
         (output.status.success(), String::from_utf8_lossy(&output.stdout).into_owned())
@@ -325,7 +326,13 @@ fn a_deletion_without_a_copy_checks_the_host_and_its_reason_and_works_once() {
     };
     assert!(!deletes("db1", NIL_STATE_UUID), "another host");
     assert!(!deletes("db2", "f200513d-0297-11f2-a075-3675c7f2a786"), "an SST has succeeded since");
+    case.stand_in("awk", "exit 2");
+    case.0.write("mysql/shop/payments.isl", "./payments.ibd");
+    case.0.write("payments.ibd", "old rows");
+    assert!(!deletes("db2", NIL_STATE_UUID), "the files of the outside tables cannot be listed");
+    case.shell(&["rm bin/awk"]);
     assert!(deletes("db2", NIL_STATE_UUID));
+    assert_eq!(case.shell(&["cat payments.ibd.saved-*"]).1, "old rows");
     assert!(!deletes("db2", NIL_STATE_UUID), "the command is recalled");
     assert_eq!(case.shell(&["cat binlog/saved-*/bin.000001".to_owned()]).1, "events");
 }

@@ -452,6 +452,11 @@ impl Difference {
         format!("{} {predicate}{}", format_name_list(&nodes), contrast.unwrap_or_default())
     }
 
+    /// Returns the library of the plugin that the nodes with a wrong value lack, if that is the difference.
+    pub(crate) fn missing_plugin(&self) -> Option<&str> {
+        self.name.strip_prefix(PLUGIN_PREFIX).filter(|_| self.right().is_some_and(|right| right.text == LOADED))
+    }
+
     /// Returns the change to the nodes with a wrong value.
     pub(crate) fn repair(&self) -> Repair {
         let wrong = self.wrong();

@@ -230,7 +230,7 @@ impl ReportWriter<'_> {
             (_, Reason::OtherComponent) if !self.history.sides.is_empty() => {
                 "Stop writes on one side, and back up both sides before they reconnect.".to_owned()
             }
-            _ => "Run `galera-rca compare --rows`, or rebuild the other nodes from one with an SST.".to_owned(),
+            _ => "Run `galera-rca compare --rows DB`, or rebuild the other nodes from one with an SST.".to_owned(),
         }
     }
 
@@ -668,7 +668,7 @@ fn need_for(doubt: &Doubt, names: &[&str]) -> Need {
             Need::Action(format!("compare the rows on {names} with those of the cluster before an SST replaces them"))
         }
         Doubt::RanStandalone(_) => {
-            Need::Action(format!("run `galera-rca compare --rows`, because {names} ran without Galera"))
+            Need::Action(format!("run `galera-rca compare --rows DB`, because {names} ran without Galera"))
         }
         Doubt::UnexplainedPosition(_) => Need::Logs(format!("the earlier logs of {names}")),
         Doubt::MissingLog(_) => Need::Logs(format!("the complete {logs} of {names}")),

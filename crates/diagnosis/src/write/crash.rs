@@ -174,7 +174,10 @@ impl DiagnosedCrash<'_> {
             Some(ThreadKind::Applier) => Some(format!("Pause the job whose writes {node} was applying, or install the newest release of its series on {node}.")),
             _ => Some(format!("Undo any recent change of the packages or options of {node}, or install the newest release of its series.")),
         };
-        diagnosis.remedy.splice(0..0, fix.map(|step| RemedyStep::new(RemedyKind::Fix, Risk::Low, step)));
+        let is_paused = is_shared || matches!(self.record.thread, Some(ThreadKind::Client | ThreadKind::Replica));
+        let installs = (!is_paused).then(|| "server".to_owned());
+        let fix = fix.map(|step| RemedyStep { installs, ..RemedyStep::new(RemedyKind::Fix, Risk::Low, step) });
+        diagnosis.remedy.splice(0..0, fix);
 
         // An SST replaces damaged files and passes over the write-set, but does not keep a client from sending its query.
         let has_donor = model

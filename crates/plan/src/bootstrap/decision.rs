@@ -305,7 +305,7 @@ fn running_server_refusal(shell: &Shell) -> Refusal {
          with the next command, whose output is that proof"
     );
     let run = match shell.commands(Operation::IsActive).pop() {
-        Some(command) => command,
+        Some(command) => command.to_string(),
         None => shell.commands(Operation::ServiceStatus).concat(),
     };
     Refusal::with_command(format!("the server on {name} may still be running"), ask, run)

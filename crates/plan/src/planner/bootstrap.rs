@@ -132,11 +132,8 @@ impl Planner<'_> {
     /// Checks that the positions on which the choice of `chosen` is based have not changed.
     fn check_positions(&mut self, chosen: &Node) {
         let (state, steps) = (self.state, self.steps);
-        // Each attempt of a manager to bootstrap the chosen node moves it further ahead, which does not change the choice.
-        let is_in_bootstrap_loop = |node: &Node| {
-            node.id == chosen.id
-                && (node.is_in_bootstrap_loop || (node.runs.has_tried_bootstrap && node.is_refused_by_supervisor))
-        };
+        // If the chosen node moves further ahead, the choice stays the same.
+        let is_in_bootstrap_loop = |node: &Node| node.id == chosen.id && node.is_bootstrapped_repeatedly();
 
         let mut without_position = Vec::new();
         for node in state.nodes.iter().filter(|node| !is_in_bootstrap_loop(node)) {

@@ -68,7 +68,10 @@ impl Planner<'_> {
         // garbd has no cluster to join before the bootstrap.
         if repairs_arbitrator && self.situation == Situation::Stopped {
             self.arbitrator_fixes.push(Step { stage: RunbookStage::Rejoin, ..fix });
-        } else if self.endangers_unique_data(fix.risk, &fix.nodes) || self.changes_files_to_save(&fix) {
+        } else if self.endangers_unique_data(fix.risk, &fix.nodes)
+            || self.changes_files_to_save(&fix)
+            || self.may_start_unsaved_node(&fix)
+        {
             self.fixes_after_saving.push(Step { stage: RunbookStage::Rejoin, ..fix });
         } else if fix.precondition == Precondition::NodeStopped {
             self.push_offline_fix(fix);
@@ -156,6 +159,11 @@ impl Planner<'_> {
         let is_rebuilt =
             |id: &NodeId| self.nodes.iter().any(|node| node.id == *id && node.needs.lacks_tables && !is_trusted(node));
         fix.precondition == Precondition::NodeStopped && !fix.nodes.is_empty() && fix.nodes.iter().all(is_rebuilt)
+    }
+
+    /// Returns whether a fix installs packages, whose scripts can start a server, on nodes whose data must be saved first.
+    fn may_start_unsaved_node(&self, fix: &Step) -> bool {
+        fix.installs.is_some() && self.endangers_unique_data(Risk::DataLoss, &fix.nodes)
     }
 
     fn endangers_unique_data(&self, risk: Risk, ids: &[NodeId]) -> bool {

@@ -3,7 +3,7 @@
 use galera_rca_readiness::repair::Change;
 use galera_rca_readiness::{Obstacle, Stage};
 use galera_rca_rules::schema::{RemedyKind, Risk};
-use galera_rca_rules::tables::{RunbookStage, TakesEffect};
+use galera_rca_rules::tables::{RunbookStage, TakesEffect, config_check};
 use galera_rca_text::node_id::NodeId;
 
 use super::situation::Situation;
@@ -87,7 +87,8 @@ fn removal_before(step: &Step, obstacle: &Obstacle, repairs: &Repairs, earlier: 
         return Vec::new();
     }
 
-    let mut removal = vec![repair];
+    let installs = repair.installs.clone().or_else(|| config_check(obstacle.check_id)?.installs.clone());
+    let mut removal = vec![Step { installs, ..repair }];
     if obstacle.repair.takes_effect == TakesEffect::AfterTlsReload {
         removal.extend(members.into_iter().map(|member| Step { stage: step.stage, ..steps.reload_tls(member) }));
     }
@@ -135,7 +136,7 @@ fn repeats_fault(obstacle: &Obstacle, repairs: &Repairs, earlier: &[Step]) -> bo
 }
 
 /// Returns whether a node is in the primary component after the steps `earlier`.
-fn is_member(node: &Node, earlier: &[Step]) -> bool {
+pub(super) fn is_member(node: &Node, earlier: &[Step]) -> bool {
     for step in earlier.iter().rev().filter(|step| step.nodes.contains(&node.id)) {
         match step.action {
             Action::Stop => return false,

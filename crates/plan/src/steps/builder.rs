@@ -1,12 +1,13 @@
 //! The methods with which the other modules assemble a [`Step`].
 
 use galera_rca_readiness::repair::Change;
-use galera_rca_rules::command::platform::{chain, with_refusal};
 use galera_rca_rules::schema::Risk;
 use galera_rca_rules::tables::RunbookStage;
 use galera_rca_rules::tables::platform::Operation;
 use galera_rca_text::node_id::{NodeId, NodeList};
 
+use crate::command::Command;
+use crate::script::Script;
 use crate::shell::Shell;
 use crate::state::Node;
 use crate::{Action, Branch, NodeRole, Outline, Postcondition, Precondition, Question, Step, Subject};
@@ -26,7 +27,7 @@ impl Step {
             text: text.into(),
             run: Vec::new(),
             paste: String::new(),
-            example: String::new(),
+            example: Command::default(),
             risk: Risk::None,
             check: String::new(),
             postcondition: None,
@@ -38,6 +39,7 @@ impl Step {
             removes_bootstrap_setting: false,
             lasting_change: None,
             runs_play: false,
+            installs: None,
             banned_nodes: Vec::new(),
             question: None,
             subject: None,
@@ -69,58 +71,29 @@ impl Step {
         self.on(role, std::slice::from_ref(&node.id))
     }
 
-    pub(super) fn running(self, commands: impl IntoIterator<Item = String>, risk: Risk) -> Self {
+    pub(super) fn running(self, commands: impl IntoIterator<Item = Command>, risk: Risk) -> Self {
         Self { run: commands.into_iter().collect(), risk, ..self }
     }
 
-    /// Adds the commands of an operation, and what a person must know about it on the node's platform.
+    /// Sets the commands to those of an operation, and adds what a person must know about it on the node's platform.
     pub(super) fn performing(self, shell: &Shell, operation: Operation, risk: Risk) -> Self {
         self.running(None, risk).then(shell, operation, CommandValues::new())
     }
 
-    /// Appends the commands of an operation like [`Self::performing`], with these values.
-    pub(super) fn then(self, shell: &Shell, operation: Operation, values: CommandValues) -> Self {
-        self.then_with(shell, operation, "", values)
-    }
-
-    /// Does the same as [`Self::then`] for an operation that takes `arguments`; see [`Shell::commands_with`].
-    pub(super) fn then_with(
-        mut self,
-        shell: &Shell,
-        operation: Operation,
-        arguments: &str,
-        values: CommandValues,
-    ) -> Self {
-        self.run.extend(shell.commands_with(operation, arguments, values));
+    /// Appends the commands of an operation like [`Self::performing`], with these values. They are run separately from the
+    /// earlier ones; see [`Self::then_script`].
+    pub(super) fn then(mut self, shell: &Shell, operation: Operation, values: CommandValues) -> Self {
+        self.run.extend(shell.commands_with(operation, "", values));
         self.needs_open_volume |= shell.host.platform.needs_open_volume(operation);
         self.with_note(shell, operation)
     }
 
-    /// Joins the commands into one, so that none of them runs after an earlier one has failed.
-    pub(super) fn chained(self) -> Self {
-        if self.run.len() > 1 { Self { run: vec![chain(&self.run)], ..self } } else { self }
-    }
-
-    /// Appends the commands of a guard, which ends a [`Self::chained`] command with a message that names `condition`.
-    /// That is a clause without quotes or untrusted text.
-    pub(super) fn guarded_by(self, shell: &Shell, guard: Operation, values: CommandValues, condition: &str) -> Self {
-        let earlier = self.run.len();
-        let mut step = self.then(shell, guard, values);
-        if let Some(last) = step.run[earlier..].last_mut() {
-            *last = with_refusal(last, condition);
-        }
-        step
-    }
-
-    /// Appends the guard that fails unless the server is stopped.
-    pub(super) fn guarded_by_stop(self, shell: &Shell) -> Self {
-        self.guarded_by(shell, Operation::RequireStopped, CommandValues::new(), "the server must be stopped")
-    }
-
-    /// Adds the command of an operation on the server's files, which refuses to run unless the server is stopped.
-    pub(super) fn performing_while_stopped(self, shell: &Shell, operation: Operation) -> Self {
-        let guard = self.running(None, Risk::Low).guarded_by_stop(shell);
-        guard.then(shell, operation, CommandValues::new()).chained()
+    /// Appends `script` as one command.
+    pub(super) fn then_script(mut self, script: Script<'_>) -> Self {
+        self.run.extend(script.command());
+        self.needs_open_volume |= script.needs_open_volume;
+        self.text += &script.notes;
+        self
     }
 
     /// Requires that an operation prints `word`. Its last command is the postcondition, and the others prepare that.
@@ -136,6 +109,11 @@ impl Step {
         let Some(run) = commands.pop() else { return self };
         self.run.extend(commands);
         self.needs_open_volume |= shell.host.platform.needs_open_volume(operation);
+        self.until_printed(run, word)
+    }
+
+    /// Requires that the command `run` prints `word`.
+    pub(super) fn until_printed(mut self, run: Command, word: &str) -> Self {
         self.postcondition =
             Some(Postcondition { run, expected_words: vec![word.to_owned()], forbidden_words: Vec::new() });
         Self { check: format!("this prints '{word}'"), ..self }

@@ -12,7 +12,7 @@ use super::{Steps, offer_to_give_up, refer_to_bootstrap};
 use crate::fault::{Check, RemedyStep};
 use crate::fix::make_conditional;
 use crate::state::{Condition, Node, Position, Suspicion};
-use crate::{Action, NodeRole, Precondition, Question, Step};
+use crate::{Action, Command, NodeRole, Precondition, Question, Step};
 
 impl Steps<'_> {
     /// Checks that the cluster is running on `node`, or on any other member if none is known.
@@ -141,31 +141,15 @@ impl Steps<'_> {
     /// Checks that a node without quorum is where the evidence left it, before one is made primary.
     pub(crate) fn check_still_non_primary(self, node: &Node) -> Step {
         let text = "Check that the server is still without quorum, and has committed nothing since the evidence ended.";
-        // The seqno in a log is only a lower bound.
-        let seqno = node.seqno().filter(|_| node.is_observed && matches!(node.position, Position::Current(_)));
         let step = Step::new(Rejoin, Action::Inspect, text).on_node(NodeRole::Member, node);
-        let step = step.asking(&self.shell(&node.id), Question::IsNonPrimary { seqno });
+        let step = step.asking(&self.shell(&node.id), Question::IsNonPrimary { seqno: observed_seqno(node) });
         step.or_else("If not, do not continue:", vec![self.collect()])
     }
 
     /// Checks that the data of a stopped node is still at the position on which the choice of the bootstrap node is
     /// based. Returns `None` if it has no such position.
     pub(crate) fn check_position(self, node: &Node) -> Option<Step> {
-        // Nothing starts such a server but a person, so a later -1 is the trace of a run.
-        let is_file_final = node.has_saved_seqno && node.has_inactive_unit();
-        let question = match &node.position {
-            // The recovery of a position fails for the same reason as the start.
-            Position::Recovered(_) if node.needs.is_failing_to_start && node.needs.data != Suspicion::None => {
-                return None;
-            }
-            Position::Recovered(gtid) => Question::IsAtRecoveredPosition(gtid.clone()),
-            Position::Saved(Gtid { seqno, .. }) => {
-                let may_be_reset = node.runs.last != LastRun::Stopped && node.host.is_some() && !is_file_final;
-                Question::IsAtSavedSeqno { seqno: *seqno, may_be_reset }
-            }
-            _ => return None,
-        };
-        Some(self.check_unmoved(node, question)).filter(|step| step.postcondition.is_some())
+        Some(self.check_unmoved(node, expected_position(node)?)).filter(|step| step.postcondition.is_some())
     }
 
     /// Checks with `question` that the data of a stopped node is where the evidence left it.
@@ -189,7 +173,7 @@ impl Steps<'_> {
             text = format!("{text} Skip this step if {program} is not installed.");
         }
 
-        let step = Step::new(Confirm, Action::Inspect, text).running([command.clone()], Risk::None);
+        let step = Step::new(Confirm, Action::Inspect, text).running([Command::complete(command)], Risk::None);
         let step = match node {
             Some(node) => step.on(NodeRole::Faulty, std::slice::from_ref(node)),
             None => Step { on: check.on.clone(), ..step },
@@ -221,5 +205,26 @@ impl Steps<'_> {
         let step = Step::new(Verify, Action::Verify, "Verify the cluster.").on_node(NodeRole::Every, node);
         let check = "every node is Primary and Synced".to_owned();
         Step { check, ..step.until_synced(&self.shell(&node.id)) }
+    }
+}
+
+/// Returns the seqno of a running server if a status query has shown it. That in a log is only a lower bound.
+pub(super) fn observed_seqno(node: &Node) -> Option<i64> {
+    node.seqno().filter(|_| node.is_observed && matches!(node.position, Position::Current(_)))
+}
+
+/// Returns the question that shows whether the data of a stopped node is where the evidence left it, if there is one.
+pub(super) fn expected_position(node: &Node) -> Option<Question> {
+    match &node.position {
+        // The recovery of a position fails for the same reason as the start.
+        Position::Recovered(_) if node.needs.is_failing_to_start && node.needs.data != Suspicion::None => None,
+        Position::Recovered(gtid) => Some(Question::IsAtRecoveredPosition(gtid.clone())),
+        Position::Saved(Gtid { seqno, .. }) => {
+            // Nothing starts such a server but a person, so a later -1 is the trace of a run.
+            let is_file_final = node.has_saved_seqno && node.has_inactive_unit();
+            let may_be_reset = node.runs.last != LastRun::Stopped && node.host.is_some() && !is_file_final;
+            Some(Question::IsAtSavedSeqno { seqno: *seqno, may_be_reset })
+        }
+        _ => None,
     }
 }

@@ -253,7 +253,7 @@ impl Steps<'_> {
     }
 }
 
-const COMPARE_UNVERIFIED_DATA: &str = "Do not restart any node yet. Run `galera-rca compare --rows` to find the node with the \
+const COMPARE_UNVERIFIED_DATA: &str = "Do not restart any node yet. Run `galera-rca compare --rows DB` to find the node with the \
                                        most complete data, and name it with `--keep`.";
 
 fn warn_against_starts(nodes: &str) -> String {

@@ -8,7 +8,7 @@ use galera_rca_text::quote::shell_word;
 use super::Steps;
 use crate::fault::RemedyStep;
 use crate::state::{Condition, Node};
-use crate::{Action, NodeRole, Outline, Postcondition, Precondition, Step};
+use crate::{Action, Command, NodeRole, Outline, Postcondition, Precondition, Step};
 
 /// The place of the steps that run a play.
 const DEPLOY_HOST: &str = "the deploy host";
@@ -62,7 +62,7 @@ impl Steps<'_> {
     pub(crate) fn check_state_uuid(self, node: &Node) -> Step {
         let uuid = self.state.state_uuid.as_deref().and_then(|uuid| shell_word(uuid, CaptureType::Uuid));
         let (uuid, position) = (uuid.unwrap_or_default(), self.show_position(node, false));
-        let run = format!("{} | tr : ' '", position.run.concat());
+        let run = Command::joined(&position.run, " && ").between("", " | tr : ' '");
         Step {
             text: "Check the state UUID of the data, because the recovery compares only the seqnos.".to_owned(),
             run: Vec::new(),

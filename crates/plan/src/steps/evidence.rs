@@ -13,7 +13,7 @@ use crate::fault::RemedyStep;
 use crate::planner::OpenQuestion;
 use crate::shell::paths;
 use crate::state::{ClusterState, EvidenceGap, LastService, Node};
-use crate::{Action, NodeRole, Postcondition, Precondition, Step, Subject};
+use crate::{Action, Command, NodeRole, Postcondition, Precondition, Step, Subject};
 use galera_rca_text::quote::node_argument;
 
 impl Steps<'_> {
@@ -228,7 +228,8 @@ impl Steps<'_> {
             let file = self.shell(&node.id).file_name(RECOVERY_FILE_SUFFIX);
             files += &format!(" --node {}={file}", node_argument(node.id.name()));
             if let Some(login) = self.ssh_login(node) {
-                downloads.push(format!("ssh {login} cat {file} > {file}.new && mv {file}.new {file}"));
+                downloads
+                    .push(Command::complete(format!("ssh {login} cat {file} > {file}.new && mv {file}.new {file}")));
             }
         }
 
@@ -238,8 +239,8 @@ impl Steps<'_> {
             let archive = r#""$(ls -t galera-*.tar.gz | head -1)""#;
             let options = self.options_for_next_plan(recovered);
             commands.extend(downloads);
-            commands.push(format!("galera-rca collect {selection}"));
-            commands.push(format!("galera-rca runbook{options} {archive}{files}"));
+            commands.push(selection.between("galera-rca collect ", ""));
+            commands.push(Command::complete(format!("galera-rca runbook{options} {archive}{files}")));
         } else if !files.is_empty() {
             text = format!("{text} Add these options for the recovered positions: `{}`.", files.trim_start());
         }

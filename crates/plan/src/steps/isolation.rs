@@ -143,7 +143,7 @@ impl<'a> Steps<'a> {
         let (shell, mut stop) = (self.shell(&node.id), self.stop_starting(node, stage, reason));
         if let Some(kill) = shell.commands(Operation::Kill).pop().filter(|_| shell.supports(Operation::StopWithTimeout))
         {
-            stop.run.last_mut().into_iter().for_each(|last| *last = format!("{last} || {kill}"));
+            stop.run.last_mut().into_iter().for_each(|last| *last = last.clone().or_else(kill.clone()));
             stop.text.push_str(" A server that is still starting can ignore the stop, and is then killed.");
         }
         stop

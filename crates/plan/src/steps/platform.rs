@@ -6,13 +6,14 @@ use galera_rca_rules::command::platform::{Platform, Supervisor};
 use galera_rca_rules::schema::{CaptureType, Risk};
 use galera_rca_rules::tables::RunbookStage::{self, Confirm, Isolate, Rejoin, Verify};
 use galera_rca_rules::tables::platform::Operation;
-use galera_rca_text::fill::{CommandValues, fill_with};
+use galera_rca_text::fill::CommandValues;
 use galera_rca_text::node_id::NodeId;
 
 use super::{Ban, Steps, role_of};
+use crate::script::Script;
 use crate::shell::Shell;
 use crate::state::{Condition, Node, OnlyLog, Position};
-use crate::{Action, NodeRole, Postcondition, Precondition, Question, Step, Subject};
+use crate::{Action, Command, NodeRole, Postcondition, Precondition, Question, Step, Subject};
 use galera_rca_text::quote::shell_word;
 
 /// The end of the name of the file that keeps the log of a container that is recreated.
@@ -92,13 +93,13 @@ impl Steps<'_> {
     }
 
     /// Returns the commands of an operation on all pods.
-    fn cluster_commands(self, operation: Operation) -> Vec<String> {
+    fn cluster_commands(self, operation: Operation) -> Vec<Command> {
         let pods = self.targets().unwrap_or_else(|| "{pods}".to_owned());
         self.cluster_shell().commands_with(operation, &pods, CommandValues::new())
     }
 
     /// Returns the arguments with which `collect` selects the nodes, if they are known.
-    pub(super) fn collect_arguments(self) -> Option<String> {
+    pub(super) fn collect_arguments(self) -> Option<Command> {
         let Some(log) = &self.state.only_log else { return self.select_known_nodes() };
 
         // The name of a node need not be that of its host, whereas the listed hosts are what the servers dial.
@@ -110,11 +111,14 @@ impl Steps<'_> {
 
         let platform = self.platform();
         let by_address = || match platform.supervisor {
-            Supervisor::Systemd => hosts.map_or("HOST1 HOST2 HOST3".to_owned(), |hosts| hosts.join(" ")),
-            Supervisor::Docker => self.select_containers_by_name(log),
+            Supervisor::Systemd => {
+                Command::complete(hosts.map_or("HOST1 HOST2 HOST3".to_owned(), |hosts| hosts.join(" ")))
+            }
+            Supervisor::Docker => Command::complete(self.select_containers_by_name(log)),
             Supervisor::Kubernetes => {
-                let set = platform.stateful_set().and_then(|(name, _)| shell_word(name, CaptureType::Host));
-                format!("-n '<namespace>' {}", set.as_deref().unwrap_or("'<stateful_set>'"))
+                let set = platform.stateful_set().map(|(name, _)| (name.to_owned(), CaptureType::Host));
+                let values = CommandValues::from_iter(set.map(|set| ("stateful_set".to_owned(), set)));
+                Command::fill("-n {namespace} {stateful_set}", &values)
             }
         };
         Some(by_name.unwrap_or_else(by_address))
@@ -137,7 +141,7 @@ impl Steps<'_> {
     }
 
     /// Returns the arguments with which `collect` selects the nodes of the plan by their names.
-    fn select_known_nodes(self) -> Option<String> {
+    fn select_known_nodes(self) -> Option<Command> {
         if self.state.nodes.is_empty() {
             return None;
         }
@@ -145,19 +149,19 @@ impl Steps<'_> {
         let platform = self.platform();
         let engine = if platform.is_podman { "=podman" } else { "" };
         match platform.supervisor {
-            Supervisor::Systemd => self.known_hosts(),
+            Supervisor::Systemd => self.known_hosts().map(Command::complete),
             Supervisor::Docker if self.state.platforms.is_empty() && !platform.is_kolla() => None,
             Supervisor::Docker if platform.is_remote => {
-                Some(format!("--containers{engine} {}", self.remote_containers()?))
+                Some(Command::complete(format!("--containers{engine} {}", self.remote_containers()?)))
             }
             // `--compose` would select the project of the current directory.
-            Supervisor::Docker => Some(format!("--containers{engine} {}", self.local_containers()?)),
+            Supervisor::Docker => Some(Command::complete(format!("--containers{engine} {}", self.local_containers()?))),
             Supervisor::Kubernetes if platform.namespace.is_none() => None,
             Supervisor::Kubernetes => {
                 let options = platform.kubectl_options();
                 let (stateful_set, _) = platform.stateful_set()?;
                 let arguments = format!("{} {stateful_set}", options.trim_start());
-                Some(fill_with(&arguments, &CommandValues::new()).text)
+                Some(Command::fill(&arguments, &CommandValues::new()))
             }
         }
     }
@@ -212,7 +216,7 @@ impl Steps<'_> {
     /// Checks that a pod that was down has not come back.
     pub(crate) fn check_not_ready(self, pod: &Node) -> Step {
         let text = "Check that the pod has not become Ready since the logs were collected.";
-        let run = self.shell(&pod.id).commands(Operation::IsReady).concat();
+        let run = self.shell(&pod.id).commands(Operation::IsReady).pop().unwrap_or_default();
         let postcondition = Postcondition { run, expected_words: Vec::new(), forbidden_words: vec!["True".to_owned()] };
         let step = Step::new(Confirm, Action::Inspect, text).on_node(NodeRole::Joiner, pod);
         let step = Step {
@@ -265,7 +269,7 @@ impl Steps<'_> {
     /// Ends a plan that would have to delete pods whose data does not outlive them.
     pub(crate) fn protect_ephemeral_data() -> Step {
         let text = "Do not delete any pod or scale the StatefulSet down, because that may delete the data. Copy each \
-                    data directory to a persistent volume claim first, and then run `galera-rca collect` again.";
+                    data directory to a persistent volume claim first, and then collect the evidence again.";
         Step::new(Rejoin, Action::Decide, text)
     }
 
@@ -365,9 +369,11 @@ impl Steps<'_> {
             .outlined("Remove wsrep_sst.pid on {nodes}.")
             .on_node(NodeRole::Joiner, node)
             .requiring(Precondition::NodeStopped);
-        shell
-            .supports(Operation::RemoveSstPidFile)
-            .then(|| step.performing_while_stopped(&shell, Operation::RemoveSstPidFile))
+
+        let mut script = Script::new(&shell);
+        script.require_stopped();
+        script.run(Operation::RemoveSstPidFile, CommandValues::new());
+        shell.supports(Operation::RemoveSstPidFile).then(|| step.running(None, Risk::Low).then_script(script))
     }
 
     /// Recreates the node's container without starting it. Returns `None` on other platforms.
@@ -398,7 +404,9 @@ impl Steps<'_> {
             }
             _ => [apply, step.run.clone()].concat(),
         };
-        Step { run, ..step }.chained().with_note(&shell, operation)
+        let mut script = Script::new(&shell);
+        script.run_commands(run);
+        Step { run: Vec::new(), ..step }.then_script(script).with_note(&shell, operation)
     }
 
     /// Surrounds the steps that use the volume of a stopped pod with those that start and delete a temporary pod on it.
@@ -546,12 +554,13 @@ impl Steps<'_> {
             .on_node(NodeRole::Member, first_held);
 
         let banned_nodes = self.nodes_to_ban(ban);
-        let mut commands = Vec::new();
+        let shell = self.shell(&first_held.id);
+        let mut script = Script::new(&shell);
         for id in &banned_nodes {
-            commands.extend(self.shell(id).commands(Operation::Ban));
+            script.run_commands(self.shell(id).commands(Operation::Ban));
         }
-        commands.extend(releases);
-        Some(Step { banned_nodes, ..step }.running(commands, Risk::Low).chained())
+        script.run_commands(releases);
+        Some(Step { banned_nodes, ..step }.running(script.command(), Risk::Low))
     }
 
     /// Returns whether Pacemaker leaves a server down while none is in service, and no input shows its state.
@@ -647,14 +656,14 @@ impl Steps<'_> {
             "{} {choice} Take snapshots of the volumes first, because the data of the other nodes may be replaced.",
             shell.host.platform.note(Operation::RecoverCluster)
         );
-        let paste = shell.commands(Operation::RecoverCluster).join("\n");
-        let step = Step { paste, risk: Risk::DataLoss, ..Step::new(Rejoin, Action::Decide, text) };
+        let example = Command::joined(&shell.commands(Operation::RecoverCluster), "\n");
+        let step = Step { example, risk: Risk::DataLoss, ..Step::new(Rejoin, Action::Decide, text) };
         step.unless("When the cluster is running again:", vec![self.collect()])
     }
 }
 
 /// Returns the commands that must precede those of `action` on `node`; see [`Steps::releasing_holds`].
-fn release_commands(shell: &Shell, action: Action, node: &Node) -> Vec<String> {
+fn release_commands(shell: &Shell, action: Action, node: &Node) -> Vec<Command> {
     let mut commands = Vec::new();
     let has_active_unit = node.unit.as_ref().is_some_and(|unit| unit.is_active);
     if matches!(action, Action::Stop | Action::Restart) && has_active_unit {

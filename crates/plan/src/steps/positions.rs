@@ -13,7 +13,7 @@ use super::Steps;
 use crate::bootstrap::decision::RECOVERY_FILE_SUFFIX;
 use crate::shell::Shell;
 use crate::state::{Node, Position};
-use crate::{Action, NodeRole, Precondition, Question, Step};
+use crate::{Action, Command, NodeRole, Precondition, Question, Step};
 
 impl Steps<'_> {
     /// Checks that the data of a stopped node is from the history of the cluster, and ends at `seqno` or before. `limit`
@@ -54,7 +54,9 @@ impl Steps<'_> {
     pub(crate) fn show_position(self, node: &Node, is_recovered: bool) -> Step {
         let shell = self.shell(&node.id);
         let run = match is_recovered && !shell.is_host() {
-            true => vec![format!("grep 'Recovered position' {}", shell.file_name(RECOVERY_FILE_SUFFIX))],
+            true => {
+                vec![Command::complete(format!("grep 'Recovered position' {}", shell.file_name(RECOVERY_FILE_SUFFIX)))]
+            }
             false => shell.commands(Operation::PrintRecoveredPosition),
         };
         let step =
@@ -73,14 +75,14 @@ impl Steps<'_> {
         let on_highest = |action, text: &str| Step::new(Rejoin, action, text).on(NodeRole::MostAdvanced, &[]);
 
         let mark = on_highest(Action::MarkSafe, "Set safe_to_bootstrap: 1 in grastate.dat, on this node only.")
-            .performing_while_stopped(&shell, Operation::MarkSafe)
+            .editing_state_file(&shell, Operation::MarkSafe, Some(Question::HasPosition))
             .unless("If it has no grastate.dat, continue with the next step.", Vec::new());
 
         let likely_node = self.describe_likely_bootstrap_node();
         let summary = format!("If all UUIDs match, bootstrap the highest seqno.{likely_node}");
         let bootstrap = on_highest(Action::Bootstrap, "Start a new primary component.")
             .summarized(summary)
-            .performing(&shell, Operation::Bootstrap, Risk::Restart)
+            .bootstrapping(&shell, Some(Question::HasPosition))
             .requiring(Precondition::AllStopped)
             .until_synced(&shell);
         let bootstrap = offer_to_release_holds(bootstrap, &shell, candidates);

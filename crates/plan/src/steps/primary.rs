@@ -3,12 +3,16 @@
 use galera_rca_rules::schema::Risk;
 use galera_rca_rules::tables::RunbookStage::{Isolate, Rejoin, Verify};
 use galera_rca_rules::tables::platform::Operation;
+use galera_rca_text::fill::CommandValues;
 use galera_rca_text::prose::format_name_list;
 
+use super::checks::{expected_position, observed_seqno};
 use super::{Steps, offer_to_resume, refer_to_bootstrap};
 use crate::fault::DataDifference;
+use crate::script::Script;
+use crate::shell::Shell;
 use crate::state::{Condition, Node};
-use crate::{Action, NodeRole, Outline, Precondition, Step};
+use crate::{Action, NodeRole, Outline, Precondition, Question, Step};
 use galera_rca_text::quote::node_argument;
 
 impl Steps<'_> {
@@ -50,7 +54,8 @@ impl Steps<'_> {
     pub(crate) fn mark_safe(self, node: &Node) -> Step {
         let text = "Set safe_to_bootstrap: 1 in grastate.dat, on this node only.";
         let step = Step::new(Rejoin, Action::MarkSafe, text).on_node(NodeRole::MostAdvanced, node);
-        step.performing_while_stopped(&self.shell(&node.id), Operation::MarkSafe).requiring(Precondition::AllStopped)
+        step.editing_state_file(&self.shell(&node.id), Operation::MarkSafe, self.chosen_position(node))
+            .requiring(Precondition::AllStopped)
     }
 
     /// Writes the recovered UUID into a state file that has lost it. A bootstrap would otherwise begin a new history, and
@@ -58,8 +63,15 @@ impl Steps<'_> {
     pub(crate) fn restore_state_uuid(self, node: &Node) -> Step {
         let text = "Write the recovered UUID into grastate.dat, so that the other nodes can join without an SST.";
         let step = Step::new(Rejoin, Action::MarkSafe, text).on_node(NodeRole::MostAdvanced, node);
-        step.performing_while_stopped(&self.shell(&node.id), Operation::SetStateUuid)
+        step.editing_state_file(&self.shell(&node.id), Operation::SetStateUuid, self.chosen_position(node))
             .requiring(Precondition::AllStopped)
+    }
+
+    /// Returns the position by which a command can tell the node that is bootstrapped from the other stopped ones.
+    fn chosen_position(self, chosen: &Node) -> Option<Question> {
+        let observed = self.state.nodes.iter().find(|node| node.id == chosen.id)?;
+        let is_final = !observed.condition.accepts_connections() && !observed.is_bootstrapped_repeatedly();
+        expected_position(observed).filter(|_| is_final)
     }
 
     pub(crate) fn bootstrap(self, node: &Node) -> Step {
@@ -68,7 +80,7 @@ impl Steps<'_> {
         let reason = if is_kept { "You chose to keep its data" } else { "No other node has newer data" };
         let text = format!("Bootstrap the cluster from this node. {reason}.");
         let step = Step::new(Rejoin, Action::Bootstrap, text).on_node(NodeRole::MostAdvanced, node);
-        let mut step = step.performing(&shell, Operation::Bootstrap, Risk::Restart);
+        let mut step = step.bootstrapping(&shell, self.chosen_position(node));
         if let Some(seqno) = node.position.at_stop().and(node.seqno()).filter(|seqno| !is_kept && *seqno > 0) {
             let id = &node.id;
             step = step.summarized(format!("Bootstrap {id} (seqno {seqno})."));
@@ -127,7 +139,19 @@ impl Steps<'_> {
         let text = "Make this node's component primary. It is the most advanced of the running nodes. Check first that \
                     no node is Primary, because two primary components are a split brain and lose data.";
         let step = Step::new(Rejoin, Action::ForcePrimary, text).on_node(NodeRole::MostAdvanced, node);
-        let step = step.running([shell.set_provider_option("pc.bootstrap", "ON")], Risk::DataLoss);
+
+        let mut script = Script::new(&shell);
+        let (status, condition) = (("wsrep_cluster_status", "non-Primary"), "the server must be non-Primary");
+        match observed_seqno(node).filter(|seqno| node.condition == Condition::NonPrimary && *seqno >= 0) {
+            Some(seqno) => script.require_status(
+                &[status, ("wsrep_last_committed", &seqno.to_string())],
+                &format!("{condition} at seqno {seqno}"),
+            ),
+            None => script.require_status(&[status], condition),
+        }
+        script.run_commands([shell.set_provider_option("pc.bootstrap", "ON")]);
+
+        let step = step.running(script.command(), Risk::DataLoss);
         step.requiring(Precondition::NoPrimaryComponent).until_synced(&shell)
     }
 
@@ -144,4 +168,48 @@ impl Steps<'_> {
             offer_to_resume(step, node).performing(&self.shell(&node.id), Operation::StartInBackground, Risk::Restart);
         step.requiring(Precondition::NoPrimaryComponent)
     }
+}
+
+impl Step {
+    /// Adds the command of an operation on `grastate.dat`. It refuses unless the server is stopped at the `position`.
+    pub(super) fn editing_state_file(self, shell: &Shell, operation: Operation, position: Option<Question>) -> Self {
+        let mut script = stopped_at(shell, position);
+        script.run(operation, CommandValues::new());
+        self.running(None, Risk::Low).then_script(script)
+    }
+
+    /// Adds the command for a bootstrap, which refuses unless the server is stopped. Unless the command names the node, the
+    /// data must also be at the `position`, because the server accepts an outdated `safe_to_bootstrap: 1`.
+    pub(super) fn bootstrapping(self, shell: &Shell, position: Option<Question>) -> Self {
+        if shell.commands(Operation::Bootstrap).is_empty() {
+            return self.performing(shell, Operation::Bootstrap, Risk::Restart);
+        }
+
+        let platform = &shell.host.platform;
+        let names_node = !platform.is_remote && (!platform.is_host() || platform.restarts_servers());
+        let position = match position {
+            _ if names_node => None,
+            // The step may be repeated after a failed start, which resets the seqno.
+            Some(Question::IsAtSavedSeqno { seqno, .. }) => {
+                Some(Question::IsAtSavedSeqno { seqno, may_be_reset: true })
+            }
+            other => other,
+        };
+
+        let mut script = stopped_at(shell, position);
+        script.run(Operation::Bootstrap, CommandValues::new());
+        self.running(None, Risk::Restart).then_script(script)
+    }
+}
+
+/// Returns the guards that fail unless the server is stopped, and its data is at the `position` if that is known.
+fn stopped_at(shell: &Shell, position: Option<Question>) -> Script<'_> {
+    let mut script = Script::new(shell);
+    script.require_stopped();
+    match position {
+        Some(Question::IsAtSavedSeqno { seqno, may_be_reset }) => script.require_saved_seqno(seqno, may_be_reset),
+        Some(Question::IsAtRecoveredPosition(_) | Question::HasPosition) => script.require_recovered_position(),
+        _ => {}
+    }
+    script
 }

@@ -35,13 +35,13 @@ impl Steps<'_> {
 
         let Some(progress) = progress else {
             let in_vain = "If neither its log nor its data directory has changed for five minutes, the wait is in vain: \
-                           run `galera-rca collect`, and make a new plan from its archive.";
+                           collect the evidence again, and make a new plan from it.";
             return self.wait(node, &format!("{text} {in_vain}")).outlined(
                 "Wait for {nodes} to join. Do not interrupt a state transfer. If no log or data changes for 5 minutes, collect again.",
             );
         };
 
-        let step = self.wait(node, &format!("{text} {progress} To see how far it is, run `galera-rca collect` again."));
+        let step = self.wait(node, &format!("{text} {progress} To see how far it is, collect the evidence again."));
         let is_growing = node.transfer.is_some_and(|sizes| sizes.rate.is_some() || sizes.is_making_progress());
         step.summarized(if is_growing { format!("{text} {progress}") } else { text.to_owned() })
     }

@@ -9,7 +9,7 @@ use galera_rca_text::node_id::NodeId;
 use super::Steps;
 use crate::fault::RemedyStep;
 use crate::state::{Condition, Node};
-use crate::{Action, NodeRole, Precondition, Step, Subject};
+use crate::{Action, Command, NodeRole, Precondition, Step, Subject};
 use galera_rca_text::quote::node_argument;
 
 impl Steps<'_> {
@@ -26,6 +26,7 @@ impl Steps<'_> {
         let precondition = if remedy.is_offline { Precondition::NodeStopped } else { Precondition::None };
         let unplaced =
             Step { paste: remedy.paste.clone(), precondition, repair, ..Step::new(stage, action, remedy.step.clone()) };
+        let unplaced = Step { installs: remedy.installs.clone(), ..unplaced };
         let unplaced = self.naming_generated_file(unplaced, remedy).about(Subject::Remedy(remedy.as_repair().change));
 
         let has_commands = !remedy.run.is_empty() || !remedy.example.is_empty();
@@ -49,7 +50,7 @@ impl Steps<'_> {
         let shell = self.shell_of_first(nodes);
         let mut step = step.on(remedy.role, nodes).running(shell.remedy(&remedy.run, &remedy.values), risk);
         step.example =
-            if step.paste.is_empty() { shell.example(&remedy.example, &remedy.values) } else { String::new() };
+            if step.paste.is_empty() { shell.example(&remedy.example, &remedy.values) } else { Command::default() };
 
         // The text to paste is the same command, without `sudo` or the container.
         if !step.run.is_empty() {

@@ -10,8 +10,9 @@ use galera_rca_rules::tables::platform::Operation;
 use galera_rca_text::prose::format_name_list;
 
 use super::Steps;
+use crate::script::Script;
 use crate::shell::{Shell, paths};
-use crate::{Action, NodeRole, Step, Subject};
+use crate::{Action, Command, NodeRole, Step, Subject};
 use galera_rca_text::fill::CommandValues;
 
 impl Steps<'_> {
@@ -68,18 +69,22 @@ fn with_commands(step: Step, shell: &Shell, change: &Change) -> Step {
         Change::RenameFile { from, to } => {
             activating(step, shell, Operation::RenameFile, Operation::VerifyFile, paths([("file", from), ("to", to)]))
         }
-        Change::SetOwner { path, user } => {
-            changing(step, shell, Operation::SetOwner, Operation::VerifyOwner, paths([("path", path), ("user", user)]))
-        }
+        Change::SetOwner { path, user } => changing(
+            step,
+            Script::new(shell),
+            Operation::SetOwner,
+            Operation::VerifyOwner,
+            paths([("path", path), ("user", user)]),
+        ),
         Change::GrantAccess { path, user, access, owner, mode } => {
             let mut values = paths([("path", path), ("user", user), ("mode", mode), ("test", access.letter())]);
-            let mut step =
-                step.guarded_by(shell, Operation::RequireNoLink, values.clone(), "the path must have no link");
+            let mut script = Script::new(shell);
+            script.require(Operation::RequireNoLink, values.clone(), "the path must have no link");
             if let Some(owner) = owner {
                 values.extend(paths([("owner", owner)]));
-                step = step.then(shell, Operation::SetFileOwner, values.clone());
+                script.run(Operation::SetFileOwner, values.clone());
             }
-            changing(step, shell, Operation::SetFileMode, Operation::VerifyFileAccess, values)
+            changing(step, script, Operation::SetFileMode, Operation::VerifyFileAccess, values)
         }
         Change::AdmitPaths { unit, paths: admitted, is_home, .. } => {
             let (operation, property) = match is_home {
@@ -91,7 +96,7 @@ fn with_commands(step: Step, shell: &Shell, change: &Change) -> Step {
             let mut values =
                 paths([("directory", &directory), ("service", unit), ("property", property), ("path", first)]);
             values.insert("paths".to_owned(), (admitted.join(" "), CaptureType::Text));
-            changing(step, shell, operation, Operation::VerifyUnitProperty, values)
+            changing(step, Script::new(shell), operation, Operation::VerifyUnitProperty, values)
         }
         Change::RemoveUnitArgument { file, argument } => {
             let values = paths([
@@ -99,7 +104,7 @@ fn with_commands(step: Step, shell: &Shell, change: &Change) -> Step {
                 ("edit", &format!("s| *{argument}||g")),
                 ("old", argument.trim_start_matches('-')),
             ]);
-            changing(step, shell, Operation::RemoveUnitArgument, Operation::VerifyUnitArgument, values)
+            changing(step, Script::new(shell), Operation::RemoveUnitArgument, Operation::VerifyUnitArgument, values)
         }
         Change::OpenPorts { ports, peers, direction, filter } => {
             opening_all(step, shell, filter, *direction, peers, ports)
@@ -108,12 +113,11 @@ fn with_commands(step: Step, shell: &Shell, change: &Change) -> Step {
             opening_all(step, shell, filter, Direction::Incoming, sources, &[*port])
         }
         Change::Install { program, package } => {
-            let values = paths([("program", program), ("package", package)]);
-            let step = with_example(step, shell, Operation::InstallPackage, values.clone());
-            step.printing(shell, Operation::VerifyProgram, "", values, "installed")
+            let step = Step { installs: Some(package.clone()), ..step };
+            step.printing(shell, Operation::VerifyProgram, "", paths([("program", program)]), "installed")
         }
         Change::CreateSstAccount { user } => {
-            let create = format!("CREATE USER '{user}'@localhost IDENTIFIED BY '<password>'; {}", sst_grant(user));
+            let create = format!("CREATE USER '{user}'@localhost IDENTIFIED BY '{{password}}'; {}", sst_grant(user));
             having_sst_privileges(Step { example: shell.sql(&create), ..step }, shell, user)
         }
         Change::GrantSstPrivileges { user } => {
@@ -164,9 +168,11 @@ fn with_commands(step: Step, shell: &Shell, change: &Change) -> Step {
     }
 }
 
-/// Adds the commands of `operation`, and requires that `check` then confirms the change.
-fn changing(step: Step, shell: &Shell, operation: Operation, check: Operation, values: CommandValues) -> Step {
-    step.then(shell, operation, values.clone()).chained().printing(shell, check, "", values, "changed")
+/// Completes `script` with `operation`, and requires that `check` then confirms the change.
+fn changing(step: Step, mut script: Script<'_>, operation: Operation, check: Operation, values: CommandValues) -> Step {
+    let shell = script.shell;
+    script.run(operation, values.clone());
+    step.then_script(script).printing(shell, check, "", values, "changed")
 }
 
 /// Does the same as [`changing`] for an operation that makes the options of a file take effect.
@@ -177,14 +183,15 @@ fn activating(step: Step, shell: &Shell, operation: Operation, check: Operation,
 
     // Options that were not in effect may name a data directory that was not listed, and an SST would delete its data.
     let condition = "the file must not set datadir";
-    let step = step.guarded_by(shell, Operation::RequireNoDatadirOption, values.clone(), condition);
+    let mut script = Script::new(shell);
+    script.require(Operation::RequireNoDatadirOption, values.clone(), condition);
     let by_hand = "If the file sets datadir, make the change by hand, and collect again before any start.";
-    changing(step, shell, operation, check, values).unless(by_hand, Vec::new())
+    changing(step, script, operation, check, values).unless(by_hand, Vec::new())
 }
 
 /// Adds the commands of `operation` as an example, which a person reviews and adapts.
 fn with_example(step: Step, shell: &Shell, operation: Operation, values: CommandValues) -> Step {
-    Step { example: shell.commands_with(operation, "", values).join("\n"), ..step }
+    Step { example: Command::joined(&shell.commands_with(operation, "", values), "\n"), ..step }
 }
 
 /// Adds the command that edits an option file, if the platform has one.
@@ -203,8 +210,7 @@ fn editing(step: Step, shell: &Shell, edit: &OptionEdit) -> Step {
         values.insert(name.to_owned(), (value, CaptureType::Text));
     }
 
-    let step = step.then(shell, operation, values.clone()).chained();
-    step.printing(shell, Operation::VerifyOptionLine, "", values, "changed")
+    changing(step, Script::new(shell), operation, Operation::VerifyOptionLine, values)
 }
 
 /// Returns the statement that lets an account take a backup. The check has restricted `user` to the letters of a host name.

@@ -7,21 +7,20 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use galera_rca_model::cluster::data_history::Reason;
-use galera_rca_rules::command::platform::{chain, with_refusal};
 use galera_rca_rules::schema::{CaptureType, Risk};
 use galera_rca_rules::tables::RunbookStage::{self, Isolate, Rejoin, Verify};
 use galera_rca_rules::tables::platform::Operation;
 use galera_rca_text::fill::CommandValues;
 use galera_rca_text::prose::format_name_list;
-use galera_rca_text::quote::shell_word;
 
 use super::{Steps, describe_divergence, role_of};
 use crate::host::usable_directory;
 use crate::layout::{DataLayout, FileKind, FileSet};
+use crate::script::Script;
 use crate::shell::{DumpScope, Shell, paths};
 use crate::sizes::SaveTarget;
 use crate::state::Node;
-use crate::{Action, NodeRole, Outline, Precondition, Step, Subject};
+use crate::{Action, Command, NodeRole, Outline, Precondition, Step, Subject};
 
 /// What to do if the copy of data that an SST would replace cannot be made or verified.
 const KEEP_ORIGINAL: &str = "If this fails, delete nothing from the original and do not start the server.";
@@ -115,15 +114,13 @@ impl Saver<'_> {
         if self.shell.supports(Operation::MoveFiles) { Vec::new() } else { self.separate_files() }
     }
 
-    /// Appends an operation on the files of `set`, whose target is `copy`.
-    fn on_files(&self, step: Step, operation: Operation, set: &FileSet, copy: &str) -> Step {
-        let mut values = paths([("directory", &set.directory), ("copy", copy)]);
-        step.then_with(&self.shell, operation, &name_tests(set, &mut values), values)
-    }
-
-    /// Returns the template of a command substitution with the output of `operation`, after a space.
-    fn output_of(&self, operation: Operation) -> String {
-        self.shell.host.platform.templates(operation, "").iter().map(|command| format!(" $({command})")).collect()
+    /// Appends the line that finds the files of the tables with a `DATA DIRECTORY`, if the commands include those. Returns
+    /// the template of their paths; see [`Script::capture`].
+    fn capture_outside_tables(&self, script: &mut Script<'_>) -> String {
+        if !self.handles_outside_tables() {
+            return String::new();
+        }
+        script.capture("tables", Operation::ListOutsideTables, "", paths([("directory", &self.target.datadir)]))
     }
 
     /// Returns the step of [`Steps::check_layout`] without its branch for a failure.
@@ -152,15 +149,16 @@ impl Saver<'_> {
             directories.extend((is_saved && !directories.contains(&&set.directory)).then_some(&set.directory));
         }
 
-        let mut data = "{directory}".to_owned() + &list_arguments("other", &directories[1..], &mut values);
-        if self.handles_outside_tables() {
-            data += &self.output_of(Operation::ListOutsideTables);
-        }
+        let mut script = Script::new(&self.shell);
+        let others = list_arguments("other", &directories[1..], &mut values);
+        let data = format!("{{directory}}{others}{}", self.capture_outside_tables(&mut script));
         // `du` counts a file once, however often it is named, unless it is told otherwise.
         let arguments = if copies > 1 { format!("-l{}", format!(" {data}").repeat(copies)) } else { data };
+        script.run_with(operation, &arguments, values);
 
         let step = self.step(stage, Action::Inspect, format!("{text}{}", self.target.describe_sizes()));
-        step.printing(&self.shell, operation, &arguments, values, "enough")
+        let step = Step { needs_open_volume: script.needs_open_volume, ..step };
+        step.until_printed(script.command().unwrap_or_default(), "enough")
     }
 
     /// Checks that there is room for both the save and the data that replaces it.
@@ -222,12 +220,13 @@ impl Saver<'_> {
         };
         text += &self.describe_save();
 
-        let mut step = self.step(Rejoin, Action::CopyData, text);
-        step = step.then(shell, Operation::CreateSave, data.clone()).then(shell, Operation::CopyDirectory, data);
+        let mut script = Script::new(shell);
+        script.run(Operation::CreateSave, data.clone());
+        script.run(Operation::CopyDirectory, data);
         for (set, copy) in self.archived_files() {
-            step = step.then(shell, Operation::CopyDirectory, paths([("directory", &set.directory), ("copy", &copy)]));
+            script.run(Operation::CopyDirectory, paths([("directory", &set.directory), ("copy", &copy)]));
         }
-        Step { risk: Risk::Low, ..step.chained() }
+        Step { risk: Risk::Low, ..self.step(Rejoin, Action::CopyData, text).then_script(script) }
     }
 
     /// Returns the name of each part of the copy, and the values with which it is compared with the original.
@@ -250,63 +249,71 @@ impl Saver<'_> {
     }
 
     /// Appends the guards that fail if a server uses the data.
-    fn requiring_unused_data(&self, step: Step) -> Step {
-        let (shell, values) = (&self.shell, self.data_values("saved"));
-        step.guarded_by_stop(shell).guarded_by(shell, Operation::RequireUnused, values, "no server may use the data")
+    fn require_unused_data(&self, script: &mut Script<'_>) {
+        script.require_stopped();
+        script.require(Operation::RequireUnused, self.data_values("saved"), "no server may use the data");
     }
 
     /// Appends the commands that move the files outside the data directory into the save, on a host. They precede those for
     /// the data directory, so that it is empty only if the save is complete.
-    fn moving_separate_files(&self, mut step: Step) -> Step {
+    fn move_separate_files(&self, script: &mut Script<'_>) {
         if !self.shell.supports(Operation::MoveFiles) {
-            return step;
+            return;
         }
-        step.text += &self.describe_separate_files("The command also moves these into the save:");
+        script.explain(&self.describe_separate_files("The command also moves these into the save:"));
 
         for (set, copy) in self.separate_files() {
-            step = self.on_files(step, Operation::MoveFiles, set, &copy);
+            run_on_files(script, Operation::MoveFiles, set, &copy);
         }
         if self.handles_outside_tables() {
             let values = paths([("directory", &self.target.datadir), ("copy", &self.copy_path("saved", TABLES_PART))]);
-            step = step.then_with(&self.shell, Operation::TransferOutsideTables, "mv -b", values);
+            script.run_with(Operation::TransferOutsideTables, "mv -b", values);
         }
-        self.renaming_outside_tables(step, "")
+        self.rename_outside_tables(script, "");
     }
 
     /// Appends the command that renames the stray files, and those that the template `own_files` stands for.
-    fn renaming_outside_tables(&self, mut step: Step, own_files: &str) -> Step {
+    fn rename_outside_tables(&self, script: &mut Script<'_>, own_files: &str) {
         let mut values = CommandValues::from([("suffix".to_owned(), (self.target.suffix(), CaptureType::Word))]);
         let files = list_arguments("stray", &self.stray_files, &mut values) + own_files;
         if files.is_empty() || !self.shell.supports(Operation::RenameOutsideTables) {
-            return step;
+            return;
         }
 
-        step.text +=
-            " An SST cannot replace the old file of a table with a DATA DIRECTORY, so any that is left is renamed.";
-        step.then_with(&self.shell, Operation::RenameOutsideTables, files.trim_start(), values)
+        script.explain(
+            "An SST cannot replace the old file of a table with a DATA DIRECTORY, so any that is left is renamed.",
+        );
+        script.run_with(Operation::RenameOutsideTables, files.trim_start(), values);
     }
 
     /// Deletes the contents of the data directory if the copy still matches it.
     fn delete_saved_data(&self) -> Step {
-        let shell = &self.shell;
+        let mut script = Script::new(&self.shell);
+        for (noun, values) in self.comparisons() {
+            script.require(Operation::VerifyDirectory, values, &format!("the copy of the {noun} must be identical"));
+        }
+
+        // A comparison can take hours, so the test for a server comes after it.
+        self.require_unused_data(&mut script);
+        self.move_separate_files(&mut script);
+        // The SST deletes the binary logs together with their index, which may be elsewhere. A start fails if the index
+        // lists a file that is gone.
+        for (set, _) in self.archived_files().into_iter().filter(|(set, _)| set.kind != FileKind::BinaryLog) {
+            run_on_files(&mut script, Operation::DeleteFiles, set, "");
+        }
+        self.empty_directory(&mut script, &[]);
+
         let text = format!(
             "Delete the data, {}. The command refuses if a server uses the data or the copy differs.",
             self.replacement.purpose()
         );
-        let mut step = self.step(Rejoin, Action::MoveDataAside, text);
-        for (noun, values) in self.comparisons() {
-            let condition = format!("the copy of the {noun} must be identical");
-            step = step.guarded_by(shell, Operation::VerifyDirectory, values, &condition);
-        }
+        self.until_cleared(self.deletion(text, script))
+    }
 
-        // A comparison can take hours, so the test for a server comes after it.
-        step = self.moving_separate_files(self.requiring_unused_data(step));
-        // The SST deletes the binary logs together with their index, which may be elsewhere. A start fails if the index
-        // lists a file that is gone.
-        for (set, _) in self.archived_files().into_iter().filter(|(set, _)| set.kind != FileKind::BinaryLog) {
-            step = self.on_files(step, Operation::DeleteFiles, set, "");
-        }
-        self.until_cleared(self.emptying(step, &[]).chained())
+    /// Returns the step for a `script` that deletes the data.
+    fn deletion(&self, text: String, script: Script<'_>) -> Step {
+        let step = self.step(Rejoin, Action::MoveDataAside, text).then_script(script);
+        Step { risk: Risk::DataLoss, ..step }.requiring(Precondition::DataExpendable)
     }
 
     /// Requires that the data directory is empty and that the save exists. A command that has failed midway can leave
@@ -320,32 +327,29 @@ impl Saver<'_> {
     /// Deletes data that is not worth a copy. `reason` is a sentence that says why, and `proof` is the guard that
     /// tests that it still holds, with its condition.
     fn delete_unsaved_data(&self, reason: &str, proof: Option<(Operation, &str)>) -> Step {
-        let shell = &self.shell;
+        let (mut script, values) = (Script::new(&self.shell), self.deletion_values());
+        for (guard, condition) in self.deletion_guards(proof) {
+            script.require(guard, values.clone(), condition);
+        }
+        self.require_unused_data(&mut script);
+
+        let own_files = self.capture_outside_tables(&mut script);
+        let kept_logs = self.keep_binary_logs(&mut script);
+        self.rename_outside_tables(&mut script, &own_files);
+        for set in self.layout().separate_files.iter().filter(|set| set.kind != FileKind::BinaryLog) {
+            run_on_files(&mut script, Operation::DeleteFiles, set, "");
+        }
+
+        self.empty_directory(&mut script, &kept_logs);
+        script.run(Operation::RecordDeletion, values);
+        if let Some(files) = self.layout().foreign_files.as_ref().filter(|files| !files.is_empty()) {
+            let names = format_name_list(files);
+            script.explain(&format!("It also deletes files that are not the server's, so move those first: {names}."));
+        }
+
         let text =
             format!("Delete the data, to force an SST. {reason} The command works only once, and only for this node.");
-        let values = self.deletion_values();
-
-        let mut step = self.step(Rejoin, Action::MoveDataAside, text);
-        for (guard, condition) in self.deletion_guards(proof) {
-            step = step.guarded_by(shell, guard, values.clone(), condition);
-        }
-
-        let (mut step, kept_logs) = self.keeping_binary_logs(self.requiring_unused_data(step));
-        let own_files =
-            if self.handles_outside_tables() { self.output_of(Operation::ListOutsideTables) } else { String::new() };
-        step = self.renaming_outside_tables(step, &own_files);
-        for set in self.layout().separate_files.iter().filter(|set| set.kind != FileKind::BinaryLog) {
-            step = self.on_files(step, Operation::DeleteFiles, set, "");
-        }
-
-        step = self.emptying(step, &kept_logs).then(shell, Operation::RecordDeletion, values);
-        if let Some(files) = self.layout().foreign_files.as_ref().filter(|files| !files.is_empty()) {
-            step.text += &format!(
-                " It also deletes files that are not the server's, so move those first: {}.",
-                format_name_list(files)
-            );
-        }
-        step.outlined("Clear the data of {nodes} for an SST.").chained()
+        self.deletion(text, script).outlined("Clear the data of {nodes} for an SST.")
     }
 
     /// Returns the values that identify a deletion: the file that records it, and the host on which it must run.
@@ -372,106 +376,106 @@ impl Saver<'_> {
 
     /// Appends the commands that protect the binary logs of data that is not saved. Also returns the patterns for those
     /// that stay in the data directory.
-    fn keeping_binary_logs(&self, step: Step) -> (Step, Vec<String>) {
+    fn keep_binary_logs(&self, script: &mut Script<'_>) -> Vec<String> {
         let sets = &self.layout().binary_logs;
-        match sets.first() {
-            None => (step, Vec::new()),
-            Some(logs) if self.shell.supports(Operation::MoveFiles) => {
-                (self.moving_binary_logs(step, logs), Vec::new())
-            }
-            // A start fails if the index lists a file that is gone, so the SST must delete them together.
-            Some(logs) => {
-                (self.archiving_binary_logs(step, logs), sets.iter().flat_map(|set| set.patterns.clone()).collect())
-            }
+        let Some(logs) = sets.first() else { return Vec::new() };
+        if self.shell.supports(Operation::MoveFiles) {
+            self.move_binary_logs(script, logs);
+            return Vec::new();
         }
+
+        // A start fails if the index lists a file that is gone, so the SST must delete them together.
+        self.archive_binary_logs(script, logs);
+        sets.iter().flat_map(|set| set.patterns.clone()).collect()
     }
 
-    /// Appends the commands that find the binary logs `logs`, and the guard that fails unless the target has room for them.
-    fn requiring_room_for(&self, mut step: Step, logs: &FileSet) -> Step {
+    /// Appends the line that finds the binary logs `logs`, and the guard that fails unless the target has room for them.
+    fn require_room_for(&self, script: &mut Script<'_>, logs: &FileSet) {
         let mut values = paths([("target_directory", &self.target.directory), ("directory", &logs.directory)]);
         let tests = name_tests(logs, &mut values);
-        step = step.then_with(&self.shell, Operation::FindFiles, &tests, values.clone());
+        let files = script.capture("files", Operation::FindFiles, &tests, values.clone());
 
         // Without any file, `du` would measure the current directory.
-        let guard = self.shell.commands_with(Operation::CheckSpace, "/dev/null $files", values).concat();
-        step.run.push(with_refusal(&guard, "there must be room for the binary logs"));
-        step
+        let condition = "there must be room for the binary logs";
+        script.require_with(Operation::CheckSpace, &format!("/dev/null{files}"), values, condition);
     }
 
     /// Appends the commands that move the binary logs within their own directory, unless an SST empties that.
-    fn moving_binary_logs(&self, mut step: Step, logs: &FileSet) -> Step {
+    fn move_binary_logs(&self, script: &mut Script<'_>, logs: &FileSet) {
         let mut place = format!("{}/{}", logs.directory, self.target.suffix());
         if self.layout().is_emptied_by_sst(&logs.directory) {
             place = self.target.path("binlog");
-            step = self.requiring_room_for(step, logs);
+            self.require_room_for(script, logs);
         }
 
-        step.text += &format!(" It moves the binary logs to {place}.");
-        let values = paths([("directory", &self.target.datadir), ("save", &place)]);
-        step = step.then(&self.shell, Operation::CreateSave, values);
+        script.explain(&format!("It moves the binary logs to {place}."));
+        script.run(Operation::CreateSave, paths([("directory", &self.target.datadir), ("save", &place)]));
         for set in &self.layout().binary_logs {
-            step = self.on_files(step, Operation::MoveFiles, set, &place);
+            run_on_files(script, Operation::MoveFiles, set, &place);
         }
-        step
     }
 
     /// Appends the commands that copy the binary logs out of a container, because an SST deletes them wherever they are.
-    fn archiving_binary_logs(&self, mut step: Step, logs: &FileSet) -> Step {
-        let (shell, archive) = (&self.shell, self.copy_path("saved", FileKind::BinaryLog.label()));
-        step = self.requiring_room_for(step, logs);
-        step.text += &format!(" It first copies the binary logs to {archive}, because the SST deletes them.");
+    fn archive_binary_logs(&self, script: &mut Script<'_>, logs: &FileSet) {
+        let archive = self.copy_path("saved", FileKind::BinaryLog.label());
+        self.require_room_for(script, logs);
+        script.explain(&format!("It first copies the binary logs to {archive}, because the SST deletes them."));
         if logs.directory == self.target.datadir {
-            return step.then(shell, Operation::ArchiveFiles, paths([("copy", &archive)]));
+            script.run(Operation::ArchiveFiles, paths([("copy", &archive)]));
+            return;
         }
 
         // Another directory may be on no volume, and only these operations reach such a directory.
         let values = paths([("directory", &logs.directory), ("copy", &archive)]);
-        step.then(shell, Operation::CopyDirectory, values.clone()).then(shell, Operation::VerifyDirectory, values)
+        script.run(Operation::CopyDirectory, values.clone());
+        script.run(Operation::VerifyDirectory, values);
     }
 
     /// Appends the deletion of the contents of the data directory, apart from the entries that must stay and those that
     /// match the patterns `also_kept`.
-    fn emptying(&self, step: Step, also_kept: &[String]) -> Step {
-        let (shell, layout, mut values) = (&self.shell, self.layout(), self.data_values("saved"));
+    fn empty_directory(&self, script: &mut Script<'_>, also_kept: &[String]) {
+        let (layout, mut values) = (self.layout(), self.data_values("saved"));
         let exceptions = exceptions(&[&layout.kept_entries()[..], also_kept].concat(), &mut values);
-        let mut step = step.then_with(shell, Operation::EmptyDirectory, &exceptions, values);
+        script.run_with(Operation::EmptyDirectory, &exceptions, values);
 
         if !layout.key_entries.is_empty() {
-            step.text.push_str(
-                " The key files stay, because the server needs them. Keep a copy elsewhere: an SST with mariabackup deletes \
+            script.explain(
+                "The key files stay, because the server needs them. Keep a copy elsewhere: an SST with mariabackup deletes \
                  them unless cpat in the [sst] group matches them.",
             );
         }
         if !layout.links.is_empty() {
-            step.text += &format!(
-                " It removes the symbolic links ({}), and leaves their targets. An SST with mariabackup puts that data into \
+            script.explain(&format!(
+                "It removes the symbolic links ({}), and leaves their targets. An SST with mariabackup puts that data into \
                  the data directory itself.",
                 format_name_list(&layout.links)
-            );
+            ));
         }
 
         // With its old state file, the server would claim the position of the data that it no longer has.
         if layout.datadir.is_none() && layout.state_dir.is_some() {
-            step = step.then(shell, Operation::RemoveStateFile, CommandValues::new());
+            script.run(Operation::RemoveStateFile, CommandValues::new());
         }
-        Step { risk: Risk::DataLoss, ..step }.requiring(Precondition::DataExpendable)
     }
 
     /// Renames the contents of the data directory, which takes no time at any size.
     fn rename(&self) -> Step {
-        let (shell, values) = (&self.shell, self.data_values("saved"));
+        let (mut script, values) = (Script::new(&self.shell), self.data_values("saved"));
+        self.require_unused_data(&mut script);
+        // A link in the save would lead to files that an SST with rsync can overwrite.
+        script.require(Operation::RequireNoLinks, values.clone(), "the data must have no symbolic link");
+
+        script.run(Operation::CreateSave, values.clone());
+        self.move_separate_files(&mut script);
+        script.run(Operation::MoveDirectory, values);
+
         let text = format!(
             "Move the data to {}, {}.{}",
             self.target.path("saved"),
             self.replacement.purpose(),
             self.describe_save()
         );
-        let mut step = self.requiring_unused_data(self.step(Rejoin, Action::MoveDataAside, text));
-        // A link in the save would lead to files that an SST with rsync can overwrite.
-        step = step.guarded_by(shell, Operation::RequireNoLinks, values.clone(), "the data must have no symbolic link");
-
-        step = self.moving_separate_files(step.then(shell, Operation::CreateSave, values.clone()));
-        step = step.then(shell, Operation::MoveDirectory, values).chained();
+        let step = self.step(Rejoin, Action::MoveDataAside, text).then_script(script);
         Step { risk: Risk::DataLoss, ..self.until_cleared(step) }.requiring(Precondition::NodeStopped)
     }
 
@@ -487,8 +491,8 @@ impl Saver<'_> {
         let arguments = list_arguments("listed", &directories, &mut values);
         let text =
             "Look for files that are not the server's, such as dumps, and move them elsewhere. An SST deletes them.";
-        let step = self.step(Rejoin, Action::Inspect, text.to_owned());
-        Some(step.then_with(&self.shell, Operation::ListDirectories, arguments.trim_start(), values))
+        let commands = self.shell.commands_with(Operation::ListDirectories, arguments.trim_start(), values);
+        Some(self.step(Rejoin, Action::Inspect, text.to_owned()).running(commands, Risk::None))
     }
 
     /// Returns the file into which the node is dumped.
@@ -504,24 +508,23 @@ impl Saver<'_> {
 
     /// Copies the files that a temporary server needs into one directory, for [`Self::dump_copy`].
     fn copy_for_dump(&self) -> Step {
-        let shell = &self.shell;
-        let values = self.data_values("copy");
-        let save = self.target.path("copy");
-        let text = format!("Copy the data to {save}, so that it can be read without changing the original.");
-
-        let mut step = self.step(Isolate, Action::CopyData, text).requiring(Precondition::NodeStopped);
-        step = step.then(shell, Operation::CreateSave, values.clone());
-        step = step.then(shell, Operation::CopyDirectory, values.clone());
+        let (mut script, values) = (Script::new(&self.shell), self.data_values("copy"));
+        script.run(Operation::CreateSave, values.clone());
+        script.run(Operation::CopyDirectory, values.clone());
 
         // A server without option files looks for all of these in its data directory.
         let data = self.copy_path("copy", "data");
         for set in self.layout().separate_files.iter().filter(|set| set.kind.belongs_to_engine()) {
-            step = self.on_files(step, Operation::CopyFiles, set, &data);
+            run_on_files(&mut script, Operation::CopyFiles, set, &data);
         }
         if self.handles_outside_tables() {
-            step = step.then_with(shell, Operation::TransferOutsideTables, "cp -a", values);
+            script.run_with(Operation::TransferOutsideTables, "cp -a", values);
         }
-        Step { risk: Risk::Low, ..step.chained() }
+
+        let save = self.target.path("copy");
+        let text = format!("Copy the data to {save}, so that it can be read without changing the original.");
+        let step = self.step(Isolate, Action::CopyData, text).requiring(Precondition::NodeStopped);
+        Step { risk: Risk::Low, ..step.then_script(script) }
     }
 
     /// Dumps all databases of the copy that [`Self::copy_for_dump`] has made.
@@ -538,9 +541,12 @@ impl Saver<'_> {
     }
 
     /// Returns the commands that start a temporary server on `copy`, which has all files in one directory.
-    fn start_on_copy(&self, copy: &str) -> Vec<String> {
+    fn start_on_copy(&self, copy: &str) -> Vec<Command> {
         let (layout, mut values) = (self.layout(), paths([("copy", copy)]));
-        let mut arguments = if layout.is_known { String::new() } else { self.output_of(Operation::PrintFormatOptions) };
+        let (mut script, mut arguments) = (Script::new(&self.shell), String::new());
+        if !layout.is_known {
+            arguments = script.capture("options", Operation::PrintFormatOptions, "", CommandValues::new());
+        }
         for (name, value) in layout.format_arguments.iter().filter(|_| layout.is_known) {
             values.insert((*name).to_owned(), (value.clone(), CaptureType::Text));
             arguments += &format!(" --{name}={{{name}}}");
@@ -551,11 +557,18 @@ impl Saver<'_> {
         } else {
             Operation::StartOnCopy
         };
-        self.shell.commands_with(operation, &arguments, values)
+
+        // The last command waits for the server, which the one before it starts in the background.
+        let mut commands = self.shell.commands_with(operation, &arguments, values);
+        let wait = commands.pop();
+        // Without a subshell of its own, its `&` would also apply to the earlier lines of the script.
+        let has_lookup = script.command().is_some();
+        script.run_commands(commands.pop().map(|start| if has_lookup { start.between("( ", " )") } else { start }));
+        commands.into_iter().chain(script.command()).chain(wait).collect()
     }
 
-    /// Returns the commands that open a client on a copy of the save, one on each line.
-    pub(crate) fn read_saved_data(&self) -> String {
+    /// Returns the commands that open a client on a copy of the save.
+    pub(crate) fn read_saved_data(&self) -> Vec<Command> {
         let (shell, copy) = (&self.shell, self.copy_path("saved", "read"));
         let mut parts = vec![self.copy_path("saved", "data")];
         parts.extend(
@@ -566,19 +579,20 @@ impl Saver<'_> {
         let mut lines = Vec::new();
         if shell.is_host() {
             let values = paths([("save", &self.target.path("saved")), ("target_directory", &self.target.directory)]);
-            lines.push("# Continue only if the next command prints 'enough'.".to_owned());
+            lines.push(Command::complete("# Continue only if the next command prints 'enough'."));
             lines.extend(shell.commands_with(Operation::CheckSpace, "{save}", values));
         }
 
-        let mut copying = shell.commands_with(Operation::CreateReader, "", paths([("copy", &copy)]));
+        let mut copying = Script::new(shell);
+        copying.run(Operation::CreateReader, paths([("copy", &copy)]));
         for part in parts {
-            copying.extend(shell.commands_with(Operation::CopyToReader, "", paths([("part", &part), ("copy", &copy)])));
+            copying.run(Operation::CopyToReader, paths([("part", &part), ("copy", &copy)]));
         }
-        lines.push(chain(&copying));
+        lines.extend(copying.command());
 
         lines.extend(self.start_on_copy(&copy));
         lines.extend(shell.commands_with(Operation::QueryCopy, "", paths([("copy", &copy)])));
-        lines.join("\n")
+        lines
     }
 
     /// Returns the part of the save that has the binary logs.
@@ -589,7 +603,7 @@ impl Saver<'_> {
     }
 
     /// Returns the commands that give all files of the layout to the server's user, after root has restored them.
-    pub(crate) fn set_owner(&self) -> Vec<String> {
+    pub(crate) fn set_owner(&self) -> Vec<Command> {
         let mut values = paths([("directory", &self.target.datadir)]);
         let mut commands = Vec::new();
         for set in self.layout().separate_files.iter().filter(|set| set.kind != FileKind::BinaryLog) {
@@ -605,7 +619,7 @@ impl Saver<'_> {
         }
 
         values.extend(paths([("path", &self.target.datadir), ("user", "mysql")]));
-        [vec![chain(&self.shell.commands_with(Operation::SetOwner, "", values))], commands].concat()
+        [self.shell.commands_with(Operation::SetOwner, "", values), commands].concat()
     }
 
     /// Returns the binary logs, if they also have the transactions of the other members and the platform can read them.
@@ -616,19 +630,28 @@ impl Saver<'_> {
 
     /// Returns the pipeline that prints the binary logs `set` in `directory`, from the time at which the nodes parted if
     /// that is known.
-    fn read_binary_logs(&self, set: &FileSet, directory: &str, steps: Steps<'_>) -> String {
+    fn read_binary_logs(&self, set: &FileSet, directory: &str, steps: Steps<'_>) -> Command {
         let since = steps.state.parted_at.map(|at| at.format(" --start-datetime='%Y-%m-%d %H:%M:%S'").to_string());
         let mut values = paths([("directory", directory)]);
         // Since 11.4, each binary log has an .idx file next to it.
         values.extend(
             set.patterns.first().map(|logs| ("pattern".to_owned(), (format!("{logs}[0-9]"), CaptureType::Text))),
         );
-        self.shell.commands_with(Operation::ReadBinaryLogs, &since.unwrap_or_default(), values).concat()
+        self.shell
+            .commands_with(Operation::ReadBinaryLogs, &since.unwrap_or_default(), values)
+            .pop()
+            .unwrap_or_default()
     }
 }
 
 /// What the check of a save prints. A failed check prints the path of the save, so this word must not be part of it.
 const VERIFIED: &str = "verified";
+
+/// Appends an operation on the files of `set`, whose target is `copy`.
+fn run_on_files(script: &mut Script<'_>, operation: Operation, set: &FileSet, copy: &str) {
+    let mut values = paths([("directory", &set.directory), ("copy", copy)]);
+    script.run_with(operation, &name_tests(set, &mut values), values);
+}
 
 /// Returns the template of one argument for each path, each after a space, and adds the paths to `values`.
 fn list_arguments(name: &str, paths: &[impl AsRef<str>], values: &mut CommandValues) -> String {
@@ -694,7 +717,7 @@ impl<'a> Steps<'a> {
                            delete them or fail on them."
                 .to_owned();
         if !saver.layout().is_known {
-            outcome += " A plan from `galera-rca collect` handles other directories. If you cannot get one, move the files \
+            outcome += " A plan from collected evidence handles other directories. If you cannot get one, move the files \
                         into the save by hand.";
         }
         if saver.shell.supports(Operation::CheckOutsideTables) {
@@ -814,7 +837,7 @@ impl<'a> Steps<'a> {
             "Choose where to save the data of this node. It does not fit into {place}.{sizes} The place must be outside \
              the data directory, which an SST empties. This command lists the free space:"
         );
-        let step = saver.step(Rejoin, Action::Decide, text).running(["df -h".to_owned()], Risk::None);
+        let step = saver.step(Rejoin, Action::Decide, text).running([Command::complete("df -h")], Risk::None);
         let step = step
             .outlined("Find room for a copy of the data of {nodes}, and get the runbook with `--save-to DIRECTORY`.");
         let keep = self.state.choices.keep.as_ref().map_or("", |_| ", and keep your other options");
@@ -880,10 +903,16 @@ impl<'a> Steps<'a> {
 
         let (arguments, mut values) = DumpScope { table, is_serving: node.is_serving() }.arguments();
         values.extend(paths([("file", &saver.dump_file())]));
+
         // A node outside the primary component refuses queries while replication is on.
-        let allow_queries =
-            (!node.is_serving()).then(|| saver.shell.sql("SET GLOBAL read_only=ON, GLOBAL wsrep_on=OFF"));
-        let commands = allow_queries.into_iter().chain(saver.shell.commands_with(Operation::Dump, &arguments, values));
+        let mut allow_queries = Script::new(&saver.shell);
+        if !node.is_serving() {
+            allow_queries.require_status(&[("wsrep_ready", "OFF")], "the server must be out of service");
+            allow_queries.run_commands([saver.shell.sql("SET GLOBAL read_only=ON, GLOBAL wsrep_on=OFF")]);
+        }
+
+        let dump = saver.shell.commands_with(Operation::Dump, &arguments, values);
+        let commands = allow_queries.command().into_iter().chain(dump);
         let dump =
             saver.step(Isolate, Action::Dump, text).running(commands, Risk::Low).requiring(Precondition::NodeRunning);
         (check, dump)
@@ -891,15 +920,14 @@ impl<'a> Steps<'a> {
 
     /// Shows how the dumps of [`Self::dump_for_comparison`] differ. Returns `None` for fewer than two nodes.
     pub(crate) fn compare_dumps(self, nodes: &[Node]) -> Option<Step> {
-        let base_name = |node| {
-            let file = self.saver(node).dump_file();
-            shell_word(file.rsplit('/').next()?, CaptureType::Path)
-        };
+        let base_name = |node| self.saver(node).dump_file().rsplit('/').next().map(str::to_owned);
         let files = Vec::from_iter(nodes.iter().filter_map(base_name));
         let (first, others) = files.split_first().filter(|(_, others)| !others.is_empty())?;
         let text = "Compare the dumps. Copy them into one directory first. Lines with < or > are rows that only one side \
                     has. Ignore the mysql.wsrep_* tables, which always differ.";
-        let commands = others.iter().map(|other| format!("diff {first} {other}"));
+        let commands = others
+            .iter()
+            .map(|other| Command::fill("diff {first} {other}", &paths([("first", first), ("other", other)])));
         let outcome =
             "If a dump is missing or too large for diff, decide by the positions and by where the clients wrote.";
         Some(Step::new(Rejoin, Action::Compare, text).running(commands, Risk::None).or_else(outcome, Vec::new()))
@@ -921,8 +949,9 @@ impl<'a> Steps<'a> {
                 "grep -aE '^###|Xid =' | tail -n 100",
             ),
         };
-        let step =
-            saver.step(Rejoin, Action::Compare, text.to_owned()).running([format!("{read} | {filter}")], Risk::None);
+        let step = saver
+            .step(Rejoin, Action::Compare, text.to_owned())
+            .running([read.between("", &format!(" | {filter}"))], Risk::None);
         Some(step.or_else("If it fails, decide by the positions and by where the clients wrote.", Vec::new()))
     }
 
@@ -932,8 +961,9 @@ impl<'a> Steps<'a> {
         let text =
             "Compare the rows of each database. The data is too large for dumps, and this command writes no file.";
         // On a host, root logs in only through the socket. A container has its password in the environment.
-        let login = if self.platform().is_host() { " --defaults-file '<account_file>'" } else { "" };
-        let command = format!("galera-rca compare{login} --rows '<database>' {hosts}");
+        let login = if self.platform().is_host() { " --defaults-file {account_file}" } else { "" };
+        let compare = Command::fill(&format!("galera-rca compare{login} --rows {{database}}"), &CommandValues::new());
+        let command = Command::joined(&[compare, hosts], " ");
         let step = Step::new(Rejoin, Action::Compare, text).running([command], Risk::None);
         Some(step.or_else("If it cannot log in, decide by the positions and by where the clients wrote.", Vec::new()))
     }
@@ -945,23 +975,24 @@ impl<'a> Steps<'a> {
             "Recover the rows that only this node had. If the cluster is missing rows that you need, insert \
                         them on one node."
                 .to_owned();
-        let mut paste = String::new();
+        let mut commands = Vec::new();
         if has_dump {
             let dump = saver.dump_file();
             text += &format!(
                 " {dump} has one INSERT statement for each row of the dumped tables. The save has all tables."
             );
         } else if let Some(logs) = saver.complete_binary_logs() {
-            paste = format!("{} | less", saver.read_binary_logs(logs, &saver.saved_binary_logs(), self));
+            commands.push(saver.read_binary_logs(logs, &saver.saved_binary_logs(), self).between("", " | less"));
             text.push_str(" The first command shows its changes, from the saved binary logs.");
         }
-        text.push_str(if paste.is_empty() { " These commands" } else { " The others" });
+        text.push_str(if commands.is_empty() { " These commands" } else { " The others" });
         text.push_str(" open a client on a copy of the save, and leave the save unchanged.");
         if node.lacks_state_file || node.was_emptied_by_sst {
             text.push_str(" If an earlier plan has cleared this node, the rows are in the save of that plan.");
         }
 
-        let step = Step { paste, example: saver.read_saved_data(), ..saver.step(Rejoin, Action::Merge, text) };
+        commands.extend(saver.read_saved_data());
+        let step = Step { example: Command::joined(&commands, "\n"), ..saver.step(Rejoin, Action::Merge, text) };
         step.running(None, Risk::Low).requiring(Precondition::PrimaryComponent)
     }
 
@@ -969,6 +1000,6 @@ impl<'a> Steps<'a> {
     pub(super) fn read_missing_tables(self, node: &Node) -> Step {
         let saver = self.saver(node);
         let step = saver.step(Verify, Action::Merge, "Open a client on a copy of the save.".to_owned());
-        Step { example: saver.read_saved_data(), ..step }.running(None, Risk::Low)
+        Step { example: Command::joined(&saver.read_saved_data(), "\n"), ..step }.running(None, Risk::Low)
     }
 }

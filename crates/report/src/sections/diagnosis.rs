@@ -93,7 +93,7 @@ const USE_PLAN: &str = "Start, stop or rebuild a server only as the runbook says
 
 fn step_items(remedy: &RemedyStep, number: Option<usize>) -> [Item<'_>; 2] {
     let label = if remedy.kind == RemedyKind::Alternative { "Alternative: " } else { "" };
-    [Item::Step(number, format!("{label}{}", remedy.step), remedy.risk), Item::Command(remedy.paste.clone())]
+    [Item::Step(number, format!("{label}{}", remedy.with_warning()), remedy.risk), Item::Command(remedy.paste.clone())]
 }
 
 /// Returns a check command with its result if it was run, and how to interpret its output unless the result is

@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-use galera_rca_plan::{Action, Branch, Plan, Step, default_branch};
+use galera_rca_plan::{Action, Branch, Command, Plan, Step, default_branch};
 use galera_rca_rules::schema::Risk;
 use galera_rca_rules::tables::{Placeholder, Procedure, RunbookStage};
 
@@ -172,7 +172,7 @@ impl<'a> Lister<'a> {
         let mut checks = Vec::new();
         for (index, step) in steps.iter().enumerate() {
             checks.extend(
-                step.run.iter().map(|run| StepCheck { text: format!("On {}", step.on), run: Some(run.clone()) }),
+                step.run.iter().map(|run| StepCheck { text: format!("On {}", step.on), run: Some(run.to_string()) }),
             );
             let is_repeated = index > 0 && step.run.is_empty() && step.check == steps[index - 1].check;
             let condition = if is_repeated { String::new() } else { format!(", continue when {}", step.check) };
@@ -198,7 +198,8 @@ impl<'a> Lister<'a> {
 
     fn step(&mut self, step: &'a Step) -> ListedStep<'a> {
         let checks = Vec::from_iter(self.check(step, format!("{} {}", step.check_lead_in(), step.check)));
-        let (diff, mut run, mut paste) = (step.diff(), step.run.clone(), String::new());
+        let (diff, mut run, mut paste) =
+            (step.diff(), Vec::from_iter(step.run.iter().map(Command::to_string)), String::new());
         // A command makes the change itself, and a line after it could be taken for another command.
         if step.paste.is_empty() || !run.is_empty() || !diff.is_empty() {
             run.extend(step.example.lines().map(str::to_owned));
@@ -230,7 +231,10 @@ impl<'a> Lister<'a> {
             Some((last, others)) if is_default(last) => (others, true),
             _ => (&branch.steps[..], false),
         };
+        // A later step must not refer to a check that only a branch shows.
+        let printed = self.printed.clone();
         listed.steps.extend(steps.iter().map(|step| self.step(step)));
+        self.printed = printed;
         if branch.skips > 0 {
             let then = if steps.is_empty() { "Go" } else { "Do the following, and then go" };
             listed.text = format!("{} {then} to {}.", listed.text, self.refer_to(self.index + branch.skips + 1));

@@ -81,7 +81,9 @@ pub(crate) fn build_topics(document: &Document) -> Vec<ListTopic> {
 fn diagnosis_topic(document: &Document, diagnosis: &Diagnosis, incident: Option<&Incident>) -> ListTopic {
     let (step_label, step, command) = match (diagnosis.next_check(), diagnosis.remedy.first()) {
         (Some(check), _) => ("CHECK", format!("On {}:", check.on), check.run.clone()),
-        (None, Some(remedy)) => ("FIX", format!("{}{}", remedy.step, risk_suffix(remedy.risk)), remedy.paste.clone()),
+        (None, Some(remedy)) => {
+            ("FIX", format!("{}{}", remedy.with_warning(), risk_suffix(remedy.risk)), remedy.paste.clone())
+        }
         (None, None) => Default::default(),
     };
 

@@ -4,7 +4,7 @@
 //! log text is inserted into them.
 
 use crate::tables::deployment::kolla;
-use crate::tables::platform::{Manager, ManagerTable, Operation, OperationSpec, PlatformTable};
+use crate::tables::platform::{LineTemplate, Manager, ManagerTable, Operation, OperationSpec, PlatformTable};
 use crate::tables::read::{DOCKER, KUBERNETES, MANAGERS, PROGRAMS, SYSTEMD};
 
 /// The system that starts and supervises the server.
@@ -208,25 +208,6 @@ const WORKSTATION_PROGRAMS: &[&str] = &["docker", "galera-rca", "kubectl", "podm
 /// Programs that show the processes or the network of a running container.
 const PROCESS_PROGRAMS: &[&str] = &["fuser", "getent", "ip", "pgrep", "ps", "ss"];
 
-/// Separates a guard from the quoted condition that it tests.
-const REFUSAL: &str = " || refuse ";
-
-/// Joins commands into one that stops at the first failure. A part that contains `;` or `||` must be in braces, unless it
-/// is a guard that ends with `|| refuse 'CONDITION'`. Guards must precede the other parts, whose failure they would
-/// otherwise report as their own.
-///
-/// The subshell keeps the variables to itself, and makes the last line a syntax error if it is pasted alone.
-pub fn chain(parts: &[String]) -> String {
-    let has_guard = parts.iter().any(|part| part.contains(REFUSAL));
-    let definition = if has_guard { r#"refuse() { echo "Not done: $1."; exit 1; } && "# } else { "" };
-    format!("( {definition}{} )", parts.join(" && "))
-}
-
-/// Turns a test into a guard for [`chain`]. `condition` is a clause without quotes or untrusted text.
-pub fn with_refusal(test: &str, condition: &str) -> String {
-    format!("{test}{REFUSAL}'{condition}'")
-}
-
 impl AdaptedCommand {
     /// Returns whether the command runs a server on the data directory in order to recover its position.
     pub fn recovers_position(&self) -> bool {
@@ -327,13 +308,27 @@ impl Platform {
         }
     }
 
-    /// Returns the command templates for an operation, or none if the platform has no command for it. `command` is the
+    /// Returns the template of each line of an operation, or none if the platform has no command for it. `command` is the
     /// template that replaces `{command}`, and must not contain untrusted text.
-    pub fn templates(&self, operation: Operation, command: &str) -> Vec<String> {
-        let Some(spec) = self.operation(operation) else { return Vec::new() };
-        let templates = spec.run.iter().map(|template| self.insert_names(template).replace("{command}", command));
-        let templates = Vec::from_iter(templates);
-        if spec.is_chained { vec![chain(&templates)] } else { templates }
+    pub fn lines(&self, operation: Operation, command: &str) -> Vec<LineTemplate> {
+        let mut lines = self.operation(operation).map(|spec| spec.run.clone()).unwrap_or_default();
+        for LineTemplate::Run(template) | LineTemplate::Require { require: template, .. } in &mut lines {
+            *template = self.insert_names(template).replace("{command}", command);
+        }
+        lines
+    }
+
+    /// Returns the template of an operation that is a single command, like [`Self::lines`]. Returns `None` for any other.
+    pub fn template(&self, operation: Operation, command: &str) -> Option<String> {
+        match <[LineTemplate; 1]>::try_from(self.lines(operation, command)) {
+            Ok([LineTemplate::Run(template)]) => Some(template),
+            _ => None,
+        }
+    }
+
+    /// Returns whether the lines of an operation are the parts of one command; see [`OperationSpec::is_chained`].
+    pub fn is_chained(&self, operation: Operation) -> bool {
+        self.operation(operation).is_some_and(|spec| spec.is_chained)
     }
 
     /// Returns what a person must know about an operation on this platform. May be empty.
@@ -380,16 +375,16 @@ impl Platform {
             return AdaptedCommand { run, needs_running_server: is_client, ..AdaptedCommand::default() };
         }
         if is_client {
-            let run = self.templates(self.client_operation(arguments), arguments).concat();
+            let run = self.template(self.client_operation(arguments), arguments).unwrap_or_default();
             return AdaptedCommand { run, needs_running_server: true, ..AdaptedCommand::default() };
         }
         // `command` is built into the shell.
         let inner =
             if program == "command" { format!("bash -c 'command \"$@\"' bash {arguments}") } else { run.clone() };
         let needs_running_server = PROCESS_PROGRAMS.contains(&program) || run.contains(" /proc/");
-        let form = |operation| self.templates(operation, &inner).pop().filter(|_| !needs_running_server);
+        let form = |operation| self.template(operation, &inner).filter(|_| !needs_running_server);
         AdaptedCommand {
-            run: self.templates(Operation::Exec, &inner).concat(),
+            run: self.template(Operation::Exec, &inner).unwrap_or_default(),
             needs_running_server,
             is_in_container: true,
             misses_arguments: program == "my_print_defaults" || (program == "grep" && run.contains("/etc/my")),
@@ -428,7 +423,7 @@ impl Platform {
         if self.is_host() && !self.logs_to_journal {
             return None;
         }
-        Some(format!("{} | {search}", self.templates(Operation::ReadLog, "").pop()?))
+        Some(format!("{} | {search}", self.template(Operation::ReadLog, "")?))
     }
 
     /// Returns the same platform without what identifies one node, for use with another node about which nothing is
@@ -457,7 +452,7 @@ impl Platform {
             |row: &HostQuery| row.keywords.is_empty() || row.keywords.iter().any(|keyword| template.contains(keyword));
         let row = HOST_QUERIES.iter().find(|row| template.starts_with(row.prefix) && has_keyword(row))?;
         Some(AdaptedCommand {
-            run: self.templates(row.operation, "").pop()?,
+            run: self.template(row.operation, "")?,
             expected_output: row.expected_output,
             needs_running_server: row.operation == Operation::ServiceLimits,
             ..AdaptedCommand::default()

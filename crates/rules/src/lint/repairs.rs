@@ -69,6 +69,14 @@ static OPERATING_COMMAND: LazyLock<Regex> = LazyLock::new(|| {
     )
 });
 
+/// A command that changes packages. Their scripts restart the server if its own package is among them.
+static PACKAGE_COMMAND: LazyLock<Regex> = LazyLock::new(|| {
+    compile(
+        r"\b(?:apt|apt-get|dnf|yum|zypper)\ (?:-\S+\ )*(?:(?:re)?install|\S*upgrade|update|downgrade|remove|purge)\b
+          | \bdpkg\ (?:-[irP]|--configure)\b | \brpm\ -[iUe]",
+    )
+});
+
 /// A redirection that empties a file of the node before the command has produced its new content.
 static TRUNCATES_FILE: LazyLock<Regex> = LazyLock::new(|| compile(r"(?:[^>]>\ ?|\btee\ )(?:\{|/etc|/var)"));
 
@@ -129,6 +137,10 @@ pub(super) fn check_command(output: &mut FileDiagnostics, key_path: &str, comman
     if let Some(found) = OPERATING_COMMAND.find(command) {
         output.report(key_path, found.as_str(), DECLARE_INSTEAD);
     }
+    if let Some(found) = PACKAGE_COMMAND.find(command) {
+        let problem = "a package command can restart the server: declare the need with installs = \"NAME\"";
+        output.report(key_path, found.as_str(), problem);
+    }
     if let Some(found) = TRUNCATES_FILE.find(command) {
         let problem = "this empties the file before its new content exists: write a new file, and keep the old one";
         output.report(key_path, found.as_str(), problem);
@@ -137,7 +149,7 @@ pub(super) fn check_command(output: &mut FileDiagnostics, key_path: &str, comman
 
 #[cfg(test)]
 mod tests {
-    use super::{TRUNCATES_FILE, find_server_operation};
+    use super::{PACKAGE_COMMAND, TRUNCATES_FILE, find_server_operation};
 
     #[test]
     fn operations_on_a_server_are_found() {
@@ -170,6 +182,14 @@ mod tests {
         ] {
             assert_eq!(find_server_operation(text), None, "{text}");
         }
+    }
+
+    #[test]
+    fn a_package_command_is_found() {
+        for command in ["sudo apt-get -y install socat", "dnf upgrade galera-4", "sudo dpkg -i x.deb", "rpm -Uvh x"] {
+            assert!(PACKAGE_COMMAND.is_match(command), "{command}");
+        }
+        assert!(!PACKAGE_COMMAND.is_match("rpm -q galera; dpkg -S /usr/bin/socat"));
     }
 
     #[test]

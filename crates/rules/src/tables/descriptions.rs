@@ -48,6 +48,9 @@ pub struct ConfigCheck {
     /// Whether the server must be stopped for the remedy.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub offline: bool,
+    /// What the step installs with the package manager; see [`Remedy::installs`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub installs: Option<String>,
     /// The line to paste into an option file.
     #[serde(default)]
     pub fix: String,
@@ -88,7 +91,13 @@ impl ConfigCheck {
 
     /// Returns the remedy in the form that log rules use.
     pub fn remedy(&self) -> Remedy {
-        Remedy { then: self.then, kind: self.kind, offline: self.offline, ..Remedy::fix(self.step.clone(), self.risk) }
+        Remedy {
+            then: self.then,
+            kind: self.kind,
+            offline: self.offline,
+            installs: self.installs.clone(),
+            ..Remedy::fix(self.step.clone(), self.risk)
+        }
     }
 }
 

@@ -163,8 +163,15 @@ pub enum Operation {
     OpenUfwPorts,
     /// Adds the rich rule `{rule}`, both now and permanently.
     OpenFirewalldPort,
-    /// Installs the Debian package `{package}`.
+    /// Installs the Debian package `{package}`, and refuses if that would change the server's package.
     InstallPackage,
+    /// Does the same for a package that must have the version of the server.
+    InstallServerCompanion,
+    /// Installs the newest version of `{package}`, which can upgrade and restart the server.
+    InstallNewestVersion,
+    /// Keeps the packages from starting a stopped server, until [`Self::AllowStarts`].
+    ForbidStarts,
+    AllowStarts,
     /// Prints `installed` if `{program}` is in the `PATH`.
     VerifyProgram,
     /// Lists the largest files and directories of the file system at `{path}`.
@@ -199,6 +206,9 @@ pub enum Operation {
     VerifyDirectory,
     /// Succeeds only if the supervisor says that the server is stopped. Like the other guards, it fails if it cannot run.
     RequireStopped,
+    /// Succeeds only if `{count}` lines of the result of the client's arguments `{command}` have a word that matches the
+    /// regular expression `{expected}`.
+    RequireStatus,
     /// Succeeds only if no other server or container uses `{directory}`.
     RequireUnused,
     /// Succeeds only on the host that has the name, address or `wsrep_node_name` `{host_name}`.
@@ -235,12 +245,12 @@ pub enum Operation {
     TransferOutsideTables,
     /// Appends `{suffix}` to the name of each of the files `{command}` that exists.
     RenameOutsideTables,
-    /// Sets the shell variable `files` to the paths of the files in `{directory}` that pass the tests `{command}` of `find`.
+    /// Prints the paths of the files in `{directory}` that pass the tests `{command}` of `find`.
     FindFiles,
     /// Copies those files into `{copy}`.
     CopyFiles,
-    /// Writes the files that [`Self::FindFiles`] has found to the new archive `{copy}`, and fails unless a second reading
-    /// gives the same archive.
+    /// Writes the files in the shell variable `files` to the new archive `{copy}`, and fails unless a second reading gives
+    /// the same archive.
     ArchiveFiles,
     /// Moves the files that [`Self::FindFiles`] would find into `{copy}`.
     MoveFiles,
@@ -348,7 +358,7 @@ pub struct OperationSpec {
     /// The command templates, in order. Empty if a person must follow `note`. Of an operation that prints a result, the
     /// last command prints it.
     #[serde(default)]
-    pub run: Vec<String>,
+    pub run: Vec<LineTemplate>,
     /// Whether the templates are the parts of one command, because a later one needs a variable or the success of an
     /// earlier one.
     #[serde(default)]
@@ -359,6 +369,19 @@ pub struct OperationSpec {
     /// Whether the commands work only after [`Operation::OpenVolume`].
     #[serde(default)]
     pub needs_open_volume: bool,
+}
+
+/// One entry in the `run` of an operation.
+#[derive(Clone, Debug, Deserialize)]
+#[serde(untagged, deny_unknown_fields)]
+pub enum LineTemplate {
+    Run(String),
+    /// A guard: unless the command `require` succeeds, the later lines are not run.
+    Require {
+        require: String,
+        /// What the command tests, as a clause without quotes.
+        condition: String,
+    },
 }
 
 /// The program and service names of each kind of server, by the placeholder that stands for them.

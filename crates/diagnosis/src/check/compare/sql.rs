@@ -17,7 +17,7 @@ pub(super) fn client_command(statements: &str) -> String {
 pub(super) fn in_container(script: &str, platform: &Platform) -> String {
     const LOGIN: &str =
         r#"sudo() { c=$1; shift; MYSQL_PWD=${MARIADB_ROOT_PASSWORD:-$MYSQL_ROOT_PASSWORD} $c -uroot "$@"; }"#;
-    let shell = platform.templates(Operation::Exec, "sh -c").concat();
+    let shell = platform.template(Operation::Exec, "sh -c").unwrap_or_default();
     format!("{shell} {}", single_quote(&format!("{LOGIN}; {script}")))
 }
 

@@ -246,7 +246,7 @@ fn warn_of_return(trace: &Trace<'_>, suspects: &[&str]) -> Option<RemedyStep> {
     }
     let advice = match (&trace.candidates[..], suspects) {
         ([], []) if trace.are_settings_known => "No setting explains it. Find out who writes with wsrep_on=OFF or \
-                                                  changes tables with RSU, and run galera-rca compare --rows afterward."
+                                                  changes tables with RSU, and run `galera-rca compare --rows DB` afterward."
             .to_owned(),
         ([], []) => "Run galera-rca collect, which also compares the settings of all nodes.".to_owned(),
         ([], suspects) => format!("Make {} equal on all nodes first.", format_name_list(suspects)),
@@ -269,6 +269,7 @@ fn correction(difference: &Difference) -> RemedyStep {
     let mut step = RemedyStep {
         then: Some(Start { action: FollowUp::Restart, fix_text: String::new(), joiners: Vec::new() }),
         targets: vec![StepTarget::Observer],
+        installs: difference.missing_plugin().map(str::to_owned),
         ..RemedyStep::new(RemedyKind::Fix, Risk::Restart, String::new())
     };
     step.set_repair(difference.repair());

@@ -44,7 +44,6 @@ fn statement_forms(text: &str) -> Option<(String, String)> {
     let (key, value) = match setting.split_once('=')? {
         // The plugin has no variable for this option.
         ("gmcast.isolate", _) => return None,
-        (key @ "pc.bootstrap", _) => (key, "ON"),
         // The plugin uses a different syntax for durations and sizes.
         (_, value) if value.parse::<f64>().is_err() => return None,
         number => number,
@@ -68,8 +67,8 @@ mod tests {
 
     #[test]
     fn default_form_of_each_version_comes_first() {
-        assert_eq!(adapted_step("pc.bootstrap=1", &["10.11"]), "SET GLOBAL wsrep_provider_options='pc.bootstrap=1'.");
-        assert!(adapted_step("pc.bootstrap=1", &["11.8"]).starts_with("SET GLOBAL wsrep_provider_pc_bootstrap=ON."));
+        assert_eq!(adapted_step("gcs.fc_limit=9", &["10.11"]), "SET GLOBAL wsrep_provider_options='gcs.fc_limit=9'.");
+        assert!(adapted_step("gcs.fc_limit=9", &["11.8"]).starts_with("SET GLOBAL wsrep_provider_gcs_fc_limit=9."));
         assert!(adapted_step("gmcast.isolate=0", &["11.8"]).starts_with(SET_OPTIONS_PREFIX));
         for ambiguous_versions in [&[][..], &["11.4"], &["10.11", "11.8"]] {
             let step = adapted_step("socket.ssl_reload=1", ambiguous_versions);

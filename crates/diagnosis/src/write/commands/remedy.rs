@@ -25,6 +25,7 @@ pub(crate) fn build_remedy(remedy: &Remedy, values: &dyn Placeholders) -> Remedy
         sets: remedy.option.clone().zip(remedy.value.clone()),
         is_online: remedy.online,
         is_offline: remedy.offline,
+        installs: remedy.installs.as_ref().map(|name| values.render_text(name)),
         // Without a log, only captures are filled in. The planner inserts the data directory of each node.
         values: bind(&[remedy.run.as_slice(), &example].concat(), &|name| values.get(name, None)),
         example,
