@@ -13,8 +13,8 @@ use super::truth::{Fault, keyword};
 
 /// One entry of CAUSE, reduced to what a label can describe.
 pub(crate) struct ListedCause {
-    /// The rules of its diagnoses, and the kinds and rules of its events. A kind has the prefix `event-`. An entry with
-    /// neither has the name `unlogged`.
+    /// The rules of its diagnoses, and the kinds and rules of its events. A kind has the prefix `event-`, and so has
+    /// `start-without-bootstrap`. An entry with none of these has the name `unlogged`.
     names: Vec<String>,
     nodes: Vec<NodeId>,
     /// False if the nodes have only observed the fault of a peer that the logs do not name.
@@ -76,6 +76,9 @@ impl ListedCause {
         for event in &cause.events {
             names.push(format!("event-{}", keyword(event.kind)));
             names.extend(event.diagnosis.as_ref().and_then(rule_of));
+        }
+        if cause.lacks_bootstrap {
+            names.push("event-start-without-bootstrap".to_owned());
         }
         if names.is_empty() {
             names.push("unlogged".to_owned());

@@ -14,6 +14,7 @@ pub(crate) mod collected;
 pub(crate) mod conditions;
 pub(crate) mod copies;
 pub(crate) mod episode;
+pub(crate) mod explanation_properties;
 pub(crate) mod follower;
 pub(crate) mod incidents;
 pub(crate) mod option_files;

@@ -111,9 +111,10 @@ pub(crate) fn incomplete_screen(document: &Document) -> Option<String> {
     assert_terminal_safe(text.as_bytes(), "the screen");
     let is_same = |width: usize| without_whitespace(&render(document, width, false)) == without_whitespace(&text);
     let has_section = |label: &str| text.lines().any(|line| line.starts_with(label));
-    // A screen that lists past incidents shows no single diagnosis.
-    let first =
-        document.diagnoses.first().filter(|first| first.severity > Severity::Info && !document.leads_with_incidents());
+    // A screen that lists past incidents shows no single diagnosis, and a member that has left since takes its place.
+    let is_superseded = |first: &Diagnosis| first.is_resolved() && document.headline_node().is_some();
+    let first = document.diagnoses.first().filter(|first| first.severity > Severity::Info && !is_superseded(first));
+    let first = first.filter(|_| !document.leads_with_incidents());
     let is_complete = first.is_none_or(|first| {
         let shows = |part: &str| without_whitespace(&text).contains(&without_whitespace(part));
         let cause = first_cause(document).unwrap_or(first);

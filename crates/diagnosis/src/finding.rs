@@ -140,6 +140,10 @@ pub(crate) struct Scope<'a> {
     pub explains: &'a [String],
     /// The finding shows only that a node is out of service, which a failure of that node explains.
     pub is_state: bool,
+    /// The finding is a remark on the configuration that threatens neither the service nor the next start.
+    pub is_advice: bool,
+    /// The rule has a repair, so the finding is worth listing even if it names no cause.
+    pub has_repair: bool,
     /// The platform shows that the fault keeps the servers of its nodes from running now.
     pub prevents_start: bool,
 }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use galera_rca_document::headline::CheckRef;
+use galera_rca_document::node_status::NodeStatus;
 use galera_rca_document::recovery::RecoverySummary;
 use galera_rca_document::{CheckResult, CommandKind, Diagnosis, DiagnosisCheck, Document, Source};
 use galera_rca_plan::bootstrap::answer::objection_of_plan;
@@ -88,7 +89,9 @@ fn add_repairs(document: &mut Document, open: OpenFaults, observed: &ClusterStat
         diagnosis.fix = fix_for(diagnosis, outline.as_ref(), &repairs, &all, observed);
     }
     document.fix = match document.headline_diagnosis() {
-        Some(headline) if needs_starts(document, headline) => outline.or_else(|| headline.fix.clone()),
+        Some(headline) if needs_starts(document, headline) => {
+            outline.or_else(|| headline.fix.clone().filter(|_| !headline.is_resolved()))
+        }
         Some(headline) => headline.fix.clone(),
         None => outline,
     };
@@ -155,15 +158,12 @@ fn summarize(repairs: &Repairs, has_plan: bool) -> RecoverySummary {
     }
 }
 
-/// Returns whether FIX must start the servers that are down, instead of giving the advice of a warning or of a fault that
-/// is over. After a shutdown of the whole cluster, a repair that may still be due matters more.
+/// Returns whether FIX must bring the members back that are out of service, instead of giving the advice of a warning or
+/// of a fault that is over.
 fn needs_starts(document: &Document, headline: &Diagnosis) -> bool {
-    if !headline.is_resolved() {
-        return headline.severity < Severity::Error && document.has_unlogged_deaths();
-    }
-    let has_repair = headline.remedy.iter().any(|remedy| remedy.kind == RemedyKind::Fix);
-    let has_departures = document.has_every_node_left() || !document.departed_members().is_empty();
-    (has_departures && !has_repair) || !document.stopped_members().is_empty() || document.has_unlogged_deaths()
+    // An open warning about a start or a shutdown in progress has the advice that fits it.
+    let needs_steps = |member: &&NodeStatus| headline.is_resolved() || !member.is_in_transition();
+    headline.effect.is_none() && document.members_out_of_service().iter().any(needs_steps)
 }
 
 /// Makes the next check of an open failure one that works in the present state and asks for nothing in the input. On a

@@ -20,6 +20,9 @@ pub struct Cause {
     /// The events in which the fault consists, oldest first, such as the deaths in one power failure.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub events: Vec<KeyEvent>,
+    /// True if servers were started without a bootstrap while there was no primary component to join.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub lacks_bootstrap: bool,
     /// The fault in complete sentences. It follows `events`, and is empty if those tell all of it.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub statement: String,

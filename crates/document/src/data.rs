@@ -1,7 +1,6 @@
 //! The answer to the question whether transactions were lost, with the positions that it is based on.
 
 pub use galera_rca_model::cluster::data_history::DataAnswer;
-use galera_rca_rules::schema::Severity;
 use galera_rca_text::node_id::NodeId;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -87,16 +86,20 @@ impl DataReport {
     }
 
     /// Returns the clause that the headline needs if the latest incident lost data, unless `diagnosis` is about that loss.
-    pub(crate) fn loss_note(&self, diagnosis: &Diagnosis) -> Option<&'static str> {
+    pub(crate) fn loss_note(&self, diagnosis: Option<&Diagnosis>) -> Option<&'static str> {
         let loss = self.current().find(|statement| statement.is_loss_of_transactions())?;
         let line = loss.evidence.last()?;
-        let is_cited = diagnosis.evidence.iter().any(|cited| cited.input == line.input && cited.line == line.line);
         let note = if loss.answer == DataAnswer::Lost { "transactions were lost" } else { "transactions may be lost" };
-        // An open warning can be about anything, and is no part of the incident.
+        let Some(diagnosis) = diagnosis else { return Some(note) };
+
         // A doubt about the overwritten data of another node would read as a consequence of this fault.
         let is_elsewhere = !loss.nodes.is_empty() && loss.nodes.iter().all(|node| !diagnosis.node.contains(node));
-        let is_unrelated = loss.answer == DataAnswer::MayBeLost && is_elsewhere && diagnosis.source == Source::Check;
-        (!is_cited && !is_unrelated && diagnosis.severity >= Severity::Error).then_some(note)
+        let is_unrelated = loss.answer == DataAnswer::MayBeLost
+            && is_elsewhere
+            && diagnosis.source == Source::Check
+            && diagnosis.effect.is_some();
+        let is_cited = diagnosis.evidence.iter().any(|cited| cited.input == line.input && cited.line == line.line);
+        (!is_cited && !is_unrelated).then_some(note)
     }
 }
 

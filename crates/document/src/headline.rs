@@ -16,7 +16,6 @@ use crate::incident::{Incident, IncidentKind};
 use crate::node_status::{NodeStatus, StateRemark, join_as_prose};
 use crate::outcome::EmptyReason;
 use crate::startup::StartupForecast;
-use crate::timestamp::ReportTimestamp;
 use crate::{CheckResult, Diagnosis, DiagnosisCheck, Document, InputSummary, STATUS_FORMAT, Source, Verdict};
 
 /// The most lines that count as an excerpt which somebody has picked out to ask about.
@@ -96,10 +95,11 @@ impl Headline {
 
     /// Chooses the headline that is about the cluster. During a failure, `check` begins with it too.
     ///
-    /// The first of these that exists is taken: a node state that is newer than all faults, the first diagnosis unless it
-    /// is only informational, the selected incident, the result of a comparison, a node state that no fault explains, a
-    /// server without Galera, and the reason why nothing was found. Unless there is a failure, it also names a node that
-    /// takes writes alone after a bootstrap, because no log shows whether that is intended.
+    /// One order decides: an open failure, a member that is out of service, and then the first diagnosis, whose rank puts
+    /// open warnings before coming faults, and those before faults that are over. Without any of these, it is the selected
+    /// incident, the result of a comparison, the state of a node, a server without Galera, or the reason why nothing was
+    /// found. Unless there is a failure, it also names a node that takes writes alone after a bootstrap, because no log
+    /// shows whether that is intended.
     pub fn without_forecast(document: &Document) -> Self {
         let mut headline = Self::about_main_subject(document);
 
@@ -121,41 +121,27 @@ impl Headline {
     fn about_main_subject(document: &Document) -> Self {
         let plain = |label, text| Self { label, text, ..Self::default() };
         let label = verdict_label(document);
-        if let Some(node) = node_down_after_faults(document).or_else(|| node_absent_beside_advice(document)) {
-            let label =
-                if node.state == OperationalState::Stopped { VerdictLabel::Stopped } else { VerdictLabel::Warning };
-            return Self::about_node(document, label, node);
+        let first = document.leading_diagnosis();
+        if document.verdict == Verdict::Warning
+            && let Some(headline) = Self::about_absence(document, first)
+        {
+            return headline;
         }
-        // No diagnosis says what a person did to cause the worst effect.
-        let is_caused_by_action =
-            |incident: &&Incident| !incident.is_open && incident.root.is_none() && incident.cause.is_some();
-        if let Some(incident) = document.selected_incident().filter(is_caused_by_action) {
+
+        if let Some(incident) = document.selected_incident().filter(|incident| is_caused_by_action(incident)) {
             return plain(VerdictLabel::Recovered, incident.title.clone());
         }
-        // A note leads only if it outranks a warning.
-        let has_warning = document.diagnoses.iter().any(|diagnosis| diagnosis.severity > Severity::Info);
-        if let Some(first) = document.diagnoses.first().filter(|first| has_warning || first.is_refuted()) {
-            let next_check = first.next_check_index().map(|index| CheckRef::Diagnosis { index });
-            let latest = document.incidents.last().filter(|_| document.leads_with_incidents());
-            let title = latest.filter(is_caused_by_action).map_or(&first.title, |incident| &incident.title);
-            let text = match document.data.as_ref().and_then(|data| data.loss_note(first)) {
-                Some(note) => format!("{title}; {note}"),
-                None => title.clone(),
-            };
-            let stopped = document.stopped_members();
-            let text = if label == VerdictLabel::Stopped {
-                format!("All nodes were shut down. Also found: {text}")
-            } else if document.leads_with_incidents() {
+        if let Some(first) = first {
+            let title = describe_diagnosis(document, first);
+            let text = if document.leads_with_incidents() {
                 let count = document.incidents.len() - document.count_incidents(IncidentKind::Planned);
-                format!("{count} incidents, and no failure is open. The latest failure: {text}")
-            } else if label == VerdictLabel::Recovered && !stopped.is_empty() {
-                format!("{text}; still out of service: {}", join_as_prose(&stopped))
+                format!("{count} incidents, and no failure is open. The latest failure: {title}")
             } else if label == VerdictLabel::Failure && document.has_refuted_cause(first) {
-                format!("{text}; the cause is gone or unknown")
+                format!("{title}; the cause is gone or unknown")
             } else {
-                text
+                title
             };
-            return Self { diagnosis: Some(first.rank), next_check, ..plain(label, text) };
+            return Self::about_diagnosis(label, text, first);
         }
         if let Some(incident) = document.selected_incident() {
             return plain(if incident.is_open { label } else { VerdictLabel::Recovered }, incident.title.clone());
@@ -184,6 +170,45 @@ impl Headline {
         Self { next_check, ..plain(label, empty_report_headline(document)) }
     }
 
+    /// Returns the headline for members that are out of service without a failure, if there are such. The `first` diagnosis
+    /// stays on the screen if it may matter for their return, or if the whole cluster was shut down after it.
+    fn about_absence(document: &Document, first: Option<&Diagnosis>) -> Option<Self> {
+        let absent = document.members_out_of_service();
+        let is_past = first.is_some_and(Diagnosis::is_resolved);
+        let unknown = || document.now.iter().find(|node| is_past && has_unknown_state(document, node));
+        let node =
+            absent.iter().copied().min_by_key(|node| (!node.own_log, node.state, node.since)).or_else(unknown)?;
+
+        let label = match node.state {
+            _ if absent.is_empty() => VerdictLabel::Unknown,
+            _ if absent.iter().all(|node| node.has_left_in_order()) => VerdictLabel::Stopped,
+            _ => VerdictLabel::Warning,
+        };
+        let is_in_open_incident = |first: &Diagnosis| document.incident_of(first).is_some_and(|own| own.is_open);
+        let is_current = |first: &&Diagnosis| !is_past || is_in_open_incident(first) || document.has_every_node_left();
+        let Some(first) = first.filter(is_current) else {
+            let mut headline = Self::about_node(document, label, node);
+            headline.text += &describe_loss(document, None);
+            // Errors that no rule knows, and hidden faults, have headlines of their own.
+            return first.and(Some(headline));
+        };
+
+        let title = describe_diagnosis(document, first);
+        let text = if document.has_every_node_left() {
+            format!("All nodes were shut down. Also found: {title}")
+        } else if !is_past && node.is_in_transition() && first.node.contains(&node.node) {
+            title
+        } else {
+            format!("{}. Also found: {title}", describe_absence(node, &absent))
+        };
+        Some(Self::about_diagnosis(label, text, first))
+    }
+
+    fn about_diagnosis(label: VerdictLabel, text: String, diagnosis: &Diagnosis) -> Self {
+        let next_check = diagnosis.next_check_index().map(|index| CheckRef::Diagnosis { index });
+        Self { label, text, diagnosis: Some(diagnosis.rank), node: None, next_check }
+    }
+
     fn about_node(document: &Document, label: VerdictLabel, node: &NodeStatus) -> Self {
         let text = describe_unexplained_state(document, node);
         Self { label, text, diagnosis: None, node: Some(node.node.clone()), next_check: state_check(node) }
@@ -198,6 +223,21 @@ impl Document {
                 && diagnosis.verified.as_ref().is_some_and(|answer| answer.result == CheckResult::Refuted)
         };
         is_ruled_out(first) || (first.role == Some(Role::Symptom) && self.diagnoses.iter().any(is_ruled_out))
+    }
+
+    /// Returns the first diagnosis, unless all of them are only notes.
+    fn leading_diagnosis(&self) -> Option<&Diagnosis> {
+        let has_warning = self.diagnoses.iter().any(|diagnosis| diagnosis.severity > Severity::Info);
+        self.diagnoses.first().filter(|first| has_warning || first.is_refuted())
+    }
+
+    /// Returns the members that do not serve clients at the end of the evidence. A report on a past time has none, and a
+    /// server that has never had Galera is no member.
+    pub fn members_out_of_service(&self) -> Vec<&NodeStatus> {
+        if self.describes_past() || self.range_end.is_some() {
+            return Vec::new();
+        }
+        self.now.iter().filter(|node| node.is_out_of_service() && !is_without_galera(self, node)).collect()
     }
 
     /// Returns whether a node has probably died, because its log ends without the loss of another member.
@@ -219,21 +259,6 @@ impl Document {
     pub fn has_every_node_left(&self) -> bool {
         let stopped = self.now.iter().filter(|node| node.state == OperationalState::Stopped).count();
         self.now.len() > 1 && stopped > 0 && stopped + self.departed_members().len() == self.now.len()
-    }
-
-    /// Returns the members that have left in order while others serve clients. A report on a past time has none.
-    pub fn stopped_members(&self) -> Vec<&NodeStatus> {
-        if self.describes_past()
-            || self.range_end.is_some()
-            || !self.now.iter().any(|node| node.displayed_state().is_available())
-        {
-            return Vec::new();
-        }
-        let has_left = |node: &NodeStatus| node.own_log && node.state == OperationalState::Disconnected;
-        self.now
-            .iter()
-            .filter(|node| (node.state == OperationalState::Stopped || has_left(node)) && !node.excluded)
-            .collect()
     }
 
     /// Returns whether the input is a few lines with harmless messages, which show no fault and no state of any node.
@@ -324,10 +349,8 @@ fn verdict_label(document: &Document) -> VerdictLabel {
     match document.verdict {
         Verdict::Failure => VerdictLabel::Failure,
         _ if first.is_some_and(Diagnosis::is_refuted) => VerdictLabel::Refuted,
-        Verdict::Warning
-            if first.is_some_and(|first| first.severity > Severity::Info) && document.has_every_node_left() =>
-        {
-            VerdictLabel::Stopped
+        Verdict::Warning if first.is_some_and(Diagnosis::is_resolved) && !document.has_unknown_errors() => {
+            VerdictLabel::Recovered
         }
         Verdict::Warning if document.recovered && first.is_none_or(Diagnosis::is_resolved) => VerdictLabel::Recovered,
         Verdict::Warning => VerdictLabel::Warning,
@@ -336,6 +359,47 @@ fn verdict_label(document: &Document) -> VerdictLabel {
         Verdict::Unknown if has_only_unproven_liveness(document) => VerdictLabel::Info,
         Verdict::Unknown => VerdictLabel::Unknown,
     }
+}
+
+/// Returns whether an incident is over, and no diagnosis says what a person did to cause its worst effect.
+fn is_caused_by_action(incident: &Incident) -> bool {
+    !incident.is_open && incident.root.is_none() && incident.cause.is_some()
+}
+
+/// Returns the title of the `first` diagnosis or of the latest incident, and mentions any loss of data.
+fn describe_diagnosis(document: &Document, first: &Diagnosis) -> String {
+    let latest = document.incidents.last().filter(|last| document.leads_with_incidents() && is_caused_by_action(last));
+    let title = latest.map_or(&first.title, |incident| &incident.title);
+    format!("{title}{}", describe_loss(document, Some(first)))
+}
+
+/// Returns the end of a headline that reports a loss of data which `first` does not, or else an empty string.
+fn describe_loss(document: &Document, first: Option<&Diagnosis>) -> String {
+    let note = document.data.as_ref().and_then(|data| data.loss_note(first));
+    note.map(|note| format!("; {note}")).unwrap_or_default()
+}
+
+/// Says in which state `node` is, and with it the other `absent` members in that state.
+fn describe_absence(node: &NodeStatus, absent: &[&NodeStatus]) -> String {
+    let state = node.describe_briefly();
+    let mut alike = Vec::from_iter(absent.iter().copied().filter(|other| other.describe_briefly() == state));
+    if alike.is_empty() {
+        alike.push(node);
+    }
+
+    let (names, is_single) = (join_as_prose(&alike), alike.len() == 1);
+    match node.state {
+        OperationalState::Stopped => format!("{names} {} shut down", if is_single { "was" } else { "were" }),
+        _ if node.has_left_in_order() => format!("{names} left the cluster"),
+        _ if absent.is_empty() => format!("The state of {names} is unknown"),
+        _ => format!("{names} {} {state}", if is_single { "is" } else { "are" }),
+    }
+}
+
+/// Returns whether a node has a log, but nothing shows its state at the end of that log.
+fn has_unknown_state(document: &Document, node: &NodeStatus) -> bool {
+    let is_unknown = node.state == OperationalState::Unknown && node.available_state_at_log_end().is_none();
+    node.own_log && is_unknown && !node.excluded && !document.describes_past() && document.range_end.is_none()
 }
 
 fn state_check(node: &NodeStatus) -> Option<CheckRef> {
@@ -375,30 +439,6 @@ fn has_only_unproven_liveness(document: &Document) -> bool {
         && !document.coverage.has_unused_evidence
         && document.now.iter().all(is_fine)
         && !document.nodes_with_unproven_liveness().is_empty()
-}
-
-/// Returns the node that stopped serving clients at least a day after all faults were resolved, or after a whole list of
-/// them. Those old faults are then not what the user is asking about.
-fn node_down_after_faults(document: &Document) -> Option<&NodeStatus> {
-    if document.verdict != Verdict::Warning || document.has_unknown_errors() || document.hidden > 0 {
-        return None;
-    }
-    let faults = document.diagnoses.iter().filter(|diagnosis| diagnosis.severity > Severity::Info);
-    let recovered_at = faults.map(|fault| fault.in_service_since).collect::<Option<Vec<_>>>()?.into_iter().max()?;
-    let is_after_history = document.has_many_past_failures() && document.has_stopped_member();
-    let is_newer =
-        |since: ReportTimestamp| is_after_history || (since.instant() - recovered_at.instant()).num_days() > 0;
-    let went_down_later =
-        |node: &&NodeStatus| node.own_log && !node.displayed_state().is_available() && node.since.is_some_and(is_newer);
-    document.now.iter().filter(went_down_later).min_by_key(|node| (node.state, node.since))
-}
-
-/// Returns a member that has left and has no log, if only advice on the configuration would be shown instead.
-fn node_absent_beside_advice(document: &Document) -> Option<&NodeStatus> {
-    let is_advice = document.diagnoses.first().is_some_and(|first| first.source == Source::Check);
-    let is_absent =
-        |node: &&NodeStatus| !node.own_log && !node.excluded && node.state == OperationalState::Disconnected;
-    document.now.iter().find(is_absent).filter(|_| is_advice && document.verdict == Verdict::Warning)
 }
 
 /// Says that nothing was diagnosed. That does not mean that the logs have no errors, because some are harmless.

@@ -382,19 +382,14 @@ impl Document {
         self.selected_incident().is_some_and(|incident| !incident.is_open)
     }
 
-    /// Returns whether reports lead with the list of incidents, because there are several failures and none is open.
+    /// Returns whether reports lead with the list of incidents, because there are several failures and none is open. A
+    /// member that is out of service comes first, unless the whole cluster was shut down.
     pub fn leads_with_incidents(&self) -> bool {
-        self.has_many_past_failures() && !self.has_stopped_member()
-    }
-
-    /// Returns whether a member was shut down and has not returned, while the others serve clients.
-    pub(crate) fn has_stopped_member(&self) -> bool {
-        self.incidents.last().is_some_and(|last| last.is_open && last.kind == IncidentKind::Planned)
-            && self.now.iter().any(|node| node.displayed_state().is_available())
+        self.has_many_past_failures() && (self.members_out_of_service().is_empty() || self.has_every_node_left())
     }
 
     /// Returns whether there were enough failures for a list, and all of them are over.
-    pub(crate) fn has_many_past_failures(&self) -> bool {
+    fn has_many_past_failures(&self) -> bool {
         let is_open_failure = |incident: &Incident| incident.is_open && incident.kind == IncidentKind::Failure;
         self.count_incidents(IncidentKind::Failure) >= MIN_FAILURES_FOR_LIST
             && !self.incidents.iter().any(is_open_failure)

@@ -23,6 +23,7 @@ pub mod command;
 pub mod comparison;
 pub mod crash;
 pub mod data;
+pub mod explanation;
 pub mod headline;
 pub mod history;
 pub mod id;
@@ -85,7 +86,7 @@ pub struct Document {
     pub cluster: ClusterInfo,
     pub verdict: Verdict,
     pub headline: Headline,
-    /// True if a failure occurred and is over. The verdict is then `warning`.
+    /// True if a failure occurred and is over, and all members are in service. The verdict is then `warning`.
     #[serde(default)]
     pub recovered: bool,
     /// The last state of each node that the logs prove, sorted by node name.
@@ -109,6 +110,9 @@ pub struct Document {
     /// Whether transactions were lost or are at risk. Absent if the evidence shows no position.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub data: Option<data::DataReport>,
+    /// Why each member that does not serve clients is out of service.
+    #[serde(default)]
+    pub explanation: explanation::Explanation,
     /// The independent faults of the headline's incident, in the order in which they began. If it is over, its trigger.
     #[serde(default)]
     pub causes: Vec<cause::Cause>,
@@ -495,9 +499,12 @@ pub struct Diagnosis {
     /// True if the failed operation of its node has an error that no rule knows, which may be the cause.
     #[serde(skip)]
     pub is_beside_unknown_error: bool,
-    /// True if it is an open fault that no other one explains.
+    /// True for advice on the configuration outside `galera-rca check`. It has the severity `info`, and sets no verdict.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_suggestion: bool,
+    /// What it says about its failure.
     #[serde(skip)]
-    pub is_independent: bool,
+    pub kind: explanation::FaultKind,
 }
 
 /// A condition that a node must meet in order to start and join, and for which the input lacks a fact.
@@ -803,6 +810,7 @@ impl Document {
             service: None,
             has_no_reserve: false,
             data: None,
+            explanation: explanation::Explanation::default(),
             causes: Vec::new(),
             leads: Vec::new(),
             other_events: Vec::new(),

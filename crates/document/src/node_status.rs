@@ -126,6 +126,24 @@ impl NodeStatus {
         }
     }
 
+    /// Returns whether the node is a member that does not serve clients, or probably does not. A member that only a stall
+    /// of its cluster blocks is in service, and one that was removed on purpose is no member.
+    pub fn is_out_of_service(&self) -> bool {
+        let is_only_blocked = self.because == Sign::OpenFault && self.displayed_state().is_available();
+        (self.serves < Answer::Unknown || self.state.has_failed()) && !self.excluded && !is_only_blocked
+    }
+
+    /// Returns whether the server was shut down cleanly or, for a node without a log, whether its peers saw it leave as in
+    /// a shutdown.
+    pub fn has_left_in_order(&self) -> bool {
+        self.state == OperationalState::Stopped || (self.state == OperationalState::Disconnected && !self.own_log)
+    }
+
+    /// Returns whether the server is joining or shutting down.
+    pub fn is_in_transition(&self) -> bool {
+        matches!(self.state, OperationalState::Joining | OperationalState::Stopping)
+    }
+
     /// Returns whether the server was waiting for a primary component at the end of its log.
     pub fn awaits_primary(&self) -> bool {
         matches!(self.remark, Some(StateRemark::AwaitsQuorum | StateRemark::MissedEndOfWait))

@@ -71,12 +71,6 @@ impl Document {
         self.verdict == Verdict::Failure && !self.describes_past() && self.range_end.is_none() && !self.now.is_empty()
     }
 
-    /// Iterates by rank over the open failures that are independent of that of the headline.
-    pub fn further_faults(&self) -> impl Iterator<Item = &Diagnosis> {
-        let is_further = |other: &&Diagnosis| other.effect.is_some() && Some(other.rank) != self.headline.diagnosis;
-        self.diagnoses.iter().filter(|other| other.is_independent).filter(is_further)
-    }
-
     /// Returns whether the input has neither the status nor the unit of any server.
     pub fn has_only_logs(&self) -> bool {
         self.now.iter().all(|node| node.unit.is_none() && node.alive != Some(Liveness::Status))

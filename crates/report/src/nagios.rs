@@ -30,8 +30,7 @@ impl PluginState {
             _ if document.is_cluster_down() => Self::Critical,
             VerdictLabel::Unknown | VerdictLabel::NoGalera => Self::Unknown,
             VerdictLabel::Warning | VerdictLabel::Stopped => Self::Warning,
-            _ if document.has_unlogged_deaths() || !document.stopped_members().is_empty() => Self::Warning,
-            _ if !document.departed_members().is_empty() => Self::Warning,
+            _ if !document.members_out_of_service().is_empty() => Self::Warning,
             _ => Self::Ok,
         }
     }

@@ -97,6 +97,8 @@ pub enum Tag {
     NotCollected,
     /// A change to all nodes, such as a CA rotation, has been made on only some of them.
     UnfinishedChange,
+    /// It warns of a failure that will come unless somebody acts, such as an expiry, so it is more than advice.
+    ComingFault,
     /// As a cause, it reports that garbd has no configuration. As a symptom, it reports that the service of garbd failed.
     ArbitratorSetup,
 }

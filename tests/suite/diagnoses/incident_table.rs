@@ -21,7 +21,8 @@ use crate::support::incidents::{
 };
 use crate::support::truth::{self, Expected, FAULT_KINDS, Fault, keyword, outline_of};
 use crate::support::{
-    agreement, assert_snapshot, causes, copies, plan_properties, printed_commands, repo_root, screen_properties,
+    agreement, assert_snapshot, causes, copies, explanation_properties, plan_properties, printed_commands, repo_root,
+    screen_properties,
 };
 
 const HEADER: &str = "incident | verdict | first diagnosis | data | plan";
@@ -287,7 +288,10 @@ impl Findings {
         misses.extend(incident.must_not.misses(document));
         misses.extend(faults.iter().flat_map(|faults| truth::misses_of_first_diagnosis(faults, document)));
         self.misses.extend(misses.iter().map(|miss| format!("{label}: {miss}")));
-        let violations = [violations_of_diagnoses(document), printed_commands::violations(document)].concat();
+        let mut violations = [violations_of_diagnoses(document), printed_commands::violations(document)].concat();
+        if incident.command == DiagnosingCommand::Analyze {
+            violations.extend(explanation_properties::violations(document));
+        }
         self.violations.extend(violations.iter().map(|problem| format!("{label}: {problem}")));
 
         let first = document.diagnoses.first();

@@ -83,7 +83,7 @@ fn donor_log_shows_outcome_of_joiner() {
 #[test]
 fn values_in_the_log_are_not_requested() {
     let excerpt = |name| read_incident(&format!("known-values-asked-for/{name}.log"));
-    assert!(analyze_as(&FILES, &[&excerpt("peer-address")]).to_string().contains("10.0.0.1 4567"));
+    assert!(analyze_as(&FILES, &[&excerpt("peer-address")]).to_string().contains("10.0.0.1:4567"));
     assert_eq!(analyze_as(&FILES, &[&excerpt("own-name")])["diagnoses"][0]["node"], "db2");
     let sandbox = Sandbox::new();
     for file in ["syslog.log", "galera-1.log"] {

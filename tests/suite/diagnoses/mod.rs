@@ -6,6 +6,7 @@ mod collected_catalogs;
 pub(crate) mod compare;
 mod container_faults;
 mod crashes;
+mod earlier_incident;
 mod effects;
 mod episodes;
 mod error_codes;

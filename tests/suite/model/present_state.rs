@@ -145,11 +145,11 @@ fn shutdown_is_reported_with_its_initiator() {
 #[test]
 fn recovered_fault_is_a_warning_and_shutdown_is_not_recovery() {
     let stop = lines_at("11-24 08:00:00", &[SHUTDOWN, SHUTDOWN_COMPLETE]);
-    for log in [recovered_log(), recovered_log() + &stop] {
+    for (log, is_in_service) in [(recovered_log(), true), (recovered_log() + &stop, false)] {
         let output = run(&[&log], "--format=json");
         assert_eq!(
             json!([output.json()["verdict"], output.json()["recovered"], output.code]),
-            json!(["warning", true, 0])
+            json!(["warning", is_in_service, 0])
         );
         assert_eq!(run(&[&log], "--fail-on=warning").code, 1);
     }

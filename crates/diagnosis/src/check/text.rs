@@ -5,8 +5,8 @@ use galera_rca_document::{Diagnosis, Effect, Evidence, EvidenceRole, Source, run
 use galera_rca_log::parse::version::Version;
 use galera_rca_model::ids::LogId;
 use galera_rca_rules::command::platform::Platform;
-use galera_rca_rules::schema::{CaptureType, Role, RunOn, Severity};
-use galera_rca_rules::tables::{ConfigCheck, config_check};
+use galera_rca_rules::schema::{CaptureType, RemedyKind, Role, RunOn, Severity};
+use galera_rca_rules::tables::{ConfigCheck, StartupOutcome, config_check};
 use galera_rca_rules::tag::Tag;
 
 use super::CheckFinding;
@@ -37,6 +37,8 @@ pub(crate) fn to_finding(values: CheckFinding, source: Source) -> Option<Finding
         obstacle: values.obstacle.clone(),
         explains: &check.explains,
         is_state: check.is_symptom,
+        is_advice: source == Source::Check && is_advice(check, &values),
+        has_repair: check.kind == RemedyKind::Restart || check.then.is_some(),
         tags: check.known_tags(),
         prevents_start: values.prevents_start,
         ..Scope::default()
@@ -61,6 +63,17 @@ fn is_cause(check: &ConfigCheck, values: &CheckFinding) -> bool {
         && values.obstacle.as_ref().is_some_and(|obstacle| obstacle.fails.condition().handshake.is_some());
     let is_inconsistency = check.known_tags().contains(&Tag::Inconsistency);
     values.prevents_start || refuses_peers || is_inconsistency
+}
+
+/// Returns whether the result of a check is only advice, as opposed to a fault that is present or coming.
+fn is_advice(check: &ConfigCheck, values: &CheckFinding) -> bool {
+    let threatens_start = check.startup.is_some_and(|outcome| outcome != StartupOutcome::Joins);
+    let is_coming = threatens_start || values.obstacle.is_some() || check.tags.contains(&Tag::ComingFault);
+    match check.severity {
+        Severity::Info => !check.tags.contains(&Tag::UnfinishedChange),
+        Severity::Warning => !is_coming && !is_cause(check, values),
+        Severity::Error | Severity::Critical => false,
+    }
 }
 
 /// A check and the values for its text.

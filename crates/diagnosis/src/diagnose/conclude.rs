@@ -23,13 +23,14 @@ use galera_rca_rules::tag::Tag;
 use galera_rca_text::prose::format_name_list;
 
 use super::effect::ClusterEffects;
+use super::explanation::{IncidentEvents, explain, kind_of};
 use super::incidents::totals::totals;
 use super::incidents::{self, ListedIncident};
 use super::rank::{RankKey, rank};
 use super::unexplained::UNEXPLAINED_CONFIDENCE;
 use super::{open_faults, since};
-use crate::diagnose::OpenFaults;
 use crate::diagnose::data_report::data_report;
+use crate::diagnose::{Diagnosed, OpenFaults};
 use crate::finding::Finding;
 use crate::group::faults::Fault;
 use crate::inputs::{AnalysisInputs, AnalysisOptions, Detail};
@@ -43,14 +44,14 @@ use crate::write::node_state::node_states_at;
 /// Maximum confidence of a fault that its checks have refuted.
 const REFUTED_CONFIDENCE: f64 = 0.01;
 
-/// Completes `document`, which describes the inputs and the nodes, and returns it with what a plan must repair.
-pub(super) fn conclude(
+/// Completes `document`, which describes the inputs and the nodes.
+pub(super) fn conclude<'a>(
     mut document: Document,
     mut faults: Vec<Fault<'_>>,
     readiness: &Readiness,
-    effects: &ClusterEffects<'_>,
+    effects: &ClusterEffects<'a>,
     options: &AnalysisOptions,
-) -> (Document, OpenFaults) {
+) -> Diagnosed<'a> {
     let is_ignored = |rule: &str| options.ignored_rules.iter().any(|ignored| ignored == rule);
     document.ignored = faults.extract_if(.., |fault| is_ignored(fault.root.rule)).count();
     // A forecast has only its worst reason, so the outcome without that reason is unknown.
@@ -87,26 +88,31 @@ pub(super) fn conclude(
         unsafe_to_restart: document.tls.iter().flat_map(|table| table.unsafe_to_restart.clone()).collect(),
         ..OpenFaults::default()
     };
-    let ranks_by_incident = write_diagnoses(&mut document, &mut open, faults, hidden, &listed, effects);
+
+    let ranked = rank(faults, effects);
+    let rank_reasons = explain_ranks(&ranked);
+    let mut ranked = Vec::from_iter(ranked.into_iter().map(|(_, fault)| fault));
+
+    let (explanation, events) = explain(&document.now, &ranked, &listed, effects);
+    document.explanation = explanation;
+
+    ranked.extend(rank(hidden, effects).into_iter().map(|(_, fault)| fault));
+    let ranks_by_incident = write_diagnoses(&mut document, &mut open, ranked, rank_reasons, &listed, effects);
     write_incidents(&mut document, &listed, &ranks_by_incident, effects.model);
-    (document, open)
+    Diagnosed { document, open, events }
 }
 
-/// Ranks `faults`, and adds them to `document` and to `open`. The `hidden` ones rank last, and are added only to
-/// `open`. Returns the ranks of the diagnoses of each incident.
-fn write_diagnoses<'a>(
+/// Adds the `ranked` faults to `open`, and those that have one of the `rank_reasons` to `document`. The others are hidden.
+/// Returns the ranks of the diagnoses of each incident.
+fn write_diagnoses(
     document: &mut Document,
     open: &mut OpenFaults,
-    faults: Vec<Fault<'a>>,
-    hidden: Vec<Fault<'a>>,
+    ranked: Vec<Fault<'_>>,
+    rank_reasons: Vec<String>,
     listed: &[ListedIncident<'_>],
     effects: &ClusterEffects<'_>,
 ) -> BTreeMap<IncidentId, Vec<usize>> {
-    let ranked = rank(faults, effects);
-    let mut reasons = explain_ranks(&ranked).into_iter();
-    let listed_count = ranked.len();
-
-    let ranked = Vec::from_iter(ranked.into_iter().chain(rank(hidden, effects)).map(|(_, fault)| fault));
+    let mut rank_reasons = rank_reasons.into_iter();
     let parts = open_faults::choose_parts(&ranked, &open.obstacles);
 
     let mut ranks_by_incident: BTreeMap<IncidentId, Vec<usize>> = BTreeMap::new();
@@ -117,28 +123,32 @@ fn write_diagnoses<'a>(
         }
 
         let to_repair = open_faults::describe(&fault, rank);
-        let mut diagnosis = write_fault(fault);
+        let (kind, is_suggestion) = (kind_of(&fault, effects.model), effects.is_only_suggestion(&fault));
+        let mut diagnosis = Diagnosis { kind, is_suggestion, ..write_fault(fault) };
         replace_refuted_repairs(&mut diagnosis, effects.configurations);
         if let Some(to_repair) = to_repair {
-            diagnosis.is_independent = open_faults::add(open, to_repair, part, &diagnosis);
+            open_faults::add(open, to_repair, part, &diagnosis);
         }
 
-        if rank > listed_count {
+        let Some(rank_reason) = rank_reasons.next() else {
             open.unlisted.push(diagnosis);
             continue;
-        }
+        };
 
         if let Some(incident) = incident {
             ranks_by_incident.entry(incident).or_default().push(rank);
         }
-        let rank_reason = reasons.next().unwrap_or_else(|| "It is the only diagnosis.".to_owned());
         document.diagnoses.push(Diagnosis { rank, rank_reason, ..diagnosis });
     }
     ranks_by_incident
 }
 
-/// Returns a sentence for each of the `ranked` faults that says why it has its rank. A single fault gets none.
+/// Returns a sentence for each of the `ranked` faults that says why it has its rank.
 fn explain_ranks(ranked: &[(RankKey, Fault<'_>)]) -> Vec<String> {
+    if ranked.len() == 1 {
+        return vec!["It is the only diagnosis.".to_owned()];
+    }
+
     let mut reasons = Vec::new();
     for (pair, rank) in ranked.windows(2).zip(1..) {
         let [(key, fault), (next_key, next)] = pair else { continue };
@@ -215,6 +225,7 @@ fn restrict_to_incident(document: &mut Document, incident: &ListedIncident<'_>, 
 pub(super) fn write_details(
     document: &mut Document,
     unlisted: &mut [Diagnosis],
+    events: IncidentEvents<'_>,
     table: &RuleTable,
     model: &ClusterModel<'_>,
     inputs: &AnalysisInputs<'_>,
@@ -222,12 +233,12 @@ pub(super) fn write_details(
     make_commands_runnable(document, unlisted, inputs.configurations);
     match inputs.detail {
         Detail::Brief => return,
-        Detail::Recent(_) => return write_recent_details(document, table, model),
+        Detail::Recent(_) => return write_recent_details(document, events, table, model),
         Detail::Full => {}
     }
 
     document.history = build_history(model);
-    complete_incidents(document, table, model);
+    complete_incidents(document, events, table, model);
     incidents::keep_downtime(model, &mut document.incidents);
     match document.incidents.first().filter(|_| document.selected_incident.is_some()) {
         Some(selected) if selected.is_open => document.history.restrict(selected.from, None),
@@ -263,13 +274,18 @@ fn add_differing_data(document: &mut Document) {
 }
 
 /// Adds the answer about the data, the blocked commits and the chain to each incident.
-fn complete_incidents(document: &mut Document, table: &RuleTable, model: &ClusterModel<'_>) {
+fn complete_incidents(
+    document: &mut Document,
+    events: IncidentEvents<'_>,
+    table: &RuleTable,
+    model: &ClusterModel<'_>,
+) {
     document.data = data_report(model, &mut document.incidents);
     add_differing_data(document);
     for incident in &mut document.incidents {
         incident.blocked_commits = incidents::blocked_commits(table, model, incident, &document.diagnoses);
     }
-    incidents::add_chains(model, &mut document.incidents, &document.diagnoses);
+    incidents::add_chains(model, document, events);
     explain_split_brains(document);
 }
 
@@ -293,13 +309,18 @@ fn explain_split_brains(document: &mut Document) {
 }
 
 /// Writes the details of [`Detail::Recent`].
-fn write_recent_details(document: &mut Document, table: &RuleTable, model: &ClusterModel<'_>) {
+fn write_recent_details(
+    document: &mut Document,
+    events: IncidentEvents<'_>,
+    table: &RuleTable,
+    model: &ClusterModel<'_>,
+) {
     if document.verdict == Verdict::Failure {
         // CAUSE is written from them.
         document.history.quorum_losses = quorum_losses(model);
     }
     if !document.incidents.is_empty() {
-        complete_incidents(document, table, model);
+        complete_incidents(document, events, table, model);
     }
     let open_count = document.diagnoses.iter().take_while(|diagnosis| !diagnosis.is_resolved()).count();
     let open = &mut document.diagnoses[..open_count];
@@ -366,7 +387,7 @@ fn set_verdict(document: &mut Document, faults: &[Fault<'_>], effects: &ClusterE
     };
     document.recovered = document.verdict == Verdict::Warning
         && worst_resolved >= Some(Severity::Error)
-        && !document.is_cluster_stopped();
+        && document.members_out_of_service().is_empty();
 }
 
 /// Writes the root of a fault, and adds the evidence of its confirmations and symptoms. The fix of a confirming check

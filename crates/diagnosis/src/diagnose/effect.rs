@@ -102,7 +102,22 @@ impl<'a> ClusterEffects<'a> {
                 (fault.effect, fault.root.severity) = (Some(Effect::ClientsFailing), severity);
             }
         }
+
+        for fault in faults {
+            // A change that some nodes lack will make a later restart or reload fail.
+            let is_unfinished = fault.root.has_tag(Tag::UnfinishedChange) && fault.root.severity == Severity::Info;
+            if self.is_only_suggestion(fault) {
+                fault.root.severity = Severity::Info;
+            } else if is_unfinished && !has_failure && !self.is_configuration_check {
+                fault.root.severity = Severity::Warning;
+            }
+        }
         is_cluster_failure
+    }
+
+    /// Returns whether a fault is advice on the configuration for which the user has not asked. It sets no verdict.
+    pub(super) fn is_only_suggestion(&self, fault: &Fault<'_>) -> bool {
+        fault.root.scope.is_advice && !self.is_configuration_check
     }
 
     /// Sets the effect and the severity of each open fault from the state of the nodes.

@@ -4,7 +4,8 @@
 //! 2. [`conditions`] lets the facts about the nodes confirm or refute each fault.
 //! 3. [`effect`] determines what each open fault does to the cluster, and [`unexplained`] adds the effects that nothing
 //!    explains.
-//! 4. [`rank`] orders the faults, and [`open_faults`] chooses those that a plan repairs.
+//! 4. [`rank`] orders the faults, [`explanation`] says why each member is out of service, and [`open_faults`] hands the
+//!    independent faults to the planner.
 //! 5. [`mod@conclude`] derives the verdict, and writes the diagnoses and the [`incidents`]. The headline is chosen last.
 //! 6. [`leads`] adds observations if a failure has no proven cause.
 //!
@@ -14,6 +15,7 @@ mod conclude;
 mod conditions;
 pub(crate) mod data_report;
 mod effect;
+mod explanation;
 mod incidents;
 mod leads;
 mod open_faults;
@@ -23,6 +25,7 @@ mod since;
 mod unexplained;
 
 use effect::ClusterEffects;
+use explanation::IncidentEvents;
 use galera_rca_document::headline::Headline;
 use galera_rca_document::{ClusterOutage, Document, InputCoverage, RangeEnd, Verdict};
 use galera_rca_model::cluster::ClusterModel;
@@ -79,14 +82,23 @@ fn restrict_to_range(document: &mut Document, model: &ClusterModel<'_>, read: Re
     }
 }
 
-/// Adds the diagnoses, the verdict and the missing evidence to `document`. Returns it with what a plan must repair.
-pub(crate) fn diagnose(
+/// A document that has its diagnoses and its verdict, with what the later steps need besides.
+pub(crate) struct Diagnosed<'a> {
+    pub document: Document,
+    /// What a plan must repair.
+    pub open: OpenFaults,
+    /// The events of the document's incidents, from which their chains are written.
+    events: IncidentEvents<'a>,
+}
+
+/// Adds the diagnoses, the verdict and the missing evidence to `document`.
+pub(crate) fn diagnose<'a>(
     document: Document,
     checked: CheckedFindings<'_>,
-    model: &ClusterModel<'_>,
-    incidents: &Incidents<'_>,
-    inputs: &AnalysisInputs<'_>,
-) -> (Document, OpenFaults) {
+    model: &'a ClusterModel<'a>,
+    incidents: &'a Incidents<'a>,
+    inputs: &'a AnalysisInputs<'a>,
+) -> Diagnosed<'a> {
     let mut effects = ClusterEffects::new(model, incidents, inputs.read, &inputs.options.without);
     effects.detail = inputs.detail;
     effects.configurations = &inputs.nodes.configurations;
@@ -96,15 +108,16 @@ pub(crate) fn diagnose(
         effects.failing.clear();
     }
 
-    let (mut document, open) = decide(document, checked.findings, &checked.readiness, &effects, inputs.options);
+    let mut diagnosed = decide(document, checked.findings, &checked.readiness, &effects, inputs.options);
 
-    let mut missing = coverage::missing_log_evidence(model, &document);
+    let document = &mut diagnosed.document;
+    let mut missing = coverage::missing_log_evidence(model, document);
     if document.verdict == Verdict::Unknown {
         missing.extend(node_state::unfinished_joins(model));
     }
     missing.append(&mut document.missing_evidence);
     document.missing_evidence = missing;
-    (document, open)
+    diagnosed
 }
 
 /// Diagnoses findings that need neither a log nor the files of a node, and chooses the headline.
@@ -117,18 +130,18 @@ pub(crate) fn diagnose_without_model(
     let incidents = model.incidents();
     let effects = ClusterEffects::new(&model, &incidents, ReadSummary::default(), &options.without);
 
-    let (mut document, open) = decide(document, findings, &Readiness::default(), &effects, options);
+    let Diagnosed { mut document, open, .. } = decide(document, findings, &Readiness::default(), &effects, options);
     add_headline(&mut document, &open, &model);
     (document, open)
 }
 
-fn decide(
+fn decide<'a>(
     document: Document,
     findings: Vec<Finding<'_>>,
     readiness: &Readiness,
-    effects: &ClusterEffects<'_>,
+    effects: &ClusterEffects<'a>,
     options: &AnalysisOptions,
-) -> (Document, OpenFaults) {
+) -> Diagnosed<'a> {
     let verification = options.verification.as_ref();
     let mut faults = faults::fold(findings, readiness, effects.read.until);
     faults::assign_ids(&mut faults, &document.cluster);
@@ -143,27 +156,29 @@ fn decide(
         faults.extend(unexplained);
     }
 
-    let (document, open) = conclude::conclude(document, faults, readiness, effects, options);
-    (document, OpenFaults { is_cluster_failure, ..open })
+    let mut diagnosed = conclude::conclude(document, faults, readiness, effects, options);
+    diagnosed.open.is_cluster_failure = is_cluster_failure;
+    diagnosed
 }
 
 /// Completes the diagnoses with what only an analysis of logs has, such as the history of the data and the leads, and
-/// chooses the headline.
+/// chooses the headline. Returns the document with what a plan must repair.
 pub(crate) fn add_details(
-    document: &mut Document,
-    open: &mut OpenFaults,
+    diagnosed: Diagnosed<'_>,
     table: &RuleTable,
     model: &ClusterModel<'_>,
     inputs: &AnalysisInputs<'_>,
-) {
+) -> (Document, OpenFaults) {
+    let Diagnosed { mut document, mut open, events } = diagnosed;
     conclude::merge_inputs(&mut document.inputs, &inputs.other_inputs);
-    conclude::write_details(document, &mut open.unlisted, table, model, inputs);
-    since::hide_history(document, inputs.read);
+    conclude::write_details(&mut document, &mut open.unlisted, events, table, model, inputs);
+    since::hide_history(&mut document, inputs.read);
 
-    add_headline(document, open, model);
+    add_headline(&mut document, &open, model);
     if inputs.detail != Detail::Brief {
-        leads::add_leads(document, open, table, model, inputs.nodes);
+        leads::add_leads(&mut document, &mut open, table, model, inputs.nodes);
     }
+    (document, open)
 }
 
 /// Adds whether clients can write, and chooses the headline of a document that has its diagnoses.

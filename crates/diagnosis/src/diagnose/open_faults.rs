@@ -10,8 +10,7 @@ use galera_rca_rules::tables::{TakesEffect, procedures_against};
 use galera_rca_rules::tag::Tag;
 use galera_rca_text::node_id::NodeId;
 
-use super::rank::has_ended_observers;
-use crate::finding::Finding;
+use super::explanation::{independent_faults, is_cause};
 use crate::group::faults::Fault;
 
 /// What an analysis has found to be in need of repair. The faults have no checks, and are not yet placed on a cluster.
@@ -85,39 +84,6 @@ pub(super) fn choose_parts(ranked: &[Fault<'_>], obstacles: &[Obstacle]) -> Vec<
     parts
 }
 
-/// Returns whether a fault can be the cause of the symptoms on its nodes.
-fn is_cause(fault: &Fault<'_>) -> bool {
-    let Finding { role, source, observed, .. } = &fault.root;
-    *role == Some(Role::Cause) && !observed.follows_error && *source != Source::Compare
-}
-
-/// Returns the open faults of at least `min_severity` with their indexes, without those that another one explains.
-fn independent_faults<'f, 'a>(faults: &'f [Fault<'a>], min_severity: Severity) -> Vec<(usize, &'f Fault<'a>)> {
-    let mut open = Vec::from_iter(faults.iter().enumerate());
-    open.retain(|(_, fault)| fault.root.severity >= min_severity && fault.root.is_open() && !fault.is_refuted());
-
-    let causes = Vec::from_iter(open.iter().filter(|(_, fault)| is_cause(fault)).map(|(_, fault)| fault.nodes()));
-    let has_cause = |node: &NodeId| causes.iter().any(|nodes| nodes.contains(node));
-    let unanswered = open.iter().filter(|(_, fault)| fault.root.scope.tags.contains(&Tag::UnansweredStart));
-    let unanswered = Vec::from_iter(unanswered.map(|(_, fault)| fault.nodes()));
-
-    open.retain(|(_, fault)| {
-        let Finding { role, observed, scope, .. } = &fault.root;
-        let is_consequence = *role == Some(Role::Symptom) || observed.follows_error;
-        // The peers cannot tell a partition from a frozen server, but the log of that server can.
-        let is_guess_of_peers = scope.resolved_by == Some(ResolvedBy::Reconnect)
-            && !scope.tags.contains(&Tag::UnansweredStart)
-            && unanswered.contains(&fault.nodes())
-            && observed.observed_by.iter().all(|observer| !fault.nodes().contains(observer));
-        let is_explained = is_consequence && fault.nodes().iter().all(has_cause);
-        // Whatever these servers have seen, their own deaths are what the plan must repair.
-        let is_outdated =
-            faults.iter().any(|death| death.root.is_open() && has_ended_observers(&death.root, &fault.root));
-        !(is_guess_of_peers || is_explained || is_outdated)
-    });
-    open
-}
-
 /// Returns what the planner decides on, or `None` if the fault is over. [`add`] supplies the sentences.
 pub(super) fn describe(fault: &Fault<'_>, rank: usize) -> Option<OpenFault> {
     let root = &fault.root;
@@ -158,20 +124,16 @@ fn recurrence(fault: &Fault<'_>) -> Recurrence {
 }
 
 /// Adds a fault to `open`, with the title and the remedies that were `written` for it. Faults must be added in rank order.
-///
-/// Returns whether it is independent of the others: a cause, or a symptom that is all that is known of a fault.
-pub(super) fn add(open: &mut OpenFaults, mut fault: OpenFault, part: Part, written: &Diagnosis) -> bool {
+pub(super) fn add(open: &mut OpenFaults, mut fault: OpenFault, part: Part, written: &Diagnosis) {
     complete_from_diagnosis(&mut fault, written);
     open.all.push(fault.clone());
 
     match part {
-        Part::None => return false,
+        Part::None => return,
         Part::Repaired => {}
         Part::Consequence => {
             use RemedyKind::{Alternative, Fix, Investigate};
             fault.remedies.retain(|remedy| !matches!(remedy.kind, Fix | Alternative | Investigate));
-            open.planned.push(fault);
-            return false;
         }
         Part::Guess { has_cause, is_explained_by_files } => {
             // A guess would only distract from a known cause. Without one, one guess for each node is enough.
@@ -183,11 +145,7 @@ pub(super) fn add(open: &mut OpenFaults, mut fault: OpenFault, part: Part, writt
             }
         }
     }
-
-    let is_cause = matches!(part, Part::Repaired) && !written.follows_error && !written.is_symptom();
-    let is_elsewhere = fault.nodes.iter().any(|node| open.planned.iter().all(|earlier| !earlier.nodes.contains(node)));
     open.planned.push(fault);
-    is_cause || (is_elsewhere && is_repairable_without_cause(written))
 }
 
 /// Gives a fault the title, the remedies and the properties of the diagnosis that was `written` for it.
@@ -210,15 +168,6 @@ fn complete_from_diagnosis(fault: &mut OpenFault, written: &Diagnosis) {
 fn has_fix_for_same_nodes(planned: &[OpenFault], fault: &OpenFault) -> bool {
     let on_same_nodes = planned.iter().filter(|earlier| earlier.nodes == fault.nodes);
     on_same_nodes.flat_map(|earlier| &earlier.remedies).any(|remedy| remedy.kind == RemedyKind::Fix)
-}
-
-/// Returns whether a diagnosis is a symptom that has a fix, or reports options that only a restart would load.
-fn is_repairable_without_cause(diagnosis: &Diagnosis) -> bool {
-    let has_remedy = |kind| diagnosis.remedy.iter().any(|remedy| remedy.kind == kind);
-    let has_fix = diagnosis.is_symptom() && has_remedy(RemedyKind::Fix);
-    let has_unloaded_options =
-        diagnosis.source == Source::Status && diagnosis.category == "config" && has_remedy(RemedyKind::Restart);
-    has_fix || has_unloaded_options
 }
 
 /// Returns whether a diagnosis names a cause and its node with high confidence. One node sees only its own end of a

@@ -4,17 +4,18 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use chrono::NaiveDateTime;
+use galera_rca_document::explanation::FaultKind;
 use galera_rca_document::node_id::NodeList;
 use galera_rca_document::{CheckResult, Effect, Source};
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::cluster::incidents::IncidentId;
-use galera_rca_model::cluster::quorum::{Disagreement, LossKind};
 use galera_rca_model::thresholds::{CLOCK_SKEW, INCIDENT_GAP};
 use galera_rca_rules::schema::{ResolvedBy, Role, Severity};
 use galera_rca_rules::tables::{StartupOutcome, config_check};
 use galera_rca_rules::tag::Tag;
 
 use super::effect::ClusterEffects;
+use super::explanation::{has_ended_observers, kind_of};
 use crate::finding::Finding;
 use crate::group::faults::Fault;
 
@@ -50,14 +51,16 @@ pub(super) struct RankKey {
 enum Urgency {
     OpenFailure,
     OpenWarning,
-    ResolvedFailure,
     /// A node that is serving would not return from a restart.
     LatentObstacle,
+    /// Any other failure that will or may come unless somebody acts, such as an expiry.
+    ComingFault,
+    /// A change to all nodes is under way, and makes other advice on the same settings obsolete.
+    UnfinishedChange,
+    ResolvedFailure,
     ResolvedWarning,
     /// A warning that holds for the whole life of a server process and endangers neither data nor service.
     StandingWarning,
-    /// A change to all nodes is under way, and makes other advice on the same settings obsolete.
-    UnfinishedChange,
     /// Advice on the configuration.
     Advice,
     Note,
@@ -98,21 +101,12 @@ impl OutagePart {
             return None;
         }
 
-        let is_shown_by_check = fault.is_overruled || fault.obstacle().is_some();
-        let is_death = root.has_tag(Tag::ServerDeath);
-        let is_state = match root.source {
-            Source::Model => fault.effect == Some(Effect::ClusterDown) && !is_death,
-            _ => {
-                root.has_tag(Tag::MembersAbsent) || (root.role == Some(Role::Symptom) && root.has_tag(Tag::NonPrimary))
-            }
-        };
-        // A majority survives the loss of a member, so the reason for which it has not is a fault of its own.
-        let has_own_reason = root.has_tag(Tag::QuorumLost) && has_known_disagreement(model);
-        if is_state && !is_shown_by_check && !has_own_reason {
+        let kind = kind_of(fault, model);
+        if kind == FaultKind::State && (root.source != Source::Model || fault.effect == Some(Effect::ClusterDown)) {
             return Some(Self::State);
         }
 
-        let names_fault = root.role == Some(Role::Cause) || is_death || is_shown_by_check;
+        let names_fault = matches!(kind, FaultKind::Cause | FaultKind::Death);
         let is_secondary = root.observed.follows_error || fault.is_consequence || root.source == Source::Compare;
         let is_in_force = !fault.is_corrected && !root.scope.is_on_stopped_nodes;
         // The cluster has kept serving without this member, so something else has ended its service.
@@ -141,21 +135,23 @@ impl OutagePart {
     }
 }
 
-/// Returns whether the last loss of quorum was that of a majority, and the logs show why its members did not agree.
-fn has_known_disagreement(model: &ClusterModel<'_>) -> bool {
-    let last = model.quorum_losses().pop();
-    last.is_some_and(|loss| matches!(loss.kind, LossKind::Disagreement(reason) if reason != Disagreement::Unexplained))
+/// Returns the severity with which `galera-rca check` reports a finding, whatever the analysis has made of it.
+fn check_severity(finding: &Finding<'_>) -> Option<Severity> {
+    config_check(finding.rule).map(|check| check.severity)
 }
 
 impl Urgency {
     fn of(finding: &Finding<'_>) -> Self {
         match (finding.severity, finding.is_open()) {
-            (Severity::Info, true) if finding.scope.tags.contains(&Tag::UnfinishedChange) => Self::UnfinishedChange,
+            (_, true) if finding.has_tag(Tag::UnfinishedChange) && check_severity(finding) == Some(Severity::Info) => {
+                Self::UnfinishedChange
+            }
+            (_, true) if finding.scope.is_advice && check_severity(finding) == Some(Severity::Warning) => Self::Advice,
             (Severity::Info, true) => Self::Note,
             (Severity::Info, false) => Self::ResolvedNote,
             (Severity::Warning, true) if finding.source == Source::Check && finding.role.is_none() => {
                 let is_certain = finding.scope.obstacle.as_ref().is_some_and(|obstacle| obstacle.is_certain);
-                if is_certain { Self::LatentObstacle } else { Self::Advice }
+                if is_certain { Self::LatentObstacle } else { Self::ComingFault }
             }
             (Severity::Warning, true) if finding.scope.is_standing => Self::StandingWarning,
             (Severity::Warning, true) => Self::OpenWarning,
@@ -171,6 +167,7 @@ impl Urgency {
             Self::OpenWarning => "an open warning about service",
             Self::ResolvedFailure => "a resolved failure",
             Self::LatentObstacle => "an obstacle to the next start",
+            Self::ComingFault => "a fault that is coming",
             Self::ResolvedWarning => "a resolved warning",
             Self::StandingWarning => "a standing condition",
             Self::UnfinishedChange => "an unfinished change",
@@ -375,15 +372,6 @@ fn ranked_effect<'f, 'a: 'f>(fault: &Fault<'_>, of_incident: impl Iterator<Item 
 fn first_sign_of(finding: &Finding<'_>) -> Option<NaiveDateTime> {
     let (began, _) = finding.observed.latest?;
     Some(finding.observed.first_lost_contact.map_or(began, |lost| lost.min(began)))
-}
-
-/// Returns whether `death` has ended all servers that had logged `symptom` about a peer.
-pub(super) fn has_ended_observers(death: &Finding<'_>, symptom: &Finding<'_>) -> bool {
-    death.scope.tags.contains(&Tag::ServerDeath)
-        && symptom.role == Some(Role::Symptom)
-        && symptom.scope.tags.contains(&Tag::PeerLost)
-        && symptom.observed.began < death.observed.began
-        && symptom.nodes().all(|node| death.involves(node))
 }
 
 /// Returns the key of the fault at `index` in `context`.

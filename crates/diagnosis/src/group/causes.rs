@@ -1,11 +1,12 @@
 //! Lists the causes of the headline's incident: one entry for each independent fault in force, or else its trigger.
 //!
-//! [`super::consequences`] has already folded the consequences of each fault. Shutdowns, restarts and past errors are only
-//! events, and the members that were lost without a known reason are one entry. [`crate::write::causes`] writes
-//! the result.
+//! The reasons come from the explanation of the document. This pass combines those that describe the same fault, and selects
+//! the other events. The members that were lost without a known reason are one entry. [`crate::write::causes`] writes the
+//! result.
 
 use std::collections::BTreeSet;
 
+use galera_rca_document::explanation::{FaultKind, Reason};
 use galera_rca_document::incident::{EventKind, KeyEvent, select_events};
 use galera_rca_document::node_id::NodeId;
 use galera_rca_document::timestamp::ReportTimestamp;
@@ -38,22 +39,15 @@ pub(crate) fn add_causes(document: &mut Document) {
 
 /// Returns the causes in chronological order, and the most important events that none of them has.
 fn find_causes(document: &Document) -> (Vec<CauseEntry<'_>>, Vec<ListedEvent>) {
-    let faults = faults_in_force(document);
-    let leading_rank = faults.first().map(|first| first.rank);
-    let mut events = notable_events(document, &faults);
-    let (outcomes, faults): (Vec<&Diagnosis>, Vec<&Diagnosis>) =
-        faults.into_iter().partition(|fault| is_outcome(fault));
+    let faults = listed_faults(document);
+    let state = state_to_tell(document);
+    let mut events = notable_events(document, &Vec::from_iter(state.into_iter().chain(faults.iter().copied())));
 
     let mut causes = of_faults(document, &faults);
-    let losses = losses_of_members(document, &mut events, &faults);
-
-    // The outcome of a loss of members is told with that loss. Beside other causes, STATUS is enough, unless the outcome
-    // is a missing bootstrap that they do not explain.
-    match outcomes.into_iter().find(|outcome| Some(outcome.rank) == leading_rank) {
-        Some(outcome) if causes.is_empty() || losses.is_some() || is_needed_beside(outcome, &faults) => {
-            causes.push(of_outcome(document, outcome, losses.unwrap_or_default()));
-        }
-        _ => causes.extend(losses),
+    causes.extend(of_outage(document, &mut events, state, &faults));
+    if !causes.is_empty() {
+        let shutdowns = of_shutdowns(document, &mut events, &causes);
+        causes.extend(shutdowns);
     }
 
     causes.extend(find_idle_pacemaker(document).map(Statement::IdlePacemaker).map(of_statement));
@@ -69,6 +63,116 @@ fn find_causes(document: &Document) -> (Vec<CauseEntry<'_>>, Vec<ListedEvent>) {
     (causes, most_important(&events))
 }
 
+/// Returns the diagnoses that have an entry, by rank: the faults of the explanation and the warnings that hinder the
+/// recovery, or the headline's if there is no failure.
+fn listed_faults(document: &Document) -> Vec<&Diagnosis> {
+    let Some(headline) = document.headline_diagnosis() else { return Vec::new() };
+    let is_listed = |diagnosis: &&Diagnosis| {
+        let is_headline =
+            diagnosis.rank == headline.rank && matches!(diagnosis.kind, FaultKind::Cause | FaultKind::Symptom);
+        let is_in_force = document.explanation.has_fault(diagnosis.rank) || hinders_recovery(document, diagnosis);
+        is_headline || (headline.effect.is_some() && is_in_force)
+    };
+    document.diagnoses.iter().filter(is_listed).collect()
+}
+
+/// Returns the diagnosis that says what the loss of members or a missing bootstrap has led to. That is the headline's,
+/// unless a resulting state has a worse effect, or is the wait of a server that was started after its death.
+fn state_to_tell(document: &Document) -> Option<&Diagnosis> {
+    let headline = document.headline_diagnosis()?;
+    let is_death = is_told_by_event(document, headline);
+    let own = Some(headline).filter(|_| matches!(headline.kind, FaultKind::State | FaultKind::Death));
+    if own.is_some() && !is_death {
+        return own;
+    }
+
+    let lacks_bootstrap = !document.explanation.nodes_kept_out_by(&Reason::NoBootstrap).is_empty();
+    let is_needed = |state: &&Diagnosis| {
+        let is_wait = is_death && state.tags.contains(&Tag::WaitsForSavedView);
+        let is_missing_bootstrap = lacks_bootstrap && own.is_none() && state.tags.contains(&Tag::Bootstrap);
+        let is_resulting_state = state.kind == FaultKind::State && state.tags.contains(&Tag::MembersAbsent);
+        is_resulting_state
+            && !state.is_symptom()
+            && state.effect.is_some()
+            && (state.effect > headline.effect || is_wait || is_missing_bootstrap)
+    };
+    document.diagnoses.iter().find(is_needed).or(own)
+}
+
+/// Returns one entry for the members that were lost, the `state` to which that has led, and a missing bootstrap. The
+/// losses are moved out of `events`. Beside other `faults`, STATUS is enough for a state alone.
+fn of_outage<'d>(
+    document: &'d Document,
+    events: &mut Vec<ListedEvent>,
+    state: Option<&'d Diagnosis>,
+    faults: &[&'d Diagnosis],
+) -> Option<CauseEntry<'d>> {
+    // The loss of a node that has returned since is a cause only if nothing else is.
+    let is_loss = |listed: &mut ListedEvent| {
+        matches!(listed.event.kind, EventKind::Kill | EventKind::Crash | EventKind::Unreachable)
+            && (faults.is_empty() || (document.is_open_failure() && is_reason(document, &listed.event)))
+    };
+    let mut cause = of_events(most_important(&Vec::from_iter(events.extract_if(.., is_loss))));
+
+    let statements = [
+        find_unlogged_deaths(document),
+        find_unlogged_starts(document).filter(|_| faults.is_empty()),
+        find_quorum_loss(document, &cause.nodes, faults),
+    ];
+    cause.statements.extend(statements.into_iter().flatten());
+
+    let waiting = document.explanation.nodes_kept_out_by(&Reason::NoBootstrap);
+    let has_reason = !cause.events.is_empty() || !cause.statements.is_empty() || !waiting.is_empty();
+    let state = state.filter(|state| has_reason || faults.is_empty() || state.kind == FaultKind::Death);
+    if let Some(state) = state {
+        cause = of_outcome(document, state, cause);
+    }
+
+    cause.lacks_bootstrap = !waiting.is_empty();
+    if cause.lacks_bootstrap && !state.is_some_and(|state| state.tags.contains(&Tag::MembersAbsent)) {
+        cause.nodes = Vec::from_iter(BTreeSet::from_iter(cause.nodes.iter().chain(waiting.clone()).cloned()));
+        cause.statements.push(Statement::NoBootstrap(waiting));
+    }
+    (has_reason || state.is_some()).then_some(cause)
+}
+
+/// Returns whether the explanation has an event as the reason for the absence of one of its nodes.
+fn is_reason(document: &Document, event: &KeyEvent) -> bool {
+    let absences = event.nodes.iter().filter_map(|node| document.explanation.absence_of(node));
+    let mut reasons = absences.flat_map(|absence| absence.reasons());
+
+    // An event of the chain can stand for repetitions, and for several nodes.
+    let is_during =
+        |at: &Option<ReportTimestamp>| event.count > 1 || (event.at..=event.until.max(event.at)).contains(at);
+    reasons.any(|reason| matches!(reason, Reason::Event { event: kind, at } if *kind == event.kind && is_during(at)))
+}
+
+/// Returns one entry for the members that were shut down and need only a start, if `collect` has seen them down beside a
+/// serving cluster and none of `causes` has them. Their shutdowns are moved out of `events`.
+fn of_shutdowns<'d>(
+    document: &Document,
+    events: &mut Vec<ListedEvent>,
+    causes: &[CauseEntry<'_>],
+) -> Option<CauseEntry<'d>> {
+    let needs_only_start = |node: &NodeId| {
+        let is_down = document.now.iter().any(|status| status.node == *node && status.state.has_ended());
+        let mut hosts = document.repairs.state.nodes.iter().filter(|own| own.id == *node).flat_map(|own| &own.host);
+        let is_held = hosts.any(|host| host.platform.restarts_servers());
+        let has_no_obstacle = document.explanation.absence_of(node).is_some_and(|own| own.kept_out_by.is_empty());
+        is_down && !is_held && has_no_obstacle && causes.iter().all(|cause| !cause.nodes.contains(node))
+    };
+    let is_shutdown = |listed: &mut ListedEvent| {
+        let event = &listed.event;
+        event.kind == EventKind::Stop && is_reason(document, event) && event.nodes.iter().all(needs_only_start)
+    };
+
+    if !document.is_open_failure() || document.is_cluster_down() || document.has_only_logs() {
+        return None;
+    }
+    let shutdowns = Vec::from_iter(events.extract_if(.., is_shutdown));
+    (!shutdowns.is_empty()).then(|| of_events(shutdowns))
+}
+
 /// Returns one entry for each group of diagnoses that describe the same fault.
 fn of_faults<'d>(document: &Document, faults: &[&'d Diagnosis]) -> Vec<CauseEntry<'d>> {
     let mut groups: Vec<(&'d Diagnosis, Vec<&'d Diagnosis>)> = Vec::new();
@@ -80,14 +184,6 @@ fn of_faults<'d>(document: &Document, faults: &[&'d Diagnosis]) -> Vec<CauseEntr
     }
 
     groups.into_iter().map(|(first, further)| of_same_fault(document, first, &further)).collect()
-}
-
-/// Returns whether an outcome is a death, or a missing bootstrap that none of `faults` explains.
-fn is_needed_beside(outcome: &Diagnosis, faults: &[&Diagnosis]) -> bool {
-    let is_about_bootstrap = outcome.tags.contains(&Tag::Bootstrap) && outcome.source != Source::Model;
-    let is_explained =
-        faults.iter().any(|fault| fault.tags.contains(&Tag::Bootstrap) || fault.tags.contains(&Tag::Departure));
-    outcome.tags.contains(&Tag::ServerDeath) || (is_about_bootstrap && !is_explained)
 }
 
 /// Returns one entry for an outcome and the `losses` of members that have led to it, which may be empty.
@@ -157,48 +253,9 @@ fn chain_of(document: &Document) -> &[KeyEvent] {
     document.headline_incident().or(last_outage).map_or(&[][..], |incident| &incident.events)
 }
 
-/// Returns the diagnosis of the headline and, if that is an open failure, the other independent faults, by rank. The result
-/// of [`state_to_explain`] precedes them.
-fn faults_in_force(document: &Document) -> Vec<&Diagnosis> {
-    let Some(headline) = document.headline_diagnosis() else { return Vec::new() };
-    if headline.effect.is_none() {
-        return vec![headline];
-    }
-
-    let leading = state_to_explain(document, headline).unwrap_or(headline);
-    let others = [headline].into_iter().chain(document.further_faults());
-    let mut faults = vec![leading];
-    faults.extend(others.filter(|fault| fault.rank != leading.rank && !is_told_by_event(document, fault)));
-    faults.extend(document.diagnoses.iter().filter(|warning| hinders_recovery(document, warning)));
-    faults
-}
-
-/// Returns the resulting state without which the `headline` does not explain the outage: one that has a worse effect, or
-/// the wait of a server that was started after its death.
-fn state_to_explain<'d>(document: &'d Document, headline: &Diagnosis) -> Option<&'d Diagnosis> {
-    let is_death = is_told_by_event(document, headline);
-    if is_outcome(headline) && !is_death {
-        return None;
-    }
-    document
-        .further_faults()
-        .filter(|state| state.tags.contains(&Tag::MembersAbsent) && is_outcome(state))
-        .find(|state| state.effect > headline.effect || (is_death && state.tags.contains(&Tag::WaitsForSavedView)))
-}
-
 /// Returns whether a diagnosis reports a death that an event tells too, in one line.
 fn is_told_by_event(document: &Document, fault: &Diagnosis) -> bool {
-    fault.tags.contains(&Tag::ServerDeath)
-        && !fault.is_obstacle()
-        && chain_of(document).iter().any(|event| event.diagnosis == Some(fault.rank))
-}
-
-/// Returns whether a diagnosis says only that members are out of service, or what their absence does to the others.
-fn is_outcome(fault: &Diagnosis) -> bool {
-    let is_state = fault.source == Source::Model && fault.role != Some(Role::Cause);
-    is_state
-        || fault.tags.iter().any(|tag| matches!(tag, Tag::MembersAbsent | Tag::RestartLoop | Tag::ServerDeath))
-            && !fault.is_obstacle()
+    fault.kind == FaultKind::Death && chain_of(document).iter().any(|event| event.diagnosis == Some(fault.rank))
 }
 
 /// Returns whether two diagnoses describe one fault: one condition that several checks or nodes fail, one firewall, one
@@ -283,65 +340,6 @@ fn find_fix_step(document: &Document, fault: &Diagnosis) -> Option<usize> {
 fn of_events<'d>(events: Vec<ListedEvent>) -> CauseEntry<'d> {
     let nodes = Vec::from_iter(BTreeSet::from_iter(events.iter().flat_map(|listed| listed.event.nodes.clone())));
     CauseEntry { nodes, events, ..CauseEntry::default() }
-}
-
-/// Moves the deaths and losses of contact that none of `faults` explains out of `events`, and returns them as one cause.
-/// The loss of a node that has returned since is a cause only if nothing else is.
-fn losses_of_members<'d>(
-    document: &'d Document,
-    events: &mut Vec<ListedEvent>,
-    faults: &[&'d Diagnosis],
-) -> Option<CauseEntry<'d>> {
-    let losses = Vec::from_iter(events.extract_if(.., |listed| is_causal_loss(document, &listed.event, faults)));
-    let mut cause = of_events(most_important(&losses));
-
-    let statements = [
-        find_unlogged_deaths(document),
-        find_unlogged_starts(document).filter(|_| faults.is_empty()),
-        find_quorum_loss(document, &cause.nodes, faults),
-    ];
-    cause.statements.extend(statements.into_iter().flatten());
-
-    (!cause.events.is_empty() || !cause.statements.is_empty()).then_some(cause)
-}
-
-/// Returns whether an event is a death or a loss of contact that counts as a cause beside `faults`.
-fn is_causal_loss(document: &Document, event: &KeyEvent, faults: &[&Diagnosis]) -> bool {
-    if !matches!(event.kind, EventKind::Kill | EventKind::Crash | EventKind::Unreachable) {
-        return false;
-    }
-
-    faults.is_empty()
-        || (document.is_open_failure()
-            && event.nodes.iter().any(|node| is_loss_in_force(document, event, node, faults)))
-}
-
-/// Returns whether `loss` has taken `node` out of service, it is still out, and none of `faults` explains that.
-fn is_loss_in_force(document: &Document, loss: &KeyEvent, node: &NodeId, faults: &[&Diagnosis]) -> bool {
-    let has_returned =
-        document.now.iter().any(|status| status.node == *node && status.displayed_state().is_available());
-
-    // The end of a server that was already out of service is a step of its repair, or of its failing start.
-    let mut events_of_node = chain_of(document).iter().filter(|event| event.nodes.contains(node));
-    let previous = events_of_node.rfind(|event| event.at < loss.at && event.kind != EventKind::Unreachable);
-    let was_out = previous.is_some_and(|event| {
-        matches!(event.kind, EventKind::FailedStart | EventKind::FailedTransfer | EventKind::Vote)
-    });
-
-    let is_explained = faults.iter().any(|fault| explains_loss(fault, loss, node));
-    !has_returned && !was_out && !is_explained
-}
-
-/// Returns whether `fault` explains the `loss` of `node`. The peers see only that a node is gone, whereas a fault of
-/// that node, or of the network, shows why.
-fn explains_loss(fault: &Diagnosis, loss: &KeyEvent, node: &NodeId) -> bool {
-    if loss.kind != EventKind::Unreachable {
-        return loss.is_noticed_death && fault.node.contains(node) && fault.source == Source::Status;
-    }
-
-    let is_cut_off = fault.tags.contains(&Tag::Departure)
-        || fault.fails.as_ref().is_some_and(|failed| failed.condition().needs_network);
-    is_cut_off || fault.node.contains(node)
 }
 
 /// Returns the last loss of quorum, if a node is still non-Primary, and one of the `lost` nodes was among those that it

@@ -347,6 +347,7 @@ impl<'a> FindingBuilder<'a> {
             resolved_by: Some(rule.resolved_by.unwrap_or_default()),
             prevents_bootstrap: rule.prevents_bootstrap,
             is_transfer: rule.transfer,
+            has_repair: rule.remedy.iter().any(|remedy| remedy.kind == RemedyKind::Fix),
             errors,
             tags: rule.known_tags().collect(),
             ..Scope::default()

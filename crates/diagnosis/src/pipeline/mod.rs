@@ -18,6 +18,7 @@ use galera_rca_rules::table::RuleTable;
 
 use crate::check::node_files::{HostEnv, NodeFiles, UnknownHost};
 use crate::check::{NodeChecks, NodeEvidence};
+use crate::diagnose::Diagnosed;
 use crate::inputs::{AnalysisInputs, AnalysisOptions};
 use crate::matching::causality::Causality;
 use crate::write::node_state::node_states;
@@ -59,9 +60,9 @@ pub fn analyze<'a>(
     let checked = checks.add_findings(log_findings, &failed_operations(table, model, inputs), model, &mut document);
 
     // Stage 8: diagnose.
-    let (mut document, mut open) = diagnose::diagnose(document, checked, model, &incidents, inputs);
-    checks.request_snapshots(&mut document);
-    diagnose::add_details(&mut document, &mut open, table, model, inputs);
+    let mut diagnosed = diagnose::diagnose(document, checked, model, &incidents, inputs);
+    checks.request_snapshots(&mut diagnosed.document);
+    let (mut document, open) = diagnose::add_details(diagnosed, table, model, inputs);
 
     // Stage 9: plan the recovery.
     let PlanInputs { state, bootstrap } = plan_inputs(&document, model);
@@ -107,7 +108,8 @@ pub fn analyze_node_files(files: &NodeFiles, host_env: &dyn HostEnv, options: &A
     let checked = checks.add_findings(Vec::new(), &[], &model, &mut document);
 
     let inputs = AnalysisInputs::new(&nodes, options);
-    let (mut document, open) = diagnose::diagnose(document, checked, &model, &model.incidents(), &inputs);
+    let incidents = model.incidents();
+    let Diagnosed { mut document, open, .. } = diagnose::diagnose(document, checked, &model, &incidents, &inputs);
     checks.request_snapshots(&mut document);
     diagnose::add_headline(&mut document, &open, &model);
 

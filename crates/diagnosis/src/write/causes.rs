@@ -14,6 +14,7 @@ pub(crate) struct CauseEntry<'d> {
     pub diagnosis: Option<usize>,
     pub further_diagnoses: Vec<usize>,
     pub events: Vec<ListedEvent>,
+    pub lacks_bootstrap: bool,
     pub statements: Vec<Statement<'d>>,
     pub fix_step: Option<usize>,
 }
@@ -32,6 +33,8 @@ pub(crate) enum Statement<'d> {
     UnloggedDeaths(Vec<&'d NodeId>),
     /// The nodes whose start only their hosts show.
     UnloggedStarts(Vec<&'d NodeId>),
+    /// The nodes that were started without a bootstrap while no node served.
+    NoBootstrap(Vec<&'d NodeId>),
     /// The reason for a loss of quorum. The `related` faults have their own entries, which may give it too.
     QuorumLoss {
         loss: &'d QuorumLoss,
@@ -107,6 +110,7 @@ impl CauseEntry<'_> {
             diagnosis: self.diagnosis,
             further_diagnoses: self.further_diagnoses,
             events: self.events.into_iter().map(ListedEvent::write).collect(),
+            lacks_bootstrap: self.lacks_bootstrap,
             statement: text,
             fix_step: self.fix_step,
         }
@@ -132,6 +136,11 @@ impl Statement<'_> {
                 "The server on {} went down and was started again, which its log does not show. It has joined no \
                  primary component.",
                 format_name_list(nodes)
+            )),
+            Self::NoBootstrap(nodes) => Some(format!(
+                "{} {} started without a bootstrap, and found no primary component to join.",
+                format_name_list(nodes),
+                if nodes.len() == 1 { "was" } else { "were" }
             )),
             Self::QuorumLoss { loss, related } => {
                 let is_told = related.iter().any(|fault| fault.quorum_reason.as_ref() == Some(&loss.reason));

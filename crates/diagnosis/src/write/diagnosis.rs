@@ -1,6 +1,7 @@
 //! Builds a `Diagnosis` from the text of a rule or configuration check and the data that was observed. All diagnoses
 //! are created here.
 
+use galera_rca_document::explanation::FaultKind;
 use galera_rca_document::{AlternativeCause, ConfidenceLevel, Diagnosis, RemedyStep};
 use galera_rca_rules::command::platform::Platform;
 use galera_rca_rules::schema::{self, Severity, Source};
@@ -90,7 +91,8 @@ pub(crate) fn build_diagnosis(
         verified: None,
         is_corrected: false,
         cause_in_files: None,
-        is_independent: false,
+        is_suggestion: false,
+        kind: FaultKind::default(),
         is_beside_unknown_error: false,
         fails: None,
         undecided: None,

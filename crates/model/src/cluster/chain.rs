@@ -211,6 +211,15 @@ impl<'a> ChainEvent<'a> {
     fn new(nodes: Vec<&'a str>, change: Change<'a>, line: Moment) -> Self {
         Self { nodes, change, line, until: None, seqno: None, last_view: None, mechanism: None, count: 1 }
     }
+
+    /// Returns whether the event has split the cluster, passed over newer data or discarded data.
+    pub fn endangers_data(&self) -> bool {
+        match &self.change {
+            Change::Formed(component) => !component.beside.is_empty() || !component.behind.is_empty(),
+            Change::Discarded(_) => true,
+            _ => false,
+        }
+    }
 }
 
 impl<'a> ClusterEvents<'a> {

@@ -206,8 +206,8 @@ impl<'a> FirstScreen<'a> {
         if let Some(latest) = document.diagnoses.first()
             && let Some(remedy) = latest.remedy.iter().find(|remedy| remedy.kind == RemedyKind::Investigate)
         {
-            let text =
-                format!("The cluster needs no repair. About the latest failure ({}): {}", latest.node, remedy.step);
+            let state = if document.recovered { "The cluster needs no repair. " } else { "" };
+            let text = format!("{state}About the latest failure ({}): {}", latest.node, remedy.step);
             self.layout.add_text("FIX", Fact, text);
         } else if let Some(latest) = document.diagnoses.first()
             && document.totals.iter().flat_map(|totals| &totals.recurring).any(|cause| cause.rule == latest.rule)
@@ -473,7 +473,8 @@ impl<'a> FirstScreen<'a> {
     /// only the most important one has a quotation. The others have their place, and the step that repairs them.
     fn describe_fault(&self, fault: &Diagnosis, cause: &Cause) -> Vec<Paragraph> {
         let document = self.document;
-        let time_of_death = summary::describe_time_of_death(document, fault);
+        // After the sentence about a missing bootstrap, the time would seem to be that of the start.
+        let time_of_death = summary::describe_time_of_death(document, fault).filter(|_| !cause.lacks_bootstrap);
         let statement = state_fault(fault, &cause.statement, time_of_death.as_deref());
         let line = summary::quoted_line(fault);
 
@@ -566,13 +567,8 @@ impl<'a> FirstScreen<'a> {
 
     /// Returns the words that precede a FIX which is only advice, and otherwise an empty string.
     fn introduce_advice(&self) -> &'static str {
-        let recovery = &self.document.recovery;
-        let is_optional = !recovery.has_plan && !recovery.has_obstacles && !self.needs_repair();
-        match (self.document.has_only_advice(), is_optional) {
-            (true, true) => "The cluster needs no repair. To remove the warning, change one node at a time.",
-            (true, false) => "All nodes are in service. Change one node at a time, and wait for Synced.",
-            (false, _) => "",
-        }
+        let introduction = "All nodes are in service. Change one node at a time, and wait for Synced.";
+        if self.document.has_only_advice() { introduction } else { "" }
     }
 
     /// Adds the causes of the open failure that `verify` has ruled out.
@@ -630,7 +626,7 @@ impl<'a> FirstScreen<'a> {
         } else if let Some(node) = self.document.node_to_check() {
             self.add_state_evidence(node);
             if let Some(departed) = self.document.departed_members().first() {
-                self.add_fix(&format!("If {} was removed on purpose, it needs no repair.", departed.node));
+                self.add_fix(&format!("Unless {} was removed on purpose, do the following.", departed.node));
             }
         }
     }
@@ -703,6 +699,11 @@ impl<'a> FirstScreen<'a> {
             let text =
                 format!("{} That was in an earlier incident, and was noticed at {}.", loss.text, self.format_time(at));
             return self.layout.add_text("DATA", Fact, text);
+        }
+
+        let losses = wording::describe_losses(document);
+        if !document.is_open_failure() && !losses.is_empty() {
+            return self.layout.add_text("DATA", Fact, losses);
         }
 
         let is_urgent = self.is_data_urgent();
@@ -834,7 +835,7 @@ impl<'a> FirstScreen<'a> {
             self.add_fix(&if self.document.is_cluster_stopped() || (is_down && self.document.now.len() > 1) {
                 "To start the cluster again, do the following.".to_owned()
             } else {
-                format!("If {name} was removed on purpose, it needs no repair.")
+                format!("Unless {name} was removed on purpose, do the following.")
             });
         }
     }
@@ -881,6 +882,22 @@ impl<'a> FirstScreen<'a> {
         if document.leads.is_empty() {
             self.add_unrecognized_error();
         }
+        self.add_suggestions();
+    }
+
+    /// Adds one line for all advice on the configuration, unless the reader has a cluster to repair.
+    fn add_suggestions(&mut self) {
+        let document = self.document;
+        let suggestions = Vec::from_iter(document.diagnoses.iter().filter(|diagnosis| diagnosis.is_suggestion));
+        let Some(first) = suggestions.first().filter(|_| !self.needs_repair()) else { return };
+
+        let rules = BTreeSet::from_iter(suggestions.iter().map(|suggestion| &suggestion.rule));
+        let title = truncate_chars(&first.title, MAX_SENTENCE_CHARS);
+        let text = match rules.len() - 1 {
+            0 => format!("{title}; see galera-rca check."),
+            more => format!("{title} (and {more} more); see galera-rca check."),
+        };
+        self.layout.add_text("ALSO", if document.verdict == Verdict::Warning { Explanation } else { Fact }, text);
     }
 
     /// Quotes the latest error that no rule recognizes.
@@ -1048,7 +1065,7 @@ fn is_worth_listing(document: &Document, diagnosis: &Diagnosis) -> bool {
     }
 
     // An error that a successful operation has retried would only alarm the reader.
-    diagnosis.severity > Severity::Info || !diagnosis.is_resolved()
+    !diagnosis.is_suggestion && (diagnosis.severity > Severity::Info || !diagnosis.is_resolved())
 }
 
 /// Returns whether a cause, an event or a startup forecast reports a diagnosis.

@@ -1,28 +1,27 @@
-//! Builds the chain of each incident: the events of the model, each with the diagnosis that explains it.
+//! Writes the chain of each incident from the events to which [`crate::diagnose::explanation`] has given their reasons.
 //!
 //! The chain then decides the root cause. It is what explains the worst effect: an event that endangered data, or else
 //! the failure that stopped the whole cluster, or else the diagnosis with the highest rank.
 
-use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use chrono::{NaiveDateTime, TimeDelta};
+use galera_rca_document::explanation::{Absence, Explanation};
 use galera_rca_document::incident::{EventKind, Incident, IncidentKind, KeyEvent, select_events};
 use galera_rca_document::timestamp::ReportTimestamp;
-use galera_rca_document::{Diagnosis, Evidence, EvidenceRole, Source};
+use galera_rca_document::{Diagnosis, Document, Evidence, EvidenceRole, Source};
 use galera_rca_log::parse::line_prefix::parse_line_prefix;
-use galera_rca_model::cluster::chain::{ChainEvent, Change, ClusterEvents, Death, Mechanism, Transfer};
+use galera_rca_model::cluster::chain::{ChainEvent, Change, Death, Mechanism, Transfer};
 use galera_rca_model::cluster::data_history::{Formation, Reason, Writes};
 use galera_rca_model::cluster::{ClusterModel, Moment};
-use galera_rca_model::ids::ClusterId;
-use galera_rca_model::state::OperationalState;
-use galera_rca_model::thresholds::{CLOCK_SKEW, EvsTimeouts, SAME_EVENT_WINDOW};
+use galera_rca_model::thresholds::CLOCK_SKEW;
 use galera_rca_rules::schema::Severity;
 use galera_rca_rules::tag::Tag;
 use galera_rca_text::node_id::NodeId;
 use galera_rca_text::printable::sanitize;
 
 use super::{prevention, sentences};
+use crate::diagnose::explanation::{ExplainedEvent, IncidentEvents};
 use crate::write::history::log_position;
 
 /// Limits a chain to what fits on a page of a post-mortem. The least important events are left out.
@@ -38,94 +37,42 @@ const NO_BOOTSTRAP: &str = "no primary component was found, and a start without 
 struct Link<'a> {
     event: ChainEvent<'a>,
     diagnosis: Option<&'a Diagnosis>,
+    lacks_bootstrap: bool,
     count: usize,
 }
 
-/// Adds the chain, the root cause, the trigger and the prevention to each of `incidents`, which are in the order of their
-/// start and have their answer about the data.
-pub(in crate::diagnose) fn add_chains<'a>(
-    model: &'a ClusterModel<'a>,
-    incidents: &mut [Incident],
-    diagnoses: &'a [Diagnosis],
-) {
-    let mut by_cluster: BTreeMap<ClusterId, ClusterEvents<'a>> = BTreeMap::new();
-    for incident in incidents.iter() {
-        by_cluster.entry(incident.cluster).or_insert_with(|| ClusterEvents::new(model, incident.cluster));
-    }
-
-    let mut events: Vec<Vec<ChainEvent<'a>>> = vec![Vec::new(); incidents.len()];
-    for (cluster, known) in &by_cluster {
-        for (index, incident) in incidents.iter().enumerate().filter(|(_, incident)| incident.cluster == *cluster) {
-            events[index] = outage_events(model, known, incident);
-        }
-        for event in known.shared() {
-            if let Some(index) = find_incident(incidents, *cluster, event) {
-                events[index].push(event.clone());
-            }
-        }
-    }
-
+/// Adds the chain, the root cause, the trigger and the prevention to each incident of `document`, which has its answers
+/// about the data. `events` has those of each incident, in the same order.
+pub(in crate::diagnose) fn add_chains(model: &ClusterModel<'_>, document: &mut Document, events: IncidentEvents<'_>) {
+    let Document { incidents, diagnoses, explanation, .. } = document;
     for (incident, events) in incidents.iter_mut().zip(events) {
-        let own = Vec::from_iter(incident.diagnoses.iter().filter_map(|rank| diagnoses.get(rank - 1)));
-        add_chain(model, incident, events, &own);
-    }
-}
+        let mut links = Vec::new();
+        for ExplainedEvent { event, fault, lacks_bootstrap } in events {
+            let diagnosis = fault.and_then(|index| diagnoses.get(index));
+            links.push(Link { count: event.count, event, diagnosis, lacks_bootstrap });
+        }
 
-/// Returns the events of the nodes during their outages in an incident.
-fn outage_events<'a>(
-    model: &'a ClusterModel<'a>,
-    known: &ClusterEvents<'a>,
-    incident: &Incident,
-) -> Vec<ChainEvent<'a>> {
-    let mut events = Vec::new();
-    for node in model.nodes_of(incident.cluster) {
-        let id = node.id();
-        let own = incident.outages.iter().filter(|outage| outage.node == id);
-        for outage in own.filter_map(|outage| node.outages.get(outage.index)) {
-            events.extend(known.of_outage(node, outage));
+        let own = Vec::from_iter(incident.diagnoses.iter().filter_map(|rank| diagnoses.get(rank - 1)));
+        add_chain(model, incident, links, &own);
+        if incident.is_open && incident.cause.is_none() {
+            set_cause_of_absences(incident, explanation, diagnoses);
         }
     }
-    events
 }
 
-/// Returns the index of the incident during which a shared event happened, preferably one in which its node was out.
-fn find_incident(incidents: &[Incident], cluster: ClusterId, event: &ChainEvent<'_>) -> Option<usize> {
-    let at = event.line.at;
-    let instant = |time: Option<ReportTimestamp>| time.map(ReportTimestamp::instant);
-    let has_begun = |from| instant(from) <= at.map(|at| at + CLOCK_SKEW);
-    let has_not_ended = |to| at <= instant(to).map(|to| to + TimeDelta::seconds(1));
+/// Gives an open incident without a diagnosis of its own the fault that keeps one of its nodes out of service.
+fn set_cause_of_absences(incident: &mut Incident, explanation: &Explanation, diagnoses: &[Diagnosis]) {
+    let still_out = incident.outages.iter().filter(|outage| outage.to.is_none());
+    let absences = still_out.filter_map(|outage| explanation.absence_of(&outage.node));
+    let Some(root) = absences.flat_map(Absence::faults).min().and_then(|rank| diagnoses.get(rank - 1)) else { return };
 
-    // A failure that no log shows comes last, and has neither a start nor events.
-    let incidents = match incidents.split_last() {
-        Some((last, logged)) if last.is_open && last.from.is_none() && last.outages.is_empty() => logged,
-        _ => incidents,
-    };
-    let begun = &incidents[..incidents.partition_point(|incident| has_begun(incident.from))];
-    let candidates = begun.iter().enumerate();
-    let candidates =
-        candidates.filter(|(_, known)| known.cluster == cluster && (known.is_open || has_not_ended(known.to)));
-
-    let has_node_out = |incident: &Incident| {
-        incident.outages.iter().any(|outage| {
-            let is_own = event.nodes.iter().any(|node| NodeId::new(node) == outage.node);
-            is_own && has_begun(outage.from) && (outage.to.is_none() || has_not_ended(outage.to))
-        })
-    };
-    candidates.max_by_key(|(index, incident)| (has_node_out(incident), *index)).map(|(index, _)| index)
+    incident.root = Some(root.rank);
+    incident.title = root.title.clone();
+    incident.cause = Some(root.cause.clone());
 }
 
-/// Writes the `events` of an incident as its chain, and derives its root cause, recovery and prevention from that.
-fn add_chain<'a>(
-    model: &ClusterModel<'_>,
-    incident: &mut Incident,
-    mut events: Vec<ChainEvent<'a>>,
-    diagnoses: &[&'a Diagnosis],
-) {
-    // Within one second, the lines of the logs have no order, but a shutdown precedes the bootstrap that follows it.
-    events.sort_by_key(|event| {
-        (event.line.at.map(|at| at.and_utc().timestamp()), stage_of(&event.change), event.last_view, event.seqno)
-    });
-    let mut links = explain(events, diagnoses);
+/// Writes the `links` of an incident as its chain, and derives its root cause, recovery and prevention from that.
+fn add_chain(model: &ClusterModel<'_>, incident: &mut Incident, mut links: Vec<Link<'_>>, diagnoses: &[&Diagnosis]) {
     let explaining = Vec::from_iter(links.iter().filter_map(|link| Some(link.diagnosis?.rank)));
     links = fold_repetitions(drop_implied_starts(links));
     links = merge_simultaneous(links);
@@ -195,111 +142,6 @@ fn add_origin(incident: &mut Incident, diagnosis: &Diagnosis) {
     incident.events.splice(0..0, events);
 }
 
-/// Orders the events of one second: failures first, then starts, and then what follows from a start.
-fn stage_of(change: &Change<'_>) -> u8 {
-    match change {
-        Change::Returned(_) => 4,
-        Change::Formed(_) | Change::TransferFailed(_) | Change::Discarded(_) => 3,
-        Change::Started | Change::StartFailed | Change::Standalone => 2,
-        Change::QuorumLost => 1,
-        _ => 0,
-    }
-}
-
-/// Gives each event the diagnosis that explains it. A diagnosis that explains why a start failed does not also explain
-/// the failure before that start.
-fn explain<'a>(events: Vec<ChainEvent<'a>>, diagnoses: &[&'a Diagnosis]) -> Vec<Link<'a>> {
-    let mut links = Vec::from_iter(events.into_iter().map(|event| Link { count: event.count, event, diagnosis: None }));
-    let is_operation = |link: &Link<'_>| matches!(link.event.change, Change::StartFailed | Change::TransferFailed(_));
-    let (deaths, others): (Vec<_>, Vec<_>) = diagnoses.iter().copied().partition(|found| is_about_death(found));
-    for link in links.iter_mut().filter(|link| is_operation(link)) {
-        link.diagnosis = find_explanation(&link.event, &others);
-    }
-
-    let used = Vec::from_iter(links.iter().filter_map(|link| Some(link.diagnosis?.rank)));
-    let unused = Vec::from_iter(others.iter().copied().filter(|found| !used.contains(&found.rank)));
-    for link in links.iter_mut().filter(|link| !is_operation(link)) {
-        link.diagnosis = match link.event.change {
-            Change::Killed { .. } => find_explanation(&link.event, &deaths),
-            Change::Unreachable { .. } => find_explanation(&link.event, &[&deaths[..], &unused[..]].concat()),
-            Change::Stopped | Change::Started | Change::Returned(_) => None,
-            _ => find_explanation(&link.event, &unused),
-        };
-    }
-    links
-}
-
-/// Returns whether a diagnosis says that a server process was killed or died.
-fn is_about_death(diagnosis: &Diagnosis) -> bool {
-    diagnosis.tags.contains(&Tag::ServerDeath)
-}
-
-/// Returns the diagnosis that blames a node of the event at its time. One that began during the event is preferred.
-fn find_explanation<'a>(event: &ChainEvent<'_>, diagnoses: &[&'a Diagnosis]) -> Option<&'a Diagnosis> {
-    let at = event.line.at?;
-    let (lead, lag) = match event.change {
-        Change::StartFailed | Change::TransferFailed(_) | Change::Standalone => (TimeDelta::zero(), CLOCK_SKEW),
-        Change::Formed(_) | Change::Discarded(_) => (CLOCK_SKEW, SAME_EVENT_WINDOW),
-        // What fails after an orderly departure belongs to the next start.
-        Change::Left => (EvsTimeouts::DEFAULT.impact_window(), CLOCK_SKEW),
-        _ => (EvsTimeouts::DEFAULT.impact_window(), EvsTimeouts::DEFAULT.inactive),
-    };
-    let (from, to) = (at - lead, event.until.unwrap_or(at) + lag);
-
-    let mut best = None;
-    for &diagnosis in diagnoses {
-        let Some((first, last)) = diagnosis.latest.filter(|_| may_explain(diagnosis, event)) else { continue };
-        let began = diagnosis.began.unwrap_or(first).min(first);
-        let began_during = [began, first].iter().any(|time| (from..=to).contains(time));
-        let is_continued =
-            matches!(event.change, Change::StartFailed | Change::TransferFailed(_) | Change::Killed { .. });
-        if began_during || (is_continued && began <= to && from <= last) {
-            best = best.max(Some((diagnosis.severity >= Severity::Error, began_during, Reverse(diagnosis.rank))));
-        }
-    }
-
-    let (.., Reverse(rank)) = best?;
-    diagnoses.iter().copied().find(|diagnosis| diagnosis.rank == rank)
-}
-
-/// Returns whether a diagnosis is about a node of the event, and about the kind of thing that happened to it.
-fn may_explain(diagnosis: &Diagnosis, event: &ChainEvent<'_>) -> bool {
-    let is_at_fault = |name: &str| diagnosis.node.contains(&NodeId::new(name));
-    let is_about_node = event.nodes.iter().any(|name| is_at_fault(name));
-    let is_involved = |name: &&str| {
-        let id = NodeId::new(name);
-        diagnosis.observed_by.contains(&id) || diagnosis.peers.contains(&id)
-    };
-    let has_tag = |tag| diagnosis.tags.contains(&tag);
-    let is_about_component = has_tag(Tag::Membership) || has_tag(Tag::Bootstrap);
-    let is_error = diagnosis.severity >= Severity::Error;
-    match &event.change {
-        Change::StartFailed => is_error && (is_about_node || event.nodes.iter().any(is_involved)),
-        Change::TransferFailed(transfer) => {
-            !is_about_component && (is_about_node || transfer.donor.is_some_and(is_at_fault))
-        }
-        Change::Formed(component) => {
-            endangers_data(event)
-                && is_about_component
-                && is_error
-                && { is_about_node || component.beside.iter().chain(&component.behind).any(|name| is_at_fault(name)) }
-                && !is_about_departure(diagnosis)
-        }
-        Change::Discarded(_) => is_about_node && has_tag(Tag::Bootstrap),
-        Change::Outvoted { .. } => {
-            is_error && (has_tag(Tag::Inconsistency) || (is_about_node && !diagnosis.is_obstacle()))
-        }
-        Change::QuorumLost | Change::Unreachable { .. } => is_about_node && is_error && !has_tag(Tag::KeepsContact),
-        Change::Left if diagnosis.source == Source::Model => false,
-        _ => is_about_node && is_error,
-    }
-}
-
-/// Returns whether a diagnosis says why a node lost its place in the primary component.
-fn is_about_departure(diagnosis: &Diagnosis) -> bool {
-    diagnosis.tags.contains(&Tag::Departure)
-}
-
 /// Removes the starts that the bootstrap of the same server already implies.
 fn drop_implied_starts(mut links: Vec<Link<'_>>) -> Vec<Link<'_>> {
     for index in (0..links.len()).rev() {
@@ -324,7 +166,7 @@ fn fold_repetitions(links: Vec<Link<'_>>) -> Vec<Link<'_>> {
     let mut folded: Vec<Link<'_>> = Vec::new();
     for (index, link) in links.into_iter().enumerate() {
         let is_last = last_of_node.get(&link.event.nodes) == Some(&index);
-        let may_skip_others = is_crowded && !is_last && !endangers_data(&link.event);
+        let may_skip_others = is_crowded && !is_last && !link.event.endangers_data();
 
         match find_first_occurrence(&mut folded, &link, may_skip_others) {
             Some(first) => {
@@ -400,7 +242,8 @@ fn merge_simultaneous(links: Vec<Link<'_>>) -> Vec<Link<'_>> {
 /// Returns whether two events differ only in their nodes, times and positions.
 fn is_alike(left: &Link<'_>, right: &Link<'_>) -> bool {
     let rank = |link: &Link<'_>| link.diagnosis.map(|diagnosis| diagnosis.rank);
-    left.event.change.is_like(&right.event.change) && rank(left) == rank(right)
+    let reason = |link: &Link<'_>| (rank(link), link.lacks_bootstrap);
+    left.event.change.is_like(&right.event.change) && reason(left) == reason(right)
 }
 
 fn is_split_brain(event: &ChainEvent<'_>) -> bool {
@@ -411,21 +254,12 @@ fn is_split_brain(event: &ChainEvent<'_>) -> bool {
     }
 }
 
-fn endangers_data(event: &ChainEvent<'_>) -> bool {
-    match &event.change {
-        Change::Formed(component) => !component.beside.is_empty() || !component.behind.is_empty(),
-        Change::Discarded(_) => true,
-        _ => false,
-    }
-}
-
 /// Writes a link as an event without its cause. It cites the decisive line of the diagnosis that gives its reason, or
 /// else its own line.
 fn write(model: &ClusterModel<'_>, link: &Link<'_>) -> KeyEvent {
-    let Link { event, diagnosis, count } = link;
+    let Link { event, diagnosis, lacks_bootstrap, count } = link;
 
-    let lacks_bootstrap = diagnosis.is_some_and(|fault| has_only_met_fault(model, event, fault));
-    let explanation = diagnosis.filter(|diagnosis| !only_restates(diagnosis, event) && !lacks_bootstrap);
+    let explanation = diagnosis.filter(|diagnosis| !only_restates(diagnosis, event));
     let reason = match explanation {
         Some(diagnosis) => Some(diagnosis.title.clone()),
         None => lacks_bootstrap.then(|| NO_BOOTSTRAP.to_owned()),
@@ -448,7 +282,7 @@ fn write(model: &ClusterModel<'_>, link: &Link<'_>) -> KeyEvent {
         caused_by: None,
         diagnosis: diagnosis.map(|diagnosis| diagnosis.rank),
         reason,
-        endangers_data: endangers_data(event),
+        endangers_data: event.endangers_data(),
         is_noticed_death: matches!(event.change, Change::Killed { is_time_unknown: false, .. }),
         is_host_failure: matches!(event.change, Change::Killed { manner: Death::WithHost, .. }),
         input,
@@ -488,21 +322,7 @@ fn only_restates(diagnosis: &Diagnosis, event: &ChainEvent<'_>) -> bool {
     diagnosis.tags.contains(&Tag::Membership)
         || (diagnosis.is_symptom() && !explains_failed_start)
         || diagnosis.source == Source::Model
-        || endangers_data(event)
-}
-
-/// Returns whether a start has waited in vain while no node with a log served, and `fault` is that of other such nodes.
-fn has_only_met_fault(model: &ClusterModel<'_>, event: &ChainEvent<'_>, fault: &Diagnosis) -> bool {
-    let (Change::StartFailed, Some(at)) = (&event.change, event.until) else { return false };
-    let process =
-        model.node_of_log(event.line.log).and_then(|node| model.process_of(node.interval_at(event.line.at?)?));
-    let logged = || model.nodes().filter(|node| node.log.is_some());
-    let is_other_node = |id: &NodeId| logged().any(|node| node.id() == *id && !event.nodes.contains(&node.name));
-    process.is_some_and(|own| own.availability.awaits_first_primary && own.availability.has_non_primary_view)
-        && fault.nodes().all(is_other_node)
-        && logged().all(|node| {
-            node.interval_at(at).is_some_and(|own| own.state.has_ended() || own.state == OperationalState::Joining)
-        })
+        || event.endangers_data()
 }
 
 /// Returns the words of the line with which a person started a primary component.

@@ -21,6 +21,7 @@ use galera_rca_model::thresholds::{CLOCK_SKEW, DISK_FULL_RETRY, MAX_CONNECT_TIME
 use galera_rca_rules::schema::Severity;
 use galera_rca_rules::table::RuleTable;
 use galera_rca_rules::tag::Tag;
+pub(super) use sentences::kind_of;
 
 use super::effect::ClusterEffects;
 use crate::group::faults::Fault;
@@ -36,13 +37,13 @@ pub(super) struct ListedIncident<'a> {
     pub is_open: bool,
     pub from: Option<NaiveDateTime>,
     pub to: Option<NaiveDateTime>,
-    cluster: ClusterId,
+    pub cluster: ClusterId,
     /// Whether the failures that no log shows belong to it.
     has_unlogged_failures: bool,
     /// The highest severity among its faults.
     severity: Option<Severity>,
     /// The outages in the order of their start.
-    outages: Vec<(&'a NodeHistory<'a>, &'a Outage)>,
+    pub outages: Vec<(&'a NodeHistory<'a>, &'a Outage)>,
 }
 
 /// Returns the incidents that have a fault, or in which a member of the main cluster left service, in the order of

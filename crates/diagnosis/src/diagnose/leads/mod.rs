@@ -13,11 +13,11 @@ mod differences;
 mod lines;
 mod own_settings;
 
+use galera_rca_document::explanation::{FaultKind, Reason};
 use galera_rca_document::lead::{Lead, LeadKind};
 use galera_rca_document::node_status::Answer;
 use galera_rca_document::{ConfidenceLevel, Diagnosis, Document, Evidence, EvidenceRole, RemedyStep, Source, Verdict};
 use galera_rca_model::cluster::{ClusterModel, NodeHistory};
-use galera_rca_model::state::OperationalState;
 use galera_rca_model::unusual::UnusualLines;
 use galera_rca_readiness::NodeConfig;
 use galera_rca_rules::schema::{RemedyKind, Risk, Role};
@@ -149,20 +149,17 @@ fn step_to_examine(leads: &[Lead]) -> RemedyStep {
     RemedyStep::new(RemedyKind::Investigate, Risk::None, text)
 }
 
-/// Returns whether a diagnosis reports a failure without its reason. A death, a bootstrap or a clean shutdown is a reason.
+/// Returns whether a diagnosis reports a failure without its reason.
 fn is_unproven(document: &Document, diagnosis: &Diagnosis) -> bool {
-    let has_reason = |node: &NodeId| {
-        let state = document.now.iter().find(|status| status.node == *node).map(|status| status.state);
-        matches!(state, Some(OperationalState::Stopped | OperationalState::Killed | OperationalState::Down))
+    let unknown = document.explanation.nodes_kept_out_by(&Reason::Unknown);
+    let is_on_unexplained_node = diagnosis.nodes().any(|node| unknown.contains(&node));
+    let gives_no_reason = match diagnosis.kind {
+        FaultKind::Cause | FaultKind::Death => false,
+        FaultKind::State => is_on_unexplained_node,
+        FaultKind::Symptom if diagnosis.tags.contains(&Tag::Bootstrap) => false,
+        FaultKind::Symptom => is_on_unexplained_node || diagnosis.is_symptom() || diagnosis.follows_error,
     };
-    let reports_only_state = matches!(diagnosis.source, Source::Model | Source::Status)
-        && diagnosis.role != Some(Role::Cause)
-        && diagnosis.fails.is_none()
-        && diagnosis.tags.iter().all(|tag| matches!(tag, Tag::Membership | Tag::Unresponsive));
-    let is_symptom = diagnosis.is_symptom() || diagnosis.follows_error;
-    diagnosis.is_beside_unknown_error
-        || (is_symptom && !diagnosis.tags.iter().any(|tag| matches!(tag, Tag::ServerDeath | Tag::Bootstrap)))
-        || (reports_only_state && !diagnosis.nodes().all(has_reason))
+    diagnosis.effect.is_some() && (gives_no_reason || diagnosis.is_beside_unknown_error)
 }
 
 /// Returns the open failure that has no proven cause, if there is one.
@@ -171,11 +168,14 @@ fn find_failure<'a>(
     model: &'a ClusterModel<'a>,
     evidence: &'a NodeEvidence<'a>,
 ) -> Option<Failure<'a>> {
-    let failures = document.diagnoses.iter().filter(|diagnosis| diagnosis.effect.is_some());
-    let (unproven, proven): (Vec<&Diagnosis>, Vec<&Diagnosis>) =
-        failures.partition(|diagnosis| is_unproven(document, diagnosis));
+    let unproven = Vec::from_iter(document.diagnoses.iter().filter(|diagnosis| is_unproven(document, diagnosis)));
 
-    let nodes = nodes_without_cause(document, model, &unproven, &proven);
+    // The explanation covers only members that are out of service, and does not know the unrecognized errors.
+    let mut unknown = document.explanation.nodes_kept_out_by(&Reason::Unknown);
+    if let Some(first) = unproven.first().filter(|first| Some(first.rank) == document.headline.diagnosis) {
+        unknown.extend(first.nodes().filter(|_| first.kind != FaultKind::State));
+    }
+    let nodes = Vec::from_iter(model.nodes().filter(|node| unknown.contains(&&node.id())));
     if nodes.is_empty() {
         return None;
     }
@@ -189,38 +189,6 @@ fn find_failure<'a>(
     let partners = model.nodes().filter(is_partner).collect();
 
     Some(Failure { model, evidence, nodes, partners, is_transfer, has_likely_cause: false })
-}
-
-/// Returns the nodes that one of the `unproven` failures reports or that get no donor, unless a `proven` cause or a
-/// clean shutdown explains them.
-fn nodes_without_cause<'a>(
-    document: &Document,
-    model: &'a ClusterModel<'a>,
-    unproven: &[&Diagnosis],
-    proven: &[&Diagnosis],
-) -> Vec<&'a NodeHistory<'a>> {
-    let is_cause = |diagnosis: &Diagnosis| {
-        diagnosis.role == Some(Role::Cause) || !matches!(diagnosis.source, Source::Model | Source::Log)
-    };
-    // What one member's fault does to the others needs no cause of its own.
-    let has_cause = proven.iter().any(|diagnosis| is_cause(diagnosis));
-    let is_headline_unproven = unproven.iter().any(|diagnosis| Some(diagnosis.rank) == document.headline.diagnosis);
-
-    let mut nodes = Vec::new();
-    for node in model.nodes() {
-        let id = node.id();
-        let is_explained = proven.iter().any(|diagnosis| is_cause(diagnosis) && mentions(diagnosis, &id));
-        if is_explained || node.present_state() == Some(OperationalState::Stopped) {
-            continue;
-        }
-
-        let is_reported = unproven.iter().any(|diagnosis| diagnosis.node.contains(&id));
-        let lacks_donor = model.is_refused_a_donor(node) && model.nodes().any(NodeHistory::is_serving);
-        if (is_reported && (is_headline_unproven || !has_cause)) || (lacks_donor && !has_cause) {
-            nodes.push(node);
-        }
-    }
-    nodes
 }
 
 /// Returns whether `node` is at fault in a diagnosis, has observed it, or is one of its peers.

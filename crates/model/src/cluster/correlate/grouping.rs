@@ -19,6 +19,7 @@ use crate::identity::id::{first_group, host_of, is_specific_host, short_host, sh
 use crate::ids::ClusterId;
 use crate::log::UNNAMED_NODE;
 use crate::log::{Log, LogFileStats};
+use crate::process::ServerProcess;
 use crate::thresholds::OVERLAP_TOLERANCE_SECONDS;
 
 /// Assigns each log its cluster index, gives unique labels to different nodes that have the same name, and marks the
@@ -456,8 +457,16 @@ fn were_primary_concurrently(left: &Log, right: &Log) -> bool {
     left.identity.was_in_primary && right.identity.was_in_primary && ranges_overlap(time_range(left), time_range(right))
 }
 
+/// Returns the period of a log in which its node may have been in a primary component. It excludes the failed starts with
+/// which the log begins, however long ago they were.
 fn time_range(log: &Log) -> Option<(NaiveDateTime, NaiveDateTime)> {
-    let first = log.files.iter().find_map(|file| file.first_time)?;
+    let was_never_member =
+        |process: &&ServerProcess| process.availability.awaits_first_primary || process.availability.changes.is_empty();
+    let failed_starts = log.processes.iter().take_while(was_never_member).count();
+    let first_success = log.processes.iter().nth(failed_starts).filter(|_| failed_starts > 0);
+    let start = first_success.and_then(|process| process.started?.time);
+
+    let first = start.or_else(|| log.files.iter().find_map(|file| file.first_time))?;
     Some((log.clock.correct(first.utc_or_local()), log.end_time()?))
 }
 
