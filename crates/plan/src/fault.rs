@@ -31,6 +31,10 @@ pub struct OpenFault {
     pub is_inconsistency: bool,
     /// Whether its nodes lack space, inodes, file descriptors or memory.
     pub is_shortage: bool,
+    /// Its lines only report that an earlier step has failed.
+    pub follows_error: bool,
+    /// It is why its own nodes have lost contact with their peers, as after a stall.
+    pub explains_lost_contact: bool,
     /// What it says about a later start of its nodes.
     pub recurrence: Recurrence,
     /// The nodes at fault or, unless `are_nodes_known`, those that observed the fault.

@@ -349,8 +349,8 @@ impl Operation<'_> {
     /// Returns the commands that FIX shows, which must be safe without the other steps of the runbook.
     fn commands(&self) -> Vec<String> {
         let step = self.first();
-        if step.subject == Some(Subject::Evidence) {
-            // `collect` prints the first screen of the new plan itself.
+        if matches!(step.subject, Some(Subject::Evidence | Subject::Absence)) {
+            // The first command shows the evidence. `collect` prints the first screen of the new plan itself.
             return Vec::from_iter(step.run.first().map(Command::to_string));
         }
 

@@ -9,6 +9,7 @@ mod confirmation;
 mod deployment;
 mod doubts;
 mod evidence;
+mod failed_starts;
 mod fixes;
 mod isolation;
 mod manual_bootstrap;
@@ -321,7 +322,7 @@ impl<'a> Planner<'a> {
             let repaired = tls::repair_together(repairs, obstacles::remove_before_starts(repairs, planned));
             packages::protect_members(&repairs.state, repaired)
         };
-        let steps = complete(self.planned);
+        let steps = failed_starts::examine_before_repeating(repairs, complete(self.planned));
         let continuation = manual_bootstrap::own_steps(complete(self.manual_bootstrap), &steps);
 
         Plan {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use galera_rca_document::explanation::FaultKind;
 use galera_rca_document::{ConfidenceLevel, Diagnosis, Source};
 use galera_rca_plan::fault::{Basis, OpenFault, Recurrence, RemedyStep};
 use galera_rca_readiness::Obstacle;
@@ -96,6 +97,7 @@ pub(super) fn describe(fault: &Fault<'_>, rank: usize) -> Option<OpenFault> {
             Source::Log | Source::Check | Source::Status => Basis::Finding,
         },
         is_corrected: fault.is_corrected,
+        follows_error: root.observed.follows_error,
         recurrence: recurrence(fault),
         is_failure: root.severity >= Severity::Error,
         nodes: fault.nodes().iter().cloned().collect(),
@@ -161,6 +163,9 @@ fn complete_from_diagnosis(fault: &mut OpenFault, written: &Diagnosis) {
     fault.is_missing_bootstrap = written.tags.contains(&Tag::MissingBootstrap);
     fault.is_inconsistency = written.tags.contains(&Tag::Inconsistency);
     fault.is_shortage = written.tags.contains(&Tag::Shortage);
+    fault.explains_lost_contact = written.kind == FaultKind::Cause
+        && written.tags.contains(&Tag::Departure)
+        && !written.tags.contains(&Tag::QuorumLost);
     fault.changes_tls_files = changes_tls_files(&fault.remedies, written.tags.contains(&Tag::Tls));
 }
 

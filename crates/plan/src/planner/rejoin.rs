@@ -18,7 +18,7 @@ fn needs_start(arbitrator: &Node) -> bool {
     is_absent(arbitrator) || (arbitrator.has_missed_death && arbitrator.condition != Condition::Member)
 }
 
-impl Planner<'_> {
+impl<'a> Planner<'a> {
     /// Rejoins the nodes one at a time, those with trusted data first. Ends the plan if one cannot rejoin yet.
     pub(super) fn rejoin(&mut self) -> ControlFlow<()> {
         let steps = self.steps;
@@ -132,8 +132,33 @@ impl Planner<'_> {
             step.action == Action::Fix && step.repair.is_some() && step.nodes == std::slice::from_ref(&node.id)
         });
 
-        if is_unseen && !is_diagnosed && !is_repaired && node.holds.is_empty() {
-            self.push(Steps::examine_unseen(node));
+        if !is_unseen || is_diagnosed || is_repaired || !node.holds.is_empty() {
+            return;
+        }
+
+        match self.fault_of_observer().filter(|_| node.condition == Condition::Unreachable) {
+            Some(fault) => self.investigate_now(fault),
+            None => self.push(Steps::examine_unseen(node)),
+        }
+    }
+
+    /// Returns the proven fault through which the nodes without quorum have lost their peers. To such a node, healthy peers
+    /// seem unreachable.
+    fn fault_of_observer(&self) -> Option<&'a OpenFault> {
+        let is_non_primary =
+            |id: &NodeId| self.state.nodes.iter().any(|node| node.id == *id && node.condition == Condition::NonPrimary);
+        let faults = self.faults;
+        faults
+            .iter()
+            .find(|fault| fault.is_proven && fault.explains_lost_contact && fault.nodes.iter().all(is_non_primary))
+    }
+
+    /// Appends the searches for the cause of a fault, and shows them in FIX.
+    fn investigate_now(&mut self, fault: &OpenFault) {
+        for remedy in fault.remedies.iter().filter(|remedy| remedy.kind == RemedyKind::Investigate) {
+            for step in self.steps.remedy(remedy, RunbookStage::Rejoin, Action::Inspect) {
+                self.push(Step { outline: Outline::Text, ..step });
+            }
         }
     }
 

@@ -80,6 +80,20 @@ impl Steps<'_> {
             .on_node(NodeRole::Joiner, node)
     }
 
+    /// Asks why the last start of a node has failed, because nothing in the plan would change the next one.
+    pub(crate) fn examine_failed_start(self, node: &Node) -> Step {
+        let shell = self.shell(&node.id);
+        let read_log =
+            if shell.supports(Operation::LastLogLines) { Operation::LastLogLines } else { Operation::ReadLog };
+        let text = "Find the first error of the last start in the log, and repair its cause. Otherwise the next start \
+                    fails in the same way.";
+
+        let step = Step::new(Rejoin, Action::Inspect, text).performing(&shell, read_log, Risk::None);
+        let step =
+            step.about(Subject::Absence).outlined("Find and repair the first error of the failed start of {nodes}:");
+        step.on_node(NodeRole::Joiner, node)
+    }
+
     /// Checks that a server that had no database of a user at the collection still has none.
     pub(crate) fn check_still_empty(self, node: &Node) -> Step {
         let text = "Check that no client has created a table on this server, because an SST would delete it.";

@@ -501,8 +501,8 @@ impl Steps<'_> {
         step.unless(text, Vec::new())
     }
 
-    /// Returns the step that removes the setting with which a host has bootstrapped a second cluster. Returns `None` if it
-    /// has bootstrapped none, or if its unit and its option files were collected, because they show that setting.
+    /// Returns the step that removes the setting with which a host has bootstrapped a second cluster, or was refused a
+    /// bootstrap. Returns `None` if neither has happened, or if its unit and its option files were collected, because they show that setting.
     pub(crate) fn look_for_bootstrap_setting(self, node: &Node, stage: RunbookStage) -> Option<Step> {
         let shell = self.shell(&node.id);
         let is_second_cluster = matches!(node.reason(), Some(Reason::OtherUuid | Reason::OtherComponent));
@@ -515,7 +515,7 @@ impl Steps<'_> {
         let step = Step::new(stage, Action::Fix, text)
             .about(Subject::UnknownBootstrapSetting)
             .outlined("Remove any --wsrep-new-cluster or empty gcomm:// on {nodes}.");
-        (is_second_cluster && is_unexamined && node.runs.has_tried_bootstrap)
+        ((is_second_cluster || node.runs.failed_starts > 0) && is_unexamined && node.runs.has_tried_bootstrap)
             .then(|| step.on_node(NodeRole::Faulty, node))
     }
 
