@@ -186,6 +186,9 @@ fn mentions_transfer_or_query(before: &str) -> bool {
 
 /// Returns the last file path in the text before an errno. A single-quoted path takes precedence over an unquoted one.
 fn last_path(before: &str) -> Option<&str> {
+    // The provider options contain paths, but their list is not one.
+    let before = before.split_once(" with options '").map_or(before, |(subject, _)| subject);
+
     if let Some((preceding, rest)) = before.rsplit_once(" '")
         && let Some((quoted, _)) = rest.split_once('\'')
     {
@@ -238,6 +241,10 @@ mod tests {
             (
                 "mariadb.service: Failed to set up mount namespacing: /run/systemd/unit-root/data: No such file or directory",
                 "mount /data ENOENT",
+            ),
+            (
+                "Failed to create a new provider '/lib/galera.so' with options 'socket.ssl=YES; socket.ssl_ca=/ca.pem'",
+                "access /lib/galera.so -",
             ),
             ("bind(6, {AF=2 0.0.0.0:4444}, 16): Address already in use", "bind 0.0.0.0:4444 EADDRINUSE"),
             ("Failed to resolve tcp://db1:4567", "resolve db1:4567 -"),
