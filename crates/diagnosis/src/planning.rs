@@ -16,7 +16,7 @@ use galera_rca_rules::tag::Tag;
 use galera_rca_text::node_id::NodeId;
 
 use crate::diagnose::OpenFaults;
-use crate::diagnose::data_report::account_for_damaged_files;
+use crate::diagnose::data_report::{account_for_damaged_files, account_for_saved_rows};
 use crate::group::causes::add_causes;
 
 /// Limits the diagnoses that get a FIX of their own, because each takes time in proportion to the number of nodes.
@@ -95,6 +95,7 @@ fn add_repairs(document: &mut Document, open: OpenFaults, observed: &ClusterStat
         Some(headline) => headline.fix.clone(),
         None => outline,
     };
+    account_for_saved_rows(document);
 
     choose_check(document, &repairs);
     document.recovery = summarize(&repairs, plan.is_some());

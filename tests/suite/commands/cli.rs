@@ -472,6 +472,14 @@ fn the_text_report_fits_the_width() {
             &mut unbroken,
         );
         collect_strings(&document["now"], &["run"], &mut unbroken);
+        // Inside a sentence, a command stays on one line so that it can be pasted, and an assignment is one word.
+        let mut steps = Vec::new();
+        collect_strings(&document["diagnoses"], &["step"], &mut steps);
+        for step in &steps {
+            let commands = step.split('`').skip(1).step_by(2);
+            let assignment = step.split_once(" SET GLOBAL ").and_then(|(_, rest)| rest.split(' ').next());
+            unbroken.extend(commands.chain(assignment).map(str::to_owned));
+        }
         for width in [20, 40, 80, 200] {
             let text = expect_no_stderr(sandbox.run_at_root(&[sample_dir, "--width", &width.to_string()])).text();
             for line in text.lines().filter(|line| line.chars().count() > width.max(40)) {

@@ -18,6 +18,7 @@ use galera_rca_model::facts::LogFact;
 use galera_rca_model::ids::ClusterId;
 use galera_rca_model::state::OperationalState;
 use galera_rca_model::thresholds::CLOCK_SKEW;
+use galera_rca_plan::Action;
 use galera_rca_plan::ClusterState;
 use galera_rca_plan::state::Node;
 
@@ -86,6 +87,26 @@ pub(crate) fn account_for_damaged_files(document: &mut Document, state: &Cluster
     }
     report.answer = answer;
     report.statements = vec![statement];
+}
+
+/// Withdraws the statement that nothing is lost, if FIX has a person recover the rows that only one node may have. Equal
+/// positions do not show equal rows.
+pub(crate) fn account_for_saved_rows(document: &mut Document) {
+    let mut items = document.fix.iter().flat_map(|fix| &fix.items);
+    let Some(merge) = items.find(|item| item.action == Action::Merge) else { return };
+    let Some(report) = document.data.as_mut().filter(|report| report.answer == DataAnswer::NoneLost) else { return };
+
+    let (answer, nodes) = (DataAnswer::Unknown, merge.nodes.clone());
+    let text = format!("{}: {} may have rows that the other nodes lack.", label_of(answer), format_name_list(&nodes));
+    report.answer = answer;
+    report.statements = vec![DataStatement {
+        answer,
+        nodes,
+        text,
+        evidence: Vec::new(),
+        is_current: true,
+        scope: DataScope::Transactions,
+    }];
 }
 
 /// Returns the id and the seqno of the first node that has the highest seqno among the candidates.

@@ -210,6 +210,12 @@ impl<'a> ClusterModel<'a> {
 
         let own_intervals = model.add_nodes_with_logs();
         model.deduce_names(&own_intervals);
+
+        // A file that a rotation has emptied can name a member. Otherwise it shows no more than a missing one, unless it is
+        // known to be current.
+        let is_evidence = |log: &Log| has_lines(log) || log.is_collected || log.is_growing;
+        model.nodes.retain(|_, node| node.log.is_some_and(|log| is_evidence(&logs[log])));
+
         model.merge_peer_observations(own_intervals);
         model.remove_backup_clients();
         model.index_recoveries();
@@ -225,12 +231,6 @@ impl<'a> ClusterModel<'a> {
         let logs = self.logs;
         let mut own_intervals = BTreeMap::new();
         for (key @ (cluster, name), own_logs) in logs_by_node(logs) {
-            // A file that a rotation has emptied shows no more than a missing one, unless it is known to be current.
-            let is_evidence = |log: &Log| has_lines(log) || log.is_collected || log.is_growing;
-            if !own_logs.iter().any(|log| is_evidence(&logs[*log])) {
-                continue;
-            }
-
             let mut node = NodeHistory::new(cluster, name, own_logs.last().copied());
             node.has_chronological_log = own_logs.iter().all(|log| logs[*log].is_chronological());
             own_intervals.insert(key, own_log::own_intervals(logs, &own_logs, &mut node));

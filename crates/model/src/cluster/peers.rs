@@ -75,17 +75,30 @@ pub(super) fn collect_observations<'a>(model: &ClusterModel<'a>) -> BTreeMap<Nod
 }
 
 /// Removes the reports that a bootstrap has left a node out, unless they are all that is known about it: the node has no
-/// log, and none of the `witnesses` was serving in another component at that time.
+/// log, none of the `witnesses` was serving in another component at that time, and any later report is also one of the
+/// bootstrapped peer. A node that only other logs show again has not joined that peer.
 pub(super) fn remove_contradicted_absences(
     observations: &mut Vec<Observation<'_>>,
     node: &NodeHistory<'_>,
     witnesses: &[&NodeHistory<'_>],
 ) {
+    let mut last_reports = BTreeMap::new();
+    for Observation { moment, at, .. } in observations.iter().filter(|known| !matches!(known.report, Report::LeftOut)) {
+        let last = last_reports.entry(moment.log).or_insert(*at);
+        *last = (*at).max(*last);
+    }
+
     observations.retain(|Observation { report, moment, at, .. }| {
+        if !matches!(report, Report::LeftOut) {
+            return true;
+        }
+
         let may_see_node = |witness: &&NodeHistory<'_>| {
             witness.log != Some(moment.log) && witness.interval_at(*at).is_some_and(|own| own.state.is_available())
         };
-        !matches!(report, Report::LeftOut) || (node.log.is_none() && !witnesses.iter().any(may_see_node))
+        let is_seen_later = last_reports.values().any(|last| last > at);
+        let is_only_seen_elsewhere = is_seen_later && last_reports.get(&moment.log).is_none_or(|last| last < at);
+        node.log.is_none() && !witnesses.iter().any(may_see_node) && !is_only_seen_elsewhere
     });
 }
 

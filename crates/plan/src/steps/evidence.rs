@@ -13,7 +13,7 @@ use crate::fault::RemedyStep;
 use crate::planner::OpenQuestion;
 use crate::shell::paths;
 use crate::state::{ClusterState, EvidenceGap, LastService, Node};
-use crate::{Action, Command, NodeRole, Postcondition, Precondition, Step, Subject};
+use crate::{Action, Command, NodeRole, Outline, Postcondition, Precondition, Step, Subject};
 use galera_rca_text::quote::node_argument;
 
 impl Steps<'_> {
@@ -89,9 +89,7 @@ impl Steps<'_> {
                     fails in the same way.";
 
         let step = Step::new(Rejoin, Action::Inspect, text).performing(&shell, read_log, Risk::None);
-        let step =
-            step.about(Subject::Absence).outlined("Find and repair the first error of the failed start of {nodes}:");
-        step.on_node(NodeRole::Joiner, node)
+        Step { outline: Outline::Text, ..step.about(Subject::Absence).on_node(NodeRole::Joiner, node) }
     }
 
     /// Checks that a server that had no database of a user at the collection still has none.
