@@ -156,7 +156,9 @@ fn bootstrap_after_all_nodes_were_killed_loses_no_rows() {
         for command in step_commands(step) {
             // The tests have no systemd, so the nodes are started directly, the way their service would start them.
             match command {
-                "sudo galera_new_cluster" => {
+                _ if command.contains("sudo galera_new_cluster") => {
+                    let guards = command.replace("sudo galera_new_cluster", "true");
+                    run_printed_commands(&cluster.nodes[chosen], directory.path(), &[&guards]);
                     cluster.nodes[chosen].bootstrap();
                     cluster.nodes[chosen].wait_until_synced();
                 }

@@ -10,8 +10,8 @@ use crate::support::cluster::tools::run_checked;
 use crate::support::cluster::{EXPIRED, ServerRelease, TestCluster, TestNode, VALID};
 use crate::support::wait::TimedCommand as _;
 
-/// Runs the program on the logs of all nodes and returns its diagnoses. For `check`, the option files are passed too.
-fn run_diagnoses(cluster: &TestCluster, arguments: &[&str]) -> Vec<Value> {
+/// Runs the program on the logs of all nodes and returns its JSON output. For `check`, the option files are passed too.
+fn run_on_logs(cluster: &TestCluster, arguments: &[&str]) -> Value {
     let sandbox = Sandbox::new();
     let mut program = sandbox.command();
     program.args(arguments).arg("--format=json");
@@ -23,8 +23,11 @@ fn run_diagnoses(cluster: &TestCluster, arguments: &[&str]) -> Vec<Value> {
         }
     }
     let output = program.timed_output().expect("it runs");
-    let document: Value = serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{output:?}"));
-    document["diagnoses"].as_array().expect("a list").clone()
+    serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{output:?}"))
+}
+
+fn run_diagnoses(cluster: &TestCluster, arguments: &[&str]) -> Vec<Value> {
+    run_on_logs(cluster, arguments)["diagnoses"].as_array().expect("a list").clone()
 }
 
 /// Asserts that the first diagnosis of `analyze` comes from one of `rules`, and returns it.
@@ -54,11 +57,10 @@ fn assert_common_faults_are_diagnosed(suite: &str) {
 
     cluster.nodes[1].kill("KILL");
     cluster.nodes[0].wait_for("Received NON-PRIMARY");
-    let lost = assert_first_diagnosis(&cluster, &[], &["quorum-lost-two-nodes", "node-died-silently"]);
-    let remedy = lost["remedy"].to_string();
+    assert_first_diagnosis(&cluster, &[], &["quorum-lost-two-nodes", "node-died-silently"]);
+    let plan = run_on_logs(&cluster, &["runbook", "--without=node2"]).to_string();
     let statement = regex::Regex::new(r"SET GLOBAL wsrep_provider\w+=('[^']+'|\w+)").expect("an expression");
-    cluster.nodes[0]
-        .sql(statement.find(&remedy).unwrap_or_else(|| panic!("no recovery statement in {remedy}")).as_str());
+    cluster.nodes[0].sql(statement.find(&plan).unwrap_or_else(|| panic!("no recovery statement in {plan}")).as_str());
     cluster.nodes[0].wait_for("Restored state OPEN -> SYNCED");
     // With the saved view that the killed server left behind, it would wait forever for that view's members.
     cluster.nodes[1].wipe_data_dir();

@@ -45,7 +45,7 @@ const EXPECTATIONS: [(&str, Expectation, Expectation); 30] = [
     ("tls-key-not-pem", ("no key can be read", Matches("(?i)could not|unable")), ("Key is valid", Matches("Key is valid"))),
     ("tls-options-incomplete", ("is missing", Lacks("ssl_key=")), ("both are set", Matches("ssl_cert=.*ssl_key="))),
     ("tls-own-key-too-small", ("less than 2048 bits", Matches(r"\(512 bit")), ("no key or signature", Lacks(r"\(512 bit|sha1|md5"))),
-    ("peers-do-not-answer", ("times out", Matches("(?i)timed? ?out")), ("connects", Matches("succeeded|open|Connected"))),
+    ("peers-do-not-answer", ("times out", Matches("(?i)timed? ?out")), ("prints nothing", Lacks("."))),
     ("no-primary-to-join", ("no node reports Primary", Lacks("\tPrimary")), ("a node reports Primary", Matches("\tPrimary"))),
     ("cluster-name-mismatch", ("names differ", Matches("=life\n.*=live|=live\n.*=life")), ("are the same", Matches("=live\n.*=live"))),
     ("all-peer-names-unresolved", ("nothing", Lacks(".")), ("an address", WithReplacement("db1.galera.invalid", "localhost", &Matches("localhost")))),
