@@ -60,7 +60,9 @@ fn assert_common_faults_are_diagnosed(suite: &str) {
     assert_first_diagnosis(&cluster, &[], &["quorum-lost-two-nodes", "node-died-silently"]);
     let plan = run_on_logs(&cluster, &["runbook", "--without=node2"]).to_string();
     let statement = regex::Regex::new(r"SET GLOBAL wsrep_provider\w+=('[^']+'|\w+)").expect("an expression");
-    cluster.nodes[0].sql(statement.find(&plan).unwrap_or_else(|| panic!("no recovery statement in {plan}")).as_str());
+    // If the provider plugin refuses the first statement, the printed command runs the second one.
+    let is_accepted = statement.find_iter(&plan).any(|found| cluster.nodes[0].try_sql(found.as_str()).is_some());
+    assert!(is_accepted, "no statement is accepted in {plan}");
     cluster.nodes[0].wait_for("Restored state OPEN -> SYNCED");
     // With the saved view that the killed server left behind, it would wait forever for that view's members.
     cluster.nodes[1].wipe_data_dir();
