@@ -244,7 +244,7 @@ mod tests {
             ),
             (
                 "Failed to create a new provider '/lib/galera.so' with options 'socket.ssl=YES; socket.ssl_ca=/ca.pem'",
-                "access /lib/galera.so -",
+                "write /lib/galera.so -",
             ),
             ("bind(6, {AF=2 0.0.0.0:4444}, 16): Address already in use", "bind 0.0.0.0:4444 EADDRINUSE"),
             ("Failed to resolve tcp://db1:4567", "resolve db1:4567 -"),
