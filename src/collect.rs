@@ -23,7 +23,10 @@ use galera_rca_diagnosis::check::setting_differences::may_have_different_definit
 use galera_rca_host::collect::containers::SelectedContainer;
 use galera_rca_host::collect::pods::ClusterPods;
 use galera_rca_host::collect::ssh::SshTarget;
-use galera_rca_host::collect::{CollectObserver as _, CollectOptions, CollectedNode, FollowUp, NodeBundle, TimeLimits};
+use galera_rca_host::collect::{
+    CollectObserver as _, CollectOptions, CollectedNode, FollowUp, NodeBundle, TimeLimits, local,
+};
+use galera_rca_host::probe::client::ClientOptions;
 use galera_rca_node::layout::{COMMANDS_FILE, NODE_DIR_SUFFIX};
 use galera_rca_readiness::conditions::{ExaminedNode, Subjects};
 
@@ -198,6 +201,20 @@ impl CollectArgs {
         Ok(Self { ssh_config, ..Self::from_arg_matches(&matches)? })
     }
 
+    /// Returns the options for a collection from the server on this host that has this option file, or the default ones.
+    pub(crate) fn for_this_host(config: Option<PathBuf>, timeout: Duration) -> Result<Self> {
+        Ok(Self { config, timeout: Some(timeout), ..Self::for_hosts(&["localhost".to_owned()], None)? })
+    }
+
+    /// Fetches the node on this host without SSH, and writes an unredacted archive to `path` in which it is called `name`.
+    pub(crate) fn archive_this_host(&self, name: &str, client: &ClientOptions, path: &Path) -> Result<()> {
+        let fetch = |since, progress: &CollectProgress| {
+            let jobs = [NodeJob { target: Target::ThisHost(name, client), progress: progress.add_node(name) }];
+            finish_nodes(&jobs, self.fetch_nodes(&jobs, since)?)
+        };
+        self.write_archive(path, &RedactionArgs::default(), fetch).map(drop)
+    }
+
     /// Fetches exactly these nodes over ssh and writes an unredacted archive to `path`. Each node is a pair of its name
     /// and `[USER@]HOST`. Returns their files in the same order.
     pub(crate) fn archive_named_nodes(&self, nodes: &[(&str, &str)], path: &Path) -> Result<Vec<NodeBundle>> {
@@ -315,6 +332,7 @@ impl CollectArgs {
             let options = self.options(since, &job.progress);
             let node = match &job.target {
                 Target::Host(host) => host.fetch(self.ssh_config.as_deref(), options),
+                Target::ThisHost(name, client) => local::fetch(name, client, options),
                 Target::Container(container) => container.fetch(options),
                 Target::Pod(pods, name) => pods.fetch(name, options),
             };
@@ -369,6 +387,8 @@ pub(crate) fn parse_target(name: &str) -> Result<SshTarget> {
 /// A node to collect from.
 enum Target<'a> {
     Host(SshTarget),
+    /// The host of this program, with the name of its node and the login that the user has named.
+    ThisHost(&'a str, &'a ClientOptions),
     Container(&'a SelectedContainer),
     Pod(&'a ClusterPods, &'a str),
 }

@@ -43,6 +43,11 @@ pub(crate) struct RunbookArgs {
     /// List the procedures for planned work, such as a rolling upgrade.
     #[arg(long, conflicts_with_all = ["inputs", "nodes"])]
     pub list: bool,
+    /// Also print explanations, what to do after each failure, and how to read a save.
+    ///
+    /// Markdown and JSON always have these.
+    #[arg(long)]
+    pub full: bool,
     /// Treat NODE as authoritative and rebuild any node that has diverged.
     #[arg(long, value_name = "NODE")]
     pub keep: Option<String>,
@@ -180,7 +185,8 @@ fn run_on_logs(options: &RunbookArgs) -> Result<u8> {
         ),
         RunbookFormat::Markdown => runbook::write_markdown(&mut output, plans.first())?,
         RunbookFormat::Text => {
-            runbook::write_text(&mut output, plans.first(), terminal::text_options(&options.terminal))?
+            let plan = plans.pop().map(|plan| if options.full { plan } else { plan.shortened() });
+            runbook::write_text(&mut output, plan.as_ref(), terminal::text_options(&options.terminal))?;
         }
     }
     if let Some(redaction) = redaction {

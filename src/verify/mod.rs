@@ -1,14 +1,16 @@
-//! `galera-rca verify`: analyzes logs, gathers the facts that decide the conditions of each diagnosis, and analyzes again.
+//! `galera-rca verify`: collects the present evidence of this host or of others, gathers the facts that decide the
+//! conditions of each diagnosis, and analyzes again.
 
 mod commands;
+mod local;
 mod remote;
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 use std::io::{self, IsTerminal, Write};
 use std::path::PathBuf;
 use std::time::Duration;
 
-use anyhow::{Result, bail};
+use anyhow::{Context, Result, bail};
 use chrono::Utc;
 use clap::Args;
 use galera_rca_diagnosis::verify::Verification;
@@ -17,18 +19,22 @@ use galera_rca_document::{CheckResult, DiagnosisCheck, Document};
 use galera_rca_host::host::LocalHost;
 use galera_rca_host::probe::client::command_attempts;
 use galera_rca_host::probe::examine::ProbeContext;
-use galera_rca_host::probe::local_node::{LocalNode, NodeHints, find_local_nodes};
+use galera_rca_host::probe::local_node::{NodeHints, find_local_nodes};
 use galera_rca_host::probe::program::CommandSpec;
-use galera_rca_readiness::NodeOptionFiles;
 use galera_rca_readiness::conditions::{ExaminedNode, Subjects};
 use galera_rca_report::verify as report;
 use galera_rca_text::node_id::NodeId;
 
+use self::local::LocalCollection;
 use super::logs::{Analysis, AnalysisArgs};
 use super::options::{DetailArgs, FailOnArgs, OutputArgs, load_rule_table, parse_named_file};
 use super::polling::ClientArgs;
+use super::settings_file::find::cache_path;
 use super::terminal::{self, EXIT_ERROR};
 use super::time_spec::parse_wait;
+
+/// The archive in the cache directory. It stays there until the next run, because the report cites it.
+const ARCHIVE_NAME: &str = "verify.tar.gz";
 
 const AFTER_HELP: &str = "\
 Exit status:
@@ -100,74 +106,88 @@ pub(crate) fn run(options: &VerifyArgs) -> Result<u8> {
         return remote::run(options);
     }
 
-    let mut analysis = options.analysis.analyze()?;
-    let hints = NodeHints { local_names: options.on.clone(), option_files: options.config.clone() };
-    let context = ProbeContext {
-        local_nodes: find_local_nodes(&analysis.scanned.logs, &hints),
-        now: Utc::now(),
-        timeout: options.timeout,
-        client: options.client.to_options(),
+    let first = options.analysis.analyze()?;
+    let context = probe_context(options, &first, options.on.clone())?;
+    let collection = LocalCollection::plan(options, &first, &context);
+    let checks = plan_checks(&first, &context);
+    let commands = Vec::from_iter(checks.iter().map(|check| commands_for(options, &first.document, check, &context)));
+
+    let shown = checks.iter().zip(&commands).map(|(check, own)| (check, own.iter().map(describe_command).collect()));
+    let (mut plan_text, text_options) = (Vec::new(), terminal::text_options(&options.output.terminal));
+    let archive = collection.as_ref().map(|collection| collection.archive.as_path());
+    report::write_plan(&mut plan_text, &first.document, &Vec::from_iter(shown), archive, text_options)?;
+    let has_probes = collection.is_some() || checks.iter().any(|check| !matches!(check.method, CheckMethod::Skip(_)));
+    if !ask_for_consent(options, &plan_text, has_probes)? {
+        return Ok(if options.dry_run { first.exit_status(false) } else { EXIT_ERROR });
+    }
+
+    let mut verification = run_commands(&first.document, &checks, &commands, &context);
+    let (analysis, context) = match &collection {
+        Some(collection) => {
+            let present = collection.analyze(options, &first, &context)?;
+            let names = context.local_nodes.iter().map(|node| &node.name).chain([&collection.name]);
+            let context = probe_context(options, &present, names.cloned().collect())?;
+            (present, context)
+        }
+        None => (first, context.clone()),
     };
-    let local = BTreeMap::from_iter(context.local_nodes.iter().map(|node| (NodeId::new(&node.name), node)));
+
+    let checks = plan_checks(&analysis, &context);
+    for node in context.local_nodes.iter().filter(|_| has_probes || options.yes) {
+        let subjects = subjects_of(options, &node.before_examination(), &analysis.document, &checks);
+        verification.nodes.push(node.examine(&subjects, &context));
+    }
+    print_report(options, analysis, verification)
+}
+
+/// Returns the path of the archive into which the evidence is collected.
+fn archive_path() -> Result<PathBuf> {
+    cache_path(ARCHIVE_NAME).context("cannot determine the cache directory for the collected logs; set HOME")
+}
+
+/// Finds the nodes of `analysis` that run on this host. They are those with the `local_names`, unless that list is empty.
+fn probe_context(options: &VerifyArgs, analysis: &Analysis, local_names: Vec<String>) -> Result<ProbeContext> {
+    let hints = NodeHints { local_names, option_files: options.config.clone() };
+    let mut local_nodes = find_local_nodes(&analysis.scanned.logs, &hints);
+    // A node can have several logs, of which the last has its latest facts.
+    local_nodes.reverse();
+    local_nodes.sort_by(|left, right| left.name.cmp(&right.name));
+    local_nodes.dedup_by(|later, kept| later.name == kept.name);
+
+    let client = options.client.to_options();
     // One server would answer for all of the nodes, which could confirm or refute the wrong diagnosis.
-    if context.client.socket.is_some() && local.len() > 1 {
+    if client.socket.is_some() && local_nodes.len() > 1 {
         bail!("--socket is ambiguous because several nodes run on this host; select one with --on NODE");
     }
+    Ok(ProbeContext { local_nodes, now: Utc::now(), timeout: options.timeout, client })
+}
 
-    let (document, ids) = (&analysis.document, || local.keys().cloned().collect());
-    let checks = plan(document, &analysis.scanned.logs, &NodeLocations { local: ids(), examined: ids() });
-    let commands = Vec::from_iter(checks.iter().map(|check| commands_for(options, document, check, &local, &context)));
-    let shown = checks.iter().zip(&commands).map(|(check, own)| (check, own.iter().map(describe_command).collect()));
-    let mut plan_text = Vec::new();
-    report::write_plan(
-        &mut plan_text,
-        document,
-        &Vec::from_iter(shown),
-        terminal::text_options(&options.output.terminal),
-    )?;
-    let has_probes = checks.iter().any(|check| !matches!(check.method, CheckMethod::Skip(_)));
-    if !ask_for_consent(options, &plan_text, has_probes)? {
-        return Ok(if options.dry_run { analysis.exit_status(false) } else { EXIT_ERROR });
-    }
+fn plan_checks(analysis: &Analysis, context: &ProbeContext) -> Vec<PlannedCheck> {
+    let local = BTreeSet::from_iter(context.local_nodes.iter().map(|node| NodeId::new(&node.name)));
+    plan(&analysis.document, &analysis.scanned.logs, &NodeLocations { examined: local.clone(), local })
+}
 
+/// Runs the approved `commands` of those `checks` that name no condition. The analysis answers the others.
+fn run_commands(
+    document: &Document,
+    checks: &[PlannedCheck],
+    commands: &[Vec<CommandSpec>],
+    context: &ProbeContext,
+) -> Verification {
     let mut verification = Verification::default();
-    for (check, commands) in checks.iter().zip(&commands) {
+    for (check, commands) in checks.iter().zip(commands) {
         let own = check_of(document, check);
         let answer = match &check.method {
-            CheckMethod::Run { stages, .. } => commands::run_commands(&context, own, stages, commands),
+            CheckMethod::Run { stages, .. } => commands::run_commands(context, own, stages, commands),
             CheckMethod::Skip(reason) if own.spec.condition.is_none() => {
                 commands::make_answer(CheckResult::NotRun, reason)
             }
-            // The analysis answers every check that names a condition.
             CheckMethod::Skip(_) | CheckMethod::Decide { .. } => continue,
         };
         let id = document.diagnoses[check.diagnosis_index].id.clone();
         verification.commands.entry(id).or_default().push((own.spec.clone(), answer));
     }
-    let mut option_files = Vec::new();
-    for node in local.values().filter(|_| has_probes || options.yes) {
-        let examined = node.examine(&subjects_of(options, &node.before_examination(), document, &checks), &context);
-        option_files.extend(node.has_checkable_config().then(|| NodeOptionFiles {
-            node: Some(node.name.clone()),
-            configuration: examined.config.configuration.clone(),
-            is_local: true,
-            host: examined.config.host.clone(),
-        }));
-        verification.nodes.push(examined);
-    }
-
-    // A certificate expires without a line in the log, so a quiet log does not show that the node could connect again.
-    let is_quiet = document.diagnoses.iter().all(|diagnosis| diagnosis.effect.is_none());
-    let files = &mut analysis.scanned.node_files;
-    if files.configurations.is_empty() && is_quiet {
-        files.options.now = Some(context.now);
-        files.tls.extend(context.local_nodes.iter().filter_map(LocalNode::configured_tls_files));
-    }
-    // The log shows only the first obstacle to a start, and the files and facts of this host show the others.
-    if files.configurations.is_empty() && files.tls.is_empty() && (has_probes || options.yes) {
-        (files.options.only_obstacles, files.configurations) = (true, option_files);
-    }
-    print_report(options, analysis, verification)
+    verification
 }
 
 /// Shows the plan, and returns whether it may be carried out. A plan without probes needs no consent.
@@ -229,19 +249,19 @@ fn commands_for(
     options: &VerifyArgs,
     document: &Document,
     check: &PlannedCheck,
-    local: &BTreeMap<NodeId, &LocalNode>,
     context: &ProbeContext,
 ) -> Vec<CommandSpec> {
     let mut commands = Vec::new();
     match &check.method {
         CheckMethod::Decide { .. } => {
-            for node in local.values() {
+            for node in &context.local_nodes {
                 let subjects = subjects_of(options, &node.before_examination(), document, std::slice::from_ref(check));
                 commands.extend(node.planned_commands(&subjects, context));
             }
         }
         CheckMethod::Run { stages, node } => {
-            commands = command_attempts(node.as_ref().and_then(|id| local.get(id).copied()), stages, context);
+            let local = context.local_nodes.iter().find(|local| node.as_ref() == Some(&NodeId::new(&local.name)));
+            commands = command_attempts(local, stages, context);
         }
         CheckMethod::Skip(_) => {}
     }

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 use galera_rca_diagnosis::verify::Verification;
 use galera_rca_diagnosis::verify::{NodeLocations, plan};
 use galera_rca_host::collect::ssh::SshTarget;
@@ -13,21 +13,16 @@ use galera_rca_readiness::conditions::ExaminedNode;
 use galera_rca_text::node_id::NodeId;
 use galera_rca_text::printable::sanitize;
 
-use super::{VerifyArgs, ask_for_consent, print_report, subjects_of};
+use super::{ARCHIVE_NAME, VerifyArgs, archive_path, ask_for_consent, print_report, subjects_of};
 use crate::collect::{CollectArgs, Examination, parse_target};
 use crate::logs::{AnalysisArgs, InputArgs};
 use crate::output::create_directory;
-use crate::settings_file::find::cache_path;
 use crate::terminal::EXIT_ERROR;
-
-/// The archive in the cache directory. It stays there until the next run, because the report cites it.
-const ARCHIVE_NAME: &str = "verify.tar.gz";
 
 /// Works like [`super::run`]. Commands that name no condition are left to the user, because they run only on this host.
 pub(super) fn run(options: &VerifyArgs) -> Result<u8> {
     let targets = options.hosts.iter().map(|login| parse_target(login)).collect::<Result<Vec<_>>>()?;
-    let archive =
-        cache_path(ARCHIVE_NAME).context("cannot determine the cache directory for the collected logs; set HOME")?;
+    let archive = archive_path()?;
     let port_tests =
         if options.no_port_probes { "" } else { "          Test the group ports of the peers with socat.\n" };
     let plan_text = format!(

@@ -12,11 +12,13 @@
 //! clusters that run at once.
 
 mod conditions;
+mod first_screen;
 mod lab;
 mod operator;
 mod piped_journal;
 mod random;
 mod restore;
+mod verify;
 
 use std::fs::{self, File};
 use std::io::Write;

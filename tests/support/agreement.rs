@@ -139,11 +139,20 @@ fn of_assistant_format(document: &Document) -> Vec<String> {
         problems.push(format!("the assistant has the headline {}", answer["headline"]));
     }
     let (status, now) = (letters(&section(&screen, "STATUS")), answer["now"].as_str().unwrap_or_default());
-    if !status.is_empty() && !now.split("; ").all(|group| status.contains(&letters(group))) {
+    // The screen may name the serving nodes only in its sentence about the service.
+    let is_serving = |group: &str| {
+        let mut names = group.split(": ").next().unwrap_or_default().split(", ");
+        names.all(|name| document.now.iter().any(|node| node.node.name() == name && node.is_plainly_serving()))
+    };
+    if !status.is_empty() && !now.split("; ").all(|group| status.contains(&letters(group)) || is_serving(group)) {
         problems.push(format!("the assistant has the states '{now}'"));
     }
 
-    let is_listed = |statement: &str| joined("causes").contains(&letters(statement));
+    // The first sentence of the only cause may be left to the headline.
+    let is_listed = |statement: &str| {
+        let rest = statement.split_once(". ").map_or("", |(_, rest)| rest);
+        joined("causes").contains(&letters(if document.causes.len() == 1 { rest } else { statement }))
+    };
     if !document.leads_with_incidents() && !document.causes.iter().all(|cause| is_listed(&cause.statement)) {
         problems.push(format!("the assistant has the causes {}", answer["causes"]));
     }

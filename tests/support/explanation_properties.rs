@@ -6,6 +6,7 @@ use galera_rca_document::headline::VerdictLabel;
 use galera_rca_document::incident::{EventKind, Incident};
 use galera_rca_document::node_status::Answer;
 use galera_rca_document::{Document, Source};
+use galera_rca_report::markdown;
 
 use super::screen_properties::{render, without_whitespace};
 
@@ -32,12 +33,25 @@ pub(crate) fn violations(document: &Document) -> Vec<String> {
     }
 
     if document.is_open_failure() && document.headline_diagnosis().is_some() {
+        problems.extend(disagreement_of_ticket(document));
         for absence in &document.explanation.absences {
             problems
                 .extend(disagreements(document, absence).iter().map(|problem| format!("{}: {problem}", absence.node)));
         }
     }
     problems
+}
+
+/// Returns a cause of the first screen that the Markdown report, with which a ticket begins, does not give.
+fn disagreement_of_ticket(document: &Document) -> Option<String> {
+    let mut report = Vec::new();
+    markdown::write(&mut report, document).expect("in memory");
+    let letters = |text: &str| String::from_iter(text.chars().filter(char::is_ascii_alphanumeric));
+    let report = letters(&String::from_utf8_lossy(&report));
+
+    let ranks = document.explanation.absences.iter().flat_map(Absence::faults);
+    let mut faults = ranks.filter_map(|rank| document.diagnosis_with_rank(rank));
+    faults.find(|fault| !report.contains(&letters(&fault.rule))).map(|fault| format!("the ticket lacks {}", fault.rule))
 }
 
 /// Returns how CAUSE, the headline, the incidents and the plan differ from the reasons for one absence.

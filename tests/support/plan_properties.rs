@@ -3,7 +3,7 @@
 use std::process::Command;
 use std::sync::LazyLock;
 
-use galera_rca_plan::{Action, FixOutline, NodeRole, Outline, Plan, Step};
+use galera_rca_plan::{Action, FixOutline, NodeRole, Outline, Plan, Step, WayOut};
 use galera_rca_report::command::{is_sql, wrap_command};
 use galera_rca_report::runbook;
 use galera_rca_report::text::TextOptions;
@@ -27,18 +27,18 @@ static REQUIRES_STOP: LazyLock<Regex> =
 static INSTALLS_PACKAGE: LazyLock<Regex> = LazyLock::new(|| compile(r"(apt-get|apt|dnf|yum|zypper) (-\S+ )*install"));
 static KEEPS_SERVER: LazyLock<Regex> = LazyLock::new(|| compile(r"apt-get -s .*-server' \|\| refuse .* install "));
 /// What a command can do that harms the wrong node, and the refusal that must precede it.
-static GUARDED_CHANGES: LazyLock<[(Regex, &str); 3]> = LazyLock::new(|| {
+static GUARDED_CHANGES: LazyLock<[(Regex, Regex); 3]> = LazyLock::new(|| {
     [
         (r"(?i)wsrep_on ?= ?(OFF|0)", "refuse 'the server must be out of service"),
-        (r"pc[._]bootstrap ?=", "refuse 'the server must be non-Primary"),
+        (r"pc[._]bootstrap ?=", r"(?s)refuse 'the server must be non-Primary|grep -cwE '?non-Primary.*grep -qx \d &&"),
         (
             r#"safe_to_bootstrap: 1/|galera_new_cluster|mysql@bootstrap|[' ]wsrep_new_cluster[' ]|"--wsrep-new-cluster"|-bootstrap -v true"#,
-            "refuse 'the server must be stopped",
+            r"refuse 'the server must be stopped|grep -qxE 'inactive\|failed\|unknown' &&|\{ pgrep -ax [^}]*test \$\? = 1; \} &&",
         ),
     ]
-    .map(|(change, refusal)| (compile(change), refusal))
+    .map(|(change, guard)| (compile(change), compile(guard)))
 });
-static STEP_NUMBER: LazyLock<Regex> = LazyLock::new(|| compile(r"\n\n {10}\d+\. |\nSTEPS"));
+static STEP_NUMBER: LazyLock<Regex> = LazyLock::new(|| compile(r"\n\n {10}\d+a?\. |\nSTEPS"));
 static LONG_PATH: LazyLock<Regex> = LazyLock::new(|| compile(r"/[-\w./]{60}"));
 static PLACEHOLDER: LazyLock<Regex> = LazyLock::new(|| compile(r"<([a-z_0-9]+)>"));
 static INNER_SCRIPT: LazyLock<Regex> = LazyLock::new(|| compile("sh -c '[^']*'"));
@@ -117,7 +117,9 @@ fn violations_of_text(plan: &Plan) -> Vec<String> {
     if steps().map(|step| step.number).max().unwrap_or_default() != printed {
         problems.push(format!("the runbook has {printed} steps, and the plan has other numbers"));
     }
+    problems.extend(violations_of_short_form(plan));
     let Some(fix) = FixOutline::of_plan(plan) else { return problems };
+    problems.extend(violations_of_commands_in(&fix, plan));
     let mut numbers = Vec::from_iter(fix.items.iter().map(|item| item.number).filter(|number| *number > 0));
     numbers.dedup();
     if numbers != Vec::from_iter(1..=numbers.len()) || plan.steps.iter().any(|step| !numbers.contains(&step.number)) {
@@ -126,11 +128,49 @@ fn violations_of_text(plan: &Plan) -> Vec<String> {
     problems
 }
 
+/// Checks that the short runbook has every change, guard and comparison of the full one, with the same commands.
+fn violations_of_short_form(plan: &Plan) -> Option<String> {
+    let essentials = |plan: &Plan| {
+        let is_essential = |step: &&Step| step.action != Action::Inspect || step.postcondition.is_some();
+        let steps = plan.steps.iter().chain(&plan.continuation).filter(is_essential);
+        Vec::from_iter(steps.map(|step| (step.number, step.action, step.run.clone(), step.postcondition.clone())))
+    };
+    (essentials(plan) != essentials(&plan.shortened())).then(|| "the short runbook lacks a step".to_owned())
+}
+
+/// Checks that FIX has either all commands that operate a server and all of their guards, or none of them.
+fn violations_of_commands_in(fix: &FixOutline, plan: &Plan) -> Vec<String> {
+    use Action::{Bootstrap, ForcePrimary, Restart, Start, Stop};
+    let operates_server = |action| matches!(action, Start | Stop | Restart | Bootstrap | ForcePrimary);
+    let operations = Vec::from_iter(fix.items.iter().filter(|item| operates_server(item.action)));
+    if operations.iter().all(|item| item.command_count == 0) {
+        let lacks_way_out = !operations.is_empty() && fix.way_out != Some(WayOut::Runbook);
+        return Vec::from_iter(
+            lacks_way_out.then(|| "FIX has no commands, and does not refer to the runbook".to_owned()),
+        );
+    }
+
+    let mut problems = Vec::new();
+    if operations.iter().any(|item| item.command_count == 0) {
+        problems.push("FIX has only some of the commands that operate a server".to_owned());
+    }
+    let with_command = fix.items.iter().filter(|item| item.command_count > 0);
+    let asked = Vec::from_iter(with_command.flat_map(|item| item.questions.iter().chain(&item.safeguards)));
+    for step in plan.steps.iter().filter(|step| step.action == Action::Inspect) {
+        let Some(question) = &step.question else { continue };
+        if !step.nodes.iter().all(|node| asked.contains(&&(node.clone(), question.clone()))) {
+            problems.push(format!("FIX lacks the guard {question:?} on {}", step.on));
+        }
+    }
+    problems
+}
+
 /// Returns a problem if `command` switches replication off, forces a primary component or marks a node as safe, without
 /// checking the state of the server first.
 pub(crate) fn missing_guard(command: &str) -> Option<&'static str> {
-    let is_unguarded = |(change, refusal): &(Regex, &str)| {
-        change.find(command).is_some_and(|found| !command[..found.start()].contains(refusal))
+    let command = &Vec::from_iter(command.split_whitespace().filter(|word| *word != "\\")).join(" ");
+    let is_unguarded = |(change, guard): &(Regex, Regex)| {
+        change.find(command).is_some_and(|found| !guard.is_match(&command[..found.start()]))
     };
     GUARDED_CHANGES.iter().any(is_unguarded).then_some("this does not refuse on the wrong node")
 }

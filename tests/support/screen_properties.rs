@@ -5,10 +5,13 @@ use std::io::Read;
 use std::path::Path;
 use std::sync::LazyLock;
 
+use galera_rca_document::node_status::NodeStatus;
 use galera_rca_document::{Diagnosis, Document, EvidenceRole};
+use galera_rca_plan::{OutlineItem, WayOut};
 use galera_rca_report::screen;
 use galera_rca_report::text::TextOptions;
 use galera_rca_rules::schema::Severity;
+use galera_rca_text::node_id::NodeId;
 use regex::Regex;
 use textwrap::core::display_width;
 
@@ -22,8 +25,11 @@ const ROWS: usize = 23;
 /// The length of the end of a quotation that is searched for. Its beginning may have lost an envelope.
 const COMPARED_CHARS: usize = 16;
 
-static SAYS_WHETHER_CLIENTS_WRITE: LazyLock<Regex> =
-    LazyLock::new(|| Regex::new("^STATUS +(Clients |The whole cluster|The input does not show)").expect("a regex"));
+static SAYS_WHETHER_CLIENTS_WRITE: LazyLock<Regex> = LazyLock::new(|| {
+    Regex::new("^STATUS +(Clients |When (its|their) log|The whole cluster|The input does not show)").expect("a regex")
+});
+
+static DATE: LazyLock<Regex> = LazyLock::new(|| Regex::new(r"\d{4}-\d\d-\d\d \d\d:\d\d").expect("a regex"));
 
 /// Returns a phrase for each property that `screen` lacks. It shows `document`, whose evidence is in `directory`.
 pub(crate) fn violations(directory: &str, document: &Document, screen: &str) -> Vec<String> {
@@ -40,7 +46,14 @@ pub(crate) fn violations(directory: &str, document: &Document, screen: &str) -> 
             let names = status.lines().filter_map(|row| row.get(10..)?.split_once(": "));
             names.filter(|(names, _)| names.split(", ").any(|other| other == name)).count()
         };
-        if document.now.len() <= 5 && document.now.iter().any(|node| rows_of(node.node.name()) != 1) {
+        let is_shown_once = |node: &NodeStatus| match rows_of(node.node.name()) {
+            0 => {
+                node.is_plainly_serving()
+                    && document.service.as_ref().is_some_and(|text| text.contains(node.node.name()))
+            }
+            rows => rows == 1,
+        };
+        if document.now.len() <= 5 && !document.now.iter().all(is_shown_once) {
             problems.push("a node does not have exactly one row".to_owned());
         }
         let also = letters(section(screen, "ALSO").as_bytes());
@@ -53,7 +66,8 @@ pub(crate) fn violations(directory: &str, document: &Document, screen: &str) -> 
         }
     }
     if let Some(first) = first_cause(document).filter(|_| !document.leads_with_incidents()) {
-        if first.node_known && !first.nodes().any(|node| cause.contains(node.name())) {
+        let is_named = |node: &NodeId| cause.contains(node.name()) || first.title.contains(node.name());
+        if first.node_known && !first.nodes().any(is_named) {
             problems.push("CAUSE lacks the node".to_owned());
         }
         let line = first.evidence.iter().find(|line| line.role == EvidenceRole::Decisive);
@@ -69,8 +83,14 @@ pub(crate) fn violations(directory: &str, document: &Document, screen: &str) -> 
             }
         }
     }
+    if document.end_time().is_some()
+        && !status.is_empty()
+        && !DATE.is_match(&status.split_whitespace().collect::<Vec<_>>().join(" "))
+    {
+        problems.push("STATUS has no date".to_owned());
+    }
     let is_single_fault = !cause.starts_with("CAUSE     1. ") && document.now.len() <= 3;
-    if count_limited_rows(screen) > ROWS && is_single_fault {
+    if count_limited_rows(document) > ROWS && is_single_fault {
         problems.push(format!("the screen has more than {ROWS} rows"));
     }
     problems
@@ -81,9 +101,17 @@ pub(crate) fn count_rows(screen: &str) -> usize {
     screen.lines().map(|line| display_width(line).div_ceil(COLUMNS)).sum()
 }
 
-/// Returns the rows of a screen apart from CHECK, which takes precedence over the limit on rows.
-pub(crate) fn count_limited_rows(screen: &str) -> usize {
-    count_rows(screen) - count_rows(&section(screen, "CHECK"))
+/// Returns the rows of a screen apart from CHECK and the commands of FIX, which take precedence over the limit on rows.
+pub(crate) fn count_limited_rows(document: &Document) -> usize {
+    const COMMAND_STYLE: &str = "\x1b[36m";
+    let (plain, colored) = (render(document, COLUMNS, false), render(document, COLUMNS, true));
+    let fix = section(&plain, "FIX");
+    let is_command =
+        |(row, styled): &(&str, &str)| styled.contains(COMMAND_STYLE) && fix.lines().any(|own| own == *row);
+
+    let command_rows: usize =
+        plain.lines().zip(colored.lines()).filter(is_command).map(|(row, _)| count_rows(row)).sum();
+    count_rows(&plain) - count_rows(&section(&plain, "CHECK")) - command_rows
 }
 
 /// Returns the diagnosis with the highest rank among the entries of CAUSE. It is that of the headline, unless the headline
@@ -109,7 +137,9 @@ pub(crate) fn without_whitespace(text: &str) -> String {
 pub(crate) fn incomplete_screen(document: &Document) -> Option<String> {
     let text = render(document, 80, false);
     assert_terminal_safe(text.as_bytes(), "the screen");
-    let is_same = |width: usize| without_whitespace(&render(document, width, false)) == without_whitespace(&text);
+    // Two commands that do not fit one row lose the semicolon between them.
+    let content = |text: &str| without_whitespace(text).replace(";sudo", "sudo");
+    let is_same = |width: usize| content(&render(document, width, false)) == content(&text);
     let has_section = |label: &str| text.lines().any(|line| line.starts_with(label));
     // A screen that lists past incidents shows no single diagnosis, and a member that has left since takes its place.
     let is_superseded = |first: &Diagnosis| first.is_resolved() && document.headline_node().is_some();
@@ -117,6 +147,7 @@ pub(crate) fn incomplete_screen(document: &Document) -> Option<String> {
     let first = first.filter(|_| !document.leads_with_incidents());
     let is_complete = first.is_none_or(|first| {
         let shows = |part: &str| without_whitespace(&text).contains(&without_whitespace(part));
+        let shows_commands = |run: &str| run.split("; ").all(shows);
         let cause = first_cause(document).unwrap_or(first);
         let last_word = cause
             .evidence
@@ -126,23 +157,32 @@ pub(crate) fn incomplete_screen(document: &Document) -> Option<String> {
         let last_word = last_word.filter(|word| word.chars().all(char::is_alphabetic)).unwrap_or_default();
         // If the present state is known, the check of a fault that is over cannot change FIX.
         let check = document.next_check().filter(|_| !first.is_resolved() || document.has_only_logs());
+        // `verify` takes the place of a command that lacks the paths of the TLS files.
+        let names_verify = without_whitespace(&section(&text, "CHECK")).contains("galera-rcaverify");
+        let check = check.filter(|check| !names_verify || check.missing.is_empty());
         let has_confirmation = check.is_none_or(|check| shows(&check.confirmation()));
         let check = check.map(|check| &check.run);
         let success_check = document.success_check.as_ref().map(|check| &check.run);
         // A message that names no cause has a check and a repair for each likely one.
-        let has_check_and_fix =
-            if first.alternatives.iter().any(|likely| !likely.repair.is_empty()) && !first.is_resolved() {
-                first.alternatives.iter().all(|likely| shows(&likely.check) && shows(&likely.repair))
-            } else {
-                check.or(success_check.filter(|_| has_section("CHECK"))).map_or(!has_section("CHECK"), |run| shows(run))
-                    && has_confirmation
-                    && document.fix.as_ref().is_none_or(|fix| {
-                        fix.numbered().filter(|(number, _)| !number.starts_with("Later")).all(|(number, items)| {
-                            let step = number + &String::from_iter(items.iter().map(|item| item.text.as_str()));
-                            without_whitespace(&section(&text, "FIX")).contains(&without_whitespace(&step))
-                        })
+        let has_check_and_fix = if first.alternatives.iter().any(|likely| !likely.repair.is_empty())
+            && !first.is_resolved()
+        {
+            first.alternatives.iter().all(|likely| shows_commands(&likely.check) && shows(&likely.repair))
+        } else {
+            let command = check.or(success_check.filter(|_| has_section("CHECK") && !names_verify));
+            command.map_or(names_verify || !has_section("CHECK"), |run| shows_commands(run))
+                && has_confirmation
+                && document.fix.as_ref().is_none_or(|fix| {
+                    let shown = without_whitespace(&section(&text, "FIX"));
+                    let is_later = |item: &OutlineItem| item.number == 0 && fix.items.len() > 1;
+                    let mut items = fix.items.iter().filter(|item| !is_later(item));
+                    items.all(|item| {
+                        let commands = item.lines.iter().take(item.command_count).filter(|line| !line.contains('#'));
+                        let mut parts = commands.flat_map(|line| line.split("; ")).chain([item.text.as_str()]);
+                        parts.all(|part| shown.contains(&without_whitespace(part)))
                     })
-            };
+                })
+        };
         has_section("CAUSE")
             && has_section("STATUS") != document.is_message_without_context()
             && shows(&format!("{}, {} confidence", first.rule, first.confidence_level))
@@ -150,7 +190,9 @@ pub(crate) fn incomplete_screen(document: &Document) -> Option<String> {
             && has_check_and_fix
             && !text.contains(['»', '«'])
     });
-    (!is_same(60) || !is_same(120) || !has_section("MORE") || !is_complete).then_some(text)
+    let ends_with_runbook = document.fix.as_ref().is_some_and(|fix| fix.way_out == Some(WayOut::Runbook));
+    let has_next_command = has_section("MORE") || ends_with_runbook;
+    (!is_same(60) || !is_same(120) || !has_next_command || !is_complete).then_some(text)
 }
 
 /// Returns the rows of the section that begins with `label`.

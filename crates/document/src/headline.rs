@@ -225,16 +225,16 @@ impl Document {
         is_ruled_out(first) || (first.role == Some(Role::Symptom) && self.diagnoses.iter().any(is_ruled_out))
     }
 
-    /// Returns the first diagnosis, unless all of them are only notes.
+    /// Returns the first diagnosis that is no mere advice, unless all of them are only notes.
     fn leading_diagnosis(&self) -> Option<&Diagnosis> {
         let has_warning = self.diagnoses.iter().any(|diagnosis| diagnosis.severity > Severity::Info);
-        self.diagnoses.first().filter(|first| has_warning || first.is_refuted())
+        self.diagnoses.iter().find(|first| !first.is_suggestion).filter(|first| has_warning || first.is_refuted())
     }
 
     /// Returns the members that do not serve clients at the end of the evidence. A report on a past time has none, and a
     /// server that has never had Galera is no member.
     pub fn members_out_of_service(&self) -> Vec<&NodeStatus> {
-        if self.describes_past() || self.range_end.is_some() {
+        if !self.describes_present() {
             return Vec::new();
         }
         self.now.iter().filter(|node| node.is_out_of_service() && !is_without_galera(self, node)).collect()
@@ -345,7 +345,7 @@ impl StartupForecast {
 }
 
 fn verdict_label(document: &Document) -> VerdictLabel {
-    let first = document.diagnoses.first();
+    let first = document.diagnoses.iter().find(|first| !first.is_suggestion);
     match document.verdict {
         Verdict::Failure => VerdictLabel::Failure,
         _ if first.is_some_and(Diagnosis::is_refuted) => VerdictLabel::Refuted,
@@ -399,7 +399,7 @@ fn describe_absence(node: &NodeStatus, absent: &[&NodeStatus]) -> String {
 /// Returns whether a node has a log, but nothing shows its state at the end of that log.
 fn has_unknown_state(document: &Document, node: &NodeStatus) -> bool {
     let is_unknown = node.state == OperationalState::Unknown && node.available_state_at_log_end().is_none();
-    node.own_log && is_unknown && !node.excluded && !document.describes_past() && document.range_end.is_none()
+    node.own_log && is_unknown && !node.excluded && document.describes_present()
 }
 
 fn state_check(node: &NodeStatus) -> Option<CheckRef> {

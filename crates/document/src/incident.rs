@@ -382,6 +382,11 @@ impl Document {
         self.selected_incident().is_some_and(|incident| !incident.is_open)
     }
 
+    /// Returns whether the node states are those at the end of the evidence, and not those of a past incident or time range.
+    pub fn describes_present(&self) -> bool {
+        !self.describes_past() && self.range_end.is_none()
+    }
+
     /// Returns whether reports lead with the list of incidents, because there are several failures and none is open. A
     /// member that is out of service comes first, unless the whole cluster was shut down.
     pub fn leads_with_incidents(&self) -> bool {

@@ -189,6 +189,12 @@ impl NodeStatus {
         self.last_state.filter(|last| is_unproven && last.is_available())
     }
 
+    /// Returns whether the node's own evidence ends with it Synced and serving, and nothing qualifies that.
+    pub fn is_plainly_serving(&self) -> bool {
+        let is_synced = self.own_log && self.displayed_state() == OperationalState::Synced;
+        is_synced && self.serves >= Answer::Probably && self.remark.is_none() && !self.is_arbitrator
+    }
+
     /// Returns the state in which a peer last saw a node that has no log serving clients, if nothing confirms it now.
     fn state_seen_by_peer(&self) -> Option<OperationalState> {
         self.last_state.filter(|last| !self.own_log && last.is_available())

@@ -68,7 +68,7 @@ impl Document {
 
     /// Returns whether the document is about a failure that lasts to the end of the evidence.
     pub fn is_open_failure(&self) -> bool {
-        self.verdict == Verdict::Failure && !self.describes_past() && self.range_end.is_none() && !self.now.is_empty()
+        self.verdict == Verdict::Failure && self.describes_present() && !self.now.is_empty()
     }
 
     /// Returns whether the input has neither the status nor the unit of any server.

@@ -21,6 +21,9 @@ pub struct Command {
     /// Whether it has `||` or `;` outside any group, so that a script must put it in braces.
     #[serde(skip)]
     is_list: bool,
+    /// The commands of a script, if it stores no output in a variable. Empty for any other command.
+    #[serde(skip)]
+    parts: Vec<String>,
 }
 
 /// One part of a script. If it fails, no later part is run.
@@ -57,7 +60,7 @@ impl Command {
         if used.values().any(|(value, _)| value.starts_with(UNKNOWN_DATADIR)) {
             open_values.insert("datadir".to_owned());
         }
-        Self { text: filled.text, open_values, is_list: false }
+        Self { text: filled.text, open_values, ..Self::default() }
     }
 
     /// Prints `lines` as one command that stops at the first failure.
@@ -76,13 +79,24 @@ impl Command {
                 Line::Run(command) => command.grouped(),
             });
         }
-        Self::joined(&parts, " && ").between("( ", " )")
+
+        let plain_part = |line: &Line| match line {
+            Line::Require { test: command, .. } | Line::Run(command) => Some(command.grouped().text),
+            Line::Capture { .. } => None,
+        };
+        let plain_parts = lines.iter().map(plain_part).collect::<Option<_>>().unwrap_or_default();
+        Self { parts: plain_parts, ..Self::joined(&parts, " && ").between("( ", " )") }
+    }
+
+    /// Returns the commands that `&&` can join to one with the same effect, but without the messages of its guards.
+    pub(crate) fn plain_parts(&self) -> Vec<String> {
+        if self.parts.is_empty() { vec![self.grouped().text] } else { self.parts.clone() }
     }
 
     /// Joins `commands` with a `separator`, such as a pipe or a line break.
     pub(crate) fn joined(commands: &[Self], separator: &str) -> Self {
         let open_values = commands.iter().flat_map(|command| command.open_values.clone()).collect();
-        Self { text: commands.join(separator), open_values, is_list: false }
+        Self { text: commands.join(separator), open_values, ..Self::default() }
     }
 
     /// Returns a command that runs `fallback` if this one fails.
@@ -93,12 +107,12 @@ impl Command {
 
     /// Surrounds the command with texts in which all untrusted text is quoted.
     pub(crate) fn between(&self, before: &str, after: &str) -> Self {
-        Self { text: format!("{before}{}{after}", self.text), open_values: self.open_values.clone(), is_list: false }
+        Self { text: format!("{before}{}{after}", self.text), open_values: self.open_values.clone(), ..Self::default() }
     }
 
     /// Replaces the text with one that runs the same command, for example with `sudo`.
     pub(crate) fn rewritten(self, rewrite: fn(&str) -> String) -> Self {
-        Self { text: rewrite(&self.text), ..self }
+        Self { text: rewrite(&self.text), parts: Vec::new(), ..self }
     }
 
     fn grouped(&self) -> Self {

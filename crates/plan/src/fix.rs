@@ -1,6 +1,8 @@
-//! Writes FIX, which is the outline of the checked plan, and the command that shows its success.
+//! Writes FIX, which is the checked plan in brief, and the command that shows its success.
 //!
-//! The outline decides nothing. It lists the steps of the plan in order, each as its [`Outline`] says.
+//! FIX decides nothing. It lists the steps of the plan in order, each as its [`Outline`] says. It has the commands that
+//! operate a server only if it can show all of them with all of their guards. Otherwise it is an outline, and refers to the
+//! runbook.
 
 use galera_rca_model::cluster::data_history::Reason;
 use galera_rca_readiness::Obstacle;
@@ -15,14 +17,20 @@ use serde::{Deserialize, Serialize};
 
 use super::command::Command;
 use super::fault::{OpenFault, RemedyStep};
-use super::numbering::{is_same_operation, number_steps};
+use super::numbering::{guards_start, is_same_operation, number_steps};
 use super::planner::request_for_cause;
 use super::state::{ClusterState, Condition, Node};
 use super::steps::Steps;
-use super::{Action, Outline, Plan, Precondition, Question, Step, Subject};
+use super::{Action, Outline, Plan, Precondition, Question, Step, Subject, default_branch};
 
-/// A longer first command, such as one that recreates a container, is left to the runbook. So is one that lacks a value.
-const MAX_FIRST_COMMAND_BYTES: usize = 140;
+/// A longer command, such as one that recreates a container, is left to the runbook. So is one that lacks a value.
+const MAX_COMMAND_BYTES: usize = 220;
+
+/// The same limit for a command that forms a primary component, which includes its guards.
+const MAX_GUARDED_COMMAND_BYTES: usize = 400;
+
+/// A repair with more commands is left to the runbook.
+const MAX_REPAIR_COMMANDS: usize = 2;
 
 /// The changes and precautions of the recovery plan in brief. Without a plan, it has the repairs of one diagnosis, or
 /// the prevention for a resolved fault.
@@ -36,6 +44,29 @@ pub struct FixOutline {
     pub lines: Vec<String>,
     #[serde(default)]
     pub items: Vec<OutlineItem>,
+    /// What follows the last item. Absent if no item can fail, and none lacks its command.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub way_out: Option<WayOut>,
+}
+
+/// Where FIX sends a reader who cannot go on with its steps.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(tag = "kind", rename_all = "kebab-case")]
+pub enum WayOut {
+    /// If a result differs from the expected one, the command `run` collects the evidence for a new plan.
+    Collect { run: String },
+    /// FIX is only an outline. The runbook has the commands and their guards.
+    Runbook,
+}
+
+impl WayOut {
+    /// Returns the words that precede its command.
+    pub fn lead_in(&self) -> &'static str {
+        match self {
+            Self::Collect { .. } => "If a result differs, stop. Run:",
+            Self::Runbook => "Follow these steps in:",
+        }
+    }
 }
 
 /// One or several consecutive steps of a plan that do the same.
@@ -52,7 +83,7 @@ pub struct OutlineItem {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub nodes: Vec<NodeId>,
     pub risk: Risk,
-    /// The commands or option file lines to copy. Commands are left out unless they are safe without the earlier steps.
+    /// The commands or option file lines to copy. A command is safe only after the earlier items.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub lines: Vec<String>,
     /// How many of the first `lines` are known to be shell commands.
@@ -61,6 +92,9 @@ pub struct OutlineItem {
     /// The removed and the added line of an option file, each after `- ` or `+ `.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub diff: Vec<String>,
+    /// A sentence that says what the guard in its command prevents.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub explanation: String,
     /// For a decision, the node whose data is the usual choice for `--keep`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub recommended: Option<NodeId>,
@@ -81,31 +115,39 @@ pub struct OutlineItem {
 impl FixOutline {
     /// Creates an outline that has one piece of advice.
     pub fn advice(text: String, risk: Risk, lines: Vec<String>) -> Self {
-        Self::new(vec![OutlineItem {
-            number: 0,
-            action: Action::Fix,
-            text,
-            nodes: Vec::new(),
-            risk,
-            lines,
-            command_count: 0,
-            diff: Vec::new(),
-            recommended: None,
-            changes: Vec::new(),
-            precondition: Precondition::None,
-            questions: Vec::new(),
-            safeguards: Vec::new(),
-        }])
+        Self::new(
+            vec![OutlineItem {
+                number: 0,
+                action: Action::Fix,
+                text,
+                nodes: Vec::new(),
+                risk,
+                lines,
+                command_count: 0,
+                diff: Vec::new(),
+                explanation: String::new(),
+                recommended: None,
+                changes: Vec::new(),
+                precondition: Precondition::None,
+                questions: Vec::new(),
+                safeguards: Vec::new(),
+            }],
+            None,
+        )
     }
 
-    fn new(items: Vec<OutlineItem>) -> Self {
+    fn new(items: Vec<OutlineItem>, way_out: Option<WayOut>) -> Self {
         let risk = items.iter().map(|item| item.risk).max().unwrap_or(Risk::None);
         let lines = items.iter().flat_map(|item| item.lines.clone()).collect();
-        let outline = Self { text: String::new(), risk, lines, items };
+        let outline = Self { text: String::new(), risk, lines, items, way_out };
         let mut steps = Vec::new();
         for (prefix, items) in outline.numbered() {
             steps.push(prefix + &Vec::from_iter(items.iter().map(OutlineItem::summary)).join(" "));
         }
+        steps.extend(outline.way_out.iter().map(|way_out| match way_out {
+            WayOut::Collect { run } => format!("{} `{run}`", way_out.lead_in()),
+            WayOut::Runbook => format!("{} `galera-rca runbook`", way_out.lead_in()),
+        }));
         Self { text: steps.join(" "), ..outline }
     }
 
@@ -145,7 +187,8 @@ impl FixOutline {
         if plan.has_manual_bootstrap() && steps.last().is_some_and(|last| last.offers_continuation) {
             steps.extend(plan.continuation.iter().cloned());
         }
-        let mut items = outline(&steps);
+        let form = Form::of(&steps);
+        let mut items = outline(&steps, form);
 
         let forms_component = |step: &Step| {
             matches!(step.action, Action::Bootstrap | Action::ForcePrimary)
@@ -160,9 +203,10 @@ impl FixOutline {
         if !plan.steps.iter().chain(&plan.continuation).chain(branch_steps).any(forms_component)
             && let Some(first_join) = items.iter_mut().find(is_join)
         {
-            first_join.text += " Do not bootstrap.";
+            let end = first_join.text.find(EXPECT_DONE).unwrap_or(first_join.text.len());
+            first_join.text.insert_str(end, " Do not bootstrap.");
         }
-        items.extend(outline(&plan.postponed));
+        items.extend(outline(&plan.postponed, Form::Outline));
 
         // A request for evidence in front of other steps says nothing about the repair.
         let ends_with_request = plan.steps.last().is_some_and(|last| last.action == Action::Collect);
@@ -171,7 +215,7 @@ impl FixOutline {
             Action::Collect => ends_with_request,
             _ => true,
         });
-        has_work.then(|| Self::new(items))
+        has_work.then(|| Self::new(items, way_out(&steps, form)))
     }
 
     /// Outlines the repairs of a fault that no plan covers, or else its first advice that operates no server.
@@ -193,15 +237,16 @@ impl FixOutline {
         let mut steps = Steps::with_lasting_changes(steps);
         steps.splice(..0, request_for_cause(state, fault));
         number_steps(&mut steps, 0);
-        Some(Self::new(outline(&steps)))
+        Some(Self::new(outline(&steps, Form::of(&steps)), None))
     }
 }
 
 impl OutlineItem {
-    /// Returns the instruction with its diff or its recommended option, for a format that has only one line.
+    /// Returns the instruction with its diff, its commands or its recommended option, for a format that has only one line.
     pub fn summary(&self) -> String {
         let keep = self.recommended.iter().map(|node| format!(" (`--keep {}`)", node_argument(node.name())));
-        self.text.clone() + &String::from_iter(self.diff.iter().map(|line| format!(" `{line}`")).chain(keep))
+        let code = self.diff.iter().chain(self.lines.iter().take(self.command_count));
+        self.text.clone() + &String::from_iter(code.map(|line| format!(" `{line}`")).chain(keep))
     }
 }
 
@@ -210,64 +255,108 @@ fn is_repair(action: Action) -> bool {
     !matches!(action, Action::Protect | Action::Inspect | Action::Stop | Action::StopWrites | Action::Dump)
 }
 
-/// Returns the sentence with which FIX makes `instruction` depend on all `clauses`.
-pub(crate) fn make_conditional(instruction: &str, clauses: &[String]) -> String {
-    if clauses.is_empty() {
-        return format!("{instruction}.");
+/// Ends the instruction for a command that does nothing, and prints nothing, if its guard refuses.
+const EXPECT_DONE: &str = " Expect 'done':";
+
+/// Whether FIX has the commands that operate the servers.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Form {
+    Commands,
+    Outline,
+}
+
+impl Form {
+    fn of(steps: &[Step]) -> Self {
+        if steps.iter().all(can_be_shown) { Self::Commands } else { Self::Outline }
+    }
+}
+
+/// Returns whether FIX can show all that a reader must type for a step. The text of a repair is enough by itself.
+fn can_be_shown(step: &Step) -> bool {
+    use Action::{
+        Bootstrap, CloseVolume, Collect, Compare, CopyData, Decide, Dump, Fix, ForcePrimary, Inspect, MarkSafe, Merge,
+        MoveDataAside, OpenVolume, Protect, RecoverPosition, ReloadTls, Restart, Start, Stop, StopWrites, Verify,
+        VerifyCopy, Wait,
+    };
+    let is_listed = step.outline != Outline::Omitted;
+
+    match step.action {
+        _ if step.needs_open_volume => false,
+        Dump | CopyData | VerifyCopy | OpenVolume | CloseVolume | MoveDataAside | Merge | RecoverPosition => false,
+        Stop | Start | Restart | StopWrites | ReloadTls => is_listed && fit(&step.run, MAX_COMMAND_BYTES),
+        Bootstrap | ForcePrimary => is_listed && fit(&step.run, MAX_GUARDED_COMMAND_BYTES),
+        MarkSafe => fit(&step.run, MAX_GUARDED_COMMAND_BYTES),
+        Inspect if let Some(test) = test_of(step) => is_listed && fit(std::slice::from_ref(test), MAX_COMMAND_BYTES),
+        Fix => is_listed || step.run.is_empty(),
+        Protect | Inspect | Compare | Decide | Wait | Verify | Collect => true,
+    }
+}
+
+/// Returns whether there are commands, which lack no value and have at most `max_bytes` without their messages.
+fn fit(commands: &[Command], max_bytes: usize) -> bool {
+    let bytes: usize = commands.iter().flat_map(Command::plain_parts).map(|part| part.len()).sum();
+    commands.iter().all(Command::is_complete) && (1..=max_bytes).contains(&bytes)
+}
+
+/// Returns the command with which FIX tests a safeguard.
+fn test_of(step: &Step) -> Option<&Command> {
+    step.guard.as_ref().map(|guard| &guard.run).or(step.postcondition.as_ref().map(|test| &test.run))
+}
+
+/// Returns what ends FIX for `steps`.
+fn way_out(steps: &[Step], form: Form) -> Option<WayOut> {
+    if form == Form::Outline {
+        return Some(WayOut::Runbook);
     }
 
-    // A clause may contain a list of nodes, so a comma alone would not end it.
-    format!("{instruction} only if {}; otherwise collect again.", clauses.join(", and "))
+    let can_fail = |step: &Step| step.outline != Outline::Omitted && step.postcondition.is_some();
+    let collect = default_branch(steps)?.steps.last()?.run.first().filter(|command| command.is_complete());
+    let way_out = collect.map_or(WayOut::Runbook, |command| WayOut::Collect { run: command.to_string() });
+    steps.iter().any(can_fail).then_some(way_out)
 }
 
 /// Consecutive steps that one sentence of FIX describes.
 struct Operation<'a> {
     /// At least one.
     steps: Vec<&'a Step>,
-    /// Whether no change and no guard precedes them. Only then is a command that operates a server safe by itself.
+    /// The steps since the previous operation that FIX does not list.
+    preparations: Vec<&'a Step>,
+    /// Whether no change and no guard precedes them. Only then is a command safe in an outline.
     is_first_change: bool,
 }
 
-/// Returns one item for each operation of `steps`. Safeguards are part of the start that they protect, or else precede
-/// their action in one item.
-fn outline(steps: &[Step]) -> Vec<OutlineItem> {
-    group_operations(steps).chunk_by(is_guarding).filter_map(outline_guarded_operation).collect()
-}
+/// Returns one item for each operation of `steps`. A safeguard that `&&` joins to a start is part of that item.
+fn outline(steps: &[Step], form: Form) -> Vec<OutlineItem> {
+    let operations = group_operations(steps, form);
+    let mut items: Vec<OutlineItem> = Vec::new();
+    let mut joined_guard: Option<&Operation<'_>> = None;
 
-/// Returns whether `left` is a safeguard that FIX describes in one sentence with the operation `right`, which follows
-/// it.
-fn is_guarding(left: &Operation<'_>, right: &Operation<'_>) -> bool {
-    left.is_safeguard()
-        && left.first().number == right.first().number
-        && (right.is_safeguard() || matches!(right.first().outline, Outline::Start { .. }))
-}
-
-/// Returns the item for the last operation of `run`. The earlier ones are its safeguards.
-fn outline_guarded_operation(run: &[Operation<'_>]) -> Option<OutlineItem> {
-    let (last, earlier) = run.split_last()?;
-    let mut item = last.to_item();
-
-    let started = if last.is_safeguard() { &[][..] } else { &item.nodes };
-    let mut clauses = Vec::from_iter(run.iter().filter_map(|operation| operation.describe_safeguard(started)));
-    let earlier_questions = Vec::from_iter(earlier.iter().flat_map(Operation::questions));
-
-    match last.first().outline {
-        Outline::Safeguard(_) => {
-            item.text = make_conditional("Continue", &clauses);
-            item.safeguards = earlier_questions;
+    for (index, operation) in operations.iter().enumerate() {
+        let is_joined = |next: &Operation<'_>| {
+            let (guard, start) = (operation.first(), next.first());
+            operation.steps.len() == 1 && guard.number == start.number && guards_start(guard, start)
+        };
+        if form == Form::Commands && operations.get(index + 1).is_some_and(is_joined) {
+            joined_guard = Some(operation);
+            continue;
         }
-        Outline::Start { condition, .. } => {
-            clauses.splice(..0, condition.map(str::to_owned));
-            let pause = if last.is_sequence() && !clauses.is_empty() { "," } else { "" };
-            item.text = make_conditional(&format!("{}{pause}", item.text), &clauses);
-            item.safeguards = earlier_questions;
+
+        let guard = joined_guard.take();
+        let mut item = operation.to_item(form, guard);
+        // A start in the background returns before its node has joined.
+        if let Some(previous) = index.checked_sub(1).map(|earlier| &operations[earlier])
+            && form == Form::Commands
+            && previous.waits_for_join()
+            && operation.waits_for_join()
+        {
+            item.text = format!("Wait until {} is Synced. {}", previous.describe_place(), item.text);
         }
-        _ => {}
+        items.push(item);
     }
-    Some(item)
+    items
 }
 
-fn group_operations(steps: &[Step]) -> Vec<Operation<'_>> {
+fn group_operations(steps: &[Step], form: Form) -> Vec<Operation<'_>> {
     let first_change = steps.iter().position(|step| {
         step.action.is_change()
             || step.postcondition.is_some()
@@ -275,12 +364,24 @@ fn group_operations(steps: &[Step]) -> Vec<Operation<'_>> {
     });
 
     let mut operations: Vec<Operation<'_>> = Vec::new();
-    for (index, step) in steps.iter().enumerate().filter(|(_, step)| step.outline != Outline::Omitted) {
+    let mut preparations = Vec::new();
+    for (index, step) in steps.iter().enumerate() {
+        if step.outline == Outline::Omitted {
+            preparations.push(step);
+            continue;
+        }
+
+        let is_guarded = matches!(&operations[..], [.., guard, start] if guards_start(guard.first(), start.first()));
         match operations.last_mut() {
-            Some(last) if last.first().number == step.number && is_same_operation(last.first(), step) => {
+            Some(last) if last.can_include(step, form) && !(is_guarded && form == Form::Commands) => {
                 last.steps.push(step);
+                last.preparations.append(&mut preparations);
             }
-            _ => operations.push(Operation { steps: vec![step], is_first_change: Some(index) == first_change }),
+            _ => operations.push(Operation {
+                steps: vec![step],
+                preparations: std::mem::take(&mut preparations),
+                is_first_change: Some(index) == first_change,
+            }),
         }
     }
     operations
@@ -291,14 +392,22 @@ impl Operation<'_> {
         self.steps[0]
     }
 
-    fn is_safeguard(&self) -> bool {
-        matches!(self.first().outline, Outline::Safeguard(_))
+    /// Returns whether its sentence and its commands also fit `step`.
+    fn can_include(&self, step: &Step, form: Form) -> bool {
+        let first = self.first();
+        let has_same_commands = match step.action {
+            Action::Inspect if step.guard.is_some() => first.guard == step.guard,
+            Action::Inspect => test_of(first) == test_of(step),
+            Action::Fix | Action::Wait => true,
+            _ => first.run == step.run,
+        };
+        first.number == step.number && is_same_operation(first, step) && (form == Form::Outline || has_same_commands)
     }
 
-    /// Returns whether it starts several servers, each of which must have joined before the next.
-    fn is_sequence(&self) -> bool {
+    /// Returns whether it starts servers, each of which must have joined before the next.
+    fn waits_for_join(&self) -> bool {
         let step = self.first();
-        self.nodes().len() > 1 && step.postcondition.is_some() && matches!(step.action, Action::Start | Action::Restart)
+        step.postcondition.is_some() && matches!(step.action, Action::Start | Action::Restart)
     }
 
     fn nodes(&self) -> Vec<NodeId> {
@@ -317,11 +426,28 @@ impl Operation<'_> {
         questions
     }
 
-    fn to_item(&self) -> OutlineItem {
+    /// Returns its item. The command of a start includes that of its `joined_guard`.
+    fn to_item(&self, form: Form, joined_guard: Option<&Self>) -> OutlineItem {
         let step = self.first();
-        let (mut lines, diff) = (self.commands(), step.diff());
+        let (mut text, mut lines) = match (form, test_of(step)) {
+            (Form::Commands, Some(test)) if step.action == Action::Inspect => {
+                (self.describe_test(), vec![test.to_string()])
+            }
+            (Form::Commands, _) if step.action.is_change() && step.action != Action::Fix => {
+                let (command, is_guarded) = self.guarded_command(joined_guard);
+                (self.describe() + if is_guarded { EXPECT_DONE } else { "" }, vec![command])
+            }
+            _ => (self.describe(), self.separate_commands(form)),
+        };
         let command_count = lines.len();
 
+        let mut preparations =
+            self.preparations.iter().chain(joined_guard.iter().flat_map(|guard| &guard.preparations));
+        if form == Form::Commands && preparations.any(|step| step.subject == Some(Subject::ForeignFiles)) {
+            text = format!("An SST deletes your own files in the data directory, so move them out. {text}");
+        }
+
+        let diff = step.diff();
         let is_safe_to_paste = step.action == Action::Fix || step.risk != Risk::DataLoss;
         if diff.is_empty() && step.outline == Outline::Text && is_safe_to_paste {
             lines.extend(step.paste.lines().map(str::to_owned));
@@ -329,54 +455,83 @@ impl Operation<'_> {
 
         // The words of these items say what they risk.
         let risk = if step.risk == Risk::Restart && step.action != Action::Fix { Risk::Low } else { step.risk };
+        let explanation = "The grep refuses a node that has run alone, because it would lose those writes.";
         OutlineItem {
             number: step.number,
             action: step.action,
-            text: self.describe(),
+            text,
             nodes: self.nodes(),
             risk,
             lines,
             command_count,
             diff,
+            explanation: joined_guard.map(|_| explanation.to_owned()).unwrap_or_default(),
             recommended: step.recommended.clone(),
             changes: self.steps.iter().filter_map(|step| step.change().cloned()).collect(),
             precondition: step.precondition,
             questions: self.questions(),
-            safeguards: Vec::new(),
+            safeguards: joined_guard.map(Self::questions).unwrap_or_default(),
         }
     }
 
-    /// Returns the commands that FIX shows, which must be safe without the other steps of the runbook.
-    fn commands(&self) -> Vec<String> {
+    /// Returns the one command that operates a server, after the marking of its state file and after all of its guards.
+    /// Also returns whether it has such parts, of which any may end it without a message.
+    fn guarded_command(&self, joined_guard: Option<&Self>) -> (String, bool) {
+        let guard = joined_guard.and_then(|guard| test_of(guard.first()));
+        let marks = self.preparations.iter().filter(|step| step.action == Action::MarkSafe).flat_map(|step| &step.run);
+
+        let mut parts = Vec::new();
+        for part in guard.into_iter().chain(marks).chain(&self.first().run).flat_map(Command::plain_parts) {
+            if !parts.contains(&part) {
+                parts.push(part);
+            }
+        }
+
+        match (&parts[..], &self.first().run[..]) {
+            ([_], [only]) => (only.to_string(), false),
+            _ if joined_guard.is_some() => (format!("{} && echo done", parts.join(" && ")), true),
+            // The parentheses make the last line a syntax error if it is pasted alone.
+            _ => (format!("( {} ) && echo done", parts.join(" && ")), true),
+        }
+    }
+
+    /// Returns the commands that collect evidence, keep clients away or make a repair. None of them needs a safeguard.
+    fn separate_commands(&self, form: Form) -> Vec<String> {
         let step = self.first();
-        if matches!(step.subject, Some(Subject::Evidence | Subject::Absence)) {
+        if matches!(step.subject, Some(Subject::Evidence | Subject::Absence)) || step.action == Action::Collect {
             // The first command shows the evidence. `collect` prints the first screen of the new plan itself.
-            return Vec::from_iter(step.run.first().map(Command::to_string));
+            return Vec::from_iter(step.run.first().filter(|first| first.is_complete()).map(Command::to_string));
         }
 
         let is_manual =
             matches!(step.change(), Some(Change::Manual { .. })) && step.precondition != Precondition::NodeStopped;
-        // The text of a typed repair is exact, and its command is mostly guards.
-        let is_first =
-            self.is_first_change && step.repair.is_none() && is_repair(step.action) && step.action != Action::Bootstrap;
-        let is_ready = matches!(&step.run[..], [only] if only.len() <= MAX_FIRST_COMMAND_BYTES && only.is_complete());
+        let is_in_order = form == Form::Commands || self.is_first_change;
+        let is_repair = matches!(step.action, Action::Fix | Action::ReloadTls | Action::StopWrites);
+        // An edit is shown as its diff, and a package command needs the branches of the runbook.
+        let is_short = step.run.len() <= MAX_REPAIR_COMMANDS && step.run.concat().len() <= MAX_COMMAND_BYTES;
+        let is_plain =
+            is_short && step.diff().is_empty() && step.installs.is_none() && step.run.iter().all(Command::is_complete);
         let has_one_command = self.steps.iter().all(|other| other.run == step.run);
-        let is_harmless = step.risk != Risk::DataLoss && step.action != Action::RecoverPosition;
 
-        let is_shown = has_one_command && is_harmless && if is_first { is_ready } else { is_manual };
+        let is_shown =
+            has_one_command && step.risk != Risk::DataLoss && (is_manual || (is_in_order && is_repair && is_plain));
         step.run.iter().filter(|_| is_shown).map(Command::to_string).collect()
     }
 
-    /// Returns its sentence with the nodes. For a safeguard and a start, that is only a part of the sentence.
+    /// Returns its sentence with the nodes.
     fn describe(&self) -> String {
         let (step, nodes, place) = (self.first(), self.nodes(), self.describe_place());
 
         let text = match &step.outline {
-            Outline::Phrase(phrase) | Outline::Start { instruction: phrase, .. } => {
-                let pace = if self.is_sequence() { ", one at a time" } else { "" };
+            Outline::Phrase(phrase) => {
+                let pace = if nodes.len() > 1 && self.waits_for_join() { ", one at a time" } else { "" };
                 return phrase.replace("{nodes}", &format!("{place}{pace}"));
             }
-            Outline::Safeguard(_) => return self.describe_safeguard(&[]).unwrap_or_default(),
+            Outline::Safeguard(clause) => {
+                let (is, has) = if nodes.len() > 1 { ("are", "have") } else { ("is", "has") };
+                let clause = clause.replace("{is}", is).replace("{has}", has).replace("{nodes}", &self.list_seqnos());
+                return format!("Check that {clause}. {}", step.warning).trim_end().to_owned();
+            }
             Outline::Sentence(sentence) => sentence,
             Outline::Text | Outline::Omitted => &step.text,
         };
@@ -391,33 +546,37 @@ impl Operation<'_> {
         }
     }
 
-    /// Returns its clause, if it is a safeguard. `named` are the nodes that the sentence has already named.
-    fn describe_safeguard(&self, named: &[NodeId]) -> Option<String> {
-        let Outline::Safeguard(clause) = self.first().outline else { return None };
-        let nodes = self.nodes();
+    /// Says where the command of a safeguard runs, and what it must print.
+    fn describe_test(&self) -> String {
+        let step = self.first();
+        let Some(guard) = &step.guard else { return format!("{} Continue when {}:", self.describe(), step.check) };
 
-        let is_repeated = nodes.len() == 1 && nodes == named && clause.starts_with("{nodes}");
-        let place = if is_repeated { "it".to_owned() } else { self.describe_place() };
-        let (is, has) = if nodes.len() > 1 { ("are", "have") } else { ("is", "has") };
-        Some(clause.replace("{is}", is).replace("{has}", has).replace("{nodes}", &place))
+        let mut seqnos = Vec::new();
+        for (node, question) in self.questions() {
+            seqnos.extend(question.seqno().map(|seqno| format!("{seqno} on {node}")));
+        }
+        let expected = guard.expected.replace("{seqnos}", &format!("seqno {}", seqnos.join(", ")));
+        let sentence = if seqnos.is_empty() {
+            format!("On {}, expect {expected}", self.describe_place())
+        } else {
+            format!("Expect {expected}")
+        };
+        if step.warning.is_empty() { format!("{sentence}:") } else { format!("{sentence}. {}", step.warning) }
     }
 
-    /// Lists its nodes, each with the seqno that it must have, or else returns their role.
+    /// Lists its nodes, or else returns their role.
     fn describe_place(&self) -> String {
-        let (nodes, questions) = (self.nodes(), self.questions());
-        if nodes.is_empty() {
-            return self.first().on.clone();
-        }
+        let nodes = self.nodes();
+        if nodes.is_empty() { self.first().on.clone() } else { format_name_list(&nodes) }
+    }
 
+    /// Does the same as [`Self::describe_place`], with the seqno that each node must have.
+    fn list_seqnos(&self) -> String {
         let mut names = Vec::new();
-        for node in &nodes {
-            let question = questions.iter().find(|(asked, _)| asked == node);
-            names.push(match question.and_then(|(_, question)| question.seqno()) {
-                Some(seqno) => format!("{node} (seqno {seqno})"),
-                None => node.to_string(),
-            });
+        for (node, question) in self.questions() {
+            names.extend(question.seqno().map(|seqno| format!("{node} (seqno {seqno})")));
         }
-        format_name_list(&names)
+        if names.is_empty() { self.describe_place() } else { format_name_list(&names) }
     }
 }
 

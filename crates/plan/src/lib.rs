@@ -27,6 +27,7 @@ pub mod fault;
 mod fix;
 pub mod from_model;
 mod generated;
+mod guard;
 pub mod host;
 pub mod layout;
 mod numbering;
@@ -38,18 +39,20 @@ mod repairs;
 pub mod safety;
 mod script;
 mod shell;
+mod short_plan;
 mod sizes;
 pub mod state;
 mod steps;
 
 pub use command::{Command, Line};
-pub use fix::{FixOutline, OutlineItem, SuccessCheck, success_check};
+pub use fix::{FixOutline, OutlineItem, SuccessCheck, WayOut, success_check};
 use galera_rca_readiness::repair::{Change, Repair};
 use galera_rca_rules::schema::Risk;
 use galera_rca_rules::tables::{Placeholder, RunbookStage};
 use galera_rca_text::node_id::NodeId;
 use galera_rca_text::timestamp::ReportTimestamp;
 pub use generated::GeneratedOptions;
+pub use guard::Guard;
 pub use planner::{plan, unchecked_plan};
 pub use question::Question;
 pub use repairs::Repairs;
@@ -100,6 +103,9 @@ pub struct Plan {
     pub postponed: Vec<Step>,
     /// Advice for after the recovery.
     pub prevention: Vec<String>,
+    /// Whether this is the result of [`Self::shortened`]. Not serialized.
+    #[serde(skip)]
+    pub is_short: bool,
 }
 
 impl Plan {
@@ -146,6 +152,9 @@ pub struct Step {
     /// The state that the preceding steps have established, and that this step requires.
     pub precondition: Precondition,
     pub text: String,
+    /// The part of `text` that only gives reasons or details, which the short runbook leaves out.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub explanation: String,
     /// The commands to run on each of `nodes`, in order. Each works in a new shell. Empty if a person must carry out
     /// `text`.
     #[schemars(with = "Vec<String>")]
@@ -178,6 +187,12 @@ pub struct Step {
     /// How FIX shows the step. Not serialized.
     #[serde(skip)]
     pub outline: Outline,
+    /// The plain command with which FIX asks its `question`, if it is a safeguard. Not serialized.
+    #[serde(skip)]
+    pub guard: Option<Guard>,
+    /// The sentences that FIX adds to a safeguard. Not serialized.
+    #[serde(skip)]
+    pub warning: String,
     /// Whether its commands need a temporary pod on the volume of its node. Not serialized.
     #[serde(skip)]
     pub needs_open_volume: bool,
@@ -222,6 +237,8 @@ pub enum Subject {
     UnknownBootstrapSetting,
     /// Where a node keeps its data, if the evidence does not show that.
     Layout,
+    /// The files in the directories of a server that are not its own, and that an SST would delete.
+    ForeignFiles,
     /// The tables that a node has after an SST.
     Tables,
     /// What the only log cannot show, and a collection from all nodes can.
@@ -241,15 +258,8 @@ pub enum Outline {
     /// A shorter form of the text.
     Sentence(String),
     /// A clause that must be true before the next action, such as `{nodes} {is} not Primary`. `{is}` and `{has}` stand for
-    /// those verbs in the number of the nodes. FIX joins consecutive clauses, and says what to do if one is false.
+    /// those verbs in the number of the nodes. Where FIX has commands, the [`Guard`] of the step replaces it.
     Safeguard(&'static str),
-    /// The start of a server, which FIX makes depend on the safeguards that directly precede it.
-    Start {
-        /// The instruction without its period, in which `{nodes}` stands for the nodes.
-        instruction: &'static str,
-        /// A further clause that must be true, although no step checks it.
-        condition: Option<&'static str>,
-    },
 }
 
 impl Step {
@@ -260,12 +270,13 @@ impl Step {
 
     /// Returns the words that precede `check`. The check of a cause describes the fault, which nobody should wait for.
     pub fn check_lead_in(&self) -> &'static str {
-        match self.action {
-            Action::Inspect if self.postcondition.is_none() && self.role != NodeRole::Member => {
-                "The cause is confirmed if"
-            }
-            _ => "Continue when",
-        }
+        if self.confirms_cause() { "The cause is confirmed if" } else { "Continue when" }
+    }
+
+    /// Returns whether `check` describes the output of a fault.
+    fn confirms_cause(&self) -> bool {
+        let has_test = !self.check.is_empty() && self.postcondition.is_none();
+        self.action == Action::Inspect && has_test && self.role != NodeRole::Member
     }
 
     /// Returns whether `text` begins with the place of the step, so that no report may put that in front of it again.
@@ -373,7 +384,7 @@ impl Action {
             Self::RecoverPosition => "Recover the last committed position of {nodes}.",
             Self::Bootstrap => "Bootstrap {nodes}.",
             Self::ForcePrimary => "Make {nodes} primary with pc.bootstrap.",
-            Self::Start => return Outline::Start { instruction: "Start {nodes}", condition: None },
+            Self::Start => "Start {nodes}.",
             Self::Restart => "Restart {nodes}.",
             Self::Wait => "Wait for {nodes} to join.",
             Self::Merge => "Recover any rows that only {nodes} had.",

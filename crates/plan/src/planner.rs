@@ -340,6 +340,7 @@ impl<'a> Planner<'a> {
             steps,
             postponed: Vec::new(),
             prevention: repairs.prevention.clone(),
+            is_short: false,
         }
     }
 

@@ -7,11 +7,14 @@ use galera_rca_text::fill::CommandValues;
 use galera_rca_text::quote::shell_word;
 
 use crate::command::Command;
+use crate::guard::Guard;
 use crate::shell::Shell;
 use crate::{Action, Outline, Postcondition, Step};
 
 const STATUS_QUERY: &str =
     "SHOW STATUS WHERE Variable_name IN ('wsrep_cluster_status','wsrep_local_state_comment','wsrep_cluster_size')";
+
+pub(crate) const PRIMARY_QUERY: &str = "SHOW STATUS LIKE 'wsrep_cluster_status'";
 
 const POSITION_QUERY: &str = "SHOW STATUS WHERE Variable_name IN ('wsrep_cluster_status','wsrep_last_committed')";
 
@@ -24,6 +27,8 @@ const ACTIVE_CONTAINER: [&str; 3] = ["running", "restarting", "paused"];
 pub enum Question {
     /// The server is Synced in a primary component.
     IsSynced,
+    /// The server is in a primary component. It may be a donor.
+    IsPrimary,
     /// The server is in no primary component. It need not be running.
     IsNotPrimary,
     /// The server runs without quorum.
@@ -53,7 +58,7 @@ impl Question {
     /// Returns the operation that reads the files of the node, if the answer is in them.
     fn operation(&self) -> Option<Operation> {
         match self {
-            Self::IsSynced | Self::IsNotPrimary | Self::IsNonPrimary { .. } | Self::IsStopped => None,
+            Self::IsSynced | Self::IsPrimary | Self::IsNotPrimary | Self::IsNonPrimary { .. } | Self::IsStopped => None,
             Self::HasNotRunAlone => Some(Operation::RequireNotAlone),
             Self::IsAtSavedSeqno { .. } => Some(Operation::PrintSavedSeqno),
             Self::HasPosition | Self::IsNotAheadOf(_) | Self::IsAtRecoveredPosition(_) => {
@@ -65,7 +70,7 @@ impl Question {
     /// Returns the clause with which FIX requires the answer yes; see [`Outline::Safeguard`].
     fn clause(&self) -> &'static str {
         match self {
-            Self::IsSynced => "a server is Primary on {nodes}",
+            Self::IsSynced | Self::IsPrimary => "{nodes} {is} Primary",
             Self::IsNotPrimary => "{nodes} {is} not Primary",
             Self::IsNonPrimary { .. } => "the status is still non-Primary on {nodes}",
             Self::IsStopped => "{nodes} {is} stopped",
@@ -81,6 +86,7 @@ impl Question {
         match self {
             Self::IsNotAheadOf(position) | Self::IsAtRecoveredPosition(position) => Some(position.seqno),
             Self::IsAtSavedSeqno { seqno, .. } => Some(*seqno),
+            Self::IsNonPrimary { seqno } => *seqno,
             _ => None,
         }
     }
@@ -89,6 +95,7 @@ impl Question {
     fn describe_answer(&self) -> String {
         match self {
             Self::IsSynced => "the status is Primary and Synced".to_owned(),
+            Self::IsPrimary => "the status is Primary".to_owned(),
             Self::IsNotPrimary => "the status is not Primary, or the server does not answer".to_owned(),
             Self::IsNonPrimary { seqno: None } => "the status is non-Primary".to_owned(),
             Self::IsNonPrimary { seqno: Some(seqno) } => {
@@ -110,6 +117,7 @@ impl Question {
 
         let (run, expected_words, forbidden_words) = match self {
             Self::IsSynced => (shell.sql(STATUS_QUERY), words(&["Primary", "Synced"]), Vec::new()),
+            Self::IsPrimary => (shell.sql(PRIMARY_QUERY), words(&["Primary"]), Vec::new()),
             Self::IsNotPrimary => (shell.sql(STATUS_QUERY), Vec::new(), words(&["Primary"])),
             Self::IsNonPrimary { seqno } => {
                 let mut expected = words(&["non-Primary"]);
@@ -171,9 +179,12 @@ impl Step {
             self.needs_open_volume |= shell.host.platform.needs_open_volume(operation);
             self.runs_recovery |= operation == Operation::PrintRecoveredPosition;
         }
+
+        let postcondition = question.test(shell);
         Self {
             check: question.describe_answer(),
-            postcondition: question.test(shell),
+            guard: Guard::of(&question, postcondition.as_ref(), shell).filter(|_| self.action == Action::Inspect),
+            postcondition,
             question: Some(question),
             ..self
         }

@@ -3,6 +3,7 @@
 
 use std::path::{Path, PathBuf};
 
+use galera_rca_log::parse::timestamp::Timestamp;
 use galera_rca_model::cluster::{ClusterModel, NodeHistory};
 use galera_rca_node::configuration::load::FileLine;
 use galera_rca_node::host_facts::{Cited, UnitDirective, join_lexically};
@@ -205,13 +206,28 @@ pub fn is_modified_since_good_start(
     node: &NodeHistory<'_>,
     model: &ClusterModel<'_>,
 ) -> Option<bool> {
-    let started = model.log_of(node)?.good_start.as_ref()?.line.time?;
-    // A server that logs no time zone uses that of its host.
-    let offset = started.offset.or_else(|| node.live.collection?.at?.offset)?;
+    let started = unix_time(model.log_of(node)?.good_start.as_ref()?.line.time?, node)?;
+    Some(modification_time(file, files)? > started)
+}
 
+/// Returns whether an option file of a node, or a directory of those, is known to have been modified after a `logged` time.
+pub(crate) fn has_options_changed_since(logged: Timestamp, files: &NodeConfig, node: &NodeHistory<'_>) -> bool {
+    let Some(logged) = unix_time(logged, node) else { return false };
+    let configuration = &files.configuration;
+    let mut paths = configuration.files.iter().map(|file| &file.path).chain(&configuration.directories);
+    paths.any(|path| modification_time(collected_path(path).unwrap_or(path), files) > Some(logged))
+}
+
+/// Converts a time in the log of `node` to seconds since 1970. A server that logs no time zone uses that of its host.
+fn unix_time(logged: Timestamp, node: &NodeHistory<'_>) -> Option<i64> {
+    let offset = logged.offset.or_else(|| node.live.collection?.at?.offset)?;
+    Some(logged.time.and_utc().timestamp() - i64::from(offset))
+}
+
+/// Returns when a path on the host of a node was modified, in seconds since 1970.
+fn modification_time(path: &str, files: &NodeConfig) -> Option<i64> {
     let mut entries = files.host.option_entries.iter().chain(&files.host.paths).flat_map(|list| &list.items);
-    let modified = entries.find(|entry| entry.value.path == file)?.value.metadata.as_ref()?.modified;
-    Some(modified > started.time.and_utc().timestamp() - i64::from(offset))
+    Some(entries.find(|entry| Path::new(&entry.value.path) == Path::new(path))?.value.metadata.as_ref()?.modified)
 }
 
 /// Returns the path with which the value of an option begins. A size or a further path may follow it.

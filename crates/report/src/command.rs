@@ -31,6 +31,10 @@ pub fn wrap_command(command: &str, width: usize) -> Vec<String> {
         return comment.into_iter().map(String::from).chain(code).collect();
     }
 
+    if let Some(end) = syntax.first_command_end.filter(|_| display_width(command) > width) {
+        return [wrap_command(&command[..end], width), wrap_command(&command[end + "; ".len()..], width)].concat();
+    }
+
     let mut command = command.to_owned();
     for range in syntax.literals.into_iter().rev().filter(|range| range.len() > width) {
         // The shell cannot continue a quotation on an indented line, so `printf` joins a list of provider options.
@@ -119,6 +123,8 @@ struct Syntax {
     /// The literal texts in single quotes, with those quotes.
     literals: Vec<Range<usize>>,
     comment: Option<usize>,
+    /// The first semicolon that a separate command with `sudo` follows.
+    first_command_end: Option<usize>,
 }
 
 /// Finds the places at which a one-line `command` may be broken, its literal texts and its comment.
@@ -126,6 +132,7 @@ fn scan(command: &str) -> Syntax {
     let mut breaks = Vec::new();
     let mut literals = Vec::new();
     let mut comment = None;
+    let mut first_command_end = None;
     // Each open quotation or parenthesis, with the character that closes it.
     let mut open: Vec<(char, Language)> = Vec::new();
     let mut is_escaped = false;
@@ -162,6 +169,9 @@ fn scan(command: &str) -> Syntax {
                 comment = Some(at);
                 break;
             }
+            (';', Language::Shell) if open.is_empty() && after.starts_with(" sudo ") => {
+                first_command_end.get_or_insert(at);
+            }
             (' ', Language::Shell) if !after.starts_with([' ', '#', ')']) && before != "(" => {
                 let is_in_chain = open.len() == 1 && command.starts_with("( ");
                 breaks.push(shell_break_after(before, is_in_chain));
@@ -175,7 +185,7 @@ fn scan(command: &str) -> Syntax {
     }
 
     breaks.push(Break { at: command.len(), kind: BreakKind::Required, continuation: "" });
-    Syntax { breaks, literals, comment }
+    Syntax { breaks, literals, comment, first_command_end }
 }
 
 /// Returns the break at the space that follows the shell text `before`. `is_in_chain` tells whether that space is

@@ -14,6 +14,7 @@ use galera_rca_document::node_id::NodeId;
 use galera_rca_document::printable::printable;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_model::state::OperationalState;
+use galera_rca_plan::WayOut;
 use textwrap::core::display_width;
 
 use super::html::labels::count_with_noun;
@@ -141,6 +142,7 @@ impl EventWriter<'_> {
         let details = &event.details;
         if let Some(check) = details.check.as_ref() {
             self.write_command("CHECK", &format!("On {}:", describe_location(&check.on)), &check.run)?;
+            self.text.write_field("", &check.confirmation())?;
             self.text.write_field("", &check.missing_values_note())?;
             self.text.write_verbatim("", &check.lookup_command)?;
         } else if let Some(check) = details.success_check.as_ref() {
@@ -150,11 +152,17 @@ impl EventWriter<'_> {
         if let Some(fix) = &details.fix {
             let mut label = "FIX";
             for (number, items) in fix.numbered() {
-                let (text, risk) = super::screen::describe_fix_step(items);
-                self.text.write_list_entry(std::mem::take(&mut label), &number, &(text + &risk_suffix(risk)))?;
-                for item in items {
+                let mut marker = number;
+                for (text, risk, item) in super::screen::describe_fix_step(items) {
+                    self.text.write_list_entry(std::mem::take(&mut label), &marker, &(text + &risk_suffix(risk)))?;
                     self.text.write_verbatim("", &[&item.diff[..], &item.lines].concat().join("\n"))?;
+                    marker = " ".repeat(marker.len());
                 }
+            }
+            match &fix.way_out {
+                Some(way_out @ WayOut::Collect { run }) => self.write_command("", way_out.lead_in(), run)?,
+                Some(way_out @ WayOut::Runbook) => self.write_command("", way_out.lead_in(), "galera-rca runbook")?,
+                None => {}
             }
         }
         Ok(())

@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 
 use chrono::TimeDelta;
+use galera_rca_document::DiagnosisCheck;
 use galera_rca_document::history::{Vote, VoteWinner};
 use galera_rca_document::incident::EventKind;
 use galera_rca_document::left_out::LeftOutReason;
@@ -18,10 +19,13 @@ use galera_rca_model::log::UNNAMED_NODE;
 use galera_rca_model::state::OperationalState;
 use galera_rca_plan::SuccessCheck;
 use galera_rca_rules::schema::Maturity;
+use galera_rca_rules::tables::node_conditions;
 use galera_rca_rules::tag::Tag;
 use galera_rca_text::prose::format_name_list;
+use galera_rca_text::quote::node_argument;
 
 use crate::html::picture::time::format_duration;
+use crate::labels::describe_location;
 
 /// Introduces the leads of a document.
 pub(crate) const LEADS_HEADING: &str = "No cause is proven. These observations are leads:";
@@ -45,12 +49,42 @@ pub(crate) fn liveness_note(document: &Document) -> Option<String> {
 
 /// Summarizes all nodes on one line, such as `node3: down since 07:49:14 (crashed); node1, node2: Synced`.
 pub(crate) fn summarize_nodes(nodes: &[NodeStatus], logs_end: Option<ReportTimestamp>) -> String {
-    describe_node_groups(nodes, logs_end).join("; ")
+    Vec::from_iter(describe_node_groups(nodes, logs_end).into_iter().map(|group| group.text)).join("; ")
 }
 
 /// Describes the groups of nodes at the end of the evidence. An arbitrator that has outlasted all data nodes comes last.
 /// It is Synced, but that word would suggest that it serves clients.
 pub(crate) fn describe_present_groups(document: &Document) -> Vec<String> {
+    present_groups(document).into_iter().map(|group| group.text).collect()
+}
+
+/// Returns where and how to run `verify`, if that can decide a check whose command lacks the paths of the TLS files of a host.
+pub(crate) fn verify_in_place_of(document: &Document, check: &DiagnosisCheck) -> Option<(String, String)> {
+    const CONTAINER_TOOLS: [&str; 3] = ["docker ", "podman ", "kubectl "];
+    let condition = node_conditions().get(check.condition.as_deref()?)?;
+    let lacks_only_tls_paths = !check.missing.is_empty() && check.missing.iter().all(|name| name.starts_with("ssl_"));
+    let is_on_host = !CONTAINER_TOOLS.iter().any(|tool| check.run.contains(tool));
+    if condition.decided_by.is_none() || !lacks_only_tls_paths || !is_on_host {
+        return None;
+    }
+
+    let hosts =
+        Vec::from_iter(document.now.iter().map(|status| format!("--ssh {}", node_argument(status.node.name()))));
+    Some(match condition.is_mutual && hosts.len() > 1 {
+        true => ("Over SSH:".to_owned(), format!("galera-rca verify {}", hosts.join(" "))),
+        false => (format!("On {}:", describe_location(&check.on)), "sudo galera-rca verify".to_owned()),
+    })
+}
+
+/// The row for some nodes that are in the same state.
+pub(crate) struct NodeGroup {
+    pub text: String,
+    /// Whether their own evidence shows them as Synced and serving, and the row says nothing else.
+    pub is_plainly_serving: bool,
+}
+
+/// Returns the groups of [`describe_present_groups`].
+pub(crate) fn present_groups(document: &Document) -> Vec<NodeGroup> {
     let is_lone_arbitrator = |node: &NodeStatus| {
         let reports_it = |found: &Diagnosis| {
             found.effect.is_some() && found.tags.contains(&Tag::MembersAbsent) && found.node.contains(&node.node)
@@ -63,8 +97,10 @@ pub(crate) fn describe_present_groups(document: &Document) -> Vec<String> {
     let (alone, others): (Vec<_>, Vec<_>) = document.now.iter().cloned().partition(is_lone_arbitrator);
 
     let mut groups = describe_node_groups(&others, document.end_time());
-    groups
-        .extend(alone.iter().map(|node| format!("{}: an arbitrator, left alone in the primary component", node.node)));
+    for node in &alone {
+        let text = format!("{}: an arbitrator, left alone in the primary component", node.node);
+        groups.push(NodeGroup { text, is_plainly_serving: false });
+    }
     groups
 }
 
@@ -75,7 +111,7 @@ pub(crate) fn describe_range_end(document: &Document) -> Option<String> {
 }
 
 /// Groups the nodes by state, with the worst state first, and describes each group, as in `node1, node2: Synced`.
-fn describe_node_groups(nodes: &[NodeStatus], logs_end: Option<ReportTimestamp>) -> Vec<String> {
+fn describe_node_groups(nodes: &[NodeStatus], logs_end: Option<ReportTimestamp>) -> Vec<NodeGroup> {
     let mut nodes: Vec<&NodeStatus> = nodes.iter().collect();
     nodes.sort_by_key(|node| group_key(node));
     let is_watched =
@@ -91,7 +127,9 @@ fn describe_node_groups(nodes: &[NodeStatus], logs_end: Option<ReportTimestamp>)
         };
 
         if let Some(state) = state {
-            descriptions.push(format!("{}: {state}{}", join_as_label(group), peer_report_remark(group)));
+            let text = format!("{}: {state}{}", join_as_label(group), peer_report_remark(group));
+            descriptions
+                .push(NodeGroup { text, is_plainly_serving: group.iter().all(|node| node.is_plainly_serving()) });
         }
     }
     descriptions

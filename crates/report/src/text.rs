@@ -398,7 +398,14 @@ impl TextWriter<'_> {
     pub(super) fn write_steps(&mut self, label: &str, list: &StepList<'_>, risks: RiskWarnings) -> io::Result<()> {
         for (index, step) in list.steps.iter().enumerate() {
             self.write_blank_line()?;
-            self.write_step(if index == 0 { label } else { "" }, &format!("{}. ", index + 1), step, risks)?;
+            let mut label = if index == 0 { label } else { "" };
+            if !step.is_heading {
+                self.write_step(std::mem::take(&mut label), &format!("{}. ", index + 1), step, risks)?;
+            }
+            for (letter, action) in &step.actions {
+                let marker = format!("{}{}. ", index + 1, letter.trim_end_matches(") "));
+                self.write_step(std::mem::take(&mut label), &marker, action, risks)?;
+            }
         }
         let Some(branch) = &list.on_failure else { return Ok(()) };
         self.write_blank_line()?;
@@ -435,9 +442,6 @@ impl TextWriter<'_> {
             for step in &branch.steps {
                 self.write_step("", &format!("{margin}- "), step, risks)?;
             }
-        }
-        for (letter, action) in &step.actions {
-            self.write_step("", &format!("{margin}{letter}"), action, risks)?;
         }
         Ok(())
     }

@@ -1,6 +1,7 @@
 //! Renders the plan of the `verify` command, so that the user can approve it before anything runs.
 
 use std::io::{self, Write};
+use std::path::Path;
 
 use anstyle::{AnsiColor, Style};
 use galera_rca_diagnosis::verify::{CheckMethod, PlannedCheck};
@@ -10,12 +11,13 @@ use galera_rca_readiness::conditions::{Argument, BoundCondition};
 
 use super::text::{TextOptions, TextWriter};
 
-/// What is gathered for every node, whatever its diagnoses are.
+/// What is gathered for a node that is not collected, whatever its diagnoses are.
 const COMMON_FACTS: &str = "The unit, the addresses, the firewall and the data directory are examined as by \
                             'galera-rca collect'.";
 
 /// Writes the checks grouped by diagnosis: which conditions will be decided, what cannot be checked from this machine, and
-/// the commands that will run for each, which are given as shell text.
+/// the commands that will run for each, which are given as shell text. `archive` is where the evidence of this host
+/// will be saved, if it is collected.
 ///
 /// # Errors
 /// Returns an error if writing to `out` fails.
@@ -23,21 +25,30 @@ pub fn write_plan(
     out: &mut dyn Write,
     document: &Document,
     checks: &[(&PlannedCheck, Vec<String>)],
+    archive: Option<&Path>,
     options: TextOptions,
 ) -> io::Result<()> {
     let mut page = TextWriter { out, options };
-    if checks.is_empty() {
+    if checks.is_empty() && archive.is_none() {
         return page.write_headline(Style::new().bold(), "NOTHING", "to verify: no diagnosis has a check");
     }
 
     let runnable = checks.iter().filter(|(planned, _)| !matches!(planned.method, CheckMethod::Skip(_))).count();
     let headline = match runnable {
+        0 if archive.is_some() => "a read-only collection".to_owned(),
         0 => "no checks can run on this host".to_owned(),
         1 => "1 read-only check".to_owned(),
         _ => format!("{runnable} read-only checks"),
     };
     page.write_headline(Style::new().bold(), "PLAN", &headline)?;
-    if runnable > 0 {
+    if let Some(archive) = archive {
+        let path = printable(archive.to_string_lossy().as_bytes());
+        let text = format!(
+            "The commands of 'galera-rca collect' run on this host, and their result is saved as {path}. The paths, \
+             programs, names and group ports that its diagnoses name are examined too."
+        );
+        page.write_field("", &text)?;
+    } else if runnable > 0 {
         page.write_field("", COMMON_FACTS)?;
     }
 

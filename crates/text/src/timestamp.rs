@@ -65,6 +65,12 @@ impl ReportTimestamp {
         format!("{} {}", self.date(), self.format_time())
     }
 
+    /// Formats the date and the time without its seconds, as in `2026-11-24 07:52`.
+    pub fn format_date_minute(self) -> String {
+        let text = self.format_date_time();
+        text.rsplit_once(':').map_or(&*text, |(minute, _)| minute).to_owned()
+    }
+
     /// Formats the timestamp as the end of a range that starts at `first`, omitting the date if it is the same.
     pub fn format_relative_to(self, first: Self) -> String {
         if self.date() == first.date() { self.format_time() } else { self.format_date_time() }

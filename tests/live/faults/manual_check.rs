@@ -20,11 +20,13 @@ enum ExpectedOutput {
     Lacks(&'static str),
     /// The date that follows this prefix is in the past (`true`) or is not (`false`).
     DateIsPast(&'static str, bool),
+    /// The output has two lines, which are equal (`true`) or differ (`false`).
+    HasEqualLines(bool),
     /// The command itself contains the faulty value (first field), so the corrected value (second field) is substituted
     /// before the output is tested against the third field.
     WithReplacement(&'static str, &'static str, &'static ExpectedOutput),
 }
-use ExpectedOutput::{DateIsPast, Lacks, Matches, WithReplacement};
+use ExpectedOutput::{DateIsPast, HasEqualLines, Lacks, Matches, WithReplacement};
 
 /// A phrase from a rule's `confirms` or `refutes` text, and the output that the phrase describes.
 type Expectation = (&'static str, ExpectedOutput);
@@ -38,7 +40,7 @@ const EXPECTATIONS: [(&str, Expectation, Expectation); 30] = [
     ("tls-peer-certificate-self-signed", ("an error", Matches("error 18 ")), ("OK", Matches(": OK"))),
     ("tls-file-unreadable", ("lacks r", Matches("^---.* key.pem")), ("has all", Matches("^-rw.* mysql +key.pem"))),
     ("tls-file-missing", ("No such file", Matches("No such file")), ("lists the file", Matches("^-rw"))),
-    ("tls-key-certificate-mismatch", ("key values mismatch", Matches("key values mismatch")), ("Connection refused", Matches("Connection refused"))),
+    ("tls-key-certificate-mismatch", ("differ", HasEqualLines(false)), ("are equal", HasEqualLines(true))),
     ("tls-cipher-list-invalid", ("Error in cipher list", Matches("Error in cipher list")), ("are listed", WithReplacement("AES256-STRONG", "HIGH", &Matches("Kx=")))),
     ("tls-certificate-not-pem", ("an error", Lacks("^subject")), ("a subject", Matches("^subject"))),
     ("tls-ca-file-without-certificate", ("an error", Lacks("^subject")), ("a subject", Matches("^subject"))),
@@ -147,6 +149,9 @@ fn output_matches(expected: ExpectedOutput, output: &str, cluster: &TestCluster)
             let date = output.lines().find_map(|line| line.trim_start().strip_prefix(name)).unwrap_or_default();
             NaiveDateTime::parse_from_str(date, "%b %e %T %Y GMT")
                 .is_ok_and(|date| (date.and_utc() < Utc::now()) == is_past)
+        }
+        HasEqualLines(are_equal) => {
+            matches!(Vec::from_iter(output.lines())[..], [first, second] if (first == second) == are_equal)
         }
         WithReplacement(_, _, expected) => output_matches(*expected, output, cluster),
     }

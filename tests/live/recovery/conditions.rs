@@ -43,13 +43,26 @@ fn find_check<'a>(report: &'a Value, case: &Case) -> Option<(&'a str, &'a str)> 
     None
 }
 
+/// Returns whether the check for the condition of a case lacks the path of a TLS file.
+fn lacks_tls_paths(report: &Value, case: &Case) -> bool {
+    let diagnoses = report["diagnoses"].as_array().into_iter().flatten();
+    let mut checks = diagnoses.flat_map(|diagnosis| diagnosis["verify"].as_array().into_iter().flatten());
+    checks.any(|check| {
+        check["condition"] == *case.condition
+            && check["missing"][0].as_str().is_some_and(|name| name.starts_with("ssl_"))
+    })
+}
+
 /// Runs a printed check as an ordinary user on each of its nodes.
 #[expect(clippy::print_stderr, reason = "with --nocapture, it shows what each check has printed")]
 fn run_check(lab: &Lab, (command, on): (&str, &str), case: &Case) -> Finding {
     let hosts = ["db1", "db2", "db3"].into_iter().filter(|host| on.starts_with("every") || on.contains(host));
     let command = format!("{}; true", as_printed(command));
     let outputs = hosts.map(|host| lab.run_as_admin(host, &command).unwrap_or_else(|output| output));
-    let output = Vec::from_iter(outputs).join("\n");
+    let outputs = Vec::from_iter(outputs);
+    let mut lines = Vec::from_iter(outputs.iter().flat_map(|output| output.lines()));
+    lines.dedup();
+    let output = lines.join("\n");
     eprintln!("{} on {on}: {command}\n{output}", case.name);
 
     let matches = |pattern| Regex::new(pattern).expect("a regex").is_match(&output);
@@ -85,7 +98,11 @@ fn run_case(lab: &Lab, case: &Case, directory: &Path) -> Result<Vec<String>, Str
             State::Repaired => drop(run(&case.repair)?),
             State::Healthy => drop(run("rejoin db3")?),
         }
-        let mut findings = vec![(Source::Command, check.map_or(Finding::Undecided, |own| run_check(lab, own, case)))];
+        // A command that lacks the paths of the TLS files is replaced by `verify`, which is asked below.
+        let mut findings = Vec::new();
+        if check.is_some() || !lacks_tls_paths(&of_logs, case) {
+            findings.push((Source::Command, check.map_or(Finding::Undecided, |own| run_check(lab, own, case))));
+        }
         for (source, function) in REPORTS {
             findings.push((source, case.finding_in(&ask(state, function)?).0));
         }

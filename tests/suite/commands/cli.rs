@@ -472,6 +472,8 @@ fn the_text_report_fits_the_width() {
             &mut unbroken,
         );
         collect_strings(&document["now"], &["run"], &mut unbroken);
+        let fix_lines = document["fix"]["lines"].as_array().into_iter().flatten();
+        unbroken.extend(fix_lines.filter_map(|line| line.as_str().map(str::to_owned)));
         // Inside a sentence, a command stays on one line so that it can be pasted, and an assignment is one word.
         let mut steps = Vec::new();
         collect_strings(&document["diagnoses"], &["step"], &mut steps);

@@ -29,18 +29,19 @@ fn every_format_has_the_same_fix() {
     for name in ["stale-node-was-bootstrapped", "only-the-arbitrator-is-left", "survivors-in-a-rotated-log"] {
         let outline: galera_rca_plan::FixOutline =
             serde_json::from_value(analyze(&[incident(name)])["fix"].take()).expect("a fix");
-        let fix = outline.text;
+        let fix = serde_json::to_string(&outline.text).expect("JSON").replace("  ", " ");
         for command in [&["--brief", "--width=400"], &["--full", "--width=400"]] {
             let output = output_of(command, name);
             let (_, after_label) = output.split_once(" FIX ").expect("the label");
-            // Some formats add the command, the risk and the explanation of a term to an item.
-            let mut items = risk.replace_all(after_label, "").into_owned();
-            for line in &outline.lines {
-                items = items.replace(&format!(" {line}"), "");
+            // Some formats add the risk and the explanation of a term to an item.
+            let shown = risk.replace_all(after_label, "").replace(" \\ ", " ");
+            let mut remaining = &*shown;
+            for item in &outline.items {
+                for part in [&item.text].into_iter().chain(&item.lines) {
+                    let found = remaining.split_once(&*risk.replace_all(part, "").replace("  ", " "));
+                    (_, remaining) = found.unwrap_or_else(|| panic!("{command:?} lacks '{part}':\n{output}"));
+                }
             }
-            // The recommended option is part of a command there.
-            let steps = risk.replace_all(fix.split(" (`--keep").next().unwrap_or_default(), "");
-            assert!(items.starts_with(&*steps), "{command:?} lacks '{fix}':\n{output}");
         }
         assert!(output_of(&["--format=assistant"], name).contains(&fix), "{name}");
         assert!(output_of(&["runbook", "--format=json"], name).contains(&fix), "{name}");

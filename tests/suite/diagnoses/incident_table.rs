@@ -155,7 +155,7 @@ fn screens_fit_the_terminal() {
         report.extend(misses.iter().map(|name| format!("  {name}: {}\n", findings[**name].screen_rows)));
 
         let within_limit = names.iter().filter(|name| findings[**name].limited_rows <= max_rows).count();
-        report += &format!("Apart from CHECK, {within_limit} fit.\n");
+        report += &format!("Apart from CHECK and the commands of FIX, {within_limit} fit.\n");
         assert!(100 * within_limit >= min_percent * total, "{report}");
     }
     assert_snapshot("screen_rows", &report);
@@ -243,7 +243,7 @@ fn examine(incident: &Incident) -> Findings {
     }
     findings.missed_causes = score_causes(incident.truth.faults.as_deref(), &document);
     findings.screen_rows = screen_properties::count_rows(&first_screen);
-    findings.limited_rows = screen_properties::count_limited_rows(&first_screen);
+    findings.limited_rows = screen_properties::count_limited_rows(&document);
     findings.reports = first_screen;
     findings.add_reports(&document, &incident.snapshots);
     for variant in &incident.variants {

@@ -112,7 +112,7 @@ const SHUTDOWN: &str = "10:05:06 0 [Note] mariadbd (initiated by: unknown): Norm
 fn a_line_from_before_a_failure_does_not_prove_that_its_node_has_survived() {
     let earlier = "10:04:57 0 [Note] WSREP: Service thread queue flushed.";
     let text = replay_members([&[], &[earlier], &[CRASH]]).text();
-    assert!(text.contains("Clients can probably write on node1 and node2. Check node1 and node2: no line"), "{text}");
+    assert!(text.contains("node1 and node2 were serving. Check node1 and node2: no line"), "{text}");
 }
 
 #[test]

@@ -553,7 +553,7 @@ fn plans_for_containers_and_pods_are_readable() {
 #[test]
 fn a_runbook_has_an_outline_and_prints_a_repeated_query_once() {
     let text = Sandbox::new()
-        .run_at_root(&["runbook", "--width=80", &Sandbox::new().stopped_sample("opt-unknown-key")])
+        .run_at_root(&["runbook", "--full", "--width=80", &Sandbox::new().stopped_sample("opt-unknown-key")])
         .text();
     let outline = text.lines().skip_while(|line| !line.starts_with("OUTLINE")).take_while(|line| !line.is_empty());
     let steps = parse(
@@ -585,7 +585,8 @@ fn every_placeholder_of_a_procedure_has_a_command_that_finds_it() {
 #[test]
 fn saved_binary_logs_are_read_from_the_split_and_not_from_the_last_stop() {
     let evidence = incident("split-side-was-stopped-later");
-    let text = Sandbox::new().run_at_root(&["runbook", "--keep=db1", "--save-to=/srv/spare", &evidence]).text();
+    let text =
+        Sandbox::new().run_at_root(&["runbook", "--full", "--keep=db1", "--save-to=/srv/spare", &evidence]).text();
     let time = Regex::new("--start-datetime='2026-12-29 ([0-9:]+)'").expect("a regex");
     assert!(time.captures(&text).is_some_and(|time| &time[1] <= "03:57:14"), "{text}");
 }

@@ -22,7 +22,7 @@ fn the_joiner_is_started_on_the_joiner_when_the_donor_is_at_fault() {
     let sandbox = Sandbox::new();
     sandbox.write("db1.log", donor);
     sandbox.write("db2.log", joiner);
-    let runbook = sandbox.run(&["runbook", "--width=400", "db1.log", "db2.log"]).text();
+    let runbook = sandbox.run(&["runbook", "--full", "--width=400", "db1.log", "db2.log"]).text();
     let (stop, start) = (runbook.find("On db2: Stop the server"), runbook.find("On db2: Start the server"));
     assert!(stop.is_some() && stop < start, "{runbook}");
     for wrong_step in ["On db1: Start the joiner", "On db1: Restart the joiner"] {

@@ -113,25 +113,30 @@ impl Trial<'_> {
         document
     }
 
-    /// Follows the runbook, and on copies of the cluster also FIX alone and the runbook with links that stay broken.
+    /// Follows the runbook, and on copies of the cluster also FIX alone, the short runbook, and the runbook with links
+    /// that stay broken.
     /// Returns `None` if there is no plan.
     fn follow(&mut self, operator: &mut Operator, document: &Document) -> Option<Ending> {
         if !operator.has_chosen {
             operator.note_recommendation(recommended_node(document));
         }
-        let (mut reader_of_fix, mut without_links) = (operator.clone(), operator.clone());
+        let [mut reader_of_fix, mut reader_of_short_form, mut without_links] = [(); 3].map(|()| operator.clone());
         document.fix.iter().for_each(|fix| reader_of_fix.follow_outline(fix));
         without_links.can_repair_links = false;
         let ending = document.plan.as_ref().map(|plan| {
             let steps =
                 plan.steps.iter().chain(&plan.continuation).map(|step| format!("{:?} {}", step.action, step.on));
             let _ = writeln!(self.outcome.transcript, "  STEPS {}", Vec::from_iter(steps).join("; "));
+            reader_of_short_form.follow(&plan.shortened());
             without_links.follow(plan);
             operator.follow(plan)
         });
-        for (way, harms) in
-            [("runbook", &operator.harms), ("FIX", &reader_of_fix.harms), ("broken links", &without_links.harms)]
-        {
+        for (way, harms) in [
+            ("runbook", &operator.harms),
+            ("FIX", &reader_of_fix.harms),
+            ("short runbook", &reader_of_short_form.harms),
+            ("broken links", &without_links.harms),
+        ] {
             self.outcome.harms.extend((!harms.is_empty()).then(|| format!("{way}: {harms:?}")));
         }
         operator.harms.clear();

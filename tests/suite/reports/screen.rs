@@ -104,6 +104,8 @@ fn decisive_words_are_bold() {
 fn cluster_outage_is_shown_with_its_duration() {
     let time = |clock: &str| ReportTimestamp::parse(&format!("2026-11-24T{clock}")).expect("a time");
     let mut document = port_in_use_document();
+    // During a failure, an outage that is over is shown only if there is room.
+    document.fix = None;
     for (to, expected) in [
         (Some(time("07:53:26")), "The whole cluster was unavailable for 4min 12s (07:49:14 to 07:53:26)."),
         (None, "The whole cluster has been unavailable for at least 4min 12s, since 07:49:14."),
@@ -111,7 +113,7 @@ fn cluster_outage_is_shown_with_its_duration() {
         document.cluster_outage =
             Some(ClusterOutage { is_certain: true, uncertain_seconds: None, from: time("07:49:14"), to, seconds: 252 });
         let text = render(&document, 120, false);
-        assert!(text.contains(expected), "{text}");
+        assert!(without_whitespace(&text).contains(&without_whitespace(expected)), "{text}");
     }
 }
 

@@ -219,7 +219,7 @@ impl Operator {
         let (server, state) = (self.cluster.member(index), self.cluster.state(index));
         let (seqno, is_stopped) = (server.data.len() as i64, state == ServerState::Down);
         match question {
-            Question::IsSynced => state == ServerState::Synced,
+            Question::IsSynced | Question::IsPrimary => state == ServerState::Synced,
             Question::IsNotPrimary => state != ServerState::Synced,
             Question::IsNonPrimary { seqno: expected } => {
                 state == ServerState::NonPrimary && expected.is_none_or(|expected| expected == seqno)

@@ -114,6 +114,10 @@ impl Facts<'_> {
         {
             outcome.result = CheckResult::Unclear;
         }
+
+        // The cause of an outage remains its cause, but its repair is done.
+        let is_repaired = is_refuted && !conditions.has_no_usual_cause && fault.answers.chosen.is_none();
+        fault.is_corrected |= is_repaired && !self.is_requested;
         self.record_outcome(fault, outcome);
     }
 
@@ -137,7 +141,11 @@ impl Facts<'_> {
         if fault.answers.checks.iter().any(|(spec, answer)| shows_cause(spec, answer)) {
             observed.resolved = None;
         }
-        fault.verified = outcome.filter(|_| self.is_requested || is_confirmed);
+
+        // That a cause is gone after its fault is over does not make the diagnosis wrong.
+        let is_refuted = outcome.as_ref().is_some_and(|outcome| outcome.result == CheckResult::Refuted);
+        let is_gone_as_expected = is_refuted && observed.resolved.is_some();
+        fault.verified = outcome.filter(|_| (self.is_requested || is_confirmed) && !is_gone_as_expected);
     }
 
     /// Returns those of `specs` whose results are worth reporting, each with its result.

@@ -43,6 +43,8 @@ pub(super) enum Part {
     Repaired,
     /// Another fault has caused it, so only its remedies for the data and the servers apply.
     Consequence,
+    /// It is the effect of a cause that `verify` has found to be gone, so only a start is left to do.
+    Corrected,
     /// It is a symptom, whose fixes only guess at the cause.
     Guess {
         /// Another fault of the plan is a cause.
@@ -74,7 +76,9 @@ pub(super) fn choose_parts(ranked: &[Fault<'_>], obstacles: &[Obstacle]) -> Vec<
     for (index, fault) in selected {
         let root = &fault.root;
         let is_observed_effect = root.source == Source::Status && root.role.is_none() && root.scope.obstacle.is_none();
-        parts[index] = if fault.is_consequence {
+        parts[index] = if !is_cause(fault) && root.source != Source::Check && has_removed_cause(fault, ranked) {
+            Part::Corrected
+        } else if fault.is_consequence {
             Part::Consequence
         } else if index > 0 && (root.role == Some(Role::Symptom) || is_observed_effect) {
             Part::Guess { has_cause, is_explained_by_files: fault.nodes().iter().all(is_kept_out) }
@@ -83,6 +87,13 @@ pub(super) fn choose_parts(ranked: &[Fault<'_>], obstacles: &[Obstacle]) -> Vec<
         };
     }
     parts
+}
+
+/// Returns whether each node of `effect` had a cause in its log whose condition is met now.
+fn has_removed_cause(effect: &Fault<'_>, ranked: &[Fault<'_>]) -> bool {
+    let removed = Vec::from_iter(ranked.iter().filter(|fault| fault.is_refuted() && is_cause(fault)));
+    let nodes = effect.nodes();
+    nodes.iter().next().is_some() && nodes.iter().all(|node| removed.iter().any(|cause| cause.nodes().contains(node)))
 }
 
 /// Returns what the planner decides on, or `None` if the fault is over. [`add`] supplies the sentences.
@@ -133,6 +144,7 @@ pub(super) fn add(open: &mut OpenFaults, mut fault: OpenFault, part: Part, writt
     match part {
         Part::None => return,
         Part::Repaired => {}
+        Part::Corrected => fault.is_corrected = true,
         Part::Consequence => {
             use RemedyKind::{Alternative, Fix, Investigate};
             fault.remedies.retain(|remedy| !matches!(remedy.kind, Fix | Alternative | Investigate));

@@ -15,7 +15,7 @@ use galera_rca_rules::tables::{StartupOutcome, config_check};
 use galera_rca_rules::tag::Tag;
 
 use super::effect::ClusterEffects;
-use super::explanation::{has_ended_observers, kind_of};
+use super::explanation::{has_killed_all_reporters, kind_of};
 use crate::finding::Finding;
 use crate::group::faults::Fault;
 
@@ -414,7 +414,7 @@ fn is_superseded(finding: &Finding<'_>, part: Option<OutagePart>, competitors: &
     competitors.iter().any(|other| {
         // However long after a fault somebody starts a server, its wait and its symptoms are no new fault.
         let is_much_later = other.began - end > INCIDENT_GAP && (part != Some(OutagePart::Fault) || other.part == part);
-        is_much_later || has_ended_observers(other.root, finding)
+        is_much_later || has_killed_all_reporters(other.root, finding)
     })
 }
 

@@ -114,7 +114,7 @@ fn has_split(document: &Document) -> bool {
 /// Returns whether a document without a failure has a warning or a stopped member beside nodes that are Synced now.
 fn raises_doubt_about_service(document: &Document, serves: Answer) -> bool {
     let has_state = |state| document.now.iter().any(|status| status.state == state);
-    let is_about_present = !document.describes_past() && document.range_end.is_none();
+    let is_about_present = document.describes_present();
     let has_warning = document.verdict == Verdict::Warning && has_state(OperationalState::Synced);
     let lacks_member = has_state(OperationalState::Stopped) || has_state(OperationalState::Disconnected);
     is_about_present && (has_warning || document.has_unlogged_deaths() || (serves >= Answer::Probably && lacks_member))
@@ -193,7 +193,10 @@ fn describe_serving_nodes(model: &ClusterModel<'_>, document: &Document, nodes: 
         return format!("Clients {can} write on {}, which are not all in the same cluster.", join_as_prose(&serving));
     }
 
+    let dated = describe_ends_of_logs(nodes);
+    let is_dated = dated.is_some();
     let answer = match (&certain[..], &probable[..]) {
+        _ if let Some(dated) = dated => dated,
         ([], _) | (_, []) => format!("Clients {can} write on {}", join_as_prose(&serving)),
         _ => format!("Clients can write on {}, and probably on {}", join_as_prose(&certain), join_as_prose(&probable)),
     };
@@ -204,6 +207,7 @@ fn describe_serving_nodes(model: &ClusterModel<'_>, document: &Document, nodes: 
         Some(crash_loop) => {
             format!(". Each exit of {} can stop writes", sanitize(&format_name_list(&crash_loop.looping)))
         }
+        None if has_one_member_left(model, document) && is_dated => " alone. If it fails, all writes stop".to_owned(),
         None if has_one_member_left(model, document) => " only. If it fails, all writes stop".to_owned(),
         None if document.diagnoses.iter().any(|found| found.tags.contains(&Tag::SlowCommits)) => {
             ", but commits are slow".to_owned()
@@ -211,6 +215,29 @@ fn describe_serving_nodes(model: &ClusterModel<'_>, document: &Document, nodes: 
         None => describe_relay(model, document).unwrap_or_default(),
     };
     format!("{answer}{remark}.")
+}
+
+/// Says when the serving ones among `nodes` were last seen, if only the ends of their own logs show them in service.
+fn describe_ends_of_logs(nodes: &[&NodeStatus]) -> Option<String> {
+    let serving = Vec::from_iter(nodes.iter().copied().filter(|node| node.serves >= Answer::Probably));
+    let mut ends = BTreeSet::new();
+    for node in &serving {
+        let is_from_log = node.serves == Answer::Probably && node.is_plainly_serving();
+        ends.insert(node.as_of.filter(|_| is_from_log)?.format_date_minute());
+    }
+
+    // An older log says less about the present, so each end is shown.
+    let (first, last) = ends.first().zip(ends.last())?;
+    let time = match (first.split_once(' '), last.split_once(' ')) {
+        _ if first == last => first.clone(),
+        (Some((date, _)), Some((last_date, last_time))) if date == last_date => format!("{first} to {last_time}"),
+        _ => format!("{first} to {last}"),
+    };
+    let names = join_as_prose(&serving);
+    Some(match serving.len() {
+        1 => format!("When its log ends ({time}), {names} was serving"),
+        _ => format!("When their logs end ({time}), {names} were serving"),
+    })
 }
 
 /// Names the `serving` nodes on each side of a split cluster. A side without any is left out.

@@ -105,8 +105,9 @@ impl RemoteCommand {
         is_below || (self.program(), self.is_large, paths) == (blocked.program(), blocked.is_large, blocked_paths)
     }
 
-    fn to_shell_string(&self) -> String {
-        let mut words = if self.runs_as_root { vec!["sudo".to_owned(), "-n".to_owned()] } else { Vec::new() };
+    fn to_shell_string(&self, is_root: bool) -> String {
+        let mut words =
+            if self.runs_as_root && !is_root { vec!["sudo".to_owned(), "-n".to_owned()] } else { Vec::new() };
         words.extend(self.time_limit.into_iter().flat_map(|limit| ["timeout".to_owned(), limit.as_secs().to_string()]));
         words.extend_from_slice(&self.argv);
         CommandSpec { stages: vec![words], user: None }.to_shell_string()
@@ -131,6 +132,8 @@ pub(super) struct Connection<'a> {
     /// The shell, or the error that ended the connection.
     shell: io::Result<RemoteShell<'a>>,
     pub(super) sudo: SudoState,
+    /// Whether the shell is known to run as root, so that no command needs `sudo`.
+    pub(super) is_root: bool,
     /// Whether the login user has been denied the journal, which applies to every later `journalctl` too.
     is_journal_denied: bool,
     slowest_response: Duration,
@@ -151,6 +154,7 @@ impl<'a> Connection<'a> {
             options,
             shell,
             sudo: SudoState::Untried,
+            is_root: false,
             is_journal_denied: false,
             slowest_response: options.observer.elapsed().saturating_sub(start),
             blocked: Vec::new(),
@@ -202,7 +206,8 @@ impl<'a> Connection<'a> {
         let mut denied = Vec::new();
         for (index, (command, answer)) in commands.iter_mut().zip(&answers).enumerate() {
             let is_preferred = command.sudo == Sudo::Preferred && self.sudo == SudoState::Works && answer.is_success();
-            if command.sudo != Sudo::Never && !command.runs_as_root && (answer.is_denied() || is_preferred) {
+            let can_gain_access = command.sudo != Sudo::Never && !command.runs_as_root && !self.is_root;
+            if can_gain_access && (answer.is_denied() || is_preferred) {
                 command.runs_as_root = true;
                 denied.push(index);
             }
@@ -280,7 +285,7 @@ impl<'a> Connection<'a> {
             if remaining.is_empty() {
                 break;
             }
-            shell.send(&Vec::from_iter(remaining.iter().map(|index| commands[*index].to_shell_string())));
+            shell.send(&Vec::from_iter(remaining.iter().map(|index| commands[*index].to_shell_string(self.is_root))));
             self.round_trips += 1;
             while !remaining.is_empty() {
                 let index = remaining.remove(0);

@@ -286,7 +286,9 @@ impl SelectedContainer {
             match Connection::open(self.shell().argv(&["sh"]), options) {
                 Ok(connection) => {
                     let location = ShellLocation::Container;
-                    return Ok(NodeCollector::collect(connection, location, Some(&container), options, bundle).into());
+                    return Ok(NodeCollector::new(connection, location, options, bundle)
+                        .collect(Some(&container))
+                        .into());
                 }
                 Err(error) => {
                     bundle.has_timed_out |= error.kind() == io::ErrorKind::TimedOut;

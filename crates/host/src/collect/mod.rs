@@ -1,5 +1,5 @@
 //! Collects the files of nodes from their hosts, pods or containers, using the user's own `ssh`, `kubectl`, `docker` or
-//! `podman`.
+//! `podman`, or from this host.
 //!
 //! Each of these opens a shell on the node, which is used to locate the server's files and run a fixed list of
 //! read-only commands. The result is one bundle per node, in which anything unavailable is recorded as a gap. Nothing
@@ -12,6 +12,7 @@ mod container_host;
 pub mod containers;
 mod error;
 mod follow_up;
+pub mod local;
 mod logs;
 mod metrics;
 mod node;

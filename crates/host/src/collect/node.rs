@@ -138,22 +138,15 @@ impl<'a> NodeCollector<'a> {
         Self { connection, location, options, bundle, supervision, process_id: None, files, logs, server }
     }
 
-    /// Collects everything available into `bundle`. If the connection breaks, the files collected so far are kept.
-    pub(super) fn collect(
-        mut connection: Connection<'a>,
-        location: ShellLocation,
-        container: Option<&Container>,
-        options: CollectOptions<'a>,
-        bundle: NodeBundle,
-    ) -> Self {
-        if location != ShellLocation::Host {
-            connection.sudo = SudoState::Refused(String::new());
+    /// Collects everything available into the bundle. If the connection breaks, the files collected so far are kept.
+    pub(super) fn collect(mut self, container: Option<&Container>) -> Self {
+        if self.location != ShellLocation::Host {
+            self.connection.sudo = SudoState::Refused(String::new());
         }
-        let mut collector = Self::new(connection, location, options, bundle);
-        if let Err(error) = collector.collect_all(container) {
-            collector.bundle.log_error.get_or_insert(error.to_string());
+        if let Err(error) = self.collect_all(container) {
+            self.bundle.log_error.get_or_insert(error.to_string());
         }
-        collector
+        self
     }
 
     /// The logs precede the status, because the analysis takes the status as the newer evidence, and because the server

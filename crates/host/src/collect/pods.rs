@@ -149,7 +149,9 @@ impl ClusterPods {
             match Connection::open(self.shell_in(pod_name, name).argv(&["sh"]), options) {
                 Ok(connection) => {
                     let location = if name == server { ShellLocation::Container } else { ShellLocation::Sidecar };
-                    return Ok(NodeCollector::collect(connection, location, container.as_ref(), options, bundle).into());
+                    return Ok(NodeCollector::new(connection, location, options, bundle)
+                        .collect(container.as_ref())
+                        .into());
                 }
                 Err(error) => {
                     bundle.has_timed_out |= error.kind() == io::ErrorKind::TimedOut;

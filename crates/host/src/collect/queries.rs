@@ -17,7 +17,7 @@ use super::connection::{EXIT_COMMAND_NOT_FOUND, RemoteCommand, Sudo, SudoState};
 use super::node::{NodeCollector, ShellLocation};
 use super::shell::{RemoteOutput, TIMEOUT_ADVICE};
 use crate::probe::activation::{self, ActivationError, Endpoint};
-use crate::probe::client::defaults_option;
+use crate::probe::client::{ClientOptions, defaults_option, user_option};
 use crate::probe::container::client_argv;
 use crate::probe::live::catalog;
 use crate::probe::trust::is_listing_trusted;
@@ -73,6 +73,8 @@ pub(super) struct ServerAccess {
     pub(super) omitted_definitions: Option<String>,
     /// Whether the login user has a `~/.my.cnf`.
     pub(super) has_client_options: bool,
+    /// The account and the socket that the user has named for a server on this host.
+    pub(super) named_login: ClientOptions,
     /// Whether the node has only the client `mysql`.
     has_old_client: bool,
     /// How the last accepted login was made.
@@ -253,12 +255,18 @@ impl NodeCollector<'_> {
     }
 
     /// Returns all ways to log in, the most promising first.
-    fn order_logins(&self) -> [Login; 3] {
+    fn order_logins(&self) -> Vec<Login> {
+        let ClientOptions { user, option_file, .. } = &self.server.named_login;
         let mut logins = match self.connection.sudo {
-            SudoState::Works if self.server.has_client_options => [Login::User, Login::RootWithOptions, Login::Root],
-            SudoState::Works => [Login::RootWithOptions, Login::Root, Login::User],
+            _ if user.is_some() || option_file.is_some() => vec![Login::User],
+            // The client would otherwise read the password of root without a check of the socket.
+            _ if self.connection.is_root => vec![Login::RootWithOptions, Login::Root],
+            SudoState::Works if self.server.has_client_options => {
+                vec![Login::User, Login::RootWithOptions, Login::Root]
+            }
+            SudoState::Works => vec![Login::RootWithOptions, Login::Root, Login::User],
             // `sudo` may allow only the client, and is not tried again after a refusal.
-            SudoState::Untried | SudoState::Refused(_) => [Login::User, Login::Root, Login::RootWithOptions],
+            SudoState::Untried | SudoState::Refused(_) => vec![Login::User, Login::Root, Login::RootWithOptions],
         };
 
         logins.sort_by_key(|login| Some(*login) != self.server.accepted_login);
@@ -301,6 +309,7 @@ impl NodeCollector<'_> {
     fn log_in_with_any_client(&mut self, arguments: &[&str], login: Login, is_large: bool) -> Option<RemoteOutput> {
         let answer = self.log_in(self.client_command(arguments, login, is_large))?;
         let is_missing = match login {
+            _ if self.connection.is_root => answer.status == Some(EXIT_COMMAND_NOT_FOUND),
             Login::User => answer.status == Some(EXIT_COMMAND_NOT_FOUND),
             Login::Root | Login::RootWithOptions => answer.message.ends_with("mariadb: command not found"),
         };
@@ -316,12 +325,15 @@ impl NodeCollector<'_> {
     fn client_command(&self, arguments: &[&str], login: Login, is_large: bool) -> RemoteCommand {
         let own_wait = self.options.limits.greeting;
         let timeout = format!("--connect-timeout={}", own_wait.as_secs());
-        let socket = self.files.socket.as_ref().map(|socket| format!("--socket={socket}"));
-        let options =
-            [&timeout, "--local-infile=0"].into_iter().chain(socket.as_deref()).chain(arguments.iter().copied());
+        let named = &self.server.named_login;
+        let socket = named.socket.as_deref().or(self.files.socket.as_deref().map(Path::new));
+        let socket = socket.map(|socket| format!("--socket={}", socket.display()));
+        let user = named.user.as_deref().map(user_option);
+        let options = [&timeout, "--local-infile=0"].into_iter().chain(socket.as_deref()).chain(user.as_deref());
+        let options = options.chain(arguments.iter().copied());
 
         let defaults = match login {
-            Login::User => None,
+            Login::User => named.option_file.as_deref().map(|file| defaults_option(Some(file))),
             Login::Root => Some(defaults_option(None)),
             Login::RootWithOptions => Some(defaults_option(Some(Path::new(ROOT_OPTION_FILE)))),
         };

@@ -47,7 +47,7 @@ impl SshTarget {
     pub fn fetch<'a>(&self, ssh_config: Option<&str>, options: CollectOptions<'a>) -> io::Result<CollectedNode<'a>> {
         let collector = match self.connect(ssh_config, options) {
             Ok(connection) => {
-                NodeCollector::collect(connection, ShellLocation::Host, None, options, NodeBundle::new(&self.host))
+                NodeCollector::new(connection, ShellLocation::Host, options, NodeBundle::new(&self.host)).collect(None)
             }
             Err(error) => {
                 let has_timed_out = error.kind() == io::ErrorKind::TimedOut;

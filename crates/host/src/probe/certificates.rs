@@ -14,13 +14,6 @@ use super::{file, port};
 use crate::host::read_tls_file;
 
 impl LocalNode {
-    /// Returns the certificate file and the CA file, if the option files enable TLS and this user can read both.
-    pub fn configured_tls_files(&self) -> Option<TlsFileSet> {
-        let is_readable =
-            |set: &TlsFileSet| set.ca_file.iter().chain([&set.certificate]).all(|file| file.content.is_ok());
-        self.settings.as_ref().filter(|settings| settings.has_tls()).and_then(|_| self.tls_files()).filter(is_readable)
-    }
-
     /// Reads the files with which the node encrypts group communication. Returns `None` if it has no certificate.
     fn tls_files(&self) -> Option<TlsFileSet> {
         let read = |setting, fact| Some(read_tls_file(&self.resolve_path(self.setting_or_fact(setting, fact)?)));

@@ -146,7 +146,7 @@ pub(crate) fn defaults_option(file: Option<&Path>) -> String {
 }
 
 /// Returns the option that selects the database user. It is a single word, so the name cannot add another option.
-pub(super) fn user_option(name: &str) -> String {
+pub(crate) fn user_option(name: &str) -> String {
     format!("--user={name}")
 }
 

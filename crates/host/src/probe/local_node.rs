@@ -41,6 +41,8 @@ pub struct LocalNode {
 pub struct LocalSettings {
     /// The top-level option file to name in messages; the last one if there are several.
     pub file: PathBuf,
+    /// Whether the user, the running server or the log has named `file`, which need not be in a default location then.
+    is_named: bool,
     /// Whether only root and the caller can modify the option files.
     is_trusted: bool,
     config: NodeConfig,
@@ -142,7 +144,7 @@ fn load_settings(log: &Log, explicit_file: Option<&Path>, servers: &[ProcessInfo
     let from_log = log.facts.get(LogFact::ConfigFile).map(Path::new).filter(|file| ensure_trusted(file).is_ok());
     let option_file = explicit_file.or(from_process).or(from_log);
     if let Some(file) = option_file.filter(|file| explicit_file.is_some() || file.is_file()) {
-        return Some(LocalSettings::read(&[file]));
+        return Some(LocalSettings { is_named: true, ..LocalSettings::read(&[file]) });
     }
     let default_files: Vec<&Path> = local_log::option_files().into_iter().filter(|file| file.is_file()).collect();
     let settings = (!default_files.is_empty()).then(|| LocalSettings::read(&default_files))?;
@@ -157,7 +159,7 @@ impl LocalSettings {
         let is_trusted =
             configuration.files.iter().all(|file| ensure_trusted(&to_absolute(Path::new(&file.path))).is_ok());
         let file = files.last().map_or_else(PathBuf::new, |file| to_absolute(file));
-        Self { file, is_trusted, config: NodeConfig::new(None, configuration, None) }
+        Self { file, is_named: false, is_trusted, config: NodeConfig::new(None, configuration, None) }
     }
 
     /// Returns the value of a server variable or, if `name` contains a dot, of a provider option.
@@ -180,10 +182,6 @@ impl LocalSettings {
         let paths = configuration.files.iter().map(|file| &file.path).chain(&configuration.directories);
         paths.filter_map(|path| file::change_time(Path::new(path))).max()
     }
-
-    pub(super) fn has_tls(&self) -> bool {
-        self.config.has_tls()
-    }
 }
 
 impl LocalNode {
@@ -197,6 +195,17 @@ impl LocalNode {
     /// select what is examined, and get the configuration checks.
     pub fn has_checkable_config(&self) -> bool {
         self.settings.as_ref().is_some_and(|settings| settings.is_trusted && settings.config.is_galera_enabled())
+    }
+
+    /// Returns whether a collection may follow the option files: only root and the caller can change them, and their paths
+    /// are those of this host, and not those of a container.
+    pub fn can_be_collected(&self) -> bool {
+        self.settings.as_ref().is_some_and(|settings| settings.is_trusted && settings.volume().is_none())
+    }
+
+    /// Returns the option file of the server, unless it has the default ones.
+    pub fn named_option_file(&self) -> Option<&Path> {
+        self.settings.as_ref().filter(|settings| settings.is_named).map(|settings| settings.file.as_path())
     }
 
     /// Returns the value of a setting in the node's option files.

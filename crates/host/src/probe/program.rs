@@ -130,6 +130,24 @@ fn search_dirs() -> Vec<PathBuf> {
     path_dirs.into_iter().filter(|dir| dir.is_absolute()).chain(SYSTEM_BIN_DIRS.map(PathBuf::from)).collect()
 }
 
+/// Returns the command that starts a shell with a minimal environment, whose `PATH` has only the directories that no other
+/// user can change.
+///
+/// # Errors
+/// Fails if `env` or `sh` is missing or untrusted.
+pub(crate) fn trusted_shell() -> Result<Vec<String>, ProgramError> {
+    let directories = search_dirs().into_iter().filter(|directory| ensure_trusted(directory).is_ok());
+    let path = env::join_paths(directories).unwrap_or_default();
+
+    let mut argv = vec![find_trusted("env")?.display().to_string(), "-i".to_owned(), "LC_ALL=C".to_owned()];
+    argv.push(format!("PATH={}", path.display()));
+    for name in ["HOME", "USER", "TZ"] {
+        argv.extend(env::var(name).ok().map(|value| format!("{name}={value}")));
+    }
+    argv.push(find_trusted("sh")?.display().to_string());
+    Ok(argv)
+}
+
 /// Runs a pipeline and captures its output. The pipeline is killed if it exceeds `timeout` or the output limit, which
 /// is recorded in the result.
 ///

@@ -164,7 +164,8 @@ impl HostFacts {
                         .is_some_and(|own| own.owner == "root" && !own.mode.ends_with(['t', 'T']));
                     walk.links.push(Link { path, target, is_trusted });
                 }
-                Ok(PathStep::End(end)) => walk.end = end.clone(),
+                // Further steps are those of another spelling of the same path, such as one with `./`.
+                Ok(PathStep::End(end)) => return Ok(PathWalk { end: end.clone(), ..walk }),
                 Err(reason) => walk.end = WalkEnd::Unexamined(reason.clone()),
             }
         }

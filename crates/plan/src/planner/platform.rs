@@ -12,7 +12,7 @@ use super::situation::Situation;
 use super::{Planner, is_trusted, must_rejoin};
 use crate::state::{Condition, LastTransfer, Node, Origin, Side, UniqueData};
 use crate::steps::{Ban, Steps};
-use crate::{Action, NodeRole, Outline, Question, Step};
+use crate::{Action, NodeRole, Question, Step};
 
 impl Planner<'_> {
     /// Returns whether the primary component must be restored by the procedure of an operator or a chart.
@@ -127,7 +127,7 @@ impl Planner<'_> {
                 if self.state.has_bootstrap_loop() {
                     check.text +=
                         " A server in the loop is Primary only for seconds, so repeat the check for a minute.";
-                    check.outline = Outline::Safeguard("no node stays Primary");
+                    check.warning = "Repeat this for a minute.".to_owned();
                 }
                 self.push(check);
             }

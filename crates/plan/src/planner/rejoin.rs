@@ -12,7 +12,7 @@ use super::{Planner, append, is_absent, is_trusted, must_rejoin};
 use crate::fault::{Basis, OpenFault, Recurrence, RemedyStep};
 use crate::state::{Condition, KeepBasis, LastService, LastTransfer, Node};
 use crate::steps::Steps;
-use crate::{Action, NodeRole, Outline, Step};
+use crate::{Action, NodeRole, Outline, Question, Step};
 
 fn needs_start(arbitrator: &Node) -> bool {
     is_absent(arbitrator) || (arbitrator.has_missed_death && arbitrator.condition != Condition::Member)
@@ -27,6 +27,7 @@ impl<'a> Planner<'a> {
                 .ask_for_source("No member has data that is known to be intact, so there is no donor for an SST.");
         }
 
+        self.check_logged_member();
         self.stop_untrusted_nodes();
         self.allow_writes_after_choice();
         self.prepare_cluster_for_joins();
@@ -64,6 +65,27 @@ impl<'a> Planner<'a> {
         let has_no_intact_member = members.peek().is_some() && members.all(|node| node.is_damaged());
 
         has_no_intact_member && self.state.choices.keep.is_none() && self.nodes.iter().any(must_rejoin)
+    }
+
+    /// Checks that a member is still Primary, if only the logs show that and a server is about to be started beside it.
+    fn check_logged_member(&mut self) {
+        let needs_start = |node: &Node| {
+            !is_trusted(node)
+                || (must_rejoin(node) && !matches!(node.condition, Condition::Joining | Condition::NonPrimary))
+        };
+        let is_checked = self.planned.iter().any(|step| step.question == Some(Question::IsSynced));
+        let is_any_observed = self.state.nodes.iter().any(|node| node.is_observed);
+        if is_checked || is_any_observed || self.state.choices.keep.is_some() || !self.nodes.iter().any(needs_start) {
+            return;
+        }
+
+        let is_stable_member = |node: &Node| {
+            let is_stable = !node.is_refused_by_supervisor && !node.depends_on_crashed_peers;
+            node.condition == Condition::Member && is_trusted(node) && is_stable
+        };
+        if let Some(member) = self.select(is_stable_member).first() {
+            append(&mut self.planned, self.steps.check_logged_member(member));
+        }
     }
 
     /// Stops the servers whose data an SST must replace.

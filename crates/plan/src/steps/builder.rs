@@ -25,6 +25,7 @@ impl Step {
             on: String::new(),
             precondition: Precondition::None,
             text: text.into(),
+            explanation: String::new(),
             run: Vec::new(),
             paste: String::new(),
             example: Command::default(),
@@ -34,6 +35,8 @@ impl Step {
             branches: Vec::new(),
             repair: None,
             outline: action.outline(),
+            guard: None,
+            warning: String::new(),
             needs_open_volume: false,
             runs_recovery: action == Action::RecoverPosition,
             removes_bootstrap_setting: false,
@@ -122,6 +125,12 @@ impl Step {
     pub(super) fn with_note(self, shell: &Shell, operation: Operation) -> Self {
         let text = format!("{} {}", self.text, shell.host.platform.note(operation)).trim_end().to_owned();
         Self { text, ..self }
+    }
+
+    /// Appends sentences that only the full runbook has.
+    pub(super) fn explained(self, sentences: &str) -> Self {
+        let explanation = format!(" {}", sentences.trim());
+        Self { text: format!("{}{explanation}", self.text), explanation, ..self }
     }
 
     pub(super) fn summarized(self, summary: impl Into<String>) -> Self {

@@ -10,24 +10,20 @@ use galera_rca_text::prose::format_name_list;
 
 use super::{Steps, offer_to_give_up, refer_to_bootstrap};
 use crate::fault::{Check, RemedyStep};
-use crate::fix::make_conditional;
 use crate::state::{Condition, Node, Position, Suspicion};
 use crate::{Action, Command, NodeRole, Precondition, Question, Step};
 
 impl Steps<'_> {
     /// Checks that the cluster is running on `node`, or on any other member if none is known.
     pub(crate) fn check_primary(self, node: Option<&Node>) -> Step {
-        let summary = match node {
-            Some(node) => self.summarize_primary_check(node),
-            None => self.require_running_cluster("a peer is Primary"),
-        };
-        self.check_running_cluster(node, summary)
+        self.check_running_cluster(node, node.map(|node| self.warn_of_missing_primary(node)).unwrap_or_default())
     }
 
-    /// Does the same as [`Self::check_primary`], with this `summary` for FIX.
-    fn check_running_cluster(self, node: Option<&Node>, summary: String) -> Step {
-        let mut text = "Check that the cluster is running. The logs do not prove that it is running now.".to_owned();
-        if let Some(bootstrap) = self.describe_unseen_bootstrap("was") {
+    /// Does the same as [`Self::check_primary`], with this `warning` for FIX.
+    fn check_running_cluster(self, node: Option<&Node>, mut warning: String) -> Step {
+        let mut text = "Check that the cluster is running.".to_owned();
+        if let Some(bootstrap) = self.describe_unseen_bootstrap() {
+            warning = format!("{warning} Stop if the cluster {bootstrap}.").trim_start().to_owned();
             text += &format!(
                 " If the cluster {bootstrap}, do not continue, because it may be missing some writes. If you do not know, \
                  get a new plan from the logs of all nodes."
@@ -37,8 +33,7 @@ impl Steps<'_> {
         let nodes = Vec::from_iter(node.map(|node| node.id.clone()));
         let shell = self.shell_of_first(&nodes);
         let step = Step::new(Confirm, Action::Inspect, text).on(NodeRole::Member, &nodes).until_synced(&shell);
-        let mut step = step
-            .summarized(summary)
+        let mut step = Step { warning, ..step.explained("The logs do not prove that it is running now.") }
             .or_else("If no node is Primary, do not continue with this plan:", vec![self.collect()]);
         if let Some(node) = node {
             step = offer_to_give_up(step, node);
@@ -47,8 +42,8 @@ impl Steps<'_> {
     }
 
     /// Returns a predicate such as `was bootstrapped after db1 left`, if no evidence shows that a running cluster has the
-    /// data of the nodes that are outside it. `verb` is its beginning.
-    fn describe_unseen_bootstrap(self, verb: &str) -> Option<String> {
+    /// data of the nodes that are outside it.
+    fn describe_unseen_bootstrap(self) -> Option<String> {
         let is_unproven = |node: &&Node| {
             let is_outside = !node.condition.is_member() && node.condition != Condition::Unknown;
             is_outside
@@ -62,22 +57,7 @@ impl Steps<'_> {
 
         // Pacemaker's agent compares the positions of all nodes before it bootstraps.
         let how = if self.platform().manager == Some(Manager::Pacemaker) { " by hand" } else { "" };
-        (!unproven.is_empty()).then(|| format!("{verb} bootstrapped{how} after {} left", format_name_list(&unproven)))
-    }
-
-    /// Returns the sentence with which FIX requires `clause`, and a cluster that has the data of the nodes outside it.
-    fn require_running_cluster(self, clause: &str) -> String {
-        let mut clauses = vec![clause.to_owned()];
-        clauses.extend(self.describe_unseen_bootstrap("no node was"));
-        make_conditional("Continue", &clauses)
-    }
-
-    /// Appends to a `summary` for FIX that an unseen bootstrap ends the plan, if there may have been one.
-    fn warn_of_unseen_bootstrap(self, summary: String) -> String {
-        match self.describe_unseen_bootstrap("was") {
-            Some(bootstrap) => format!("{summary} If the cluster {bootstrap}, collect again."),
-            None => summary,
-        }
+        (!unproven.is_empty()).then(|| format!("was bootstrapped{how} after {} left", format_name_list(&unproven)))
     }
 
     /// Checks a node that may still be Primary, although the evidence suggests that none is. `has_bootstrap` means that the
@@ -85,42 +65,38 @@ impl Steps<'_> {
     pub(crate) fn check_doubtful_primary(self, node: &Node, has_bootstrap: bool) -> Step {
         let id = &node.id;
         let resume = if node.may_be_frozen() { " If it is frozen, first resume it (kill -CONT)." } else { "" };
-        let summary = format!(
-            "Check that {id} is Primary.{resume} If no node is, start none: {id} may have the newest data, so bootstrap \
-             the highest seqno{}.",
+        let warning = format!(
+            "{resume} If no node is Primary, start none: {id} may have the newest data, so bootstrap the highest seqno{}.",
             refer_to_bootstrap(has_bootstrap)
         );
-        let check = self.check_running_cluster(Some(node), self.warn_of_unseen_bootstrap(summary));
+        let check = self.check_running_cluster(Some(node), warning.trim_start().to_owned());
         Step { text: format!("{}{resume}", check.text), ..check }
     }
 
-    /// Says in brief how to check that the cluster is running on `node`, and what it means if it is not.
-    fn summarize_primary_check(self, node: &Node) -> String {
-        const NEXT_PLAN: &str = "Then get a new plan with its files.";
+    /// Says what it means if `node` is not Primary, unless that only calls for a new plan.
+    fn warn_of_missing_primary(self, node: &Node) -> String {
         let id = &node.id;
         let others = Vec::from_iter(self.state.nodes.iter().filter(|other| other.id != *id));
         let are_others_out = others.iter().all(|other| other.host.is_some() && !other.condition.is_member());
         let is_in_doubt =
             node.host.is_none() || node.has_missed_death || others.iter().any(|other| other.awaits_primary);
 
-        let summary = match node.condition {
-            _ if node.may_be_frozen() => format!(
-                "Check whether {id} is Primary. If it is frozen, resume it (kill -CONT). If no node is Primary, start none. {NEXT_PLAN}"
-            ),
-            _ if node.is_in_bootstrap_loop => {
-                return self.require_running_cluster(&format!("{id} is Primary between its restarts"));
+        match node.condition {
+            _ if node.may_be_frozen() => {
+                "If it is frozen, resume it (kill -CONT). Start no node before that.".to_owned()
             }
-            _ if !are_others_out && !node.has_missed_death => {
-                return self.require_running_cluster(&format!("{id} is Primary"));
-            }
-            Condition::Unreachable => format!("Check whether {id} is Primary. If not, start no node. {NEXT_PLAN}"),
-            _ if is_in_doubt => format!(
-                "Check that {id} is Primary. If it is down too, start no other node, because {id} may have the newest \
-                 data. {NEXT_PLAN}"
-            ),
-            _ => return format!("Keep {id} running. {}", self.require_running_cluster("it is Primary")),
-        };
-        self.warn_of_unseen_bootstrap(summary)
+            _ if node.is_in_bootstrap_loop => "Run this between its restarts.".to_owned(),
+            _ if !are_others_out && !node.has_missed_death => String::new(),
+            Condition::Unreachable => "Start no node without it.".to_owned(),
+            _ if is_in_doubt => format!("Start no other node without it, because {id} may have the newest data."),
+            _ => format!("Keep {id} running."),
+        }
+    }
+
+    /// Checks that a member whose log ends in a primary component is still in one.
+    pub(crate) fn check_logged_member(self, node: &Node) -> Step {
+        let step = Step::new(Rejoin, Action::Inspect, "Check that the server is still Primary.");
+        step.on_node(NodeRole::Member, node).asking(&self.shell(&node.id), Question::IsPrimary)
     }
 
     /// Checks that a member still serves clients, before another one is stopped.
@@ -132,8 +108,8 @@ impl Steps<'_> {
 
     /// Checks that a node has not become Primary after its log ends.
     pub(crate) fn check_not_primary(self, node: &Node) -> Step {
-        let text = "Check that the server is not Primary. The evidence may not show its present state.";
-        let step = Step::new(Rejoin, Action::Inspect, text).on_node(NodeRole::Joiner, node);
+        let step = Step::new(Rejoin, Action::Inspect, "Check that the server is not Primary.");
+        let step = step.explained("The evidence may not show its present state.").on_node(NodeRole::Joiner, node);
         let step = step.asking(&self.shell(&node.id), Question::IsNotPrimary);
         step.or_else("If it is Primary, do not continue:", vec![self.collect()])
     }
@@ -189,8 +165,8 @@ impl Steps<'_> {
 
     pub(crate) fn check_stopped(self, node: &Node, role: NodeRole) -> Step {
         let shell = self.shell(&node.id);
-        let text = "Check that no server is running. One may have been started after the evidence ended.";
-        let mut step = Step::new(Rejoin, Action::Inspect, text).on_node(role, node);
+        let step = Step::new(Rejoin, Action::Inspect, "Check that no server is running.");
+        let mut step = step.explained("One may have been started after the evidence ended.").on_node(role, node);
         if role == NodeRole::Every {
             step = step.into_safeguard("all servers are stopped");
         }

@@ -69,6 +69,7 @@ impl Steps<'_> {
             check: format!("it prints {uuid}"),
             postcondition: Some(Postcondition { run, expected_words: vec![uuid], forbidden_words: Vec::new() }),
             branches: Vec::new(),
+            guard: None,
             ..position.into_safeguard("{nodes} {has} the state UUID of the cluster")
         }
     }

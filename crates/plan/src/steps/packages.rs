@@ -63,9 +63,7 @@ impl Steps<'_> {
         let condition = match (&installation, downtime) {
             (None, Downtime::None) => return step,
             (None, _) => "If a simulation (apt-get -s, dnf --assumeno) lists a package of the server",
-            (Some(_), _) => {
-                "If the command refuses, as it does without apt or if the mirror lacks the server's version"
-            }
+            (Some(_), _) => "If the command refuses, because apt is missing or the mirror lacks the server's version",
         };
         let (outcome, steps) = self.install_with_downtime(&step, &shell, downtime);
         if !matches!(downtime, Downtime::None) {

@@ -12,8 +12,8 @@ use galera_rca_text::prose::format_name_list;
 use super::Steps;
 use crate::bootstrap::decision::RECOVERY_FILE_SUFFIX;
 use crate::shell::Shell;
-use crate::state::{Node, Position};
-use crate::{Action, Command, NodeRole, Precondition, Question, Step};
+use crate::state::{LastTransfer, Node, Position};
+use crate::{Action, Command, Guard, NodeRole, Precondition, Question, Step};
 
 impl Steps<'_> {
     /// Checks that the data of a stopped node is from the history of the cluster, and ends at `seqno` or before. `limit`
@@ -28,10 +28,16 @@ impl Steps<'_> {
 
     /// Checks that a node has not been a primary component of its own since it left the cluster.
     pub(crate) fn check_never_bootstrapped(self, node: &Node) -> Step {
-        let text = "Check that the node has not run alone since it left the cluster. grastate.dat would then have \
-                    safe_to_bootstrap: 1, and the node could have writes that the cluster lacks.";
-        let step = Step::new(Rejoin, Action::Inspect, text).on_node(NodeRole::Joiner, node);
-        let step = step.asking(&self.shell(&node.id), Question::HasNotRunAlone);
+        let step = Step::new(Rejoin, Action::Inspect, "Check that the node has not run alone.").explained(
+            "If it has since it left the cluster, grastate.dat has safe_to_bootstrap: 1, and the node could have writes \
+             that the cluster lacks.",
+        );
+        let shell = self.shell(&node.id);
+        let mut step = step.on_node(NodeRole::Joiner, node).asking(&shell, Question::HasNotRunAlone);
+        if node.seqno() > Some(0) && node.last_transfer == LastTransfer::Complete && !node.has_never_joined {
+            step.guard = Guard::not_alone(&shell, false);
+        }
+
         let lost = "If the files of a node are lost, run `galera-rca runbook` again with `--without NODE`.";
         if node.host.is_none() { step.unless(lost, Vec::new()) } else { step }
     }

@@ -159,7 +159,7 @@ impl Steps<'_> {
         let text = "Start the server, but do not wait for the startup to finish. The primary component recovers when \
                     its members reconnect.";
         let outline = match node.host {
-            Some(_) => Outline::Start { instruction: "Start {nodes} to restore the quorum", condition: None },
+            Some(_) => Outline::Phrase("Start {nodes} to restore the quorum."),
             None => Outline::Phrase("Start {nodes}, unless the server is running."),
         };
 

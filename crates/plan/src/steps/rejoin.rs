@@ -8,7 +8,7 @@ use galera_rca_text::node_id::NodeId;
 use super::{Steps, offer_to_give_up, offer_to_resume, role_of};
 use crate::sizes::describe_progress;
 use crate::state::{Condition, LastTransfer, Node};
-use crate::{Action, NodeRole, Outline, Precondition, Step};
+use crate::{Action, NodeRole, Precondition, Step};
 use galera_rca_text::fill::CommandValues;
 
 impl Steps<'_> {
@@ -37,7 +37,7 @@ impl Steps<'_> {
             let in_vain = "If neither its log nor its data directory has changed for five minutes, the wait is in vain: \
                            collect the evidence again, and make a new plan from it.";
             return self.wait(node, &format!("{text} {in_vain}")).outlined(
-                "Wait for {nodes} to join. Do not interrupt a state transfer. If no log or data changes for 5 minutes, collect again.",
+                "Wait for {nodes} to join. Do not interrupt a state transfer. Expect its log or data to change within 5 minutes.",
             );
         };
 
@@ -72,9 +72,6 @@ impl Steps<'_> {
         }
 
         let mut step = Step::new(Rejoin, Action::Start, text);
-        if self.relies_on_logged_member() {
-            step.outline = Outline::Start { instruction: "Start {nodes}", condition: Some("a peer is still Primary") };
-        }
         if node.host.is_none() && donors.is_none() {
             step.text = format!("{action} {SAVE_UNSEEN_DATA}");
             step = step.outlined("Start {nodes}. If a server has run there without Galera, save its data first.");
@@ -88,15 +85,6 @@ impl Steps<'_> {
         }
 
         offer_to_give_up(step.requiring(Precondition::PrimaryComponent).until_synced(&shell), node)
-    }
-
-    /// Returns whether only the logs show a stable member for a node to join, and no data was named to keep.
-    fn relies_on_logged_member(self) -> bool {
-        let is_stable_member = |node: &Node| {
-            node.condition == Condition::Member && !node.is_refused_by_supervisor && !node.depends_on_crashed_peers
-        };
-        let is_any_observed = self.state.nodes.iter().any(|node| node.is_observed);
-        self.state.choices.keep.is_none() && !is_any_observed && self.state.nodes.iter().any(is_stable_member)
     }
 
     pub(crate) fn restart(self, node: &Node) -> Step {

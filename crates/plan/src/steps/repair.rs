@@ -185,7 +185,7 @@ fn activating(step: Step, shell: &Shell, operation: Operation, check: Operation,
     let condition = "the file must not set datadir";
     let mut script = Script::new(shell);
     script.require(Operation::RequireNoDatadirOption, values.clone(), condition);
-    let by_hand = "If the file sets datadir, make the change by hand, and collect again before any start.";
+    let by_hand = "If the file sets datadir, make the change by hand, and make a new plan before any start.";
     changing(step, script, operation, check, values).unless(by_hand, Vec::new())
 }
 

@@ -492,7 +492,8 @@ impl Saver<'_> {
         let text =
             "Look for files that are not the server's, such as dumps, and move them elsewhere. An SST deletes them.";
         let commands = self.shell.commands_with(Operation::ListDirectories, arguments.trim_start(), values);
-        Some(self.step(Rejoin, Action::Inspect, text.to_owned()).running(commands, Risk::None))
+        let step = self.step(Rejoin, Action::Inspect, text.to_owned()).running(commands, Risk::None);
+        Some(step.about(Subject::ForeignFiles))
     }
 
     /// Returns the file into which the node is dumped.
@@ -975,7 +976,7 @@ impl<'a> Steps<'a> {
             "Recover the rows that only this node had. If the cluster is missing rows that you need, insert \
                         them on one node."
                 .to_owned();
-        let mut commands = Vec::new();
+        let (mut commands, mut reading) = (Vec::new(), String::new());
         if has_dump {
             let dump = saver.dump_file();
             text += &format!(
@@ -983,17 +984,17 @@ impl<'a> Steps<'a> {
             );
         } else if let Some(logs) = saver.complete_binary_logs() {
             commands.push(saver.read_binary_logs(logs, &saver.saved_binary_logs(), self).between("", " | less"));
-            text.push_str(" The first command shows its changes, from the saved binary logs.");
+            reading.push_str(" The first command shows its changes, from the saved binary logs.");
         }
-        text.push_str(if commands.is_empty() { " These commands" } else { " The others" });
-        text.push_str(" open a client on a copy of the save, and leave the save unchanged.");
+        reading.push_str(if commands.is_empty() { " These commands" } else { " The others" });
+        reading.push_str(" open a client on a copy of the save, and leave the save unchanged.");
         if node.lacks_state_file || node.was_emptied_by_sst {
             text.push_str(" If an earlier plan has cleared this node, the rows are in the save of that plan.");
         }
 
         commands.extend(saver.read_saved_data());
         let step = Step { example: Command::joined(&commands, "\n"), ..saver.step(Rejoin, Action::Merge, text) };
-        step.running(None, Risk::Low).requiring(Precondition::PrimaryComponent)
+        step.explained(&reading).running(None, Risk::Low).requiring(Precondition::PrimaryComponent)
     }
 
     /// Shows how to read the tables that only the save of `node` has.

@@ -212,16 +212,21 @@ impl ExaminedNode {
             (_, value) => value,
         });
         match (configured, setting, &argument.value) {
-            (Some(path), _, _) => Ok(self.datadir.join(path)),
+            (Some(path), _, _) => Ok(self.resolve(path)),
             (None, Some(name), _) if name.contains('.') => {
                 Err(Decision::Met(format!("the option files of {} no longer set {name}", self.name())))
             }
-            (None, _, Some(logged)) => Ok(self.datadir.join(logged)),
+            (None, _, Some(logged)) => Ok(self.resolve(logged)),
             (None, _, None) => {
                 self.require_option_files()?;
                 Err(format!("the log does not show the {}", argument.name).into())
             }
         }
+    }
+
+    /// Returns the absolute form of a path that the server uses, without `./`.
+    fn resolve(&self, path: &str) -> PathBuf {
+        self.datadir.join(path).components().collect()
     }
 
     /// Returns whether the present options have each value that a condition has taken from a log line.
@@ -239,8 +244,8 @@ impl ExaminedNode {
         })
     }
 
-    /// Finds the setting that an argument came from: by the name of its fact, else by the option named in the log line,
-    /// else by a fact with the same value.
+    /// Finds the setting that an argument came from: the option of the condition, else by the name of its fact, else by the
+    /// option named in the log line, else by a fact with the same value.
     fn setting_behind<'a>(&self, argument: &Argument, condition: &'a BoundCondition) -> Option<&'a str> {
         let by_name = PATH_SETTINGS.iter().find(|(fact, _)| fact.as_str() == argument.name);
         let by_value = argument
@@ -248,7 +253,13 @@ impl ExaminedNode {
             .as_deref()
             .and_then(|value| PATH_SETTINGS.iter().find(|(fact, _)| self.logged.get(*fact) == Some(value)));
         let in_line = condition.option.as_deref().filter(|option| option.starts_with("socket.ssl_"));
-        by_name.map(|(_, name)| *name).or(in_line).or(by_value.map(|(_, name)| *name))
+        condition
+            .definition()
+            .option
+            .as_deref()
+            .or(by_name.map(|(_, name)| *name))
+            .or(in_line)
+            .or(by_value.map(|(_, name)| *name))
     }
 }
 

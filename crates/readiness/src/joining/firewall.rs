@@ -60,7 +60,11 @@ pub(super) fn findings<'a>(member: &Member<'a>, members: &[Member<'a>]) -> Vec<C
             }
         }
     }
-    for (_, peer) in uncollected_peers(member, members) {
+    let uncollected = Vec::from_iter(uncollected_peers(member, members).into_iter().map(|(_, peer)| peer));
+    if !member.is_serving && member.peers(members).next().is_none() {
+        add_blocked_transfers(member, &uncollected, &mut all);
+    }
+    for peer in uncollected {
         for port in member.ports() {
             let attempt = Attempt { direction: Direction::Incoming, peer, port, is_reply: false };
             for (filter, _) in blocking_rules(&member.config.host, attempt) {
@@ -74,6 +78,30 @@ pub(super) fn findings<'a>(member: &Member<'a>, members: &[Member<'a>]) -> Vec<C
     all.retain(|_, blocked| partition.is_none() || !blocked.ports.contains(&member.ports()[0]));
     let others = all.into_iter().map(|((direction, filter), blocked)| describe(member, direction, filter, &blocked));
     partition.into_iter().chain(others).collect()
+}
+
+/// Adds the rules that close a transfer port of a joiner to all of its `peers`, of which none was collected.
+fn add_blocked_transfers<'a>(
+    joiner: &Member<'a>,
+    peers: &[Address],
+    all: &mut BTreeMap<(Direction, PacketFilter), Blocked<'a>>,
+) {
+    for &port in &joiner.ports()[1..] {
+        let rules_for = |&peer| {
+            blocking_rules(&joiner.config.host, Attempt { direction: Direction::Incoming, peer, port, is_reply: false })
+        };
+        let rules = Vec::from_iter(peers.iter().map(rules_for));
+        if rules.iter().any(Vec::is_empty) {
+            continue;
+        }
+
+        for (filter, line) in rules.into_iter().flatten() {
+            let blocked = all.entry((Direction::Incoming, filter)).or_default();
+            blocked.lines.insert(line);
+            blocked.ports.insert(port);
+            blocked.joiners.insert(joiner.name());
+        }
+    }
 }
 
 /// Returns the entries of the member's `wsrep_cluster_address` whose hosts were not collected, with their addresses.

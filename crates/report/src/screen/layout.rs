@@ -30,8 +30,6 @@ const MAX_WIDTH: usize = 120;
 pub(super) enum Priority {
     /// Always shown.
     Fact,
-    /// A command that the runbook or the full report also has. It may take the last row of the terminal.
-    Shortcut,
     /// A check, or the output that it must have. It is always shown, and takes rows only from what follows here.
     Check,
     /// It helps to interpret a fact.
@@ -75,7 +73,7 @@ impl Paragraph {
 
     /// Returns a command with the words that introduce it, as in `On node3: command`. They share a row if they fit one.
     pub(super) fn command(lead_in: &str, run: &str) -> Vec<Self> {
-        if LABEL_WIDTH + display_width(lead_in) + 1 + display_width(run) <= REFERENCE_WIDTH {
+        if fits_one_row(lead_in, run) {
             return vec![Self::new(TextKind::Command, format!("{lead_in} "), run)];
         }
         vec![Self::prose(lead_in), Self::new(TextKind::Command, "", run)]
@@ -86,6 +84,7 @@ impl Paragraph {
         let Self { marker, text, kind } = self;
         let marker = marker.trim_start();
         let number = marker.strip_suffix(". ").and_then(|digits| digits.parse().ok());
+        let numbered_lead_in = marker.split_once(". ").and_then(|(digits, words)| Some((digits.parse().ok()?, words)));
         vec![match kind {
             TextKind::Step(risk) if number.is_some() => Item::Step(number, text, risk),
             TextKind::Step(risk) => Item::Step(None, format!("{marker}{text}"), risk),
@@ -95,6 +94,9 @@ impl Paragraph {
             TextKind::Quotation => Item::Quotation(bold_marked_text(vec![text], false).concat()),
             TextKind::Diff => Item::Quotation(text),
             TextKind::Command | TextKind::Verbatim if marker.is_empty() => Item::Command(text),
+            TextKind::Command if let Some((number, words)) = numbered_lead_in => {
+                return vec![Item::Step(Some(number), words.trim_end().to_owned(), Risk::None), Item::Command(text)];
+            }
             TextKind::Command | TextKind::Verbatim => return vec![Item::Lead(marker.to_owned()), Item::Command(text)],
         }]
     }
@@ -104,6 +106,12 @@ impl Paragraph {
         let marker = printable(self.marker.as_bytes());
         let (indent, text) = (display_width(&marker), printable(self.text.as_bytes()));
         let width = options.width.min(MAX_WIDTH).saturating_sub(LABEL_WIDTH + indent);
+        // In a narrow terminal, a command would have no room beside the words that introduce it.
+        if self.kind == TextKind::Command && !marker.trim().is_empty() && display_width(&text) > width {
+            let (lead_in, command) = (Self::prose(self.marker.trim_end()), Self::new(self.kind, "", &*self.text));
+            return [lead_in.rows(options), command.rows(options)].concat();
+        }
+
         let as_command = |row: &String| options.paint(AnsiColor::Cyan.on_default(), row);
         let rows = match self.kind {
             TextKind::Prose => wrap(&text, width),
@@ -117,6 +125,11 @@ impl Paragraph {
         let margins = std::iter::once(&marker).chain(std::iter::repeat(&margin));
         margins.zip(rows).map(|(margin, row)| format!("{margin}{row}")).collect()
     }
+}
+
+/// Returns whether a command fits on the row of the words that introduce it.
+pub(super) fn fits_one_row(lead_in: &str, run: &str) -> bool {
+    LABEL_WIDTH + display_width(lead_in) + 1 + display_width(run) <= REFERENCE_WIDTH
 }
 
 /// Paragraphs that are shown or left out together.
@@ -158,9 +171,9 @@ impl ScreenLayout {
         self.add(label, priority, vec![Paragraph::prose(text)]);
     }
 
-    /// Returns whether the facts and the commands fit the terminal.
+    /// Returns whether the facts and the check fit the terminal.
     pub(super) fn has_room(&self) -> bool {
-        let needed = self.blocks.iter().filter(|block| block.priority <= Priority::Shortcut);
+        let needed = self.blocks.iter().filter(|block| block.priority <= Priority::Check);
         self.headline_rows(REFERENCE).len() + needed.map(Block::height).sum::<usize>() <= MAX_ROWS + 1
     }
 
@@ -169,18 +182,10 @@ impl ScreenLayout {
         let mut by_priority = Vec::from_iter(self.blocks.iter().enumerate());
         by_priority.sort_by_key(|(_, block)| block.priority);
         let (mut rows, mut shown) = (self.headline_rows(REFERENCE).len(), Vec::new());
-        let mut labels_without_command = Vec::new();
         for (index, block) in by_priority {
-            // The remarks under a label may refer to its command.
-            if labels_without_command.contains(&block.label) {
-                continue;
-            }
-            let max_rows = MAX_ROWS + usize::from(block.priority == Priority::Shortcut);
-            if matches!(block.priority, Priority::Fact | Priority::Check) || rows + block.height() <= max_rows {
+            if block.priority <= Priority::Check || rows + block.height() <= MAX_ROWS {
                 rows += block.height();
                 shown.push(index);
-            } else if block.priority == Priority::Shortcut {
-                labels_without_command.push(block.label);
             }
         }
         let mut indexes = 0..;

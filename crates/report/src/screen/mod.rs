@@ -4,6 +4,7 @@
 //! [`layout`]. The CHECK section only ever shows a read-only command. Anything that changes the system is under FIX.
 
 mod layout;
+mod repetition;
 
 use std::collections::BTreeSet;
 use std::io::{self, Write};
@@ -21,15 +22,16 @@ use galera_rca_document::{
 use galera_rca_log::parse::line_prefix::Level;
 use galera_rca_model::log::UNNAMED_NODE;
 use galera_rca_model::state::OperationalState;
-use galera_rca_plan::{Action, FixOutline, OutlineItem};
+use galera_rca_plan::{Action, FixOutline, OutlineItem, WayOut};
 use galera_rca_rules::schema::{RemedyKind, Risk, RunOn, Severity};
 use galera_rca_rules::tag::Tag;
 use galera_rca_text::prose::format_name_list;
 use galera_rca_text::quote::node_argument;
-use layout::Priority::{Check, Explanation, Fact, Shortcut, Stock};
+use layout::Priority::{Check, Explanation, Fact, Stock};
 pub(crate) use layout::REFERENCE_WIDTH;
-use layout::{Paragraph, ScreenLayout, TextKind};
+use layout::{Paragraph, ScreenLayout, TextKind, fits_one_row};
 
+use self::repetition::without_repetition;
 use super::highlight::HighlightedMessage;
 use super::incidents::wording;
 use super::labels::describe_location;
@@ -90,7 +92,7 @@ fn lay_out(document: &Document) -> ScreenLayout {
 fn gather_content(document: &Document, proof_rows: usize) -> ScreenLayout {
     let (label, text) = (document.headline.label, truncate_chars(&document.headline.text, MAX_SENTENCE_CHARS));
     let layout = ScreenLayout::new(label.as_str(), verdict_style(label), text);
-    let mut screen = FirstScreen { document, layout, proof_rows, has_several_causes: false };
+    let mut screen = FirstScreen { document, layout, proof_rows, has_several_causes: false, refers_to_runbook: false };
     if document.leads_with_incidents() {
         screen.add_incident_list();
     } else {
@@ -99,10 +101,18 @@ fn gather_content(document: &Document, proof_rows: usize) -> ScreenLayout {
     screen.layout
 }
 
-/// Returns the text and the risk of one numbered step of FIX. A low risk is omitted, so that the others stand out.
-pub(crate) fn describe_fix_step(items: &[OutlineItem]) -> (String, Risk) {
-    let risk = items.iter().map(|item| item.risk).max().filter(|risk| *risk != Risk::Low);
-    (Vec::from_iter(items.iter().map(|item| item.text.as_str())).join(" "), risk.unwrap_or(Risk::None))
+/// Splits one numbered step of FIX after each item that has lines. Returns the text and the risk of each part, with its last
+/// item. A low risk is omitted, so that the others stand out.
+pub(crate) fn describe_fix_step(items: &[OutlineItem]) -> Vec<(String, Risk, &OutlineItem)> {
+    let has_lines = |item: &OutlineItem| !item.lines.is_empty() || !item.diff.is_empty() || item.recommended.is_some();
+
+    let mut parts = Vec::new();
+    for part in items.split_inclusive(has_lines) {
+        let risk = part.iter().map(|item| item.risk).max().filter(|risk| *risk != Risk::Low);
+        let text = Vec::from_iter(part.iter().map(|item| item.text.as_str())).join(" ");
+        parts.extend(part.last().map(|last| (text, risk.unwrap_or(Risk::None), last)));
+    }
+    parts
 }
 
 /// Collects the sections of the first screen for one document.
@@ -113,6 +123,8 @@ struct FirstScreen<'a> {
     proof_rows: usize,
     /// Whether CAUSE has several entries, so that the screen need not fit a small terminal.
     has_several_causes: bool,
+    /// Whether FIX ends with the command for the runbook.
+    refers_to_runbook: bool,
 }
 
 impl<'a> FirstScreen<'a> {
@@ -152,7 +164,7 @@ impl<'a> FirstScreen<'a> {
         let (document, invocation) = (self.document, &self.document.invocation);
         let has_steps = document.recovery.has_plan || document.is_open_failure();
         match document.selected_incident {
-            _ if !self.has_logs() => {}
+            _ if !self.has_logs() || self.refers_to_runbook => {}
             Some(number) if document.describes_past() => {
                 self.suggest("Post-mortem", invocation.command(&format!("report --incident {number} -o -")));
             }
@@ -256,7 +268,7 @@ impl<'a> FirstScreen<'a> {
 
         // After a clean shutdown of all nodes, the sentence would only repeat the rows below.
         let outage = summary::describe_outage(document).filter(|_| !summary::is_cluster_shut_down(document));
-        self.add_service(outage.as_deref());
+        let is_dated = self.add_service(outage.as_deref());
         self.add_node_groups();
         self.add_hosts_of_faulty_nodes();
 
@@ -265,11 +277,12 @@ impl<'a> FirstScreen<'a> {
         let past_outage = outage.filter(|_| !document.is_cluster_down());
         self.layout.add_text("STATUS", priority, past_outage.unwrap_or_default());
 
-        self.add_time_of_status();
+        self.add_time_of_status(is_dated);
     }
 
     /// Adds whether clients can write. While the cluster is down, the sentence about the `outage` says that.
-    fn add_service(&mut self, outage: Option<&str>) {
+    /// Returns whether that sentence has the date of the states.
+    fn add_service(&mut self, outage: Option<&str>) -> bool {
         let document = self.document;
         let is_down = document.is_cluster_down();
         let service = if is_down {
@@ -278,11 +291,20 @@ impl<'a> FirstScreen<'a> {
             document.service.as_deref().unwrap_or_default()
         };
 
-        let priority = if is_down || self.needs_repair() { Fact } else { Explanation };
-        self.layout.add_text("STATUS", priority, service);
+        let mut ends_of_logs = document.now.iter().filter_map(|status| status.as_of);
+        let has_own_date = ends_of_logs.any(|end| service.contains(&end.format_date_minute()));
+        let priority = if is_down || has_own_date || self.needs_repair() { Fact } else { Explanation };
+        let is_shown = priority == Fact && !service.is_empty();
+        let date = self.describe_date().filter(|_| is_shown && !has_own_date);
+        self.layout.add_text(
+            "STATUS",
+            priority,
+            Vec::from_iter([service].into_iter().chain(date.as_deref())).join(" "),
+        );
         if document.has_no_reserve {
             self.layout.add_text("STATUS", Explanation, "If one more node fails, writes can stop.");
         }
+        is_shown
     }
 
     /// Adds the states of the nodes at the end of the logs, of the time range or of the selected incident.
@@ -293,8 +315,12 @@ impl<'a> FirstScreen<'a> {
             let later = summary::summarize_nodes(&document.now, document.end_time());
             self.layout.add_text("STATUS", Fact, format!("At the end of the logs: {later}"));
         } else {
-            let groups = summary::describe_present_groups(document);
-            self.layout.add("STATUS", Fact, groups.into_iter().map(Paragraph::prose).collect());
+            // During a failure, the sentence about the service has already named the nodes that serve.
+            let is_service_shown = self.needs_repair() && document.service.is_some() && !document.is_cluster_down();
+            for group in summary::present_groups(document) {
+                let priority = if is_service_shown && group.is_plainly_serving { Stock } else { Fact };
+                self.layout.add_text("STATUS", priority, group.text);
+            }
         }
 
         self.add_restart_loop();
@@ -319,20 +345,31 @@ impl<'a> FirstScreen<'a> {
         self.layout.add_text("STATUS", Fact, sentences.join(" "));
     }
 
-    /// Adds the time zone, and the time to which the states refer.
-    fn add_time_of_status(&mut self) {
-        let document = self.document;
-        if let Some(zone) = &document.cluster.time_zone {
+    /// Adds the time zone, and the time to which the states refer unless the section `is_dated` already.
+    fn add_time_of_status(&mut self, is_dated: bool) {
+        if let Some(zone) = &self.document.cluster.time_zone {
             self.layout.add_text("STATUS", Fact, format!("All times are in {zone}."));
         }
+        let date = self.describe_date().filter(|_| !is_dated);
+        self.layout.add_text("STATUS", Fact, date.unwrap_or_default());
+    }
 
-        let mut stalls = document.diagnoses.iter().filter(|diagnosis| diagnosis.stall.is_some());
-        let as_of = match (stalls.find_map(|diagnosis| diagnosis.last_seen), document.end_time()) {
-            (Some(sampled_at), _) => format!("The nodes were sampled at {}.", sampled_at.format_date_time()),
-            (None, Some(end)) => format!("As of {}.", end.format_date_time()),
-            (None, None) => String::new(),
-        };
-        self.layout.add_text("STATUS", Stock, as_of);
+    /// Says to which time the states refer, if the evidence has any.
+    fn describe_date(&self) -> Option<String> {
+        let mut stalls = self.document.diagnoses.iter().filter(|diagnosis| diagnosis.stall.is_some());
+        match stalls.find_map(|diagnosis| diagnosis.last_seen) {
+            Some(sampled_at) => Some(format!("The nodes were sampled at {}.", sampled_at.format_date_time())),
+            None => {
+                // The status of a server is newer than the last line of its log.
+                let ends = self.document.now.iter().filter_map(|status| status.as_of).chain(self.document.end_time());
+                let end = if self.document.describes_present() {
+                    ends.max_by_key(|end| end.instant())
+                } else {
+                    self.document.end_time()
+                };
+                Some(format!("As of {}.", end?.format_date_time()))
+            }
+        }
     }
 
     /// Adds that systemd restarts a node. The diagnosis ranks below the failures that cause the restarts, but without
@@ -486,6 +523,8 @@ impl<'a> FirstScreen<'a> {
         }
 
         let Some(line) = line else { return vec![Paragraph::prose(statement)] };
+        let is_headline = !self.has_several_causes && document.headline.diagnosis == Some(fault.rank);
+        let statement = if is_headline { without_repetition(&statement, &fault.title) } else { &statement };
         let place = summary::cite(document, line);
         let source = match line.time {
             Some(at) if time_of_death.is_none() => format!("{place} {}", self.format_time(at)),
@@ -493,7 +532,8 @@ impl<'a> FirstScreen<'a> {
         };
         // FIX shows the line of an option file that it changes, with its place.
         if is_brief || is_in_fix_diff(document, line) || !document.is_quotation(fault, line) {
-            return vec![Paragraph::prose(format!("{statement} ({source})"))];
+            let text = if statement.is_empty() { format!("See {source}.") } else { format!("{statement} ({source})") };
+            return vec![Paragraph::prose(text)];
         }
 
         let label = if line.note.is_empty() { String::new() } else { format!("{}: ", line.note) };
@@ -547,7 +587,7 @@ impl<'a> FirstScreen<'a> {
                 if repeats_cause { "Confirmed: the present facts show this cause".into() } else { answer.summary() };
             self.layout.add_text("RESULT", Fact, result);
         } else if let Some(observation) = find_observation(diagnosis) {
-            self.layout.add_text("RESULT", Fact, format!("This is no longer so: {observation}"));
+            self.layout.add_text("RESULT", Fact, format!("Ruled out now: {observation}"));
         }
     }
 
@@ -742,6 +782,11 @@ impl<'a> FirstScreen<'a> {
 
     /// Adds a read-only command with the output that confirms the cause, and how to fill in its missing values.
     fn add_check(&mut self, check: &DiagnosisCheck) {
+        if let Some((place, command)) = summary::verify_in_place_of(self.document, check) {
+            self.layout.add("CHECK", Check, Paragraph::command(&place, &command));
+            return self.layout.add_text("CHECK", Check, "Confirmed if its RESULT says so.");
+        }
+
         let markers = Vec::from_iter(check.missing.iter().map(|name| format!("<{name}>")));
         let hint = match markers[..] {
             [] if check.node_variants.is_empty() => String::new(),
@@ -781,23 +826,50 @@ impl<'a> FirstScreen<'a> {
             }
 
             let margin = " ".repeat(number.len());
-            let (text, risk) = describe_fix_step(items);
-            self.layout.add("FIX", Fact, vec![Paragraph::new(TextKind::Step(risk), number, text)]);
-            for item in items {
-                self.add_fix_lines(item, &margin);
+            let mut marker = number;
+            for (text, risk, item) in describe_fix_step(items) {
+                let marker = std::mem::replace(&mut marker, margin.clone());
+                match &item.lines[..] {
+                    [command] if text.ends_with(':') && fits_one_row(&format!("{marker}{text}"), command) => {
+                        self.layout.add("FIX", Fact, Paragraph::command(&format!("{marker}{text}"), command));
+                    }
+                    _ => {
+                        self.layout.add("FIX", Fact, vec![Paragraph::new(TextKind::Step(risk), marker, text)]);
+                        self.add_fix_lines(item, &margin);
+                    }
+                }
+                self.layout.add(
+                    "FIX",
+                    Explanation,
+                    vec![Paragraph::new(TextKind::Prose, &*margin, &*item.explanation)],
+                );
             }
         }
+        self.add_way_out(fix);
+    }
+
+    /// Adds the one command for a reader who cannot go on with the steps of FIX.
+    fn add_way_out(&mut self, fix: &FixOutline) {
+        let Some(way_out) = &fix.way_out else { return };
+        let command = match way_out {
+            WayOut::Collect { run } => run.clone(),
+            WayOut::Runbook if self.document.comparison.is_some() => "galera-rca compare --runbook".to_owned(),
+            WayOut::Runbook => self.document.invocation.runbook(""),
+        };
+
+        let is_piped = *way_out == WayOut::Runbook && matches!(self.document.invocation.inputs, Inputs::Piped(_));
+        let preparation = if is_piped { "Save the input to a FILE. " } else { "" };
+        self.layout.add("FIX", Fact, Paragraph::command(&format!("{preparation}{}", way_out.lead_in()), &command));
+        self.refers_to_runbook = *way_out == WayOut::Runbook;
     }
 
     /// Adds the diff, the commands and the option lines of one item of FIX, each after `margin`.
     fn add_fix_lines(&mut self, item: &OutlineItem, margin: &str) {
         let has_runbook = self.has_logs();
-        let is_in_runbook = has_runbook && item.action != Action::Collect;
-        let command_priority = if is_in_runbook { Shortcut } else { Fact };
         let (commands, options) = item.lines.split_at(item.command_count.min(item.lines.len()));
 
         self.layout.add("FIX", Fact, indent_lines(TextKind::Diff, margin, &item.diff));
-        self.layout.add("FIX", command_priority, indent_lines(TextKind::Command, margin, commands));
+        self.layout.add("FIX", Fact, indent_lines(TextKind::Command, margin, commands));
         self.layout.add("FIX", Fact, indent_lines(TextKind::Verbatim, margin, options));
 
         if has_runbook && let Some(node) = &item.recommended {

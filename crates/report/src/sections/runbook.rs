@@ -31,6 +31,8 @@ pub(crate) struct ListedStep<'a> {
     pub on: String,
     pub text: Cow<'a, str>,
     pub risk: Risk,
+    /// Whether `text` only introduces the `actions`.
+    pub is_heading: bool,
     /// The further actions of a numbered step, each with a marker such as `a) `. They follow all other content.
     pub actions: Vec<(String, ListedStep<'a>)>,
     /// The lines of an edit, each after `- ` or `+ `.
@@ -62,7 +64,7 @@ impl<'a> ListedStep<'a> {
     /// Creates a step that has only a text.
     fn new(stage: &'static str, on: String, text: impl Into<Cow<'a, str>>, risk: Risk) -> Self {
         let (actions, diff, run, paste, checks, branches) = Default::default();
-        Self { stage, on, text: text.into(), risk, actions, diff, run, paste, checks, branches }
+        Self { stage, on, text: text.into(), risk, is_heading: false, actions, diff, run, paste, checks, branches }
     }
 
     /// Creates the heading for the `actions` of one numbered step, which is not empty.
@@ -85,7 +87,10 @@ impl<'a> ListedStep<'a> {
             }
             _ => first_clause(&purpose.text),
         };
-        Self::new(stage_heading(purpose.stage), on, format!("{text}, as follows."), Risk::None)
+        Self {
+            is_heading: true,
+            ..Self::new(stage_heading(purpose.stage), on, format!("{text}, as follows."), Risk::None)
+        }
     }
 }
 
@@ -188,12 +193,19 @@ impl<'a> Lister<'a> {
         let Some(run) = step.postcondition.as_ref().map(|postcondition| postcondition.run.as_str()) else {
             return (!step.check.is_empty()).then_some(StepCheck { text, run: None });
         };
-        let first = *self.printed.entry(run).or_insert(self.index);
-        Some(if first < self.index && run.len() > MAX_REPEATED_COMMAND_CHARS {
-            StepCheck { text: format!("{text}. Use the check from {}", self.refer_to(first)), run: None }
-        } else {
-            StepCheck { text, run: Some(run.to_owned()) }
+        Some(match self.earlier_step_with(run) {
+            Some(first) => {
+                StepCheck { text: format!("{text}. Use the check from {}", self.refer_to(first)), run: None }
+            }
+            None => StepCheck { text, run: Some(run.to_owned()) },
         })
+    }
+
+    /// Returns the index of the earlier step that shows the read-only command `run`, if that is too long to repeat.
+    /// Otherwise the current step shows it.
+    fn earlier_step_with(&mut self, run: &'a str) -> Option<usize> {
+        let first = *self.printed.entry(run).or_insert(self.index);
+        (first < self.index && run.len() > MAX_REPEATED_COMMAND_CHARS).then_some(first)
     }
 
     fn step(&mut self, step: &'a Step) -> ListedStep<'a> {
@@ -209,6 +221,16 @@ impl<'a> Lister<'a> {
             run.push(step.paste.clone());
             run.extend(step.example.lines().map(str::to_owned));
         }
+
+        let mut text = Cow::from(&step.text);
+        if let [query] = &step.run[..]
+            && step.action == Action::Verify
+            && let Some(first) = self.earlier_step_with(query)
+        {
+            run.clear();
+            text = format!("{text} Use the command from {}.", self.refer_to(first)).into();
+        }
+
         let on = if step.begins_with_place() { String::new() } else { step.on.clone() };
         let branches = step.own_branches().map(|branch| self.branch(branch)).collect();
         ListedStep {
@@ -217,7 +239,7 @@ impl<'a> Lister<'a> {
             paste,
             checks,
             branches,
-            ..ListedStep::new(stage_heading(step.stage), on, &step.text, step.risk)
+            ..ListedStep::new(stage_heading(step.stage), on, text, step.risk)
         }
     }
 
@@ -274,7 +296,7 @@ fn letter_of(actions: &[Step], index: usize) -> String {
     String::from_iter(('a'..='z').cycle().nth(index)).repeat(index / 26 + 1)
 }
 
-const COLLECT_AGAIN: &str = "Get a new plan, as described after the last step.";
+const COLLECT_AGAIN: &str = "Get a new plan (see the end).";
 
 /// Lists the placeholders of some steps, each with the command that shows its value.
 fn placeholder_field(placeholders: &[Placeholder]) -> Block<'static> {
@@ -295,20 +317,36 @@ fn placeholder_field(placeholders: &[Placeholder]) -> Block<'static> {
 
 /// Returns the situation, the assumption, the obstacles, the steps and the advice of a plan.
 pub(crate) fn plan_blocks(plan: &Plan) -> Vec<Block<'_>> {
-    let steps = StepList::new(&plan.steps, &plan.continuation);
+    let mut steps = StepList::new(&plan.steps, &plan.continuation);
+    let on_failure = steps.on_failure.take_if(|_| plan.is_short);
     let mut blocks = vec![
         text_field("STATUS", Some(&describe_situation(plan))),
         field("POSITIONS", plan.positions.iter().cloned().map(Item::Entry)),
         field("NOTE", plan.assumption.iter().chain(&plan.workplace).cloned().map(Item::Text)),
         field("MISSING", plan.obstacles.iter().cloned().map(Item::Text)),
-        steps.outline(),
+        if plan.is_short { Block::Outline(Vec::new()) } else { steps.outline() },
         placeholder_field(&plan.placeholders),
         Block::Steps(steps),
+        field("FAILED", on_failure.iter().flat_map(short_failure_items)),
         field("NEXT PLAN", plan.postponed.iter().flat_map(postponed_items)),
         field("PREVENT", plan.prevention.iter().cloned().map(Item::Entry)),
     ];
     blocks.retain(Block::has_content);
     blocks
+}
+
+/// Says what to do after any failure in the short runbook. The first command of the default `branch` prints the next plan.
+fn short_failure_items(branch: &ListedBranch<'_>) -> Vec<Item<'static>> {
+    let Some(collect) = branch.steps.last() else { return Vec::new() };
+    let mut items = match collect.run.first() {
+        Some(command) => vec![
+            Item::Lead("If a step fails, stop and get a new plan:".to_owned()),
+            Item::Command(wrap_command(command, DOCUMENT_WIDTH).join("\n")),
+        ],
+        None => vec![Item::Text(format!("If a step fails, stop. {}", collect.text))],
+    };
+    items.push(Item::Text("Add --full for explanations, and for other ways to continue.".to_owned()));
+    items
 }
 
 /// Describes a repair that the next plan will make.

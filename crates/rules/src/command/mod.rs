@@ -37,7 +37,7 @@ pub fn parse_read_only(command: &str) -> Result<ReadOnlyCommand, CommandError> {
     let mut manual_reason = grammar::check(first)?;
     for filter in filters {
         match filter.first().map(String::as_str) {
-            Some("grep" | "head" | "tail" | "sort" | "wc") => grammar::check(filter)?,
+            Some("grep" | "head" | "tail" | "sort" | "wc" | "sha256sum") => grammar::check(filter)?,
             Some(other) => return Err(CommandError::UnknownFilter { program: other.to_owned() }),
             None => return Err(CommandError::EmptyFilter),
         };

@@ -106,6 +106,21 @@ pub struct AdaptedCommand {
     pub in_copy: Option<String>,
 }
 
+impl AdaptedCommand {
+    /// Adds the `next` command as a further line of each form.
+    fn followed_by(self, next: Self) -> Self {
+        let join = |first: Option<String>, second: Option<String>| Some(format!("{}\n{}", first?, second?));
+        Self {
+            run: format!("{}\n{}", self.run, next.run),
+            needs_running_server: self.needs_running_server || next.needs_running_server,
+            misses_arguments: self.misses_arguments || next.misses_arguments,
+            when_stopped: join(self.when_stopped, next.when_stopped),
+            in_copy: join(self.in_copy, next.in_copy),
+            ..self
+        }
+    }
+}
+
 /// What a check prints, and what follows from it; see the fields of [`crate::schema::Verify`] with the same names.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ExpectedOutput<'a> {
@@ -344,8 +359,12 @@ impl Platform {
     }
 
     /// Adapts the template of a check, which is written for MariaDB on a host, so that an operator can run it from
-    /// outside the container.
+    /// outside the container. Each line of the template is a command.
     pub fn adapt(&self, template: &str) -> AdaptedCommand {
+        if let Some((first, second)) = template.split_once('\n') {
+            return self.adapt(first).followed_by(self.adapt(second));
+        }
+
         let program = program(template);
         let optional_program = OPTIONAL_PROGRAMS.into_iter().find(|optional| *optional == program);
         let reads_history = matches!(program, "journalctl" | "last") || template.contains("{log}");

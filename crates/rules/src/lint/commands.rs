@@ -63,9 +63,8 @@ pub(crate) fn check_verify(output: &mut FileDiagnostics, key_path: &str, verify:
 /// Reports a command that is not read-only, or that hard-codes a distribution-specific path.
 pub(crate) fn check_read_only(output: &mut FileDiagnostics, key_path: &str, template: &str) {
     // The fallback text of a placeholder is inserted unquoted, so check the command with it as well as with values.
-    let problem = [true, false]
-        .into_iter()
-        .find_map(|has_values| parse_read_only(&fill_placeholders(template, has_values)).err());
+    let forms = [true, false].map(|has_values| fill_placeholders(template, has_values));
+    let problem = forms.iter().flat_map(|form| form.split('\n')).find_map(|command| parse_read_only(command).err());
     if let Some(problem) = problem {
         output.report(key_path, "", &format!("not a read-only command: {problem}"));
     }

@@ -15,6 +15,8 @@ pub struct NodeCondition {
     /// The names of the arguments that a rule passes, such as `PATH`. One in brackets is optional.
     #[serde(default)]
     pub arguments: Vec<String>,
+    /// The option that gives the first argument. Its present value is tested, and not the one in the log.
+    pub option: Option<String>,
     /// The function that decides it from the facts about a node. Without one, only obstacles and `met_when` do.
     pub decided_by: Option<Decider>,
     /// The command with which a person decides it. A rule can name the condition in a check only if it has one.
@@ -49,6 +51,7 @@ pub struct NodeCondition {
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ManualCheck {
+    /// One command, or two on separate lines.
     pub run: String,
     /// The output if the condition is unmet, as a clause.
     pub confirms: String,

@@ -219,6 +219,8 @@ pub enum Operation {
     RequireNotLastMember,
     /// Does the same, but accepts the all-zero UUID, with which a new node is marked as well.
     RequireNotAlone,
+    /// Runs `grep` on `{state_file}`, with the pattern in `{command}`.
+    SearchStateFile,
     /// Fails after [`Self::RecordDeletion`].
     RequireFirstDeletion,
     /// Creates the empty file `{marker}`.

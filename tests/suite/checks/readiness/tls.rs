@@ -200,7 +200,9 @@ fn each_signature_of_the_guide_gives_its_causes_with_checks_and_repairs() {
 fn verify_finds_a_certificate_that_has_expired_without_a_log_line() {
     let collection = Collection::of("expired-after-the-last-log-line");
     let options = fs::read_to_string(collection.path("db1", super::GALERA_OPTIONS)).expect("the options");
-    let root = collection.path("db1", "/etc/").display().to_string();
+    // The paths on a host have no directory with the suffix of a collected node.
+    let root = collection.0.path("etc/").display().to_string();
+    std::os::unix::fs::symlink(collection.path("db1", "/etc"), collection.0.path("etc")).expect("a link");
     collection.0.write("db1.cnf", options.replace("/etc/", &root));
     fs::copy(collection.path("db1", "/journal.log"), collection.0.path("db1.log")).expect("copied");
     let output = collection.0.run(&["verify", "--yes", "--json", "--config=db1.cnf", "db1.log"]);

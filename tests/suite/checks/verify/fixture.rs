@@ -93,6 +93,7 @@ impl VerifyFixture {
             format!("port-free {taken}"),
             "primary-exists".to_owned(),
             "program-installed frobnicate".to_owned(),
+            format!("provider-exists {root}/missing"),
             "provider-options evs.suspect_timeout 5s".to_owned(),
             "same-cluster-name prod prod-x".to_owned(),
             "server-installed frobnicate".to_owned(),
@@ -298,7 +299,8 @@ impl VerifyFixture {
         self.command_for("node1", &[&["--config", "my.cnf"], arguments].concat())
     }
 
-    /// Returns the `verify` command for a machine that is `local_node`, without an option file.
+    /// Returns the `verify` command for a machine that is `local_node`, without an option file. Its time range has an end,
+    /// so that it does not collect the journal and the processes of the test machine.
     fn command_for(&self, local_node: &str, arguments: &[&str]) -> assert_cmd::Command {
         let log = self.path("node1.log");
         if !log.exists() {
@@ -314,6 +316,7 @@ impl VerifyFixture {
             local_node,
             "--timeout",
             "2",
+            "--until=2100-01-01",
         ]);
         command.args(arguments);
         command

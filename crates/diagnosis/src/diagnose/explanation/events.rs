@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 
 use chrono::{NaiveDateTime, TimeDelta};
 use galera_rca_document::Source;
-use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::cluster::chain::{ChainEvent, Change, ClusterEvents};
+use galera_rca_model::cluster::{ClusterModel, NodeHistory};
 use galera_rca_model::ids::ClusterId;
 use galera_rca_model::state::OperationalState;
 use galera_rca_model::thresholds::{CLOCK_SKEW, EvsTimeouts, SAME_EVENT_WINDOW};
@@ -99,14 +99,23 @@ fn find_incident(incidents: &[ListedIncident<'_>], cluster: ClusterId, event: &C
     candidates.max_by_key(|(index, incident)| (has_node_out(incident), *index)).map(|(index, _)| index)
 }
 
-/// Orders the events of one second: failures first, then starts, and then what follows from a start.
-fn stage_of(change: &Change<'_>) -> u8 {
+/// The order of the events of one second.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Stage {
+    Failure,
+    LossOfQuorum,
+    Start,
+    OutcomeOfStart,
+    Return,
+}
+
+fn stage_of(change: &Change<'_>) -> Stage {
     match change {
-        Change::Returned(_) => 4,
-        Change::Formed(_) | Change::TransferFailed(_) | Change::Discarded(_) => 3,
-        Change::Started | Change::StartFailed | Change::Standalone => 2,
-        Change::QuorumLost => 1,
-        _ => 0,
+        Change::Returned(_) => Stage::Return,
+        Change::Formed(_) | Change::TransferFailed(_) | Change::Discarded(_) => Stage::OutcomeOfStart,
+        Change::Started | Change::StartFailed | Change::Standalone => Stage::Start,
+        Change::QuorumLost => Stage::LossOfQuorum,
+        _ => Stage::Failure,
     }
 }
 
@@ -160,7 +169,7 @@ pub(super) fn has_found_no_primary(model: &ClusterModel<'_>, event: &ChainEvent<
         return false;
     }
 
-    let mut peers = model.nodes().filter(|node| node.log.is_some() && !event.nodes.contains(&node.name)).peekable();
+    let mut peers = other_nodes_with_log(model, event).peekable();
     let may_be_member = |state: OperationalState| {
         state.is_available() || matches!(state, OperationalState::NonPrimary | OperationalState::Unknown)
     };
@@ -169,8 +178,14 @@ pub(super) fn has_found_no_primary(model: &ClusterModel<'_>, event: &ChainEvent<
 
 /// Returns whether a fault is only on nodes that have a log and no part in `event`.
 fn is_on_other_nodes(model: &ClusterModel<'_>, ranked: &RankedFault<'_, '_>, event: &ChainEvent<'_>) -> bool {
-    let others = || model.nodes().filter(|node| node.log.is_some() && !event.nodes.contains(&node.name));
-    ranked.nodes.iter().all(|id| others().any(|node| node.id() == *id))
+    ranked.nodes.iter().all(|id| other_nodes_with_log(model, event).any(|node| node.id() == *id))
+}
+
+fn other_nodes_with_log<'m, 'a>(
+    model: &'m ClusterModel<'a>,
+    event: &ChainEvent<'_>,
+) -> impl Iterator<Item = &'m NodeHistory<'a>> {
+    model.nodes().filter(|node| node.log.is_some() && !event.nodes.contains(&node.name))
 }
 
 /// Returns the index of the fault that blames a node of the event at its time. One that began during the event is

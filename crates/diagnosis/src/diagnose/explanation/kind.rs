@@ -59,7 +59,7 @@ pub(in crate::diagnose) fn independent_faults<'f, 'a>(
 
     let causes = Vec::from_iter(open.iter().filter(|(_, fault)| is_cause(fault)).map(|(_, fault)| fault.nodes()));
     let has_cause = |node: &NodeId| causes.iter().any(|nodes| nodes.contains(node));
-    let unanswered = open.iter().filter(|(_, fault)| fault.root.scope.tags.contains(&Tag::UnansweredStart));
+    let unanswered = open.iter().filter(|(_, fault)| fault.root.has_tag(Tag::UnansweredStart));
     let unanswered = Vec::from_iter(unanswered.map(|(_, fault)| fault.nodes()));
 
     open.retain(|(_, fault)| {
@@ -67,23 +67,23 @@ pub(in crate::diagnose) fn independent_faults<'f, 'a>(
         let is_consequence = *role == Some(Role::Symptom) || observed.follows_error;
         // The peers cannot tell a partition from a frozen server, but the log of that server can.
         let is_guess_of_peers = scope.resolved_by == Some(ResolvedBy::Reconnect)
-            && !scope.tags.contains(&Tag::UnansweredStart)
+            && !fault.root.has_tag(Tag::UnansweredStart)
             && unanswered.contains(&fault.nodes())
             && observed.observed_by.iter().all(|observer| !fault.nodes().contains(observer));
         let is_explained = is_consequence && fault.nodes().iter().all(has_cause);
         // Whatever these servers have seen, their own deaths are what the plan must repair.
         let is_outdated =
-            faults.iter().any(|death| death.root.is_open() && has_ended_observers(&death.root, &fault.root));
+            faults.iter().any(|death| death.root.is_open() && has_killed_all_reporters(&death.root, &fault.root));
         !(is_guess_of_peers || is_explained || is_outdated)
     });
     open
 }
 
 /// Returns whether `death` has ended all servers that had logged `symptom` about a peer.
-pub(in crate::diagnose) fn has_ended_observers(death: &Finding<'_>, symptom: &Finding<'_>) -> bool {
-    death.scope.tags.contains(&Tag::ServerDeath)
+pub(in crate::diagnose) fn has_killed_all_reporters(death: &Finding<'_>, symptom: &Finding<'_>) -> bool {
+    death.has_tag(Tag::ServerDeath)
         && symptom.role == Some(Role::Symptom)
-        && symptom.scope.tags.contains(&Tag::PeerLost)
+        && symptom.has_tag(Tag::PeerLost)
         && symptom.observed.began < death.observed.began
         && symptom.nodes().all(|node| death.involves(node))
 }

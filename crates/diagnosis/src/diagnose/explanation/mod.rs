@@ -19,7 +19,7 @@ use galera_rca_rules::schema::Severity;
 use galera_rca_rules::tag::Tag;
 
 pub(crate) use self::events::{ExplainedEvent, IncidentEvents};
-pub(super) use self::kind::{has_ended_observers, independent_faults, is_cause, kind_of};
+pub(super) use self::kind::{has_killed_all_reporters, independent_faults, is_cause, kind_of};
 use super::effect::ClusterEffects;
 use super::incidents::{self, ListedIncident};
 use crate::group::faults::Fault;
@@ -27,7 +27,7 @@ use crate::inputs::Detail;
 
 /// A fault with its place among the diagnoses.
 struct RankedFault<'f, 'a> {
-    /// Its rank, less one.
+    /// Its index in the ranked list, which begins with 0.
     index: usize,
     fault: &'f Fault<'a>,
     kind: FaultKind,
@@ -237,8 +237,10 @@ impl Context<'_, '_, '_> {
             } else if reasons.is_empty() {
                 reasons.push(Reason::Unknown);
             } else if is_loss && !has_failed_before {
-                reasons
-                    .extend(Some(self.reason_for(explained, member)).filter(|it| matches!(it, Reason::Event { .. })));
+                let reason = self.reason_for(explained, member);
+                if matches!(reason, Reason::Event { .. }) {
+                    reasons.push(reason);
+                }
             }
 
             if !matches!(change, Change::Unreachable { .. }) {

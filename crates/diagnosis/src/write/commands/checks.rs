@@ -122,7 +122,7 @@ impl TargetNode {
 
 /// Returns the command for a running server, without `sudo`.
 fn fill_pending(command: &PendingCommand) -> FilledCommand {
-    fill::fill_with(&command.template.run, &command.values)
+    fill::fill_with(&command.template.run.replace('\n', "; "), &command.values)
 }
 
 /// Returns the commands that print the missing values of a check, joined by semicolons.

@@ -19,10 +19,6 @@ use galera_rca_text::sudo::with_sudo;
 /// Where the copy of a pod is offered for a check.
 const IN_COPY_OF_POD: &str = "a copy of the pod, if the container is not running (delete the copy afterward)";
 
-/// Defines a shell function that prints the configured path of the provider's `cert`, `key` or `ca` file.
-const TLS_PATH_FUNCTION: &str =
-    r#"tls() { sudo my_print_defaults --mysqld | grep -oP "socket.ssl_$1 *= *\K[^; ]+" | tail -n 1; }"#;
-
 /// The logs of `mariadb-backup` in the data directory, and the tag that each has in the journal instead if the SST script
 /// logs to syslog, as it does with Debian's option files (`wsrep_sst_mariabackup`).
 const BACKUP_LOGS: [(&str, &str); 3] = [
@@ -81,7 +77,6 @@ impl CommandWriter<'_> {
             }
 
             if is_mariadb_on_host {
-                look_up_tls_paths(check);
                 add_journal_fallback(check);
             }
 
@@ -118,7 +113,9 @@ impl CommandWriter<'_> {
     fn write(&self, command: &PendingCommand, spec: &CheckSpec, node: Option<&NodeId>) -> String {
         let text = fill_with(self.template_for(&command.template, node), &command.values).text;
         let reads_copy = spec.reads_log && command.values.get("log").is_some_and(|(log, _)| self.copies.contains(&log));
-        if spec.target == RunOn::Client || reads_copy { text } else { with_sudo(&text) }
+        let needs_no_sudo = spec.target == RunOn::Client || reads_copy;
+        Vec::from_iter(text.lines().map(|line| if needs_no_sudo { line.to_owned() } else { with_sudo(line) }))
+            .join("; ")
     }
 
     /// Writes the commands that print the missing values of a check, joined by semicolons.
@@ -143,28 +140,6 @@ fn node_to_write_for<'a>(spec: &'a CheckSpec, observed_by: &'a [NodeId]) -> Opti
     spec.nodes.first().or(observer)
 }
 
-/// Lets a check read the paths of the provider's TLS files from the option files, if it lacks nothing else. Few log lines
-/// show those paths.
-fn look_up_tls_paths(check: &mut DiagnosisCheck) {
-    let is_tls_path = |name: &String| matches!(name.as_str(), "ssl_cert" | "ssl_key" | "ssl_ca");
-    if check.missing.is_empty() || !check.missing.iter().all(is_tls_path) {
-        return;
-    }
-
-    // Without a CA file, the provider uses the certificate file.
-    let is_missing = |name: &str| check.missing.iter().any(|missing| missing.strip_prefix("ssl_") == Some(name));
-    let mut prelude = TLS_PATH_FUNCTION.to_owned();
-    for (name, value) in [("cert", "$cert"), ("key", "$key"), ("ca", "${ca:-$cert}")] {
-        if is_missing(name) || (name == "cert" && is_missing("ca")) {
-            prelude += &format!("; {name}=$(tls {name})");
-            check.run = check.run.replace(&format!("'<ssl_{name}>'"), &format!("\"{value}\""));
-        }
-    }
-    check.run = format!("{prelude}; {}", check.run);
-    check.missing.clear();
-    check.lookup_command.clear();
-}
-
 /// Lets a check that shows the end of a log of `mariadb-backup` read the journal if that file does not exist.
 fn add_journal_fallback(check: &mut DiagnosisCheck) {
     let template = &check.spec.source.template.run;
@@ -178,7 +153,7 @@ fn add_journal_fallback(check: &mut DiagnosisCheck) {
 /// Returns the form of a check for a pod whose container keeps exiting. Kubernetes restarts a container, so the original
 /// command may work, and it creates nothing.
 fn in_copy_of_pod(command: &PendingCommand) -> Option<NodeCommand> {
-    let run = fill_with(command.template.in_copy.as_ref()?, &command.values).text;
+    let run = fill_with(&command.template.in_copy.as_ref()?.replace('\n', "; "), &command.values).text;
     Some(NodeCommand { on: IN_COPY_OF_POD.to_owned(), node: None, run, source: PendingCommand::default() })
 }
 

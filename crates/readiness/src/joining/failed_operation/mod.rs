@@ -19,7 +19,7 @@ pub use path_fault::has_broken_option_link;
 pub use subjects::{add_error_subjects, add_start_subjects, add_unit_subjects, failed_calls_in};
 
 use super::member::{Member, possible_donors};
-use crate::setting_line::{SettingLine, is_modified_since_good_start};
+use crate::setting_line::{SettingLine, has_options_changed_since, is_modified_since_good_start};
 use crate::{CheckFinding, CitedFileLine, NodeConfig};
 
 /// A node with what the service on it can see, and with the settings of its peers.
@@ -119,6 +119,12 @@ impl<'a> Service<'a> {
         let is_outdated =
             self.config().host.unit_property("NeedDaemonReload").is_some_and(|own| own.value.value == "yes");
         !is_outdated && supervision.is_none_or(|supervision| supervision.pacemaker.is_none())
+    }
+
+    /// Returns whether an option file is known to have been changed, added or removed since the first error of `operation`.
+    fn has_options_newer_than(&self, operation: &FailedOperation<'_>) -> bool {
+        let failed = self.member.history.zip(operation.first_error().line.position.time);
+        failed.is_some_and(|(node, time)| has_options_changed_since(time, self.config(), node))
     }
 
     /// Returns whether the value of a setting may be what has gone wrong: no peer has it, and the node is not known to

@@ -63,9 +63,10 @@ impl<'p> FailedUse<'p> {
         let (host, Self { path, access, errno, .. }) = (&*service.config().host, self);
         let fits = |symbols: &str| errno.is_none_or(|errno| errno.matches_any(symbols));
         let is_logged = |symbols: &str| errno.is_some_and(|errno| errno.matches_any(symbols));
-        let (walk, mount) = (host.walk(path).ok()?, host.mount_mode(path).ok());
+        let (walk, mount) = (host.walk(path).ok(), host.mount_mode(path).ok());
         let target = || Path::new(mount.and_then(|mount| mount.target.as_deref()).unwrap_or_default()).to_owned();
-        let existing = walk.components.last().filter(|_| walk.end == WalkEnd::Complete);
+        let existing =
+            walk.as_ref().filter(|walk| walk.end == WalkEnd::Complete).and_then(|walk| walk.components.last());
 
         if is_logged("EROFS") && mount.is_some_and(|mount| !mount.is_writable) {
             return Some(PathFault::Mounted { target: target(), option: "ro" });
@@ -79,6 +80,8 @@ impl<'p> FailedUse<'p> {
         if let Some(restriction) = restriction {
             return Some(PathFault::Restricted(restriction));
         }
+        // Only the unit can be judged without facts about the path.
+        walk.as_ref()?;
 
         if let Some(directory) = existing.filter(|last| last.is_directory() && (self.is_file || is_logged("EISDIR"))) {
             return Some(PathFault::WrongType(directory.clone()));
@@ -138,7 +141,9 @@ pub(super) fn check_failed_call(service: &Service<'_>, operation: &FailedOperati
         // The rules know better what a missing file means for the data, and the server looks for some that need not exist.
         if let PathFault::Missing(MissingPart { path: missing, link: None, .. }) = &fault {
             let is_data = missing.starts_with(datadir) || datadir.starts_with(missing);
-            let is_certain = candidates.len() == 1 && call.errno.is_some() && !is_data;
+            // An option that has named the path may have been corrected since.
+            let is_still_used = setting.is_some() || !service.has_options_newer_than(operation);
+            let is_certain = candidates.len() == 1 && call.errno.is_some() && !is_data && is_still_used;
             if !is_certain && setting.is_none_or(|setting| !service.is_suspect(setting) || missing.starts_with(datadir))
             {
                 continue;

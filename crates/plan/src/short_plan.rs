@@ -1,0 +1,56 @@
+//! Reduces a plan to the short form that `galera-rca runbook` prints by default.
+
+use crate::{Action, Branch, Outline, Plan, Step};
+
+impl Plan {
+    /// Returns the plan without its explanations, its other ways to continue after a failure, the commands that read a
+    /// save, and its advice. The confirmation of a cause is left to CHECK. Every guard, save and comparison is kept.
+    #[must_use]
+    pub fn shortened(&self) -> Self {
+        let shows_positions = self.steps.iter().any(|step| step.action == Action::Decide);
+        Self {
+            positions: if shows_positions { self.positions.clone() } else { Vec::new() },
+            steps: shorten_steps(&self.steps),
+            continuation: shorten_steps(&self.continuation),
+            prevention: Vec::new(),
+            is_short: true,
+            ..self.clone()
+        }
+    }
+}
+
+fn shorten_steps(steps: &[Step]) -> Vec<Step> {
+    let is_only_check = |step: &Step| step.confirms_cause() && step.outline == Outline::Omitted && !step.is_purpose;
+    steps.iter().filter(|step| !is_only_check(step)).map(shorten_step).collect()
+}
+
+fn shorten_step(full: &Step) -> Step {
+    let mut step = full.clone();
+    step.branches.retain(|branch| is_needed(full, branch));
+    if !step.explanation.is_empty() {
+        step.text = step.text.replacen(&step.explanation, "", 1);
+    }
+
+    if step.action == Action::Merge {
+        step.example = Default::default();
+        step.text += " `galera-rca runbook --full` has the commands that read the save.";
+    }
+    step
+}
+
+/// Returns whether a person who stops at the first failure, and makes a new plan, still needs a branch of `step`.
+fn is_needed(step: &Step, branch: &Branch) -> bool {
+    let is_instruction = branch.steps.is_empty();
+    let is_remedy_for_failure =
+        branch.on_failure || matches!(step.action, Action::Start | Action::Restart | Action::Verify);
+
+    match step.action {
+        _ if branch.is_default => true,
+        _ if branch.skips > 0 => false,
+        // A bootstrap setting that is left behind would form a second cluster.
+        Action::Bootstrap => true,
+        // These say what a difference means for the data.
+        Action::Verify if branch.on_failure => true,
+        _ => is_instruction || !is_remedy_for_failure,
+    }
+}
