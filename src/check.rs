@@ -214,7 +214,7 @@ fn feed_non_log_inputs(options: &CheckArgs, mut logs: InputArgs, session: &mut S
     if node_files.configurations.iter().any(|files| files.is_local) {
         node_files.options.installed_series = installed_server_series();
     }
-    Ok(classifier.logs)
+    if classifier.logs.local { classifier.logs.or_local_log(classifier.session) } else { Ok(classifier.logs) }
 }
 
 /// Classifies the inputs of `check`: logs are collected in `logs`, and everything else goes to the session.

@@ -29,6 +29,7 @@ impl AnalysisArgs {
         for (node, path) in &logs.nodes {
             inputs.push(format!("--node {}={}", shell_word(node, CaptureType::Node)?, path_word(path)?));
         }
+        inputs.extend(logs.local.then(|| "--local".to_owned()));
         // The report does not depend on the order of the inputs.
         inputs.sort_by_key(|input| (input.starts_with("--"), input.clone()));
         let inputs = match logs.has_stream() {

@@ -1,6 +1,6 @@
 //! Finds the log of the local database server when a command is run without inputs.
 
-use std::io;
+use std::io::{self, IsTerminal};
 use std::os::fd::AsFd;
 use std::os::unix::fs::FileTypeExt;
 use std::path::PathBuf;
@@ -10,22 +10,34 @@ use galera_rca_diagnosis::check::live::container_observation;
 use galera_rca_diagnosis::check::node_files::NodeOptionFiles;
 use galera_rca_host::probe::host_facts::gather_local;
 use galera_rca_host::probe::{journal, kolla, local_log};
-use galera_rca_input::{NodeDir, STDIN, with_rotated_files};
+use galera_rca_input::{NodeDir, with_rotated_files};
 use galera_rca_model::log::Log;
 use galera_rca_model::platform::{detect_platform, platform_of_container};
 use galera_rca_node::layout::FileKind;
 use galera_rca_readiness::NodeConfig;
-use galera_rca_session::{ScannedInputs, Session};
+use galera_rca_session::{JOURNAL, ScannedInputs, Session, SessionProblem};
+use rustix::event::{PollFd, PollFlags, Timespec, poll};
 
 use super::terminal::print_message;
 
 const OTHER_NODES_HINT: &str =
     "the cause often appears only in another node's log; run 'galera-rca collect' to fetch all logs";
 
+/// The time after which a silent standard input is reported.
+const STDIN_PATIENCE: Timespec = Timespec { tv_sec: 2, tv_nsec: 0 };
+
 /// Returns whether standard input is a character device: a terminal, or `/dev/null` as under cron and `ssh -n`.
 pub(crate) fn is_nothing_piped() -> bool {
     let input = io::stdin().as_fd().try_clone_to_owned().and_then(|input| std::fs::File::from(input).metadata());
     input.is_ok_and(|metadata| metadata.file_type().is_char_device())
+}
+
+/// Waits up to two seconds for standard input, and then says on a terminal what the program is waiting for.
+pub(crate) fn report_silent_stdin() {
+    let stdin = io::stdin();
+    if io::stderr().is_terminal() && poll(&mut [PollFd::new(&stdin, PollFlags::IN)], Some(&STDIN_PATIENCE)) == Ok(0) {
+        print_message("waiting for log lines on standard input; to read the log of this host, use --local");
+    }
 }
 
 /// Finds the local server's log and prints where it is. Returns its files, or an empty list after feeding the journal
@@ -41,10 +53,11 @@ pub(crate) fn find(session: &mut Session<'_>) -> Option<Vec<PathBuf>> {
     if let Some(entries) = &session.journal {
         print_message("reading the server and SST messages in the journal");
         if since.is_none() && journal::is_at_limit(entries) {
-            print_message(&format!(
-                "only the latest {} entries were read; to read older ones, use --since",
+            let text = format!(
+                "only the latest {} entries of the journal were read; to read older ones, use --since",
                 journal::MAX_ENTRIES
-            ));
+            );
+            session.add_problem(SessionProblem::note(JOURNAL, text));
         }
     } else if logs.is_empty() {
         print_message("no server log found on this host; pass the log files, or try sudo if this is a database host");
@@ -107,10 +120,10 @@ pub(crate) fn kolla_files() -> Option<NodeDir> {
     Some(NodeDir { root: "/".into(), name: kolla_node_name(), has_assigned_name: false, log: None, files })
 }
 
-/// Returns the default inputs of `follow`: standard input if something is piped, or else the local server's log files. The
-/// list is empty if the server logs to the journal. Fails if there is no log in either place.
-pub(crate) fn default_follow_inputs() -> Result<Vec<PathBuf>> {
-    let files = if is_nothing_piped() { announce(local_log::find_error_logs_to_follow()) } else { vec![STDIN.into()] };
+/// Returns the local server's log files for `follow`. The list is empty if the server logs to the journal. Fails if there is
+/// no log in either place.
+pub(crate) fn files_to_follow() -> Result<Vec<PathBuf>> {
+    let files = announce(local_log::find_error_logs_to_follow());
     ensure!(
         !files.is_empty() || journal::may_have_server_entries(),
         "no server error log found on this host; pass the log file or add it to the settings (see 'galera-rca config --help')\n\

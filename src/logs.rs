@@ -4,7 +4,7 @@
 //! A problem with one input is printed on standard error and does not prevent the analysis of the others.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::{self, IsTerminal, Read};
+use std::io::{self, Read};
 use std::mem::ManuallyDrop;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
@@ -56,6 +56,12 @@ pub struct InputArgs {
     /// Read FILE as the log of node NAME (repeatable).
     #[arg(long = "node", value_name = "NAME=FILE", value_parser = parse_named_file, help_heading = help::INPUT)]
     pub nodes: Vec<(String, PathBuf)>,
+    /// Read the log of the server on this host.
+    ///
+    /// Standard input and the nodes in the settings file are ignored. Use this option in scripts and under Ansible, where
+    /// standard input is an empty pipe.
+    #[arg(long, conflicts_with_all = ["inputs", "nodes"], help_heading = help::INPUT)]
+    pub local: bool,
     #[command(flatten)]
     pub export_split: ExportSplitArgs,
     /// Print commands for this platform.
@@ -157,27 +163,23 @@ impl InputArgs {
     /// Returns whether any input is a pipe, which can be read only once.
     pub fn has_stream(&self) -> bool {
         let mut paths = self.inputs.iter().chain(self.nodes.iter().map(|(_, path)| path));
-        if self.is_empty() { !local_log::is_nothing_piped() } else { paths.any(|path| is_stream(path)) }
+        if self.is_empty() { !self.is_local() } else { paths.any(|path| is_stream(path)) }
     }
 
-    /// Uses standard input if no input was given. Fails with [`NoInputError`] if standard input is a terminal.
-    pub fn or_stdin(mut self) -> Result<Self> {
-        if self.is_empty() {
-            if io::stdin().is_terminal() {
-                bail!(NoInputError);
-            }
+    /// Returns whether the log of this host is read: with `--local`, or if no input is given or piped.
+    pub fn is_local(&self) -> bool {
+        self.is_empty() && (self.local || local_log::is_nothing_piped())
+    }
+
+    /// Adds the local server's log if that is the input, or else standard input if no input was given. A log in the journal
+    /// is fed directly to `session`. Fails with [`NoInputError`] if no log is found.
+    pub fn or_local_log(mut self, session: &mut Session<'_>) -> Result<Self> {
+        if self.is_local() {
+            self.inputs = local_log::find(session).ok_or(NoInputError)?;
+        } else if self.is_empty() {
+            local_log::report_silent_stdin();
             self.inputs.push(STDIN.into());
         }
-        Ok(self)
-    }
-
-    /// Uses standard input if no input was given, or the local server's log if nothing is piped either. A log in the
-    /// journal is fed directly to `session`. Fails with [`NoInputError`] if no log is found.
-    pub fn or_local_log(mut self, session: &mut Session<'_>) -> Result<Self> {
-        if !self.is_empty() || !local_log::is_nothing_piped() {
-            return self.or_stdin();
-        }
-        self.inputs = local_log::find(session).ok_or(NoInputError)?;
         Ok(self)
     }
 
@@ -437,7 +439,7 @@ impl AnalysisArgs {
             session.feed(source, &log);
             scanned = session.finish();
         }
-        if self.logs.is_empty() && local_log::is_nothing_piped() {
+        if self.logs.is_local() {
             scanned.local_configuration = local_log::configuration(&scanned.logs);
             local_log::add_kolla_host(&mut scanned);
         }

@@ -23,6 +23,7 @@ jobs:
           - { name: live clusters, steps: live moving-suite }
           - { name: random incidents, steps: incidents }
           - { name: checks on real hosts, steps: conditions }
+          - { name: follow on real hosts, steps: follow }
           - { name: all variations, steps: variations }
           - { name: incomplete logs, steps: excerpts }
           - { name: simulated plans, steps: simulator }

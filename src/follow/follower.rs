@@ -16,6 +16,7 @@ use galera_rca_document::InputCoverage;
 use galera_rca_document::outcome::ExitOutcome;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_host::probe::liveness;
+use galera_rca_input::{InputProblem, STDIN};
 use galera_rca_log::parse::event::Event as LogEvent;
 use galera_rca_model::cluster::live::{LiveFact, LiveObservation};
 use galera_rca_model::log::Log;
@@ -32,6 +33,7 @@ use super::exit_condition::ExitCondition;
 use super::inputs::{FollowedLogNotice, FollowedLogs};
 use super::schedule::{AnalysisSchedule, InputChange};
 use crate::polling::{BackgroundPoller, save_timestamped_snapshots};
+use crate::terminal::print_message;
 
 /// How often the incidents are updated while no lines arrive, because they can open and resolve by time alone.
 const UPDATE_INTERVAL: Duration = Duration::from_secs(1);
@@ -149,7 +151,7 @@ impl<'a> LogFollower<'a> {
             logs: &scanned.logs,
             open_incidents: self.incidents.open_incidents(),
         });
-        let mut change = self.inputs.read(settled.as_ref(), &mut notices);
+        let mut change = self.inputs.read(settled.as_ref(), &mut notices)?;
         self.emit_input_notices(notices)?;
         if let Some((poller, _)) = &self.polling
             && let Some(snapshots) = poller.recv_timeout(Duration::ZERO)?
@@ -367,6 +369,9 @@ impl<'a> LogFollower<'a> {
         self.analyze();
         if !self.is_replaying_known_lines() {
             self.update_incidents()?;
+        }
+        if self.inputs.logs.iter().any(|log| log.input == STDIN && log.has_ended && log.lines == 0) {
+            print_message(&InputProblem::Empty { path: STDIN.into() }.to_string());
         }
         let problems = self.analysis.iter().flat_map(|(_, inputs)| &inputs.problems);
         for problem in problems.map(|problem| problem.text.clone()).collect::<Vec<_>>() {

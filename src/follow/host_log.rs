@@ -8,7 +8,8 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
 use chrono::{DateTime, Local, NaiveDateTime};
-use galera_rca_host::probe::{journal, local_log};
+use galera_rca_host::probe::journal::{self, Backlog, LastStart, Position};
+use galera_rca_host::probe::local_log;
 use galera_rca_input::tail::Waker;
 use galera_rca_log::decode::first_timestamp_millis;
 use galera_rca_model::thresholds::EARLY_SYMPTOM;
@@ -29,16 +30,22 @@ const MAX_DELAY: Duration = Duration::from_secs(3);
 /// The shortest time between two searches for a new error log.
 const SEARCH_INTERVAL: Duration = Duration::from_secs(2);
 
-/// How systemd reports that the server is ready.
-const STARTED: &[u8] = b" systemd[1]: Started ";
+const CANNOT_READ: &str = "cannot read the journal with journalctl";
+
+/// How much of the entries that the journal had at the start has been read.
+enum History {
+    /// Reading begins here, unless the error log has lines. Its first line then decides.
+    Unread(Position),
+    Reading(Box<Backlog>),
+    Read,
+}
 
 /// The merged log, and the timing of its lines.
 pub(crate) struct HostLog<'a> {
     merger: LiveMerger<'a>,
-    /// The entries that the journal had at the start, until it is known which of them the error log covers.
-    history: Option<Vec<u8>>,
-    /// When the state file was last saved, in local time.
-    saved_at: Option<NaiveDateTime>,
+    history: History,
+    /// The number of lines of the history so far.
+    history_lines: u64,
     /// When the first and the last of the buffered lines arrived.
     arrivals: Option<(Instant, Instant)>,
     /// When to search for a new error log, because the journal shows that the unit is active.
@@ -47,29 +54,37 @@ pub(crate) struct HostLog<'a> {
 }
 
 impl<'a> HostLog<'a> {
-    /// Reads the recent entries of the journal, and returns the merged log with the reader of the later entries.
-    /// `saved_at` is the Unix time at which an earlier run saved its state.
+    /// Creates the merged log, and finds the position in the journal that `from` means. `saved_at` is the Unix time at which
+    /// an earlier run saved its state.
     ///
     /// # Errors
     /// `journalctl` cannot be started.
     pub(crate) fn open(
         session: &mut Session<'a>,
         from: FollowFrom,
+        has_error_log: bool,
         saved_at: Option<Duration>,
         waker: &Waker,
-    ) -> Result<(Self, FollowedLog)> {
-        // `journalctl` exits by itself when its output is closed.
-        let (mut history, journalctl) = journal::follow().context("cannot start journalctl")?;
-        let output = journalctl.stdout.context("cannot read the output of journalctl")?;
+    ) -> Result<Self> {
         let saved_at = saved_at.and_then(|time| DateTime::from_timestamp(time.as_secs().try_into().ok()?, 0));
         let saved_at = saved_at.map(|time| time.with_timezone(&Local).naive_local());
-        if from == FollowFrom::End {
-            history.drain(..saved_at.map_or(history.len(), |time| offset_at(&history, time)));
-        }
-        let merger = LiveMerger::new(session, "localhost");
-        let log =
-            Self { merger, history: Some(history), saved_at, arrivals: None, next_search: None, waker: waker.clone() };
-        Ok((log, FollowedLog::journal(output, waker)?))
+        let LastStart { began, completed } = journal::last_start(saved_at).context(CANNOT_READ)?;
+
+        let start = match from {
+            FollowFrom::End => Position::Since(saved_at.unwrap_or_else(|| Local::now().naive_local())),
+            // An error log without lines has been rotated. Earlier failures would look open without the lines that ended them.
+            _ if has_error_log => completed,
+            FollowFrom::LastStart => began,
+            FollowFrom::Start => Position::First,
+        };
+        Ok(Self {
+            merger: LiveMerger::new(session, "localhost"),
+            history: History::Unread(start),
+            history_lines: 0,
+            arrivals: None,
+            next_search: None,
+            waker: waker.clone(),
+        })
     }
 
     /// Buffers new lines of the journal or the error log.
@@ -80,28 +95,43 @@ impl<'a> HostLog<'a> {
             self.next_search.get_or_insert(now + SEARCH_INTERVAL);
             return self.merger.push_journal(lines.bytes);
         }
+
         // A failure in the journal would look open if the start that ended it were in an unread part of the file.
-        let start = first_timestamp_millis(lines.bytes).and_then(DateTime::from_timestamp_millis);
-        self.add_history(|history| start.map_or(0, |start| offset_at(history, start.naive_utc() - EARLY_SYMPTOM)));
+        if let History::Unread(Position::First | Position::At(_)) = self.history
+            && let Some(start) = time_of(lines.bytes)
+            && let Ok(backlog) = Backlog::open(Position::Since(start - EARLY_SYMPTOM))
+        {
+            self.history = History::Reading(Box::new(backlog));
+        }
+        if let History::Reading(backlog) = &mut self.history
+            && let Some(end) = lines.bytes.rsplit(|byte| *byte == b'\n').find_map(time_of)
+        {
+            for entries in portions(backlog, Some(end), &mut self.history_lines) {
+                self.merger.push_journal(&entries);
+            }
+        }
         self.merger.push_error_log(session, lines.input, lines.first_line, lines.bytes);
     }
 
-    /// Adds the past entries of the journal, if the error log had no lines. If it exists, it has been rotated, so only
-    /// the entries since the last successful start and those that no earlier run has read are of use.
-    pub(crate) fn complete_history(&mut self, has_error_log: bool) {
-        let saved_at = self.saved_at;
-        self.add_history(|history| {
-            let started = memchr::memmem::rfind(history, STARTED).filter(|_| has_error_log);
-            let start = started.and_then(|at| memchr::memrchr(b'\n', &history[..at])).map_or(0, |newline| newline + 1);
-            saved_at.map_or(start, |time| start.min(offset_at(history, time)))
-        });
-    }
-
-    /// Buffers the past entries from the byte offset that `start` returns, unless that has been done.
-    fn add_history(&mut self, start: impl FnOnce(&[u8]) -> usize) {
-        if let Some(history) = self.history.take() {
-            self.merger.push_journal(&history[start(&history)..]);
+    /// Merges the past entries of the journal that remain after the first reading of the error log. Returns the reader of
+    /// the later entries, or `None` if an earlier call has done so.
+    ///
+    /// # Errors
+    /// `journalctl` cannot be started.
+    pub(crate) fn complete_history(&mut self, session: &mut Session<'a>) -> Result<Option<FollowedLog>> {
+        let mut backlog = match std::mem::replace(&mut self.history, History::Read) {
+            History::Unread(start) => Backlog::open(start).context(CANNOT_READ)?,
+            History::Reading(backlog) => *backlog,
+            History::Read => return Ok(None),
+        };
+        for entries in portions(&mut backlog, None, &mut self.history_lines) {
+            self.merger.push_journal(&entries);
+            self.merger.flush(session);
         }
+
+        let mut log = FollowedLog::journal(backlog.follow().context(CANNOT_READ)?, &self.waker)?;
+        log.lines = self.history_lines;
+        Ok(Some(log))
     }
 
     /// Merges the buffered lines if the sources have paused. Returns whether the session has all lines.
@@ -140,9 +170,20 @@ impl<'a> HostLog<'a> {
     }
 }
 
-/// Returns the byte offset of the first journal entry at or after a local time.
-fn offset_at(entries: &[u8], time: NaiveDateTime) -> usize {
-    let wanted = time.format("%Y-%m-%dT%H:%M:%S").to_string();
-    let is_earlier = |line: &&[u8]| line.starts_with(b" ") || *line < wanted.as_bytes();
-    entries.split_inclusive(|byte| *byte == b'\n').take_while(is_earlier).map(<[u8]>::len).sum()
+/// Iterates over the portions of `backlog` up to a local time, and adds their lines to `line_count`.
+fn portions(
+    backlog: &mut Backlog,
+    until: Option<NaiveDateTime>,
+    line_count: &mut u64,
+) -> impl Iterator<Item = Vec<u8>> {
+    std::iter::from_fn(move || {
+        let entries = backlog.read(until);
+        *line_count += memchr::memchr_iter(b'\n', &entries).count() as u64;
+        (!entries.is_empty()).then_some(entries)
+    })
+}
+
+/// Returns the local time of the first of `lines` that has one.
+fn time_of(lines: &[u8]) -> Option<NaiveDateTime> {
+    Some(DateTime::from_timestamp_millis(first_timestamp_millis(lines)?)?.naive_utc())
 }

@@ -26,9 +26,9 @@ use crate::terminal::print_message;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum FollowFrom {
-    /// The most recent server startup in the log.
+    /// The most recent server startup in the log, or in the journal the most recent successful one.
     LastStart,
-    /// The beginning of the file.
+    /// The beginning of the file or the journal.
     Start,
     /// The end of the file, so that only new lines are read.
     End,
@@ -130,20 +130,22 @@ impl<'a> FollowedLogs<'a> {
         }
         if needs_journal || error_log.is_some() {
             print_message("following the server and SST messages in the journal");
-            let (host_log, journal) = HostLog::open(&mut session, from, state.saved_at, waker)?;
-            logs.push(journal);
-            host = Some(host_log);
+            let has_error_log = error_log.is_some_and(|path| path.exists());
+            host = Some(HostLog::open(&mut session, from, has_error_log, state.saved_at, waker)?);
         }
         Ok(Self { session, logs, host, repeated: RepeatedMessages::default() })
     }
 
     /// Reads the new lines of all inputs and appends any notices. Returns what has changed. `settled` is `None` before
     /// the first analysis, when the lines need not be examined.
+    ///
+    /// # Errors
+    /// `journalctl` cannot be started.
     pub(crate) fn read(
         &mut self,
         settled: Option<&SettledRules<'_>>,
         notices: &mut Vec<FollowedLogNotice>,
-    ) -> InputChange {
+    ) -> Result<InputChange> {
         let (now, mut change) = (Instant::now(), InputChange::None);
         let Self { session, logs, host, repeated } = self;
         let is_followed = |path: &Path| logs.iter().any(|log| Path::new(&log.input) == path);
@@ -151,12 +153,8 @@ impl<'a> FollowedLogs<'a> {
             notices.push((log.input.clone(), "the server now logs to this file".to_owned(), false));
             logs.push(log);
         }
-        let has_error_log = |logs: &[FollowedLog]| logs.iter().any(|log| log.is_merged && log.end_position.is_some());
-        for index in 0..logs.len() {
-            if let Some(host) = host.as_mut().filter(|_| logs[index].input == JOURNAL) {
-                host.complete_history(has_error_log(logs));
-            }
-            let (log, mut own_change) = (&mut logs[index], InputChange::None);
+        for log in logs.iter_mut() {
+            let mut own_change = InputChange::None;
             let (mut merged, is_first_read) =
                 (host.as_mut().filter(|_| log.is_merged), log.end_position.is_none() && log.lines == 0);
             let (mut is_in_note, mut is_examined) = (log.ends_in_innodb_note, settled.is_some());
@@ -184,7 +182,10 @@ impl<'a> FollowedLogs<'a> {
             }
             change = change.max(own_change);
         }
-        if self.update_growth(FollowedLog::is_growing) { InputChange::Relevant } else { change }
+        if let Some(host) = host {
+            logs.extend(host.complete_history(session)?);
+        }
+        Ok(if self.update_growth(FollowedLog::is_growing) { InputChange::Relevant } else { change })
     }
 
     /// Tells the session which logs are growing. Returns whether that has changed.

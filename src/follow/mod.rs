@@ -26,8 +26,8 @@ use clap::Args;
 use dispatcher::{EventDispatcher, FollowFormat};
 use exit_condition::ExitCondition;
 use follower::LogFollower;
-use galera_rca_input::is_stream;
 use galera_rca_input::tail::ChangeWatcher;
+use galera_rca_input::{STDIN, is_stream};
 use galera_rca_rules::nearest::nearest_few;
 use galera_rca_scan::scanner::Scanner;
 use galera_rca_session::{Session, SessionSettings};
@@ -60,7 +60,7 @@ Exit status:
 Examples:
   galera-rca follow /var/log/mysql/error.log
   journalctl -fu mariadb -o json | galera-rca follow -
-  galera-rca follow --exit-on synced --timeout 10m error.log
+  galera-rca follow --local --exit-on synced --timeout 10m
   galera-rca follow --state state.json --alertmanager http://localhost:9093";
 
 /// The options of `follow`.
@@ -115,6 +115,12 @@ pub(crate) struct FollowArgs {
     /// Read FILE as the log of node NAME (repeatable).
     #[arg(long = "node", value_name = "NAME=FILE", value_parser = parse_named_file, help_heading = help::INPUT)]
     pub nodes: Vec<(String, PathBuf)>,
+    /// Read the log of the server on this host.
+    ///
+    /// Standard input and the nodes in the settings file are ignored. Use this option in scripts and under Ansible, where
+    /// standard input is an empty pipe.
+    #[arg(long, conflicts_with_all = ["inputs", "nodes"], help_heading = help::INPUT)]
+    pub local: bool,
     #[command(flatten)]
     pub export_split: ExportSplitArgs,
     #[command(flatten)]
@@ -157,14 +163,16 @@ const STATE_SAVE_INTERVAL: Duration = Duration::from_secs(30);
 pub(crate) fn run(options: &FollowArgs) -> Result<u8> {
     let mut options = options.clone();
     let mut needs_journal = false;
-    if options.inputs.is_empty() && options.nodes.is_empty() && options.live.is_none() {
-        options.inputs = local_log::default_follow_inputs()?;
+    let lacks_inputs = options.inputs.is_empty() && options.nodes.is_empty() && options.live.is_none();
+    if options.local || (lacks_inputs && local_log::is_nothing_piped()) {
+        options.inputs = local_log::files_to_follow()?;
         needs_journal = options.inputs.is_empty();
-        if let Some(name) =
-            local_log::kolla_node_name().filter(|_| options.inputs.len() == 1 && local_log::is_nothing_piped())
-        {
+        if let Some(name) = local_log::kolla_node_name().filter(|_| options.inputs.len() == 1) {
             options.nodes.extend(options.inputs.pop().map(|path| (name, path)));
         }
+    } else if lacks_inputs {
+        local_log::report_silent_stdin();
+        options.inputs.push(STDIN.into());
     }
     let scanner = Scanner::new(load_rule_table(&options.rules)?)?;
     options.ignore.validate(&options.rules)?;

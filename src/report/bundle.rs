@@ -103,7 +103,7 @@ pub(crate) fn find_node_files(inputs: &InputArgs, analysis: &Analysis, foreign_p
             withheld.push((path.clone(), "it is neither a server log nor a status snapshot"));
         }
     }
-    if inputs.is_empty() && crate::local_log::is_nothing_piped() {
+    if inputs.is_local() {
         explicit.extend(crate::local_log::kolla_files());
     }
     discovered.node_dirs.extend(explicit);

@@ -36,7 +36,7 @@ pub(crate) fn add_configured_nodes(settings: &UserSettings, parser: &Command, ar
         && !COMMANDS_WITH_OWN_DEFAULT.contains(&&*command_line.name)
         && !(command_line.name == "runbook" && command_line.has_argument("list"));
     let lacks_logs = takes_logs
-        && !["inputs", "nodes", "hosts"].iter().any(|id| command_line.has_argument(id))
+        && !["inputs", "nodes", "hosts", "local"].iter().any(|id| command_line.has_argument(id))
         && is_nothing_piped();
     // Do not fetch anything for a command line that will fail to parse.
     if !lacks_logs || parser.clone().try_get_matches_from(&*args).is_err() {

@@ -66,12 +66,8 @@ impl<'a> LocalCollection<'a> {
             Some(status.displayed_state().is_available())
         };
 
-        (is_serving(first)? != is_serving(present)?).then(|| SessionProblem {
-            input: self.archive.display().to_string(),
-            text: format!("The logs are older than the present state of {node}, which was collected from this host."),
-            is_fatal: false,
-            is_unusable_input: false,
-            may_hide_evidence: false,
-        })
+        let text = format!("The logs are older than the present state of {node}, which was collected from this host.");
+        (is_serving(first)? != is_serving(present)?)
+            .then(|| SessionProblem::note(&self.archive.display().to_string(), text))
     }
 }

@@ -13,6 +13,7 @@
 
 mod conditions;
 mod first_screen;
+mod follow;
 mod lab;
 mod operator;
 mod piped_journal;
@@ -87,7 +88,9 @@ fn run_ci_scenarios(site: Site) -> Lab {
 #[test]
 #[ignore = "needs root and systemd-nspawn"]
 fn printed_steps_repair_the_cluster() {
-    commands_without_arguments_read_the_journal(&run_ci_scenarios(Site::Hosts("bookworm")));
+    let lab = run_ci_scenarios(Site::Hosts("bookworm"));
+    commands_without_arguments_read_the_journal(&lab);
+    follow::old_failure_is_found_from_a_script(&lab);
 }
 
 #[test]

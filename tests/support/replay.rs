@@ -7,6 +7,7 @@ use galera_rca_diagnosis::check::node_files::StatusInput;
 use galera_rca_diagnosis::follow::event::FollowEvent;
 use galera_rca_diagnosis::follow::tracker::{IncidentTracker, TrackerInput};
 use galera_rca_log::parse::line_prefix::parse_line_prefix;
+use galera_rca_model::cluster::live::{LiveFact, LiveObservation};
 use galera_rca_model::log::Log;
 use galera_rca_report::text::TextOptions;
 use galera_rca_scan::scanner::Scanner;
@@ -23,6 +24,8 @@ pub(crate) struct Replay {
     pub now: NaiveDateTime,
     /// When each log got its latest line.
     last_writes: BTreeMap<String, NaiveDateTime>,
+    /// The nodes whose server process is gone, which `follow` notices on their hosts.
+    exited_nodes: Vec<String>,
     /// The latest analysis and the end of its logs. `None` if a line has arrived since.
     analysis: Option<(FollowAnalysis, Option<NaiveDateTime>)>,
     /// The events so far, with the times at which they were emitted. Changes of a node's state are not among them.
@@ -39,6 +42,7 @@ impl Replay {
             tracker,
             now: NaiveDateTime::MIN,
             last_writes,
+            exited_nodes: Vec::new(),
             analysis,
             events,
         };
@@ -77,6 +81,13 @@ impl Replay {
         self.analysis = None;
     }
 
+    /// Sets the nodes whose server process has exited without a line.
+    pub(crate) fn set_exited_nodes(&mut self, nodes: Vec<String>) {
+        if nodes != self.exited_nodes {
+            (self.exited_nodes, self.analysis) = (nodes, None);
+        }
+    }
+
     /// Lets time pass, with one update in each second.
     pub(crate) fn wait(&mut self, seconds: i64) {
         for _ in 0..seconds {
@@ -92,7 +103,14 @@ impl Replay {
             }
         }
         let (analysis, log_end) = self.analysis.get_or_insert_with(|| {
-            let inputs = self.session.snapshot();
+            let mut inputs = self.session.snapshot();
+            for node in self.exited_nodes.iter().cloned() {
+                inputs.node_files.observations.push(LiveObservation {
+                    node,
+                    fact: LiveFact::NotRunning,
+                    citation: None,
+                });
+            }
             let log_end = inputs.logs.iter().filter_map(Log::end_time).max();
             (inputs.follow_analysis(&self.scanner.table, self.tracker.horizon()), log_end)
         });
@@ -113,12 +131,7 @@ impl Replay {
 
     /// Returns the text that `follow` has printed, on 80 columns.
     pub(crate) fn text(&self) -> String {
-        let mut text = Vec::new();
-        for (_, event) in &self.events {
-            galera_rca_report::follow::write(&mut text, event, TextOptions { width: 80, color: false }, false)
-                .expect("in memory");
-        }
-        String::from_utf8(text).expect("UTF-8")
+        self.events.iter().map(|(_, event)| text_of(event)).collect()
     }
 
     /// Returns the number of incidents that have paged.
@@ -126,6 +139,14 @@ impl Replay {
         let paging = self.events.iter().filter(|(_, event)| event.pages()).filter_map(|(_, event)| event.as_incident());
         std::collections::BTreeSet::from_iter(paging.map(|event| event.status.number)).len()
     }
+}
+
+/// Returns the text of one event, on 80 columns.
+pub(crate) fn text_of(event: &FollowEvent) -> String {
+    let mut text = Vec::new();
+    galera_rca_report::follow::write(&mut text, event, TextOptions { width: 80, color: false }, false)
+        .expect("in memory");
+    String::from_utf8(text).expect("UTF-8")
 }
 
 /// Returns the input of an update with the default options, while the logs can still grow.
@@ -146,7 +167,8 @@ pub(crate) fn tracker_input(
     }
 }
 
-/// Returns the time in the prefix of a line.
+/// Returns the time in the prefix of a line of the server or the journal.
 pub(crate) fn time_of(line: &str) -> Option<NaiveDateTime> {
-    Some(parse_line_prefix(line.as_bytes())?.timestamp?.time)
+    let of_journal = || Some(NaiveDateTime::parse_and_remainder(line, "%Y-%m-%dT%H:%M:%S+0000").ok()?.0);
+    of_journal().or_else(|| Some(parse_line_prefix(line.as_bytes())?.timestamp?.time))
 }

@@ -196,6 +196,8 @@ keyword_enum! {
         DataLoss,
         /// The nodes served clients again.
         Return,
+        /// A peer that had been out of service itself saw the nodes in service, which they may never have left.
+        SeenAgain,
     }
 }
 
@@ -230,7 +232,7 @@ impl KeyEvent {
     pub fn importance(&self) -> u8 {
         match self.kind {
             _ if self.endangers_data => 3,
-            EventKind::Start | EventKind::Return => 0,
+            EventKind::Start | EventKind::Return | EventKind::SeenAgain => 0,
             EventKind::FailedTransfer | EventKind::Restoration => 1,
             EventKind::Partition if self.caused_by.is_some() => 1,
             _ => 2,

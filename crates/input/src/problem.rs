@@ -37,10 +37,7 @@ pub enum InputProblem {
     SpecialFile { path: PathBuf, kind: &'static str },
 
     /// The input is empty, which is common right after a log rotation.
-    #[error(
-        "{}: the input is empty; if the log was just rotated, also pass the older files (such as error.log.1)",
-        display_path(path)
-    )]
+    #[error("{}: the input is empty; {}", display_path(path), advice_on_empty_input(path))]
     Empty { path: PathBuf },
 
     /// The input is not text. `what` includes its article, as in "a tar archive"; `advice` says what to do.
@@ -216,6 +213,14 @@ impl InputProblem {
             }
             _ => Self::Unreadable { path, cause: error.to_string() },
         }
+    }
+}
+
+fn advice_on_empty_input(path: &Path) -> &'static str {
+    if path == Path::new(STDIN) {
+        "check the command that writes to it, or use --local to read the log of this host"
+    } else {
+        "if the log was just rotated, also pass the older files (such as error.log.1)"
     }
 }
 

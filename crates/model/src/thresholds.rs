@@ -120,6 +120,9 @@ pub const NEXT_STEP_DELAY: TimeDelta = TimeDelta::seconds(3);
 /// A backup, a schema change or a batch job may block commits for this long before `follow` reports it.
 pub const MAX_ROUTINE_STALL: TimeDelta = TimeDelta::seconds(30);
 
+/// `follow` says what a joiner waits for once its start or its state transfer has lasted this long.
+pub const SILENT_JOIN: TimeDelta = TimeDelta::minutes(1);
+
 /// A node may be shut down or paused on purpose for this long before `follow` warns. It leaves time for a reboot.
 pub const MAX_PLANNED_OPERATION: TimeDelta = TimeDelta::minutes(5);
 

@@ -310,9 +310,14 @@ fn way_out(steps: &[Step], form: Form) -> Option<WayOut> {
     }
 
     let can_fail = |step: &Step| step.outline != Outline::Omitted && step.postcondition.is_some();
-    let collect = default_branch(steps)?.steps.last()?.run.first().filter(|command| command.is_complete());
-    let way_out = collect.map_or(WayOut::Runbook, |command| WayOut::Collect { run: command.to_string() });
-    steps.iter().any(can_fail).then_some(way_out)
+    default_branch(steps).filter(|_| steps.iter().any(can_fail))?;
+    Some(collect_command(steps).map_or(WayOut::Runbook, |run| WayOut::Collect { run }))
+}
+
+/// Returns the command with which `steps` ask for new evidence after a failure, unless it lacks a value.
+pub fn collect_command(steps: &[Step]) -> Option<String> {
+    let command = default_branch(steps)?.steps.last()?.run.first()?;
+    command.is_complete().then(|| command.to_string())
 }
 
 /// Consecutive steps that one sentence of FIX describes.
@@ -440,11 +445,15 @@ impl Operation<'_> {
             _ => (self.describe(), self.separate_commands(form)),
         };
         let command_count = lines.len();
+        // The same step can also name the node that must keep running.
+        if step.action == Action::StopWrites && command_count > 0 {
+            text += &format!(" On {}:", self.describe_place());
+        }
 
         let mut preparations =
             self.preparations.iter().chain(joined_guard.iter().flat_map(|guard| &guard.preparations));
         if form == Form::Commands && preparations.any(|step| step.subject == Some(Subject::ForeignFiles)) {
-            text = format!("An SST deletes your own files in the data directory, so move them out. {text}");
+            text = format!("An SST deletes added files, such as backups, so move them out of the datadir. {text}");
         }
 
         let diff = step.diff();

@@ -45,7 +45,7 @@ pub mod state;
 mod steps;
 
 pub use command::{Command, Line};
-pub use fix::{FixOutline, OutlineItem, SuccessCheck, WayOut, success_check};
+pub use fix::{FixOutline, OutlineItem, SuccessCheck, WayOut, collect_command, success_check};
 use galera_rca_readiness::repair::{Change, Repair};
 use galera_rca_rules::schema::Risk;
 use galera_rca_rules::tables::{Placeholder, RunbookStage};

@@ -43,6 +43,10 @@ pub fn write(out: &mut dyn Write, event: &FollowEvent, options: TextOptions, is_
             page.write_event_line(notice.at, plain, &format!("#{}", notice.incident.unwrap_or_default()), &notice.text)
         }
         FollowEvent::Planned(notice) => page.write_event_line(notice.at, plain, "PLANNED", &notice.text),
+        FollowEvent::Waiting(notice) => {
+            let number = notice.incident.map(|number| format!("  #{number}")).unwrap_or_default();
+            page.write_event_line(notice.at, plain, &format!("WAITING{number}"), &notice.text)
+        }
         FollowEvent::Recovered(past) => {
             let text = format!("{}{}.", summarize_end(&past.details), past.title);
             page.write_event_line(past.at, green, VerdictLabel::Recovered.as_str(), &text)

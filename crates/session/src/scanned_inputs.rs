@@ -63,6 +63,11 @@ pub struct SessionProblem {
 }
 
 impl SessionProblem {
+    /// Creates a remark about an input, which does not change the verdict.
+    pub fn note(input: &str, text: String) -> Self {
+        Self { input: input.to_owned(), text, is_fatal: false, is_unusable_input: false, may_hide_evidence: false }
+    }
+
     /// Creates a fatal problem for an input that cannot be analyzed. `reason` is printed after the input's name.
     pub fn unreadable(input: &str, reason: &str) -> Self {
         let shown = if input == "-" { "standard input".to_owned() } else { printable(input.as_bytes()) };

@@ -110,6 +110,8 @@ const OPTION_CASES: &[(&str, &str, &str, OptionEffect)] = &[
     ("*", "", "--width 1000", Wider),
     ("*", "", "--full", Unchanged),
     ("explain", "", "--full", Adds("IMPACT")),
+    ("runbook", "", "--full", Removes("Add --full")),
+    ("*", "", "--local", Adds("cannot be used with")),
     ("*", "", "--brief", Removes("\nWHY")),
     ("*", "", "--format text", Unchanged),
     ("*", "", "--format json", Json),
@@ -181,7 +183,7 @@ const OPTION_CASES: &[(&str, &str, &str, OptionEffect)] = &[
     ("runbook", "--format text", "--list", Adds("rotate-ca")),
     ("runbook", "", "--format markdown", Adds("# Runbook")),
     ("runbook", "--keep node3 {}", "--save-to /srv/spare", Adds("/srv/spare/node1-saved")),
-    ("runbook", "", "--size 3", DiffersOnlyIn(" --size 3")),
+    ("runbook", "--full {}", "--size 3", DiffersOnlyIn(" --size 3")),
     // A plan needs all lines, so `runbook` and `report` read them for it.
     ("runbook", "", "--since 2026-12-01", Adds("do not apply to a recovery plan")),
     ("runbook", "", "--until 2026-01-01", Adds("do not apply to a recovery plan")),

@@ -475,3 +475,52 @@ fn the_error_log_and_the_journal_are_one_log_without_duplicates() {
         assert_eq!((inputs.logs.len(), lines.count()), (1, 1));
     }
 }
+
+/// The journals were recorded by `live::recovery::follow`, and begin with the last start before the fault.
+#[test]
+fn real_repairs_read_as_progress() {
+    // A server that has died silently is missing until the given time.
+    for (scenario, node, death) in [
+        ("power-cut", "db1", Some("2027-01-04T21:58:41")),
+        ("refused-bootstrap", "db3", None),
+        ("vote-lost-by-minority", "db3", None),
+    ] {
+        let file =
+            std::fs::File::open(repo_root().join(format!("tests/follow/{scenario}.{node}.log.zst"))).expect("a file");
+        let journal = String::from_utf8(zstd::decode_all(file).expect("zstd")).expect("UTF-8");
+        let (before, after) =
+            journal.split_at(death.map_or(0, |time| journal.find(time).expect("a line of that time")));
+
+        let mut replay = Replay::of(scanner(), &[(node, before)]);
+        if death.is_some() {
+            replay.set_exited_nodes(vec![node.to_owned()]);
+            replay.wait((time_of(after).expect("a time") - replay.now).num_seconds());
+            replay.set_exited_nodes(Vec::new());
+        }
+        replay.append(&[(node, after)]);
+        replay.wait(10);
+        assert_eq!((replay.page_count(), resolutions(&replay)), (1, vec![Resolution::Over]), "{}", replay.text());
+        assert_snapshot(&format!("follow_{scenario}"), &replay.text());
+    }
+}
+
+#[test]
+fn a_long_start_and_a_long_transfer_get_one_line_each() {
+    let mut replay = replay_member(&[
+        SHUTDOWN,
+        "10:05:07 0 [Note] mariadbd: Shutdown complete",
+        "10:06:00 0 [Note] Starting MariaDB 10.11.19-MariaDB source revision 0 as process 9",
+        "10:06:00 0 [Note] WSREP: gcomm: connecting to group 'shop', peer 'node2:,node3:'",
+        "10:07:30 0 [Note] WSREP: Shifting OPEN -> PRIMARY (TO: 9)",
+        "10:07:30 0 [Note] WSREP: Member 0.0 (node1) requested state transfer from '*any*'. Selected 1.0 (node2)(SYNCED) as donor.",
+        "10:07:30 0 [Note] WSREP: Shifting PRIMARY -> JOINER (TO: 9)",
+    ]);
+    replay.wait(200);
+    let text = replay.text();
+    let waits = Vec::from_iter(text.lines().filter(|line| line.contains("WAITING")));
+    let expected = [
+        "10:07:00  WAITING  node1 has been joining since 10:06:00. The followed logs do not show what it waits for.",
+        "10:08:30  WAITING  The state transfer from node2 to node1 has been running since 10:07:30.",
+    ];
+    assert_eq!((waits, replay.page_count()), (expected.into(), 0), "{text}");
+}

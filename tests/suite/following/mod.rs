@@ -5,3 +5,4 @@ mod follow;
 mod follow_agrees;
 mod follow_cli;
 mod follow_incidents;
+mod simulated_follow;

@@ -10,5 +10,5 @@ mod plan_safety;
 mod plan_saving;
 mod printed_commands;
 mod runbook_steps;
-mod simulated_plans;
+pub(crate) mod simulated_plans;
 mod suggested_commands;

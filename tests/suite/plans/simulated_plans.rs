@@ -3,13 +3,10 @@
 //! `GALERA_RCA_HISTORY` limits a test to the histories whose description contains its value. With `--nocapture`, it
 //! prints their plans, and the logs of the last one are left in `target/tmp/simulated-logs`.
 
-use std::collections::BTreeMap;
 use std::fmt::Write as _;
-use std::num::NonZero;
 use std::ops::Range;
 use std::path::Path;
-use std::sync::Mutex;
-use std::{env, fs, thread};
+use std::{env, fs};
 
 use galera_rca_document::Document;
 use galera_rca_model::cluster::live::{LiveFact, LiveObservation, StatusReport};
@@ -20,7 +17,7 @@ use galera_rca_text::node_id::NodeId;
 
 use crate::support::analysis::scanner;
 use crate::support::assert_snapshot;
-use crate::support::simulator::history::{Evidence, History};
+use crate::support::simulator::history::{Evidence, History, map_in_parallel};
 use crate::support::simulator::operator::{Ending, Operator};
 use crate::support::simulator::{ARBITRATOR, CLUSTER_UUID, ClusterAction, ServerState, SimulatedCluster};
 use crate::support::truth::Truth;
@@ -55,8 +52,13 @@ struct Trial<'a> {
 impl Trial<'_> {
     /// Follows the plan for the logs, and then the plans that it leads to.
     fn run(history: &History, evidence: Evidence) -> Outcome {
+        Self::run_on(history.cluster(), history, evidence).0
+    }
+
+    /// Like [`Self::run`], and also returns what has become of `cluster`, which is that of the history.
+    fn run_on(cluster: SimulatedCluster, history: &History, evidence: Evidence) -> (Outcome, SimulatedCluster) {
         let mut trial = Trial { history, evidence, has_probes: false, outcome: Outcome::default() };
-        let mut operator = Operator::new(history.cluster());
+        let mut operator = Operator::new(cluster);
         let mut choices = OperatorChoices::default();
         for _ in 0..MAX_PLANS {
             let before = operator.clone();
@@ -78,7 +80,7 @@ impl Trial<'_> {
                 break;
             }
         }
-        Outcome { is_repaired: operator.is_cluster_whole(), ..trial.outcome }
+        (Outcome { is_repaired: operator.is_cluster_whole(), ..trial.outcome }, operator.cluster)
     }
 
     /// Returns the node to keep: the recommended one, or else the one with the highest seqno.
@@ -144,6 +146,11 @@ impl Trial<'_> {
     }
 }
 
+/// Follows the plans for all logs of `cluster`, which is that of `history`, and returns the cluster afterward.
+pub(crate) fn repair(cluster: SimulatedCluster, history: &History) -> SimulatedCluster {
+    Trial::run_on(cluster, history, Evidence::AllLogs).1
+}
+
 /// Returns the definite answers about service that are wrong.
 fn false_statements(cluster: &SimulatedCluster, document: &Document) -> Vec<String> {
     let serves = |node| (SimulatedCluster::name(node), cluster.state(node) == ServerState::Synced);
@@ -199,7 +206,10 @@ fn run_without_harm(trials: Vec<(History, Evidence)>) -> Vec<(History, Evidence,
 fn run_and_list_misses(mut trials: Vec<(History, Evidence)>) -> (Vec<(History, Evidence, Outcome)>, Vec<String>) {
     let selection = env::var("GALERA_RCA_HISTORY").ok();
     trials.retain(|(history, _)| selection.as_ref().is_none_or(|part| history.to_string().contains(part)));
-    let outcomes = run_in_parallel(trials);
+    let outcomes = map_in_parallel(trials, |(history, evidence)| {
+        let outcome = Trial::run(&history, evidence);
+        (history, evidence, outcome)
+    });
 
     let (mut failures, mut misses) = (Vec::new(), Vec::new());
     for (history, evidence, Outcome { harms, false_statements, transcript, is_repaired }) in &outcomes {
@@ -225,23 +235,6 @@ fn run_and_list_misses(mut trials: Vec<(History, Evidence)>) -> (Vec<(History, E
     misses.iter().for_each(|miss| println!("{miss}"));
     assert!(failures.is_empty(), "{} of {} trials do harm:\n{}", failures.len(), outcomes.len(), failures.join("\n"));
     (outcomes, misses)
-}
-
-/// Runs the trials on all processors, and returns their outcomes in the same order.
-fn run_in_parallel(trials: Vec<(History, Evidence)>) -> Vec<(History, Evidence, Outcome)> {
-    let (pending, outcomes) = (Mutex::new(trials.into_iter().enumerate()), Mutex::new(BTreeMap::new()));
-    let take_next = || pending.lock().expect("no panic").next();
-    thread::scope(|scope| {
-        for _ in 0..thread::available_parallelism().map_or(1, NonZero::get) {
-            scope.spawn(|| {
-                while let Some((index, (history, evidence))) = take_next() {
-                    let outcome = Trial::run(&history, evidence);
-                    outcomes.lock().expect("no panic").insert(index, (history, evidence, outcome));
-                }
-            });
-        }
-    });
-    outcomes.into_inner().expect("no panic").into_values().collect()
 }
 
 /// Replaces `target/tmp/simulated-logs` with the logs from which the first plan of a trial is made.

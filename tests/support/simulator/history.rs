@@ -1,6 +1,9 @@
 //! Lists histories of a simulated cluster, and the logs that somebody may have of them.
 
-use std::fmt;
+use std::collections::BTreeMap;
+use std::num::NonZero;
+use std::sync::Mutex;
+use std::{fmt, thread};
 
 use super::ClusterAction::{AttemptStart, Bootstrap, ForcePrimary, Isolate, Kill, KillAll, Stop, Write};
 use super::{ARBITRATOR, ClusterAction, SimulatedCluster};
@@ -151,6 +154,23 @@ impl History {
         }
         logs
     }
+}
+
+/// Runs the trials on all processors, and returns their outcomes in the same order.
+pub(crate) fn map_in_parallel<T: Send, U: Send>(trials: Vec<T>, run: impl Fn(T) -> U + Sync) -> Vec<U> {
+    let (pending, outcomes) = (Mutex::new(trials.into_iter().enumerate()), Mutex::new(BTreeMap::new()));
+    let take_next = || pending.lock().expect("no panic").next();
+    thread::scope(|scope| {
+        for _ in 0..thread::available_parallelism().map_or(1, NonZero::get) {
+            scope.spawn(|| {
+                while let Some((index, trial)) = take_next() {
+                    let outcome = run(trial);
+                    outcomes.lock().expect("no panic").insert(index, outcome);
+                }
+            });
+        }
+    });
+    outcomes.into_inner().expect("no panic").into_values().collect()
 }
 
 impl SimulatedCluster {

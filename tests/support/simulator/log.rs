@@ -231,6 +231,8 @@ impl SimulatedCluster {
              {time} 3 [Note] WSREP: SST received: {CLUSTER_UUID}:{received}\n\
              {time} 0 [Note] WSREP: Shifting JOINER -> JOINED (TO: {seqno})\n"
         );
+        let component = self.servers[donor].component.expect("a running donor");
+        self.log_note_on_members(component, &format!("WSREP: Member 0.0 ({donor_name}) synced with group."));
     }
 
     pub(super) fn log_synced(&mut self, component: usize, index: usize) {

@@ -149,6 +149,27 @@ pub(crate) struct Conflict {
     pub stays_different: bool,
 }
 
+/// The truth about the data nodes from one second on, until the next moment.
+#[derive(Clone, Debug)]
+pub(crate) struct Moment {
+    pub at: NaiveDateTime,
+    pub nodes: Vec<NodeAtMoment>,
+    /// The members of each primary component.
+    pub primary_components: Vec<Vec<usize>>,
+    /// See [`SimulatedCluster::has_split`].
+    pub has_split: bool,
+}
+
+/// One data node in a [`Moment`].
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct NodeAtMoment {
+    pub state: ServerState,
+    pub was_killed: bool,
+    pub start_count: u32,
+    /// The length of its log in bytes.
+    pub log_length: usize,
+}
+
 /// A simulated cluster with its own clock.
 #[derive(Clone, Debug)]
 pub(crate) struct SimulatedCluster {
@@ -165,6 +186,8 @@ pub(crate) struct SimulatedCluster {
     /// Every write that any primary component has committed.
     pub committed: BTreeSet<ReplicatedEvent>,
     pub conflicts: Vec<Conflict>,
+    /// The state of the cluster before each advance of its clock.
+    pub moments: Vec<Moment>,
 }
 
 impl SimulatedServer {
@@ -200,6 +223,7 @@ impl SimulatedCluster {
             has_split: false,
             committed: BTreeSet::new(),
             conflicts: Vec::new(),
+            moments: Vec::new(),
         }
     }
 
@@ -242,6 +266,18 @@ impl SimulatedCluster {
 
     /// Advances the clock that supplies the log timestamps.
     pub(crate) fn advance_clock(&mut self, seconds: u8) {
+        let describe = |(index, server): (usize, &SimulatedServer)| NodeAtMoment {
+            state: self.state(index),
+            was_killed: server.was_killed,
+            start_count: server.start_count,
+            log_length: server.log.len(),
+        };
+        self.moments.push(Moment {
+            at: self.now,
+            nodes: self.servers.iter().enumerate().map(describe).collect(),
+            primary_components: self.primary_components(),
+            has_split: self.has_split,
+        });
         self.now += TimeDelta::seconds(i64::from(seconds));
     }
 

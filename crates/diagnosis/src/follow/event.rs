@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use chrono::NaiveDateTime;
 use galera_rca_document::data::DataAnswer;
+use galera_rca_document::incident::EventKind;
 use galera_rca_document::lead::Lead;
 use galera_rca_document::node_id::{NodeId, NodeList};
 use galera_rca_document::node_status::NodeStatus;
@@ -35,6 +36,8 @@ pub enum FollowEvent {
     Event(IncidentNotice),
     /// A node was shut down or paused on purpose.
     Planned(IncidentNotice),
+    /// A start or a state transfer has lasted for a minute.
+    Waiting(IncidentNotice),
     /// New lines show a failure that is already over.
     Recovered(Box<PastIncident>),
     /// Lines may be missing because they could not be read or were written while the log was not being followed.
@@ -107,6 +110,9 @@ pub struct IncidentStatus {
     pub effect: Impact,
     /// The nodes that are out of service.
     pub nodes_out: Vec<NodeId>,
+    /// The other data nodes that are not in the cluster. The followed logs may not show what they do.
+    #[serde(default)]
+    pub nodes_missing: Vec<NodeId>,
     /// The cluster's name. If a log export labels the cluster, the name is preceded by that label and `/`.
     pub cluster: Option<String>,
     /// The title that `galera-rca incidents` gives the incident.
@@ -205,6 +211,9 @@ pub struct IncidentNotice {
     /// The number of the open incident that it belongs to.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub incident: Option<u64>,
+    /// The kind of an event of the chain. Absent for any other line.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub kind: Option<EventKind>,
     pub nodes: Vec<NodeId>,
     pub text: String,
 }

@@ -8,3 +8,4 @@ pub mod event;
 pub mod observed;
 pub mod state;
 pub mod tracker;
+pub mod wait;

@@ -6,18 +6,20 @@ use galera_rca_document::incident::{Incident, IncidentKind, KeyEvent, NodeOutage
 use galera_rca_document::node_status::{Answer, NodeStatus, Sign, join_as_prose};
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_document::{ClusterOutage, Diagnosis, Document, Effect, Source};
+use galera_rca_model::cluster::data_history::Formation;
 use galera_rca_model::cluster::{Basis, ClusterModel, NodeHistory};
 use galera_rca_model::ids::ClusterId;
 use galera_rca_model::state::OperationalState;
 use galera_rca_model::thresholds::{
     INCIDENT_GAP, MAX_ABSENCE_WAIT, MAX_ROUTINE_STALL, NEXT_STEP_DELAY, QUIET_PERIOD, TRANSIENT_WARNING,
 };
-use galera_rca_plan::FixOutline;
+use galera_rca_plan::{FixOutline, collect_command};
 use galera_rca_rules::schema::{ResolvedBy, Severity, TimeRelation};
 use galera_rca_rules::table::RuleTable;
 use galera_rca_rules::tag::Tag;
 use galera_rca_text::node_id::NodeId;
 use galera_rca_text::prose::format_name_list;
+use galera_rca_text::quote::node_argument;
 use serde::{Deserialize, Serialize};
 
 use super::event::{Impact, IncidentDetails, IncidentStatus, OpenDiagnosis};
@@ -85,8 +87,8 @@ pub struct ObservedIncident {
     pub(super) serving: Vec<NodeId>,
     /// One of them has a log that is followed.
     pub(super) has_observer: bool,
-    /// The members without a log that have not joined since a bootstrap.
-    pub(super) awaited: Vec<NodeId>,
+    /// What the user should be told once, although it is no fault.
+    pub(super) remark: Option<String>,
     /// The end of the incident, or its latest change, in cluster time.
     pub(super) to: Option<NaiveDateTime>,
     /// The cluster time of the latest line of a fault or of a failing node.
@@ -101,8 +103,8 @@ pub struct ObservedIncident {
     pub(super) confirmation_wait: Option<TimeDelta>,
     /// A node that is out of service is starting or receiving a state transfer.
     pub(super) is_recovering: bool,
-    /// A node is out of service that has failed, or that was shut down with the whole cluster or a side of it. Any other
-    /// node was shut down for a reason of its own, and the end of the incident does not depend on it.
+    /// A member is out of service or missing. One that was shut down on purpose before the failure is not expected, unless
+    /// the whole cluster or a side of it has gone down.
     pub(super) awaits_return: bool,
     /// A followed node is shut down or paused, which lasts until somebody acts.
     pub(super) awaits_operator: bool,
@@ -166,7 +168,9 @@ impl<'a> Observer<'a> {
         let level = self.present_level(incident, lead, impact);
 
         let nodes_out = Vec::from_iter(out.iter().map(|node| node.id()));
-        let status = self.status(incident, root, &open, impact, nodes_out);
+        let missing = incident.map(|incident| self.nodes_missing(incident, &out)).unwrap_or_default();
+        let nodes_missing = Vec::from_iter(missing.iter().map(|node| node.id()));
+        let status = IncidentStatus { nodes_missing, ..self.status(incident, root, &open, impact, nodes_out) };
         let details = self.details(incident, root, lead, &status, level);
         let outages = incident.map(|incident| incident.outages.clone()).unwrap_or_default();
 
@@ -181,7 +185,7 @@ impl<'a> Observer<'a> {
             operation: describe_operation(lead, &out, &status, &details),
             serving: self.serving(incident).map(NodeHistory::id).collect(),
             has_observer: self.serving(incident).any(|node| node.log.is_some()),
-            awaited: self.model.nodes().filter(|node| node.is_awaited).map(NodeHistory::id).collect(),
+            remark: incident.and_then(|incident| self.describe_unproven_bootstrap(incident)),
             to: incident.and_then(|incident| instant(incident.to)),
             last_fault: self.last_fault(incident, &diagnoses),
             restored_at: incident.and_then(|incident| instant(self.cluster_outages(incident).last()?.to)),
@@ -189,7 +193,10 @@ impl<'a> Observer<'a> {
             expiry: self.expiry(level, &open),
             confirmation_wait: out.iter().filter_map(|node| self.wait_for_own_log(node)).max(),
             is_recovering: out.iter().any(|node| is_joining(node)),
-            awaits_return: out.iter().any(|node| is_shared || has_failure_in_outage(node)),
+            awaits_return: out
+                .iter()
+                .chain(&missing)
+                .any(|node| is_shared || !self.was_shut_down_earlier(node, incident)),
             awaits_operator: is_paused || out.iter().any(|node| node.log.is_some() && !is_joining(node)),
             is_committing: impact == Impact::CommitsBlocked && open.iter().all(|found| self.is_committing(found)),
             outages,
@@ -305,6 +312,45 @@ impl<'a> Observer<'a> {
         self.model.nodes_of(incident.cluster).filter(is_out).collect()
     }
 
+    /// Returns the data nodes other than `out` that are not in service with a followed node. A peer that is out of sight is not
+    /// among them, unless a followed node has returned without it.
+    fn nodes_missing(&self, incident: &Incident, out: &[&NodeHistory<'_>]) -> Vec<&'a NodeHistory<'a>> {
+        let has_observer = self.serving(Some(incident)).any(|node| node.log.is_some());
+        let is_missing = |node: &&NodeHistory<'_>| {
+            let is_listed = out.iter().any(|other| other.name == node.name);
+            let is_out = node.open_outage().is_some() && (node.log.is_some() || has_observer);
+            (node.is_awaited || is_out) && !is_listed && !self.model.was_removed(node)
+        };
+        self.model.data_nodes_of(incident.cluster).filter(is_missing).collect()
+    }
+
+    /// Returns whether a node was shut down on purpose before any node of an incident failed, and has not been started since.
+    fn was_shut_down_earlier(&self, node: &NodeHistory<'_>, incident: Option<&Incident>) -> bool {
+        let Some((own, incident)) = node.open_outage().filter(|own| !own.has_failure).zip(incident) else {
+            return false;
+        };
+        let known =
+            |outage: &NodeOutage| self.history(incident.cluster, &outage.node)?.outages.get(outage.index).copied();
+        let mut failures = incident.outages.iter().filter_map(known).filter(|outage| outage.has_failure);
+        own.is_planned && failures.all(|failure| own.start.at < failure.start.at)
+    }
+
+    /// Says so if the followed logs cannot show that a bootstrap during an incident was made from the newest data.
+    fn describe_unproven_bootstrap(&self, incident: &Incident) -> Option<String> {
+        let (_, history) = self.model.data_histories().iter().find(|(cluster, _)| *cluster == incident.cluster)?;
+        let point = history.formations.last().filter(|point| point.line.at >= instant(incident.from))?;
+        let is_chosen = matches!(point.formation, Formation::Bootstrap | Formation::Forced);
+        if !is_chosen || !self.model.may_have_passed_over_unseen_data(point) {
+            return None;
+        }
+
+        let collect = self.document.plan.as_ref().and_then(|plan| collect_command(&plan.steps)).unwrap_or_else(|| {
+            let names = Vec::from_iter(self.model.data_nodes_of(incident.cluster).map(|node| node_argument(node.name)));
+            format!("galera-rca collect {}", names.join(" "))
+        });
+        Some(format!("This log cannot show that {} had the newest data. To find out, run `{collect}`.", point.node))
+    }
+
     /// Returns how long the log of a node may take to refute its loss. Both sides of a partition list each other as lost, and
     /// the side without quorum can notice that first.
     fn wait_for_own_log(&self, node: &NodeHistory<'_>) -> Option<TimeDelta> {
@@ -329,12 +375,8 @@ impl<'a> Observer<'a> {
 
         let is_down =
             incident.is_some_and(|incident| self.cluster_outages(incident).iter().any(|outage| outage.to.is_none()));
-        let is_split = incident.is_some_and(|incident| {
-            let mut histories = self.model.data_histories().iter();
-            incident.split_brain
-                && incident.is_open
-                && histories.any(|(cluster, history)| *cluster == incident.cluster && !history.sides.is_empty())
-        });
+        let is_split = incident
+            .is_some_and(|incident| incident.split_brain && incident.is_open && self.count_serving_sides(incident) > 1);
         let is_blocked =
             incident.iter().flat_map(|incident| &incident.blocked_commits).any(|period| period.to.is_none())
                 || (open.iter().any(|found| found.stall.is_some())
@@ -349,6 +391,13 @@ impl<'a> Observer<'a> {
             Some(_) => Impact::ClientsFailing,
             None => Impact::None,
         }
+    }
+
+    /// Returns how many sides of a split cluster have a node that is in a primary component.
+    fn count_serving_sides(&self, incident: &Incident) -> usize {
+        let serves = |name: &String| self.model.node(incident.cluster, name).is_some_and(NodeHistory::is_serving);
+        let histories = self.model.data_histories().iter().filter(|(cluster, _)| *cluster == incident.cluster);
+        histories.flat_map(|(_, history)| &history.sides).filter(|side| side.iter().any(serves)).count()
     }
 
     /// Returns how long a diagnosis that has taken no node out of service must last to be reported.
@@ -466,6 +515,7 @@ impl<'a> Observer<'a> {
             severity: self.severity(root, open, effect),
             effect,
             nodes_out,
+            nodes_missing: Vec::new(),
             cluster: root.and_then(|root| root.cluster.clone()).or(Some(cluster)).filter(|name| !name.is_empty()),
             title: summarized.map_or_else(|| text(|root| &root.title), |incident| incident.title.clone()),
             cause: cause.unwrap_or_else(|| text(|root| &root.cause)),
@@ -546,7 +596,7 @@ impl<'a> Observer<'a> {
         let followed_count = nodes().filter(|node| node.log.is_some()).count();
         let is_complete = nodes().all(|node| node.log.is_some() || node.is_arbitrator);
         let has_observer = self.serving(incident).any(|node| node.log.is_some());
-        let out = describe_nodes_out(&status.nodes_out);
+        let out = describe_absences(status);
         let sentences = match status.effect {
             Impact::ClusterDown if self.document.serves == Answer::No => {
                 vec!["The cluster is down: no node serves clients.".to_owned()]
@@ -598,12 +648,21 @@ fn describe_operation(
 }
 
 /// Returns a sentence such as `db1 and db2 are out of service.`, or an empty string if there are no nodes.
-pub(super) fn describe_nodes_out(nodes: &[NodeId]) -> String {
+fn describe_nodes_out(nodes: &[NodeId]) -> String {
     match nodes {
         [] => String::new(),
         [only] => format!("{only} is out of service."),
         _ => format!("{} are out of service.", format_name_list(nodes)),
     }
+}
+
+/// Names the nodes that are out of service and those that are missing. Returns an empty string if there are none.
+pub(super) fn describe_absences(status: &IncidentStatus) -> String {
+    let out = describe_nodes_out(&status.nodes_out);
+    if status.nodes_missing.is_empty() {
+        return out;
+    }
+    format!("{out} The cluster is still without {}.", format_name_list(&status.nodes_missing)).trim_start().to_owned()
 }
 
 fn identity(incident: Option<&Incident>, diagnoses: &[&Diagnosis], outages: &[NodeOutage]) -> Identity {

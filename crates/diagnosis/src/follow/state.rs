@@ -12,6 +12,8 @@ use galera_rca_text::node_id::NodeId;
 use schemars::JsonSchema;
 use serde::Serialize;
 
+use super::wait::JoinWait;
+
 /// The current state of each node.
 pub type FollowedNodes = BTreeMap<NodeId, FollowedNode>;
 
@@ -32,12 +34,15 @@ pub struct FollowedNode {
     pub primary: bool,
     /// Whether the node's own log is followed. If not, the state comes from the logs of its peers.
     pub own_log: bool,
+    /// What the node waits for, if it is joining. Not serialized.
+    #[serde(skip)]
+    pub wait: Option<JoinWait>,
 }
 
 impl FollowedNode {
     /// Creates a node without a seqno or a view.
     pub fn new(state: OperationalState, own_log: bool) -> Self {
-        Self { state, since: None, seqno: None, members: 0, primary: false, own_log }
+        Self { state, since: None, seqno: None, members: 0, primary: false, own_log, wait: None }
     }
 
     /// Returns whether the node is Synced.
@@ -95,5 +100,6 @@ fn describe_node(
         members: view.map_or(0, |view| view.members.len()),
         primary: view.is_some_and(|view| view.is_primary),
         own_log: history.log.is_some(),
+        wait: (state == OperationalState::Joining).then(|| JoinWait::of(model, history)).flatten(),
     }
 }

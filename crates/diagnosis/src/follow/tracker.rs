@@ -8,7 +8,9 @@ mod open;
 use chrono::{NaiveDateTime, TimeDelta};
 use galera_rca_document::InputSummary;
 use galera_rca_document::id::short_hash;
-use galera_rca_model::thresholds::{INCIDENT_GAP, MAX_PLANNED_OPERATION, MAX_STATUS_AGE, SAME_EVENT_WINDOW};
+use galera_rca_model::thresholds::{
+    INCIDENT_GAP, MAX_PLANNED_OPERATION, MAX_STATUS_AGE, SAME_EVENT_WINDOW, SILENT_JOIN,
+};
 use galera_rca_rules::duration::format_seconds;
 use galera_rca_rules::schema::Severity;
 use galera_rca_text::node_id::NodeId;
@@ -16,8 +18,9 @@ use open::OpenIncident;
 use serde::{Deserialize, Serialize};
 
 use super::event::{FollowEvent, Impact, IncidentNotice, IncidentStatus, PastIncident, Resolution, SCHEMA, event_time};
-use super::observed::{Identity, Level, ObservedIncident, describe_nodes_out, instant};
+use super::observed::{Identity, Level, ObservedIncident, describe_absences, instant};
 use super::state::FollowedNodes;
+use super::wait::JoinWait;
 
 /// The news of an incident that later lines have refuted.
 const REFUTED: &str = "The logs no longer support it.";
@@ -55,6 +58,9 @@ pub struct IncidentTracker {
     known_until: Option<NaiveDateTime>,
     /// The latest end of an incident so far. Later lines can move that end, so a fault before it is no news.
     last_end: Option<NaiveDateTime>,
+    /// The waits of joiners that have been reported and still last.
+    #[serde(default)]
+    reported_waits: Vec<(NodeId, JoinWait)>,
     /// Whether this process has made an update.
     #[serde(skip)]
     is_running: bool,
@@ -85,8 +91,9 @@ struct Tracked {
     known: Option<(Level, Option<NaiveDateTime>)>,
     /// The level at which the incident was closed. It stays closed until it gets worse or a fault recurs.
     closed_at: Option<Level>,
-    /// Whether the line about a planned operation has been printed.
-    is_announced: bool,
+    /// The nodes that were out of service when the line about a planned operation was last printed, if it has been.
+    #[serde(default)]
+    announced: Option<Vec<NodeId>>,
     /// The cluster was already shut down when `follow` first ran, which is no news to anybody.
     was_down_at_start: bool,
     /// The number of seconds without a fault after which the incident is closed.
@@ -171,8 +178,30 @@ impl IncidentTracker {
             }
         }
 
+        events.extend(self.report_waits(input));
         self.known_until = Some(known_until).max(self.last_end).max(input.log_end.map(|end| end - INCIDENT_GAP));
         self.is_running = true;
+        events
+    }
+
+    /// Returns a line for each wait of a joiner that has lasted long enough, and has not been reported.
+    fn report_waits(&mut self, input: &TrackerInput<'_>) -> Vec<FollowEvent> {
+        self.reported_waits
+            .retain(|(id, wait)| input.states.get(id).is_some_and(|node| node.wait.as_ref() == Some(wait)));
+
+        let mut events = Vec::new();
+        for (id, node) in input.states {
+            let Some(wait) = node.wait.as_ref().filter(|wait| input.now - wait.since >= SILENT_JOIN) else { continue };
+            if self.reported_waits.iter().any(|(reported, _)| reported == id) {
+                continue;
+            }
+            self.reported_waits.push((id.clone(), wait.clone()));
+
+            let incident = self.open_incidents().into_iter().find(|open| open.nodes_out.contains(id));
+            let (at, incident, text) = (event_time(input.now), incident.map(|open| open.number), wait.describe(id));
+            let nodes = vec![id.clone()];
+            events.push(FollowEvent::Waiting(IncidentNotice { schema: SCHEMA, at, incident, kind: None, nodes, text }));
+        }
         events
     }
 
@@ -247,7 +276,7 @@ impl Tracked {
             last_fault: (observed.last_fault, input.now),
             known: is_old.then_some((observed.worst_level, observed.last_fault)),
             closed_at: (is_old && is_quiet && observed.level == Level::Warning).then_some(Level::Warning),
-            is_announced: false,
+            announced: None,
             was_down_at_start: period == Period::History,
             expiry_seconds: None,
             doubted_since: None,
@@ -294,6 +323,7 @@ impl Tracked {
     fn observe(&mut self, observed: &ObservedIncident, input: &TrackerInput<'_>) -> bool {
         let is_down = observed.status.effect == Impact::ClusterDown;
         self.was_down_at_start &= is_down;
+        self.announced.iter_mut().for_each(|nodes| nodes.retain(|node| !observed.serving.contains(node)));
         // A clean shutdown is no failure for `analyze`, but one that leaves no node in service needs a person.
         let level = if is_down && !self.was_down_at_start { Level::Failure } else { observed.level };
         if level != self.level {
@@ -328,7 +358,8 @@ impl Tracked {
     ) -> Option<Level> {
         let known = self.known.replace((observed.worst_level, observed.last_fault));
         let is_news = known.is_none_or(|(level, last)| observed.worst_level > level || observed.last_fault > last);
-        if self.open.is_some() || (!is_news && self.closed_at >= Some(self.level)) {
+        let is_new_operation = self.level == Level::Planned && self.has_unannounced_node(observed);
+        if self.open.is_some() || (!is_news && !is_new_operation && self.closed_at >= Some(self.level)) {
             return None;
         }
 
@@ -340,10 +371,17 @@ impl Tracked {
             }
             Level::Warning => return Some(Level::Warning),
             Level::Planned if observed.awaits_operator && self.has_overrun(input) => return Some(Level::Warning),
-            Level::Planned if !self.is_announced && !observed.operation.is_empty() => {
-                self.is_announced = true;
+            Level::Planned if is_new_operation && !observed.operation.is_empty() => {
+                self.announced = Some(observed.status.nodes_out.clone());
                 let (nodes, text) = (observed.status.nodes_out.clone(), observed.operation.clone());
-                events.push(FollowEvent::Planned(IncidentNotice { schema: SCHEMA, at, incident: None, nodes, text }));
+                events.push(FollowEvent::Planned(IncidentNotice {
+                    schema: SCHEMA,
+                    at,
+                    incident: None,
+                    kind: None,
+                    nodes,
+                    text,
+                }));
             }
             Level::Over if is_news && observed.worst_level == Level::Failure => {
                 let IncidentStatus { from, title, rule, node, .. } = observed.status.clone();
@@ -354,6 +392,10 @@ impl Tracked {
             Level::Planned | Level::Over => {}
         }
         None
+    }
+
+    fn has_unannounced_node(&self, observed: &ObservedIncident) -> bool {
+        self.announced.as_ref().is_none_or(|known| observed.status.nodes_out.iter().any(|node| !known.contains(node)))
     }
 
     /// Returns whether the present level has lasted longer than a planned operation may.
@@ -369,10 +411,10 @@ impl Tracked {
         let is_refuted = open.status.pages && self.is_seen && observed.worst_level <= Level::Planned;
         let is_active = match self.level {
             Level::Failure => true,
-            Level::Over => false,
             _ if is_refuted => false,
-            // A node that stays shut down may have been removed, so it cannot keep a failure open.
+            // A node that stays away may have been removed, so it keeps a failure open only for a while.
             _ if open.status.pages => observed.is_recovering || (observed.awaits_return && !has_overrun),
+            Level::Over => false,
             Level::Warning => true,
             Level::Planned => has_overrun,
         };
@@ -382,7 +424,7 @@ impl Tracked {
         let Some((resolution, news)) = self.resolution(observed, input, is_refuted) else { return };
         events.extend(self.open.take().map(|open| open.resolve(Some(observed), resolution, news, input.now)));
         self.closed_at = Some(self.level);
-        self.is_announced = true;
+        self.announced = Some(observed.status.nodes_out.clone());
     }
 
     /// Returns how an open incident has ended and the news about that, or `None` if it cannot be resolved yet.
@@ -399,9 +441,10 @@ impl Tracked {
             return self.expired(input);
         };
 
-        let nodes_out = &observed.status.nodes_out;
         let ended = match observed.to {
-            Some(to) if nodes_out.is_empty() => to.min(inactive_since),
+            Some(to) if observed.status.nodes_out.is_empty() && observed.status.nodes_missing.is_empty() => {
+                to.min(inactive_since)
+            }
             _ => inactive_since,
         };
         if !input.has_lasted(ended, input.stable_period) {
@@ -411,7 +454,7 @@ impl Tracked {
         Some(match self.expired(input) {
             Some(expired) => expired,
             None if is_refuted => (Resolution::Withdrawn, REFUTED.to_owned()),
-            None => (Resolution::Over, describe_nodes_out(nodes_out)),
+            None => (Resolution::Over, describe_absences(&observed.status)),
         })
     }
 

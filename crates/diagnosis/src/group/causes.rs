@@ -510,9 +510,10 @@ fn installation_length(chain: &[KeyEvent]) -> usize {
 fn has_passed_without_effect(chain: &[KeyEvent], index: usize) -> bool {
     let later = &chain[index + 1..];
     let has_returned = |node| {
-        later
-            .iter()
-            .any(|event| matches!(event.kind, EventKind::Return | EventKind::Bootstrap) && event.nodes.contains(node))
+        later.iter().any(|event| {
+            matches!(event.kind, EventKind::Return | EventKind::SeenAgain | EventKind::Bootstrap)
+                && event.nodes.contains(node)
+        })
     };
     let is_restart =
         chain[index].kind == EventKind::Stop && later.iter().all(|event| event.kind != EventKind::Bootstrap);

@@ -32,6 +32,8 @@ pub fn find_error_logs_to_follow() -> Vec<LocalErrorLog> {
     let log_of_process = |server: process::ProcessInfo| {
         // The server redirects its standard error to its error log.
         let path = fs::read_link(format!("/proc/{}/fd/2", server.pid)).ok().filter(|path| path.is_file())?;
+        // `galera_recovery` gives its server a temporary log, which it deletes a moment later.
+        path.file_name().filter(|name| !name.as_encoded_bytes().starts_with(b"wsrep_recovery."))?;
         Some(LocalErrorLog { path, origin: format!("{} (process {}) logs to it", server.program, server.pid) })
     };
     let running: Vec<LocalErrorLog> = process::trusted_servers().into_iter().filter_map(log_of_process).collect();

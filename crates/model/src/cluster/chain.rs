@@ -79,6 +79,8 @@ pub enum Change<'a> {
     Discarded(&'a Loss),
     /// The node served clients again, after this state transfer if it needed one.
     Returned(Option<Transfer<'a>>),
+    /// A peer that had been out of service itself saw the node in service, which it may never have left.
+    SeenAgain,
 }
 
 /// What is known about how a server ended without logging it.
@@ -406,10 +408,22 @@ impl<'a> ClusterEvents<'a> {
             OperationalState::NonPrimary if node.log.is_some() => Change::QuorumLost,
             OperationalState::Standalone => Change::Standalone,
             state if state.is_available() && !self.has_formed_component(node, outage, interval.start) => {
-                Change::Returned(self.transfer_before_return(node, outage, interval.start))
+                let transfer = self.transfer_before_return(node, outage, interval.start);
+                let is_unseen = transfer.is_none() && self.was_out_of_sight(node, interval.start);
+                if is_unseen { Change::SeenAgain } else { Change::Returned(transfer) }
             }
             _ => return None,
         })
+    }
+
+    /// Returns whether a node has no log, and no node with a log was serving just before `line`. It may then have been in
+    /// service for a long time, and it is the witness that has returned.
+    fn was_out_of_sight(&self, node: &NodeHistory<'_>, line: Moment) -> bool {
+        let was_serving = |witness: &NodeHistory<'_>| {
+            let before = witness.intervals.iter().rfind(|interval| interval.start.at < line.at);
+            witness.log.is_some() && before.is_some_and(|interval| interval.state.is_available())
+        };
+        node.log.is_none() && !self.model.nodes_of(node.cluster).any(was_serving)
     }
 
     /// Returns the last state transfer that a node completed between the start of an outage and its return at `line`.

@@ -3,6 +3,8 @@
 
 use galera_rca_log::parse::event::Event;
 
+use super::Moment;
+use super::data_history::BootstrapPoint;
 use super::{ClusterModel, NodeHistory};
 use crate::identity::id::is_same_id;
 use crate::membership::View;
@@ -13,6 +15,19 @@ impl<'a> ClusterModel<'a> {
         let log = self.log_of(node)?;
         let (record, view) = log.membership.views().next_back()?;
         (record.process + 1 == log.process_count()).then_some(view)
+    }
+
+    /// Returns whether the last primary view before a bootstrap had a data node without a log. That node may have gone on.
+    pub fn may_have_passed_over_unseen_data(&self, point: &BootstrapPoint) -> bool {
+        let log = &self.logs[point.line.log];
+        let mut earlier = log.membership.views().filter(|(record, view)| {
+            view.is_primary && Moment::new(self.logs, point.line.log, record.position).is_above(point.line)
+        });
+        let is_unseen =
+            |name| self.node(log.cluster, name).is_some_and(|node| node.log.is_none() && !node.is_arbitrator);
+        earlier
+            .next_back()
+            .is_some_and(|(_, view)| view.members.iter().any(|id| self.name_of_id(log, id).is_none_or(is_unseen)))
     }
 
     /// Returns the seqno that the node's latest server process logged with its last state change.

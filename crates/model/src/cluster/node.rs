@@ -71,7 +71,7 @@ pub struct NodeHistory<'a> {
     pub log: Option<LogId>,
     /// The member is `garbd`, which has no data. See [`super::arbitrator`].
     pub is_arbitrator: bool,
-    /// The node has no log, and has not joined a peer that was bootstrapped without it.
+    /// The node has no log, and has not joined a peer that was restarted or bootstrapped without it.
     pub is_awaited: bool,
     /// The states in chronological order. Empty if no log shows any.
     pub intervals: Vec<StateInterval>,

@@ -33,7 +33,7 @@ enum Report<'a> {
     LostQuorum,
     /// The node is in the last view of the peer, which is not primary.
     WithoutQuorum,
-    /// The node was in the peer's last primary view, and the peer has then been started as a component of its own.
+    /// The node was in the peer's last primary view, and is not in the first one of the peer's next server process.
     LeftOut,
     /// The node is missing from this view of the peer.
     Departed(&'a Departure, &'a View),
@@ -168,12 +168,8 @@ impl<'m, 'a> ReportReader<'m, 'a> {
 
         if view.is_primary {
             let previous = self.last_primary.replace((&view.members, record.process));
-            if let Some((expected, _)) =
-                previous.filter(|(_, process)| *process != record.process && view.members.len() == 1)
-            {
-                for member in expected {
-                    self.report_id(member, Report::LeftOut);
-                }
+            if let Some((expected, _)) = previous.filter(|(_, process)| *process != record.process) {
+                self.report_left_out(expected, view);
             }
 
             // After a short partition a member returns without a message, so only the quorum result shows it.
@@ -196,6 +192,18 @@ impl<'m, 'a> ReportReader<'m, 'a> {
         match self.other_names.iter().find(|(name, node)| *name == logged && is_member(node)) {
             Some(&(_, node)) if !is_member(logged) => node,
             _ => logged,
+        }
+    }
+
+    /// Reports the `expected` members that `view` lacks. A member without a known name may be any of them.
+    fn report_left_out(&mut self, expected: &[GaleraId], view: &View) {
+        let name_of = |id: &GaleraId| self.model.name_of_id(self.log, id);
+        let present = Vec::from_iter(view.members.iter().map(name_of));
+        if view.members.len() > 1 && present.contains(&None) {
+            return;
+        }
+        for name in Vec::from_iter(expected.iter().filter_map(name_of).filter(|name| !present.contains(&Some(name)))) {
+            self.report_name(name, Report::LeftOut);
         }
     }
 
@@ -476,7 +484,9 @@ fn apply_departure(
     match node.intervals.last_mut() {
         // The last line of an idle server may be hours older than its death, so the peer has the better time.
         Some(current) if current.state == OperationalState::Killed && current.basis == Basis::OwnLog => {
-            *current = StateInterval { state: current.state, not_before: current.not_before, ..interval };
+            if !has_outlived_partition(log, observation, view) {
+                *current = StateInterval { state: current.state, not_before: current.not_before, ..interval };
+            }
             return;
         }
         Some(current) if current.state.has_ended() || current.state == OperationalState::Stopping => return,
@@ -512,6 +522,23 @@ fn apply_departure(
         }
     }
     node.push(interval);
+}
+
+/// Returns whether `log` has a primary view at the time at which a peer lost its quorum in `view`. It was then the peer that
+/// had left.
+fn has_outlived_partition(log: &Log, observation: &Observation<'_>, view: &View) -> bool {
+    let Some((record, own_view)) = log
+        .membership
+        .views()
+        .rfind(|(record, _)| log.cluster_time(record.position.time) <= Some(observation.at + CLOCK_SKEW))
+    else {
+        return false;
+    };
+    let is_next = own_view.id.zip(view.id).is_some_and(|((_, own), (_, peer))| own >= peer);
+    !view.is_primary
+        && own_view.is_primary
+        && is_next
+        && log.cluster_time(record.position.time) >= Some(observation.at - CLOCK_SKEW)
 }
 
 /// Returns whether the departure from a peer's `view` changes the state of a node that has no log.

@@ -523,7 +523,8 @@ impl<'a> FirstScreen<'a> {
         }
 
         let Some(line) = line else { return vec![Paragraph::prose(statement)] };
-        let is_headline = !self.has_several_causes && document.headline.diagnosis == Some(fault.rank);
+        let is_headline =
+            !self.has_several_causes && cause.events.is_empty() && document.headline.diagnosis == Some(fault.rank);
         let statement = if is_headline { without_repetition(&statement, &fault.title) } else { &statement };
         let place = summary::cite(document, line);
         let source = match line.time {

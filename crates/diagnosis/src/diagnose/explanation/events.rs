@@ -111,7 +111,7 @@ enum Stage {
 
 fn stage_of(change: &Change<'_>) -> Stage {
     match change {
-        Change::Returned(_) => Stage::Return,
+        Change::Returned(_) | Change::SeenAgain => Stage::Return,
         Change::Formed(_) | Change::TransferFailed(_) | Change::Discarded(_) => Stage::OutcomeOfStart,
         Change::Started | Change::StartFailed | Change::Standalone => Stage::Start,
         Change::QuorumLost => Stage::LossOfQuorum,
@@ -146,7 +146,7 @@ fn explain_incident<'a>(
         other.fault = match other.event.change {
             Change::Killed { .. } => find_fault(&other.event, &deaths),
             Change::Unreachable { .. } => find_fault(&other.event, &[&deaths[..], &unused[..]].concat()),
-            Change::Stopped | Change::Started | Change::Returned(_) => None,
+            Change::Stopped | Change::Started | Change::Returned(_) | Change::SeenAgain => None,
             _ => find_fault(&other.event, &unused),
         };
     }

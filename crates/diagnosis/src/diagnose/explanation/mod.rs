@@ -129,7 +129,7 @@ fn absent_members<'m, 'a>(
         let mut own = Vec::from_iter(of_incident.flat_map(|(_, events)| events));
         own.retain(|explained| explained.event.nodes.contains(&node.name));
         let has_served = |explained: &&ExplainedEvent<'_>| {
-            matches!(explained.event.change, Change::Returned(_) | Change::Formed(_))
+            matches!(explained.event.change, Change::Returned(_) | Change::SeenAgain | Change::Formed(_))
                 && explained.event.line.at <= outage.and_then(|open| open.start.at)
         };
         own.drain(..own.iter().rposition(has_served).map_or(0, |last| last + 1));

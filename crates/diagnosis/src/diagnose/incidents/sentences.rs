@@ -29,6 +29,7 @@ pub(in crate::diagnose) fn kind_of(change: &Change<'_>) -> EventKind {
         Change::TransferFailed(_) => EventKind::FailedTransfer,
         Change::Discarded(_) => EventKind::DataLoss,
         Change::Returned(_) => EventKind::Return,
+        Change::SeenAgain => EventKind::SeenAgain,
     }
 }
 
@@ -71,6 +72,7 @@ pub(super) fn describe(event: &ChainEvent<'_>) -> String {
         Change::TransferFailed(Transfer { donor: None, .. }) => format!("{names} found no donor"),
         Change::TransferFailed(transfer) => format!("The {} to {names} failed", describe_transfer(*transfer)),
         Change::Discarded(loss) => describe_loss(loss, &names),
+        Change::SeenAgain => format!("{names} {was} seen in service"),
         Change::Returned(None) => format!("{names} returned to service"),
         Change::Returned(Some(transfer)) => format!("{names} rejoined by {}", describe_transfer(*transfer)),
     }

@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use super::super::event::{
     Change, FollowEvent, Impact, IncidentEvent, IncidentNotice, IncidentStatus, Resolution, SCHEMA, event_time,
 };
-use super::super::observed::{Level, ObservedIncident, describe_nodes_out, instant};
+use super::super::observed::{Level, ObservedIncident, describe_absences, instant};
 use super::TrackerInput;
 
 /// Limits the events and the causes that are remembered. It is far more than one chain holds.
@@ -33,6 +33,12 @@ pub(super) struct OpenIncident {
     events: Vec<(NodeId, EventKind, Option<NaiveDateTime>)>,
     /// The keys of the causes that have been reported.
     causes: Vec<String>,
+    /// The key and the title of the root cause that was reported last.
+    #[serde(default)]
+    root: Option<(String, String)>,
+    /// The remarks that have been made.
+    #[serde(default)]
+    remarks: Vec<String>,
     /// Whether a followed node served clients at the latest update.
     had_observer: bool,
     /// An outage of the whole cluster that ended by this cluster time is no news.
@@ -56,6 +62,8 @@ impl OpenIncident {
             worst_effect,
             events,
             causes,
+            root: None,
+            remarks: Vec::new(),
             had_observer,
             outages_known_until,
             next_step,
@@ -83,8 +91,16 @@ impl OpenIncident {
         now: NaiveDateTime,
     ) -> FollowEvent {
         if observed.is_none() {
-            (self.status.effect, self.status.nodes_out, self.status.diagnoses) = (Impact::None, Vec::new(), Vec::new());
+            (self.status.effect, self.status.diagnoses) = (Impact::None, Vec::new());
+            (self.status.nodes_out, self.status.nodes_missing) = (Vec::new(), Vec::new());
         }
+
+        let is_revised = |observed: &&ObservedIncident| {
+            resolution == Resolution::Over
+                && self.root.as_ref().is_some_and(|(_, title)| *title != observed.status.title)
+        };
+        let correction = observed.filter(is_revised).and_then(|observed| self.describe_correction(observed));
+        let news = format!("{} {news}", correction.unwrap_or_default()).trim().to_owned();
         let mut event = self.event("resolved", observed, news, now);
         event.resolution = Some(resolution);
         FollowEvent::Resolved(event)
@@ -113,8 +129,14 @@ impl OpenIncident {
             events.extend(self.report_event(event, input.now));
         }
 
+        if let Some(remark) = observed.remark.clone().filter(|remark| remember(&mut self.remarks, remark.clone())) {
+            let (at, incident) = (event_time(input.now), Some(self.status.number));
+            let notice = IncidentNotice { schema: SCHEMA, at, incident, kind: None, nodes: Vec::new(), text: remark };
+            events.push(FollowEvent::Event(notice));
+        }
+
         let mut changes = Vec::new();
-        changes.extend(self.effect_news(before.effect, observed, is_worse).map(|news| (Change::Effect, news)));
+        changes.extend(self.effect_news(&before, observed, is_worse).map(|news| (Change::Effect, news)));
         self.outages_known_until = self.outages_known_until.max(observed.restored_at);
         if is_worse {
             changes.push((Change::Worse, observed.details.impact.clone()));
@@ -144,9 +166,12 @@ impl OpenIncident {
         self.status.pages != before.pages || (self.status.pages && (is_last_out || has_worse_effect))
     }
 
-    /// Describes restored service, or a change from the effect `before` that is not for the worse.
-    fn effect_news(&self, before: Impact, observed: &ObservedIncident, is_worse: bool) -> Option<String> {
-        let has_changed = self.status.pages && self.status.effect != before;
+    /// Describes restored service, or a change since `earlier` that is not for the worse.
+    fn effect_news(&self, earlier: &IncidentStatus, observed: &ObservedIncident, is_worse: bool) -> Option<String> {
+        let before = earlier.effect;
+        let has_other_members = before <= Impact::NodeOut && earlier.nodes_missing != self.status.nodes_missing;
+        let has_changed =
+            self.status.pages && (self.status.effect != before || (has_other_members && !observed.serving.is_empty()));
         let was_down = before == Impact::ClusterDown;
         // If the last node dies silently, only its restart shows the outage, which can be over by the next analysis.
         let has_outage_ended = (has_changed && was_down) || observed.restored_at > self.outages_known_until;
@@ -171,11 +196,24 @@ impl OpenIncident {
             let is_minor = cause.is_warning && self.status.pages;
             let is_certain = input.is_final || cause.doubtful_until <= Some(input.now);
             if !is_minor && is_certain && remember(&mut self.causes, cause.key.clone()) {
-                let label = if cause.is_root { "Cause" } else { "Also" };
-                lines.push(format!("{label}: {}", cause.title));
+                if !cause.is_root {
+                    lines.push(format!("Also: {}", cause.title));
+                    continue;
+                }
+                let correction = self.describe_correction(observed).map(|sentence| format!(". {sentence}"));
+                lines.push(format!("Cause: {}{}", cause.title, correction.unwrap_or_default()));
+                self.root = Some((cause.key.clone(), cause.title.clone()));
             }
         }
         lines
+    }
+
+    /// Returns the sentence that takes back the reported root cause, if the incident no longer has it.
+    fn describe_correction(&self, observed: &ObservedIncident) -> Option<String> {
+        let (key, title) = self.root.as_ref()?;
+        let is_kept =
+            observed.identity.diagnoses.contains(key) || observed.causes.iter().any(|cause| cause.key == *key);
+        (!is_kept).then(|| format!("This replaces \"{title}\"."))
     }
 
     /// Records a new FIX that is due to be reported, and returns its text.
@@ -207,6 +245,7 @@ impl OpenIncident {
     fn record_block(&mut self, observed: &ObservedIncident) {
         if let Some(root) = observed.causes.iter().find(|cause| cause.is_root) {
             remember(&mut self.causes, root.key.clone());
+            self.root = Some((root.key.clone(), root.title.clone()));
         }
         self.record_step(observed);
     }
@@ -251,6 +290,7 @@ impl OpenIncident {
             schema: SCHEMA,
             at,
             incident,
+            kind: Some(event.kind),
             nodes,
             text: event.description.clone(),
         }))
@@ -316,11 +356,8 @@ fn describe_next_step(observed: &ObservedIncident) -> Option<String> {
 /// Describes an effect that is no worse than an earlier one.
 fn describe_effect(observed: &ObservedIncident) -> String {
     match observed.status.effect {
-        Impact::None if !observed.awaited.is_empty() => {
-            format!("The cluster is still without {}.", format_name_list(&observed.awaited))
-        }
-        Impact::None => "All nodes are in service.".to_owned(),
-        Impact::NodeOut => describe_nodes_out(&observed.status.nodes_out),
+        Impact::None if observed.status.nodes_missing.is_empty() => "All nodes are in service.".to_owned(),
+        Impact::None | Impact::NodeOut => describe_absences(&observed.status),
         _ => observed.details.impact.clone(),
     }
 }
