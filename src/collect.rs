@@ -21,6 +21,7 @@ use flate2::write::GzEncoder;
 use galera_rca_bundle::redact::Redactor;
 use galera_rca_diagnosis::check::setting_differences::may_have_different_definitions;
 use galera_rca_host::collect::containers::SelectedContainer;
+use galera_rca_host::collect::paths::Probes;
 use galera_rca_host::collect::pods::ClusterPods;
 use galera_rca_host::collect::ssh::SshTarget;
 use galera_rca_host::collect::{
@@ -117,6 +118,12 @@ pub(crate) struct CollectArgs {
     /// needed to run 'galera-rca compare' on the archive.
     #[arg(long)]
     pub definitions: bool,
+    /// Send no pings, and test no port.
+    ///
+    /// Otherwise, the hosts ping the members in wsrep_cluster_address and test their group ports for a few seconds, if there
+    /// is a sign of a network fault.
+    #[arg(long)]
+    pub no_port_probes: bool,
     #[command(flatten)]
     pub platform: ContainerArgs,
     #[command(flatten)]
@@ -210,7 +217,7 @@ impl CollectArgs {
     pub(crate) fn archive_this_host(&self, name: &str, client: &ClientOptions, path: &Path) -> Result<()> {
         let fetch = |since, progress: &CollectProgress| {
             let jobs = [NodeJob { target: Target::ThisHost(name, client), progress: progress.add_node(name) }];
-            finish_nodes(&jobs, self.fetch_nodes(&jobs, since)?)
+            self.finish_nodes(&jobs, self.fetch_nodes(&jobs, since)?)
         };
         self.write_archive(path, &RedactionArgs::default(), fetch).map(drop)
     }
@@ -223,7 +230,7 @@ impl CollectArgs {
             for (_, login) in nodes {
                 jobs.push(NodeJob::of_host(parse_target(login)?, progress));
             }
-            let mut bundles = finish_nodes(&jobs, self.fetch_nodes(&jobs, since)?)?;
+            let mut bundles = self.finish_nodes(&jobs, self.fetch_nodes(&jobs, since)?)?;
             for (bundle, (name, _)) in bundles.iter_mut().zip(nodes) {
                 bundle.name = (*name).to_owned();
             }
@@ -301,7 +308,7 @@ impl CollectArgs {
             Some(Selection::Pods(pods)) => pods.names.iter().map(|name| job(name, Target::Pod(pods, name))).collect(),
             None => return self.fetch_over_ssh(since, progress),
         };
-        finish_nodes(&jobs, self.fetch_nodes(&jobs, since)?)
+        self.finish_nodes(&jobs, self.fetch_nodes(&jobs, since)?)
     }
 
     /// Fetches from the named hosts. If there is only one, also fetches from the cluster members that it lists, once
@@ -314,7 +321,7 @@ impl CollectArgs {
         let mut peer_jobs = Vec::new();
         let mut nodes = self.fetch_nodes(&jobs, since)?;
         let ([target], [first], false) = (&targets[..], &nodes[..], progress.is_interrupted()) else {
-            return finish_nodes(&jobs, nodes);
+            return self.finish_nodes(&jobs, nodes);
         };
         let peers = progress.while_prompting(|| self.confirm_peers(target, &first.bundle().peers))?;
         peer_jobs.extend(peers.into_iter().map(|peer| NodeJob::of_host(peer, progress)));
@@ -323,7 +330,7 @@ impl CollectArgs {
         let (other_jobs, others): (Vec<_>, Vec<_>) =
             fetched.filter(|(_, peer)| peer.bundle().server_identity != first.bundle().server_identity).unzip();
         nodes.extend(others);
-        finish_nodes(jobs.iter().chain(other_jobs), nodes)
+        self.finish_nodes(jobs.iter().chain(other_jobs), nodes)
     }
 
     /// Collects from all nodes at the same time.
@@ -338,6 +345,27 @@ impl CollectArgs {
             };
             job.progress.wait_for_others();
             node
+        })
+    }
+
+    /// Completes the nodes, which are parallel to `jobs`, and prints what could not be collected from each.
+    fn finish_nodes<'a>(
+        &self,
+        jobs: impl IntoIterator<Item = &'a NodeJob<'a>>,
+        mut nodes: Vec<CollectedNode<'_>>,
+    ) -> Result<Vec<NodeBundle>> {
+        let follow_up = FollowUp::new(&nodes, may_have_different_definitions);
+        let probes = if self.no_port_probes { Probes::Forbidden } else { Probes::Allowed };
+        in_parallel(nodes.iter_mut(), |node| {
+            node.probe_paths(follow_up, probes);
+            Ok(())
+        })?;
+
+        in_parallel(jobs.into_iter().zip(nodes), |(job, node)| {
+            let mut bundle = node.finish(follow_up)?;
+            bundle.append_text(COMMANDS_FILE, &job.progress.commands())?;
+            job.progress.finish(bundle.gaps.iter().chain(&bundle.notices));
+            Ok(bundle)
         })
     }
 
@@ -403,20 +431,6 @@ impl<'a> NodeJob<'a> {
     fn of_host(target: SshTarget, progress: &'a CollectProgress) -> Self {
         Self { progress: progress.add_node(&target.host), target: Target::Host(target) }
     }
-}
-
-/// Completes the nodes, which are parallel to `jobs`, and prints what could not be collected from each.
-fn finish_nodes<'a>(
-    jobs: impl IntoIterator<Item = &'a NodeJob<'a>>,
-    nodes: Vec<CollectedNode<'_>>,
-) -> Result<Vec<NodeBundle>> {
-    let follow_up = FollowUp::new(&nodes, may_have_different_definitions);
-    in_parallel(jobs.into_iter().zip(nodes), |(job, node)| {
-        let mut bundle = node.finish(follow_up)?;
-        bundle.append_text(COMMANDS_FILE, &job.progress.commands())?;
-        job.progress.finish(bundle.gaps.iter().chain(&bundle.notices));
-        Ok(bundle)
-    })
 }
 
 /// Runs `task` for all items at the same time, and returns the results in their order.

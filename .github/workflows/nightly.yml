@@ -24,6 +24,7 @@ jobs:
           - { name: random incidents, steps: incidents }
           - { name: checks on real hosts, steps: conditions }
           - { name: follow on real hosts, steps: follow }
+          - { name: network faults, steps: network }
           - { name: all variations, steps: variations }
           - { name: incomplete logs, steps: excerpts }
           - { name: simulated plans, steps: simulator }

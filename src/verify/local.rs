@@ -45,7 +45,8 @@ impl<'a> LocalCollection<'a> {
     pub(super) fn analyze(&self, options: &VerifyArgs, first: &Analysis, context: &ProbeContext) -> Result<Analysis> {
         self.archive.parent().map(create_directory).transpose()?;
         let collect = CollectArgs::for_this_host(self.node.named_option_file().map(Path::to_owned), options.timeout)?;
-        collect
+        // The plan of a local run lists each of its probes, so the collection must add none.
+        CollectArgs { no_port_probes: true, ..collect }
             .archive_this_host(&self.name, &context.client, &self.archive)
             .context("cannot collect from this host")?;
 

@@ -81,7 +81,7 @@ pub(crate) struct VerifyArgs {
     pub config: Vec<(Option<String>, PathBuf)>,
     /// Do not test any port.
     ///
-    /// The checks that need a test of a group port then remain inconclusive. No other command tests ports.
+    /// The checks that need a test of a group port then remain inconclusive. With --ssh, no pings are sent either.
     #[arg(long)]
     pub no_port_probes: bool,
     /// Time limit for each probe or command.

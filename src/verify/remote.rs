@@ -23,8 +23,11 @@ use crate::terminal::EXIT_ERROR;
 pub(super) fn run(options: &VerifyArgs) -> Result<u8> {
     let targets = options.hosts.iter().map(|login| parse_target(login)).collect::<Result<Vec<_>>>()?;
     let archive = archive_path()?;
-    let port_tests =
-        if options.no_port_probes { "" } else { "          Test the group ports of the peers with socat.\n" };
+    let port_tests = if options.no_port_probes {
+        ""
+    } else {
+        "          Test the group ports of the peers with socat, and ping the peers if\n          there is a sign of a network fault.\n"
+    };
     let plan_text = format!(
         "PLAN      Over SSH, on {}:\n\
          \x20         Run the read-only commands of 'galera-rca collect', and save the\n\
@@ -41,6 +44,7 @@ pub(super) fn run(options: &VerifyArgs) -> Result<u8> {
     archive.parent().map(create_directory).transpose()?;
     let logins = Vec::from_iter(targets.iter().zip(&options.hosts).map(|(target, login)| (&*target.host, &**login)));
     let collect = CollectArgs::for_hosts(&options.hosts, options.ssh_config.clone())?;
+    let collect = CollectArgs { no_port_probes: options.no_port_probes, ..collect };
     let bundles = collect.archive_named_nodes(&logins, &archive)?;
     let logs = InputArgs { inputs: vec![archive.clone()], ..options.analysis.logs.clone() };
     let of_archive = AnalysisArgs { logs, ..options.analysis.clone() };

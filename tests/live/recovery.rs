@@ -15,6 +15,7 @@ mod conditions;
 mod first_screen;
 mod follow;
 mod lab;
+mod network;
 mod operator;
 mod piped_journal;
 mod random;

@@ -17,6 +17,7 @@ pub(crate) mod episode;
 pub(crate) mod explanation_properties;
 pub(crate) mod follower;
 pub(crate) mod incidents;
+pub(crate) mod network;
 pub(crate) mod option_files;
 pub(crate) mod pki;
 pub(crate) mod plan_properties;

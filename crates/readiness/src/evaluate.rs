@@ -10,6 +10,7 @@ use galera_rca_node::configuration::table::option_tables;
 use galera_rca_rules::tables::{
     ConfigCheck, LoggedOption, NodeCondition, Proof, StartupOutcome, TakesEffect, config_check, node_conditions,
 };
+use galera_rca_rules::tag::Tag;
 use galera_rca_text::node_id::NodeId;
 use galera_rca_text::printable::sanitize;
 
@@ -20,7 +21,7 @@ use crate::last_start::{changed_options, have_files_changed};
 use crate::node_config::collected_path;
 use crate::repair::{Change, Repair};
 use crate::tls::{TlsPurpose, TrustTable};
-use crate::{CheckFinding, NodeConfig, backup_filter, cluster, configuration, joining};
+use crate::{CheckFinding, NodeConfig, backup_filter, cluster, configuration};
 
 /// A condition, which may be narrowed to one option or one aspect of a file.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -147,7 +148,9 @@ impl Obstacle {
         let is_serving = |id: &NodeId| model.nodes().any(|node| node.id() == *id && model.has_joined_cluster(node));
         let keeps_out = Vec::from_iter(finding.keeps_out.iter().filter(|id| !is_serving(id)).cloned());
         let awaits_join = repair.takes_effect == TakesEffect::AtNextStart || blocks != Stage::Start;
-        let is_latent = awaits_join && keeps_out.is_empty() && finding.node.iter().all(is_serving);
+        // A bad path slows or stops the members that use it.
+        let harms_members = check.tags.contains(&Tag::NetworkFault);
+        let is_latent = awaits_join && !harms_members && keeps_out.is_empty() && finding.node.iter().all(is_serving);
         Some(Self {
             keeps_out,
             is_latent,
@@ -195,8 +198,6 @@ pub enum MissingFact {
     FilesOfAllNodes,
     /// The files show no obstacle, but only a start can prove that there is none.
     NextStart,
-    /// The hosts have no firewall rules, and nothing shows the network between them.
-    Network,
 }
 
 impl MissingFact {
@@ -205,7 +206,7 @@ impl MissingFact {
         match self {
             Self::OwnFiles => Some("sudo galera-rca check"),
             Self::FilesOfAllNodes => Some("galera-rca collect HOST..."),
-            Self::NextStart | Self::Network => None,
+            Self::NextStart => None,
         }
     }
 }
@@ -217,8 +218,6 @@ pub struct Readiness {
     pub trust: TrustTable,
     /// The facts about each data node.
     nodes: BTreeMap<NodeId, NodeFacts>,
-    /// No host of those nodes has firewall rules.
-    has_no_firewall: bool,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -275,8 +274,6 @@ impl Readiness {
                 option_names: names.map(|name| normalize_option_name(name).into_owned()).collect(),
             };
         }
-        readiness.has_no_firewall =
-            readiness.nodes.len() == configurations.len() && joining::have_no_firewall(configurations);
         readiness
     }
 
@@ -301,7 +298,6 @@ impl Readiness {
         let has_own_files = self.nodes.get(node).is_some_and(|facts| facts.has_options);
         let has_all_files = has_own_files && self.nodes.values().all(|facts| facts.has_options);
         let unknown = Status::Unknown(match is_mutual {
-            _ if *needs_network && self.has_no_firewall => MissingFact::Network,
             _ if *needs_network && !has_all_files => MissingFact::FilesOfAllNodes,
             true if !has_all_files => MissingFact::FilesOfAllNodes,
             false if !has_own_files => MissingFact::OwnFiles,

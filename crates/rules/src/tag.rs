@@ -77,6 +77,8 @@ pub enum Tag {
     PeerLost,
     /// It reports that connections between nodes fail, so it is over once they work again.
     BrokenLink,
+    /// The fault is in the network. One that the paths between the hosts show explains slow and waiting commits.
+    NetworkFault,
     /// As a finding in a log, it can keep a running server from answering. As a check, it reports that one did not answer.
     Unresponsive,
     /// It reports a server that has started, and has reached no primary component.

@@ -17,6 +17,7 @@ mod later_evidence;
 mod leads;
 mod log_excerpts;
 mod neighbors;
+mod network;
 mod outages;
 mod setting_differences;
 mod single_logs;

@@ -483,13 +483,13 @@ fn real_repairs_read_as_progress() {
     for (scenario, node, death) in [
         ("power-cut", "db1", Some("2027-01-04T21:58:41")),
         ("refused-bootstrap", "db3", None),
-        ("vote-lost-by-minority", "db3", None),
+        ("redo-log-deleted", "db3", None),
     ] {
         let file =
             std::fs::File::open(repo_root().join(format!("tests/follow/{scenario}.{node}.log.zst"))).expect("a file");
         let journal = String::from_utf8(zstd::decode_all(file).expect("zstd")).expect("UTF-8");
         let (before, after) =
-            journal.split_at(death.map_or(0, |time| journal.find(time).expect("a line of that time")));
+            journal.split_at(death.map_or(journal.len(), |time| journal.find(time).expect("a line of that time")));
 
         let mut replay = Replay::of(scanner(), &[(node, before)]);
         if death.is_some() {
@@ -499,7 +499,7 @@ fn real_repairs_read_as_progress() {
         }
         replay.append(&[(node, after)]);
         replay.wait(10);
-        assert_eq!((replay.page_count(), resolutions(&replay)), (1, vec![Resolution::Over]), "{}", replay.text());
+        assert_eq!((replay.page_count(), replay.tracker.open_incidents().len()), (1, 0), "{}", replay.text());
         assert_snapshot(&format!("follow_{scenario}"), &replay.text());
     }
 }

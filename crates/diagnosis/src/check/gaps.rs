@@ -8,7 +8,8 @@ use galera_rca_node::gaps::{
     GREETING_TIMEOUT, MISSING_PERMISSION, NO_LOG_LINES, NO_LOG_PREFIX, NO_SERVER_PROCESS, NO_STATUS_PREFIX,
     POD_NOT_CREATED, SERVER_STOPPED, UNREACHABLE_PREFIX,
 };
-use galera_rca_readiness::NodeConfig;
+use galera_rca_readiness::joining::UnreachedHost;
+use galera_rca_readiness::{CitedFileLine, NodeConfig};
 use galera_rca_text::node_id::NodeId;
 
 use super::CheckFinding;
@@ -137,6 +138,19 @@ impl CollectionGap {
         };
         let citation = Citation { input: self.input.clone(), line: self.line, text: self.text.clone() };
         Some(LiveObservation { node: self.node.clone(), fact, citation: Some(citation) })
+    }
+
+    /// Returns the host if its SSH port was silent or refused the connection. A failed login shows that the host runs.
+    pub(super) fn unreached_host(&self) -> Option<UnreachedHost> {
+        let is_refused = self.text.contains("Connection refused");
+        let is_silent =
+            ["no response for", "timed out", "No route to host"].iter().any(|words| self.text.contains(words));
+        let line = CitedFileLine { input: self.input.clone(), line: self.line, text: self.text.clone() };
+        (self.kind == GapKind::Unreachable && (is_refused || is_silent)).then(|| UnreachedHost {
+            name: self.node.clone(),
+            is_refused,
+            line,
+        })
     }
 
     /// Returns a finding if the node was unreachable or its log is missing. Other gaps return `None` and are reported

@@ -199,6 +199,8 @@ impl NodeFiles {
 
         let mut findings =
             with_hidden_obstacles(nodes, |nodes| self.option_findings(nodes, targets, &of_members, model));
+        let unreached = Vec::from_iter(self.gaps.iter().filter_map(CollectionGap::unreached_host));
+        joining::add_network_fault(&mut findings, nodes, &unreached, model);
         findings.extend(settings::findings(differences));
         findings.extend(volumes::findings(&by_node.activities, nodes, model));
 

@@ -62,7 +62,7 @@ fn is_cause(check: &ConfigCheck, values: &CheckFinding) -> bool {
     let refuses_peers = check.severity >= Severity::Error
         && values.obstacle.as_ref().is_some_and(|obstacle| obstacle.fails.condition().handshake.is_some());
     let is_inconsistency = check.known_tags().contains(&Tag::Inconsistency);
-    values.prevents_start || refuses_peers || is_inconsistency
+    values.prevents_start || refuses_peers || is_inconsistency || check.tags.contains(&Tag::NetworkFault)
 }
 
 /// Returns whether the result of a check is only advice, as opposed to a fault that is present or coming.

@@ -417,10 +417,6 @@ fn write_fault(mut fault: Fault<'_>) -> Diagnosis {
     if awaits_restart && diagnosis.severity == Severity::Warning {
         diagnosis.title = format!("{} will not rejoin after a restart: {}", diagnosis.node, diagnosis.title);
     }
-    if fault.missing_fact == Some(MissingFact::Network) {
-        diagnosis
-            .append_to_cause("The hosts have no firewall rules, so a filter would be in the network between them.");
-    }
     if is_corrected {
         let introduction =
             format!("The current files of {} no longer have the fault that the log reports:", diagnosis.node);

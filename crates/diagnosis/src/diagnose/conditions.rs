@@ -12,6 +12,7 @@ use galera_rca_document::{CheckOutcome, CheckResult, DecidedAlternative, Diagnos
 use galera_rca_readiness::Readiness;
 use galera_rca_readiness::conditions::{BoundCondition, Circumstances, Decision, ExaminedNode, ServerState};
 use galera_rca_rules::schema::{RemedyKind, Risk, Role};
+use galera_rca_rules::tables::Decider;
 use galera_rca_text::printable::sanitize;
 
 use super::effect::ClusterEffects;
@@ -133,7 +134,14 @@ impl Facts<'_> {
     fn record_outcome(&self, fault: &mut Fault<'_>, outcome: Option<CheckOutcome>) {
         let is_confirmed = outcome.as_ref().is_some_and(|outcome| outcome.result == CheckResult::Confirmed);
         let observed = &mut fault.root.observed;
-        if is_confirmed {
+        // Every fault of the network, and a host without power, makes a connection fail.
+        let is_specific = |(spec, answer): &(CheckSpec, CheckOutcome)| {
+            let tests_connection = |condition: &BoundCondition| {
+                matches!(condition.definition().decided_by, Some(Decider::GroupPortOpen | Decider::GroupPortAnswers))
+            };
+            answer.result != CheckResult::Confirmed || !spec.condition.as_ref().is_some_and(tests_connection)
+        };
+        if is_confirmed && fault.answers.checks.iter().chain(&fault.answers.alternatives).all(is_specific) {
             observed.confidence = observed.confidence.max(CONFIRMED_CONFIDENCE);
         }
 

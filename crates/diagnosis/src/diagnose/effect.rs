@@ -188,7 +188,11 @@ impl<'a> ClusterEffects<'a> {
     fn assess_error(&self, fault: &mut Fault<'_>) {
         let is_confirmed = fault.has_check_result(CheckResult::Confirmed)
             || fault.confirmations.iter().any(|check| check.severity >= Severity::Error);
+        // The line of a peer may not name the node that a fault of the network keeps out.
+        let of_network = fault.confirmations.iter().filter(|check| check.has_tag(Tag::NetworkFault));
+        let cut_off = Vec::from_iter(of_network.flat_map(|check| self.nodes_kept_out_by(check)));
         let root = &mut fault.root;
+        root.scope.nodes_out.extend(cut_off);
 
         // The catalogs are those of members, and do not explain why one is out of service.
         if !matches!(root.source, Source::Log | Source::Compare) {

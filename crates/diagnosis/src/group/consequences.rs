@@ -2,6 +2,7 @@
 //!
 //! - The first error of an operation explains its later errors, on both sides.
 //! - While a node lacks a resource, that explains the errors that need this resource, and their effects on other nodes.
+//! - A fault of the network explains why commits wait.
 //! - A fault that keeps a server from answering explains why the queries of this program got no answer.
 //!
 //! A fault that the files or its own line prove is a consequence only if that line names the missing resource.
@@ -60,11 +61,17 @@ fn explains(cause: &Fault<'_>, effect: &Fault<'_>) -> bool {
         return false;
     }
     if effect.root.source != Source::Log {
-        return is_unanswered_query(&effect.root) && keeps_from_answering(cause, &effect.root);
+        return (is_unanswered_query(&effect.root) && keeps_from_answering(cause, &effect.root))
+            || (cause.obstacle_has_tag(Tag::NetworkFault) && is_delay_by_network(&effect.root));
     }
     is_other_end(cause, effect)
         || reads_same_line_better(&cause.root, effect)
         || (cause.root.is_open_error() && (lacks_resource_for(cause, effect) || fails_operation_of(cause, effect)))
+}
+
+/// Returns whether a finding says that commits wait, and blames the network or nothing.
+fn is_delay_by_network(finding: &Finding<'_>) -> bool {
+    finding.source == Source::Stall && (finding.role == Some(Role::Symptom) || finding.has_tag(Tag::NetworkFault))
 }
 
 /// Returns whether a finding reports only that a running server has not answered this program.

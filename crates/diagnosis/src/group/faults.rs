@@ -14,7 +14,7 @@ use galera_rca_document::{CheckOutcome, CheckResult, ClusterInfo, Effect, Eviden
 use galera_rca_model::thresholds::{MAX_CAUSE_TO_STALL_GAP, SAME_EVENT_WINDOW};
 use galera_rca_readiness::{MissingFact, Obstacle, Readiness, Stage, Status};
 use galera_rca_rules::schema::{ResolvedBy, Role, Severity};
-use galera_rca_rules::tables::{Handshake, Proof};
+use galera_rca_rules::tables::{Handshake, Proof, config_check};
 use galera_rca_rules::tag::Tag;
 
 use super::consequences::fold_consequences;
@@ -116,8 +116,8 @@ impl<'a> Fault<'a> {
         (root.rule, root.role, root.observed.confidence) = (check.rule, Some(Role::Cause), check.observed.confidence);
         root.observed.node.clone_from(&check.observed.node);
         root.observed.follows_error = false;
-        // A peer logs only a warning about a frozen server.
-        if check.scope.tags.contains(&Tag::Departure) && root.severity < Severity::Error {
+        // A peer logs only a warning about a frozen server or a bad path.
+        if (check.has_tag(Tag::Departure) || check.has_tag(Tag::NetworkFault)) && root.severity < Severity::Error {
             root.severity = check.severity;
         }
         self.confirmations.clear();
@@ -144,6 +144,13 @@ impl<'a> Fault<'a> {
     /// Returns the first obstacle that the files show for this fault.
     pub(crate) fn obstacle(&self) -> Option<&Obstacle> {
         [&self.root].into_iter().chain(&self.confirmations).find_map(|finding| finding.scope.obstacle.as_ref())
+    }
+
+    /// Returns whether the check that has found that obstacle has a tag.
+    pub(crate) fn obstacle_has_tag(&self, tag: Tag) -> bool {
+        self.obstacle()
+            .and_then(|obstacle| config_check(obstacle.check_id))
+            .is_some_and(|check| check.tags.contains(&tag))
     }
 
     pub(crate) fn add_symptom(&mut self, symptom: Self) {

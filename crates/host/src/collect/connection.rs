@@ -20,6 +20,9 @@ pub(super) const EXIT_COMMAND_NOT_FOUND: u8 = 127;
 /// The exit status of `timeout` when it has ended its command.
 const EXIT_TIMED_OUT: u8 = 124;
 
+/// Precedes the exit status of a command that runs beside others.
+const EXIT_PREFIX: &str = "exit status ";
+
 /// A command counts as blocked only after this multiple of the slowest response so far, so that a slow host loses nothing.
 const SLOW_HOST_FACTOR: u32 = 3;
 
@@ -225,6 +228,39 @@ impl<'a> Connection<'a> {
                 _ => "read permission (group mysql or adm)",
             };
             self.explain_denial(&mut answers[index], permission);
+        }
+        Ok(answers)
+    }
+
+    /// Runs commands at the same time as the login user, in one round trip. Each result has both outputs of its command as
+    /// its text and as its message. Fails only if a command is not on the allowlist of read-only commands.
+    pub(super) fn run_concurrently(&mut self, commands: &[RemoteCommand]) -> io::Result<Vec<RemoteOutput>> {
+        commands.iter().try_for_each(RemoteCommand::check)?;
+        let mut answers = Vec::from_iter(commands.iter().map(|_| RemoteOutput::default()));
+        let (Ok(shell), Some(slowest)) = (&self.shell, commands.iter().max_by_key(|command| command.time_limit)) else {
+            return Ok(answers);
+        };
+
+        // Each line gets the number of its command, and the last line of a command has its exit status.
+        let job = |(index, command): (usize, &RemoteCommand)| {
+            let command = command.to_shell_string(self.is_root);
+            format!(
+                "{{ {command} 2>&1; echo \"{EXIT_PREFIX}$?\"; }} | while read -r line; do printf '{index} %s\\n' \"$line\"; done & "
+            )
+        };
+        shell.send(&[format!("{{ {}wait; }}", String::from_iter(commands.iter().enumerate().map(job)))]);
+        self.round_trips += 1;
+        let output = self.receive(slowest).unwrap_or_else(|error| RemoteOutput {
+            message: self.replace_shell(slowest, error),
+            ..RemoteOutput::default()
+        });
+
+        for (index, line) in output.text.lines().filter_map(|line| line.split_once(' ')) {
+            let Some(answer) = index.parse().ok().and_then(|index: usize| answers.get_mut(index)) else { continue };
+            match line.strip_prefix(EXIT_PREFIX) {
+                Some(status) => (answer.status, answer.message) = (status.parse().ok(), answer.text.clone()),
+                None => answer.text.extend([line, "\n"]),
+            }
         }
         Ok(answers)
     }

@@ -1,5 +1,5 @@
-//! Completes the collection from each node with what the results of all nodes call for: newer lines after a timeout, and
-//! the definitions of many tables after a sign of inconsistency.
+//! Completes the collection from each node with what the results of all nodes call for: newer lines after a timeout, the
+//! definitions of many tables after a sign of inconsistency, and the network paths after a sign of a network fault.
 
 use std::fs::File;
 use std::io::{self, BufRead as _, BufReader, Seek as _};
@@ -12,6 +12,7 @@ use memchr::memmem::Finder;
 
 use super::bundle::NodeBundle;
 use super::node::NodeCollector;
+use super::paths::Probes;
 use super::queries::ServerState;
 
 /// Parts of the log lines about a vote, a skipped statement and an imported tablespace.
@@ -41,6 +42,8 @@ pub struct FollowUp {
     /// The size of the cluster without the servers that have timed out, if there are any.
     size_after_eviction: Option<usize>,
     needs_definitions: bool,
+    /// A host has not answered, or a node shows a symptom of a network fault.
+    needs_paths: bool,
 }
 
 impl FollowUp {
@@ -64,7 +67,9 @@ impl FollowUp {
         let mut files = nodes.iter().flat_map(|node| node.bundle().files.values());
         let needs_definitions = lacks_definitions
             && (may_have_different_definitions(&Vec::from_iter(catalogs)) || files.any(shows_inconsistency));
-        Self { needs_new_lines, size_after_eviction, needs_definitions }
+        let needs_paths = nodes.iter().any(|node| !node.bundle().was_reached())
+            || collectors.iter().any(|collector| collector.shows_network_symptom());
+        Self { needs_new_lines, size_after_eviction, needs_definitions, needs_paths }
     }
 }
 
@@ -81,6 +86,17 @@ impl CollectedNode<'_> {
         match &mut self.0 {
             Stage::Connected(collector) => &mut collector.bundle,
             Stage::WithoutShell(bundle) => bundle,
+        }
+    }
+
+    /// Examines the paths to the peers, if that is needed. All nodes must do so at the same time, before any finishes.
+    pub fn probe_paths(&mut self, follow_up: FollowUp, probes: Probes) {
+        if let Stage::Connected(collector) = &mut self.0
+            && follow_up.needs_paths
+            && !collector.options.observer.is_interrupted()
+            && let Err(error) = collector.probe_paths(probes)
+        {
+            collector.bundle.gaps.push(error.to_string());
         }
     }
 
@@ -119,6 +135,9 @@ impl From<NodeBundle> for CollectedNode<'_> {
 impl NodeCollector<'_> {
     fn follow_up(&mut self, follow_up: FollowUp) -> io::Result<()> {
         self.server.forget_check();
+        if follow_up.needs_paths {
+            self.collect_neighbors()?;
+        }
         if follow_up.needs_definitions && self.server.omitted_definitions.is_some() {
             self.collect_definitions()?;
             // The analysis knows from the two samples what was replicated while the catalog was read.

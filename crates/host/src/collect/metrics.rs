@@ -83,13 +83,25 @@ impl NodeCollector<'_> {
         commands.extend(fact_commands.iter().map(|command| self.to_remote_command(command)));
         let mut results = self.connection.run_all(&commands)?;
 
-        let answers = BTreeMap::from_iter(fact_commands.into_iter().zip(results.drain(own_count..).map(to_answer)));
-        if answers.values().any(|answer| answer.status.is_some()) {
-            let earlier = self.bundle.files.remove(Path::new(HOST_FACTS_FILE)).as_ref().map(read_text);
-            let text = merge(&facts.scope.to_text(&answers), &earlier.unwrap_or_default());
-            self.bundle.append_text(HOST_FACTS_FILE, &text)?;
-        }
+        self.save_facts(facts, fact_commands.into_iter().zip(results.drain(own_count..).map(to_answer)).collect())?;
         Ok(results)
+    }
+
+    /// Like [`Self::run_with_facts`], for commands that wait for the network and need no privilege.
+    pub(super) fn run_facts_concurrently(&mut self, facts: &FactSelection) -> io::Result<()> {
+        let fact_commands = facts.commands();
+        let commands = Vec::from_iter(fact_commands.iter().map(|command| self.to_remote_command(command)));
+        let results = self.connection.run_concurrently(&commands)?;
+        self.save_facts(facts, fact_commands.into_iter().zip(results.into_iter().map(to_answer)).collect())
+    }
+
+    fn save_facts(&mut self, facts: &FactSelection, answers: BTreeMap<FactCommand, Answer>) -> io::Result<()> {
+        if answers.values().all(|answer| answer.status.is_none()) {
+            return Ok(());
+        }
+        let earlier = self.bundle.files.remove(Path::new(HOST_FACTS_FILE)).as_ref().map(read_text);
+        let text = merge(&facts.scope.to_text(&answers), &earlier.unwrap_or_default());
+        self.bundle.append_text(HOST_FACTS_FILE, &text)
     }
 
     fn to_remote_command(&self, command: &FactCommand) -> RemoteCommand {

@@ -19,6 +19,7 @@ mod node;
 mod output;
 mod pacemaker;
 mod passwords;
+pub mod paths;
 pub mod pods;
 mod processes;
 mod queries;

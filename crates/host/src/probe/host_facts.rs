@@ -1,5 +1,5 @@
 //! Chooses what is examined on the host of a server, and runs the commands of [`galera_rca_node::host_facts`] on this host.
-//! `collect` runs the same commands through its shell, in one round trip. Only `verify --ssh` adds tests of ports.
+//! `collect` runs the same commands through its shell, in one round trip. Pings and tests of ports come later, if they are needed.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -29,7 +29,7 @@ const LOCAL_INPUT: &str = "this host";
 const LOCAL_TIME_LIMIT: Duration = Duration::from_secs(3);
 
 /// Limits the names and the paths that are taken from the untrusted option files and logs.
-pub(super) const MAX_SUBJECTS: usize = 24;
+pub(crate) const MAX_SUBJECTS: usize = 24;
 
 /// The programs that the SST scripts of MariaDB use, depending on their options.
 const SST_PROGRAMS: [&str; 8] =
@@ -117,6 +117,10 @@ impl FactSelection {
             log_directory: _,
             units: _,
             process_id: _,
+            needs_links: _,
+            routed: _,
+            pings: _,
+            neighbors: _,
             needs_firewall: _,
             needs_mounts: _,
             cluster_ports: _,
@@ -174,7 +178,7 @@ impl FactSelection {
     }
 
     fn add_firewall_and_mounts(&mut self) {
-        (self.scope.needs_firewall, self.scope.needs_mounts) = (true, true);
+        (self.scope.needs_firewall, self.scope.needs_mounts, self.scope.needs_links) = (true, true, true);
         self.scope.programs.extend(FIREWALL_TOOLS.map(|(_, command)| command[0].to_owned()));
     }
 
@@ -232,7 +236,7 @@ fn run_locally(command: &FactCommand, time_limit: Duration) -> Answer {
 
 /// Returns whether this is a configured group port. A log can name any port, and a connection to that of a stopped server
 /// could start it.
-fn may_dial(node: &NodeConfig, host: &str, port: u16) -> bool {
+pub(crate) fn may_dial(node: &NodeConfig, host: &str, port: u16) -> bool {
     let is_listed = port == DEFAULT_GROUP_PORT || node.cluster.members.iter().any(|own| own.port == Some(port));
     let is_address = is_safe_host_name(host) || host.parse::<IpAddr>().is_ok();
     is_address && is_listed && listening_ports(node).first() != Some(&port)

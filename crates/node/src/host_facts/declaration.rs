@@ -84,6 +84,14 @@ pub struct Scope {
     /// The process of the running server.
     pub process_id: Option<u32>,
     pub needs_addresses: bool,
+    /// Whether the interfaces and the table of tracked connections are needed.
+    pub needs_links: bool,
+    /// The addresses of peers whose routes are needed.
+    pub routed: BTreeSet<String>,
+    /// The addresses to ping, each with the size of a full packet in bytes, or `None` for small ones.
+    pub pings: BTreeSet<(String, Option<u64>)>,
+    /// The addresses of peers whose entries in the neighbor table are needed.
+    pub neighbors: BTreeSet<String>,
     pub needs_firewall: bool,
     pub needs_mounts: bool,
     /// The ports whose listeners and firewall rules are kept.

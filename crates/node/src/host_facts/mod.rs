@@ -17,6 +17,7 @@ mod directives;
 mod files;
 mod firewall;
 mod network;
+mod paths;
 mod process;
 mod unit;
 mod volumes;
@@ -29,9 +30,10 @@ pub use self::directives::UnitDirective;
 pub use self::files::{FileEntry, FileMetadata, INSTALLED, MISSING, Program};
 pub use self::firewall::{FIREWALL_TOOLS, Firewall, FirewallTool};
 pub use self::network::{
-    ADDRESS_NETWORKS, AddressNetworks, Connection, Endpoint, InterfaceAddress, Listener, PeerPort, PortState,
-    Resolution,
+    ADDRESS_NETWORKS, AddressNetworks, Connection, Endpoint, InterfaceAddress, InterfaceNetwork, Listener, PeerPort,
+    PortState, Resolution,
 };
+pub use self::paths::{Conntrack, Interface, Neighbor, Ping, Route};
 pub use self::unit::{UnitArgument, UnitProperty};
 pub use self::volumes::{Mount, MountMode, Space, Usage};
 use crate::configuration::load::FileLine;
@@ -51,6 +53,7 @@ const FACTS_BY_SUBJECT: [&str; 8] =
 fn all_facts() -> impl Iterator<Item = &'static Fact> {
     let subjects = [
         network::FACTS,
+        paths::FACTS,
         unit::FACTS,
         directives::FACTS,
         files::FACTS,
@@ -68,6 +71,18 @@ fn all_facts() -> impl Iterator<Item = &'static Fact> {
 pub struct HostFacts {
     /// The addresses of all interfaces, in the order of `ip address`.
     pub addresses: Option<FactList<InterfaceAddress>>,
+    /// The same addresses with their prefixes.
+    pub interface_networks: Option<FactList<InterfaceNetwork>>,
+    pub links: Option<FactList<Interface>>,
+    /// It has one item.
+    pub conntrack: Option<FactList<Conntrack>>,
+    /// The routes to the peers. This fact and the next four exist only if the collection saw a sign of a network fault.
+    pub routes: Option<FactList<Route>>,
+    pub neighbors: Option<FactList<Neighbor>>,
+    pub pings: Option<FactList<Ping>>,
+    /// The number of echo requests that the host had received over IPv4 before the pings of all hosts, and after them.
+    pub echo_requests_before: Option<FactList<u64>>,
+    pub echo_requests_after: Option<FactList<u64>>,
     /// The networks of this host's interfaces and firewall rules that contain each pseudonym. Redaction adds this fact.
     pub address_networks: Option<FactList<AddressNetworks>>,
     /// What the names in the node's settings resolve to. A name that is not listed is unknown.
@@ -113,7 +128,7 @@ pub struct HostFacts {
     pub open_files: Option<FactList<u64>>,
     /// The wait channels in which its threads are in uninterruptible sleep.
     pub wait_channels: Option<FactList<String>>,
-    /// The results of dialing the group ports of peers. Only `verify` asks for them.
+    /// The results of dialing the group ports of peers. They are dialed together with the pings, and for `verify`.
     pub peer_ports: Option<FactList<PeerPort>>,
     /// See [`Self::walk`].
     pub path_steps: Option<FactList<Examined<PathStep>>>,

@@ -15,8 +15,14 @@ pub const ADDRESS_NETWORKS: &str = "address-networks";
 /// The exit status of `getent` for a name that does not resolve.
 const EXIT_NOT_RESOLVED: i32 = 2;
 
-const HOSTS: Content = Content::Names(NameKind::Host);
-const TEXT_WITH_HOSTS: Content = Content::Text(NameKind::Host);
+/// Fewer retransmissions also occur on a healthy connection.
+const MIN_LOST_SEGMENTS: u64 = 10;
+
+/// A delay that a queue must cause. A delayed acknowledgment adds up to 40 milliseconds by itself.
+const MIN_QUEUE_MILLISECONDS: u64 = 90;
+
+pub(super) const HOSTS: Content = Content::Names(NameKind::Host);
+pub(super) const TEXT_WITH_HOSTS: Content = Content::Text(NameKind::Host);
 
 pub(super) const FACTS: &[Fact] = &[
     Fact {
@@ -26,12 +32,11 @@ pub(super) const FACTS: &[Fact] = &[
         store: |facts, lines| facts.addresses = lines.parse(parse_address),
         contents: |_| &[TEXT_WITH_HOSTS, Content::Keyword, HOSTS],
     },
-    // Only redaction reads this fact.
     Fact {
         name: "interface-network",
         commands: list_addresses,
         rows: |_, answers| unless_empty(interface_networks(answers[0].if_successful()?)),
-        store: |_, _| {},
+        store: |facts, lines| facts.interface_networks = lines.parse(parse_interface_network),
         contents: |_| &[TEXT_WITH_HOSTS; 2],
     },
     Fact {
@@ -89,6 +94,13 @@ pub struct InterfaceAddress {
     pub is_global: bool,
 }
 
+/// An address of an interface, with the length of its prefix.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct InterfaceNetwork {
+    pub interface: String,
+    pub network: Network,
+}
+
 /// The pseudonym of an address with the networks that contain it, other than those of a single address.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AddressNetworks {
@@ -135,6 +147,26 @@ pub struct Connection {
     pub unacked: u64,
     /// The maximum segment size in bytes, or zero if it is not shown.
     pub mss: u64,
+    /// The smoothed and the lowest round-trip time in whole milliseconds, or zero if they are not shown.
+    pub rtt: u64,
+    pub min_rtt: u64,
+    /// The segments that were sent, and those among them that were sent again.
+    pub sent_segments: u64,
+    pub retransmissions: u64,
+}
+
+impl Connection {
+    /// Returns whether the connection is timing out, is delayed by a queue, or has lost one segment in a hundred.
+    pub fn is_impaired(&self) -> bool {
+        let is_timing_out = self.backoff > 0 && self.unacked > 0;
+        let is_lossy = self.retransmissions >= MIN_LOST_SEGMENTS && self.retransmissions >= self.sent_segments / 100;
+        is_timing_out || is_lossy || self.is_queued(self.rtt)
+    }
+
+    /// Returns whether a round trip of `milliseconds` is far longer than the distance to the peer explains.
+    pub fn is_queued(&self, milliseconds: u64) -> bool {
+        milliseconds >= self.min_rtt.saturating_mul(2).saturating_add(MIN_QUEUE_MILLISECONDS)
+    }
 }
 
 /// An attempt to connect from the host to the group port of a peer.
@@ -226,9 +258,8 @@ fn connections(output: &str) -> Option<Rows> {
         let [state, _, send_queue, local, peer, ..] = words[..] else { return None };
         let ((address, port), (peer, peer_port)) = (endpoint(local)?, endpoint(peer)?);
         let mut counters = format!("Send-Q:{send_queue}");
-        for word in
-            words.iter().filter(|word| ["backoff:", "mss:", "unacked:"].iter().any(|label| word.starts_with(label)))
-        {
+        let labels = ["backoff:", "mss:", "unacked:", "rtt:", "minrtt:", "segs_out:", "retrans:"];
+        for word in words.iter().filter(|word| labels.iter().any(|label| word.starts_with(label))) {
             counters.extend([" ", word]);
         }
         rows.push(row([state, address, port, peer, peer_port, &counters]));
@@ -261,6 +292,11 @@ fn parse_address(cells: &[&str]) -> Option<InterfaceAddress> {
     Some(InterfaceAddress { interface: interface.into(), address: address.into(), is_ipv6, is_global })
 }
 
+fn parse_interface_network(cells: &[&str]) -> Option<InterfaceNetwork> {
+    let [interface, network] = *cells else { return None };
+    Some(InterfaceNetwork { interface: interface.into(), network: Network::parse(network)? })
+}
+
 fn parse_address_networks(cells: &[&str]) -> Option<AddressNetworks> {
     let [address, count, networks] = *cells else { return None };
     let networks = networks.split_whitespace().map(Network::parse).collect::<Option<Vec<_>>>()?;
@@ -284,7 +320,10 @@ fn parse_listener(cells: &[&str]) -> Option<Listener> {
 
 fn parse_connection(cells: &[&str]) -> Option<Connection> {
     let [state, address, port, peer, peer_port, counters] = *cells else { return None };
-    let counter = |label| counters.split(' ').find_map(|word| word.strip_prefix(label)?.parse().ok()).unwrap_or(0);
+    let value = |label| counters.split(' ').find_map(|word| word.strip_prefix(label));
+    // The values have the forms `7`, `0.25`, `MEAN/DEVIATION` and, for retransmissions, `OUTSTANDING/TOTAL`.
+    let counter = |label| value(label).and_then(|value| value.split(['.', '/']).next()?.parse().ok()).unwrap_or(0);
+    let retransmissions = value("retrans:").and_then(|value| value.rsplit('/').next()?.parse().ok()).unwrap_or(0);
     Some(Connection {
         state: state.into(),
         local: parse_endpoint(address, port)?,
@@ -293,6 +332,10 @@ fn parse_connection(cells: &[&str]) -> Option<Connection> {
         backoff: counter("backoff:"),
         unacked: counter("unacked:"),
         mss: counter("mss:"),
+        rtt: counter("rtt:"),
+        min_rtt: counter("minrtt:"),
+        sent_segments: counter("segs_out:"),
+        retransmissions,
     })
 }
 

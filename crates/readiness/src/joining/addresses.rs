@@ -93,8 +93,7 @@ fn check_address(member: &Member<'_>, advertised: &Advertised, members: &[Member
     }
     let is_local = has_address(config, address);
     let is_own = member.address_for_peers().map(|own| is_same_address(own, address));
-    let last_listener = member.log.and_then(|log| log.identity.addresses.facts_for(address_source::IST).next_back());
-    let has_worked = member.has_joined() && last_listener.is_some_and(|listener| listener.value == address);
+    let has_worked = member.has_joined() && member.last_transfer_address() == Some(address);
     if has_worked && (member.is_serving || is_local != Some(false)) {
         return None;
     }

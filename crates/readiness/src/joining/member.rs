@@ -3,6 +3,7 @@
 use galera_rca_log::parse::event::Event;
 use galera_rca_log::parse::vocabulary::MemberState;
 use galera_rca_model::cluster::{ClusterModel, NodeHistory};
+use galera_rca_model::identity::address_source;
 use galera_rca_model::identity::id::{is_same_id, looks_like_ip_address};
 use galera_rca_model::log::Log;
 use galera_rca_node::configuration::address::{is_ipv6, is_loopback};
@@ -123,6 +124,11 @@ impl<'a> Member<'a> {
             log.last_process_events().any(|timed| matches!(&timed.event, Event::Shift { to, .. } if *to == state))
         };
         has_reached(MemberState::Joiner) && has_reached(MemberState::Synced)
+    }
+
+    /// Returns the address on which it has last listened for an IST.
+    pub(super) fn last_transfer_address(&self) -> Option<&'a str> {
+        Some(&self.log?.identity.addresses.facts_for(address_source::IST).next_back()?.value)
     }
 
     /// Returns its ports for group communication, IST and SST.

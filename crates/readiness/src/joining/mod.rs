@@ -12,6 +12,7 @@ mod firewall;
 mod group;
 mod host;
 mod member;
+mod network;
 mod plain_rules;
 mod storage;
 mod transfer;
@@ -25,6 +26,7 @@ use galera_rca_model::cluster::ClusterModel;
 use galera_rca_node::sst_account::SstAccount;
 pub use host::ignored_option_file;
 use member::Member;
+pub use network::{UnreachedHost, add_network_fault};
 pub use storage::has_lost_its_data;
 
 use crate::{CheckFinding, NodeConfig};
@@ -58,11 +60,6 @@ pub fn add_findings(
     }
 }
 
-/// Returns whether every node is known to have no firewall rules.
-pub(crate) fn have_no_firewall(nodes: &[NodeConfig]) -> bool {
-    nodes.len() > 1 && nodes.iter().all(|node| plain_rules::has_no_rules(&node.host))
-}
-
 /// Names what the checks could not decide for `nodes`, in phrases such as `the unit of db2`. Names are not escaped.
 pub fn unchecked_facts(nodes: &[NodeConfig]) -> Vec<String> {
     let mut phrases = Vec::new();
@@ -86,6 +83,6 @@ pub fn unchecked_facts(nodes: &[NodeConfig]) -> Vec<String> {
         add("the other nodes, the firewall", |_| false);
     }
     add("the SST login", |node| node.server.get("wsrep_sst_auth").is_none());
-    add("the network between the hosts", |_| false);
+    add("the network between the hosts", |node| node.host.pings.is_some());
     phrases
 }

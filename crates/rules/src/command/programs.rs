@@ -71,7 +71,7 @@ pub(crate) const PROGRAMS: &[AllowedProgram] = &[
     automatic("iostat", "-c -d -h -k -m -t -x -y -z", "|SECONDS COUNT"),
     automatic(
         "ip",
-        "-4 -6 -br -brief -d -o -s",
+        "-4 -6 -br -brief -d -j -o -s",
         "addr|address|link|neigh|route|addr show NAME...|address show NAME...|link show NAME...|maddress show NAME...\
          |neigh show NAME...|route show NAME...|route get ADDRESS",
     ),

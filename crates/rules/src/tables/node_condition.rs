@@ -32,7 +32,7 @@ pub struct NodeCondition {
     /// Whether only the state transfer needs it, so that the node still starts and connects.
     #[serde(default)]
     pub is_for_transfer: bool,
-    /// Whether it also depends on the network between the hosts, which no fact shows.
+    /// Whether it also depends on the network between the hosts, which no file shows.
     #[serde(default)]
     pub needs_network: bool,
     /// The TLS handshake that fails without it. The table of who accepts whom then decides the node and the file.

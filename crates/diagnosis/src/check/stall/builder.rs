@@ -96,7 +96,7 @@ impl<'a> StallDiagnosisBuilder<'a> {
         };
         let severity = if self.is_hanging() { rule.severity.max(Severity::Error) } else { rule.severity };
         let effect = (severity >= Severity::Error).then_some(Effect::ClientsFailing);
-        let scope = Scope { effect, explains: &rule.explains, ..Scope::default() };
+        let scope = Scope { effect, explains: &rule.explains, tags: rule.tags.clone(), ..Scope::default() };
         let (source, role, precedence) = (Source::Stall, Some(rule.role), confidence);
         Finding { source, rule: &rule.id, role, severity, precedence, observed, scope, text: Box::new(self) }
     }
