@@ -4,8 +4,8 @@
 
 use regex::Regex;
 
-use crate::support::Sandbox;
 use crate::support::network::{FAULTS, headline_of};
+use crate::support::{Sandbox, assert_phrases};
 
 fn archive(name: &str) -> String {
     crate::support::repo_root().join(format!("tests/network/{name}.tar.gz")).display().to_string()
@@ -55,6 +55,16 @@ fn running_node_is_not_restarted_and_no_start_precedes_the_repair() {
         let repair = actions.iter().position(|action| *action == "fix").expect("a repair");
         assert!(!actions.contains(&"restart") && !actions[..repair].contains(&"start"), "{name}: {actions:?}");
     }
+}
+
+#[test]
+fn plan_after_a_split_brain_repairs_the_path_first_and_makes_its_own_dump() {
+    let runbook = |options: &[&str]| {
+        Sandbox::new().run(&[&["runbook", "--width=400", &archive("split_brain")], options].concat()).text()
+    };
+    assert_phrases(&runbook(&[]), &["mysql.db2-dump-"], &["last-dump"]);
+    let steps = ["mysql.db2-last-dump-", "Repair the network", "Delete the data", "Start the server"];
+    assert_phrases(&runbook(&["--keep", "db1"]), &steps, &["mysql.db2-dump-"]);
 }
 
 #[test]

@@ -173,7 +173,9 @@ fn concurrent_and_sequential_split_brain_are_detected() {
             let fewer: Vec<String> =
                 arguments.iter().filter(|argument| !missing.contains(&argument.as_str())).cloned().collect();
             let ran = run_bootstrap(&sandbox, &fewer);
-            assert!(ran.code == 1 && ran.text().contains("may have split"), "without {missing:?}: {}", ran.text());
+            // The line about its donor can tell a log which recovered position is that of the other side.
+            let is_reported = ran.text().contains("may have split") || ran.text().contains("cluster has split");
+            assert!(ran.code == 1 && is_reported, "without {missing:?}: {}", ran.text());
         }
 
         // Once the operator has chosen a side, `--without` excludes the nodes of the other side.

@@ -319,6 +319,8 @@ fn redact_text(text: &[u8]) -> Vec<u8> {
 proptest! {
     #[test]
     fn text_without_secrets_is_unchanged(words in prop::collection::vec("[a-z]{1,9}|[0-9]{1,9}|[0-9]{1,3}\\.[0-9]{1,3}|[ä-ü]{2}|\\[Note\\]|\n|\t|;", 0..40)) {
+        // The server introduces a statement with this word.
+        prop_assume!(!words.iter().any(|word| word == "sql"));
         let text = words.join(" ");
         prop_assert_eq!(String::from_utf8(redact_text(text.as_bytes())).expect("UTF-8"), text);
     }

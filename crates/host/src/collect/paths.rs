@@ -3,10 +3,10 @@
 //! All hosts read their routes and send their pings at the same time. Only afterward do they read their neighbor tables and
 //! count the pings that have arrived.
 
+use core::net::IpAddr;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io::{self, Read as _, Seek as _, SeekFrom};
-use std::net::IpAddr;
 use std::path::Path;
 
 use galera_rca_node::configuration::address::DEFAULT_GROUP_PORT;

@@ -44,6 +44,8 @@ pub(crate) struct Saver<'a> {
     /// SST can have left them, and the next one fails without an error if they exist.
     stray_files: Vec<String>,
     replacement: Replacement,
+    /// The data to keep has been chosen, for which an earlier plan may have dumped this node.
+    follows_choice: bool,
 }
 
 /// What takes the place of the data that is cleared.
@@ -498,11 +500,13 @@ impl Saver<'_> {
 
     /// Returns the file into which the node is dumped.
     fn dump_file(&self) -> String {
-        let name = self.shell.unique_file_name("dump");
+        // Clients may have written since the dump that preceded a choice, so that one must not be taken for this one.
+        let stem = if self.follows_choice { "last-dump" } else { "dump" };
+        let name = self.shell.unique_file_name(stem);
         // Dumps are copied to one host, so the node's name must be part of each.
         let is_named = !self.target.path("").starts_with(&format!("{}.", self.target.datadir));
         match self.node.condition.accepts_connections() {
-            true => format!("{}.sql", self.target.path(if is_named { "dump" } else { &name })),
+            true => format!("{}.sql", self.target.path(if is_named { stem } else { &name })),
             false => format!("{}/{name}.sql", self.target.path("copy")),
         }
     }
@@ -695,7 +699,14 @@ impl<'a> Steps<'a> {
             is_usable && !shell.host.layout.outside_table_files.contains(file)
         };
         let stray_files = files.into_iter().filter(is_stray).cloned().collect();
-        Saver { node, target: SaveTarget::new(&shell, self.state), stray_files, shell, replacement: Replacement::Sst }
+        Saver {
+            node,
+            target: SaveTarget::new(&shell, self.state),
+            stray_files,
+            shell,
+            replacement: Replacement::Sst,
+            follows_choice: self.state.choices.keep.is_some(),
+        }
     }
 
     /// Iterates over the layouts of the nodes that have a log.

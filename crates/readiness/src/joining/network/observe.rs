@@ -31,11 +31,14 @@ impl<'m, 'a> Observations<'m, 'a> {
     pub(super) fn new(members: &'m [Member<'a>], unreached: &'a [UnreachedHost], model: &'a ClusterModel<'_>) -> Self {
         let mut all = Self { matrix: Matrix::default(), members, addresses: Vec::new() };
         all.matrix.hosts = members.iter().map(|member| all.observe_host(member, model)).collect();
+        // Only a member in service would have logged the return of a lost node.
+        let has_witness = members.iter().any(|member| member.is_serving);
         for host in unreached {
             let history = model.nodes().find(|node| node.name == host.name);
             let is_failing = history.is_some_and(|node| model.is_failing(node));
-            let is_lost =
-                is_failing && history.and_then(NodeHistory::present_state) == Some(OperationalState::Unreachable);
+            let is_lost = has_witness
+                && is_failing
+                && history.and_then(NodeHistory::present_state) == Some(OperationalState::Unreachable);
             let ssh = if host.is_refused { Ssh::Refused } else { Ssh::Silent };
             all.matrix.hosts.push(Host { name: &host.name, ssh, is_failing, is_lost, ..Host::default() });
         }
