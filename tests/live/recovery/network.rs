@@ -61,7 +61,6 @@ fn examine(lab: &Lab, name: &str, directory: &Path) -> Outcome {
 
 #[test]
 #[ignore = "needs root and systemd-nspawn, and takes ten minutes"]
-#[expect(clippy::print_stdout, reason = "with --nocapture, the test shows what was named")]
 fn long_running_network_faults_are_named() {
     require_root();
     let directory = Path::new(env!("CARGO_TARGET_TMPDIR")).join("network");

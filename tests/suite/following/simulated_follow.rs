@@ -222,7 +222,6 @@ fn each_statement_is_true_when_it_is_printed() {
 /// Prints the mistakes in 1,000 longer histories from `GALERA_RCA_SEED` on. It is a measurement, and fails only on a panic.
 #[test]
 #[ignore = "takes several minutes"]
-#[expect(clippy::print_stdout, reason = "the result is a figure for docs/accuracy.md")]
 fn long_running_statements_in_longer_histories() {
     let first = env::var("GALERA_RCA_SEED").map_or(0, |seed| seed.parse().expect("a number"));
     let mistakes = mistakes_of((first..first + 1000).map(|seed| History::seeded(seed).0).collect());

@@ -66,7 +66,7 @@ fn enter_jumps_from_the_first_screen_to_the_root_cause_line() {
         "Incident 1 open",
         "node3 cannot join",
         "unable to get",
-        "CHECK too long to show; press i",
+        "CHECK On node3: sudo openssl verify",
     ] {
         tmux.wait_for(text);
     }
