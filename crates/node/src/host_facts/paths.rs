@@ -232,7 +232,8 @@ fn parse_neighbor(cells: &[&str]) -> Option<Neighbor> {
 
 fn parse_ping(cells: &[&str]) -> Option<Ping> {
     let [peer, size, sent, received, milliseconds] = *cells else { return None };
-    let number = |cell: &str| cell.split_once(':')?.1.parse().ok();
+    // The limit keeps the sums of damaged counts from overflowing.
+    let number = |cell: &str| cell.split_once(':')?.1.parse::<u32>().ok().map(u64::from);
     let (sent, received, milliseconds) = (number(sent)?, number(received)?, number(milliseconds)?);
     Some(Ping { peer: peer.into(), full_size: size.parse().ok(), sent, received, milliseconds })
 }
@@ -244,6 +245,11 @@ mod tests {
     fn summary_of(full_size: Option<u64>, output: &str) -> Option<String> {
         let answer = Answer { status: Some(1), output: output.to_owned(), error: output.to_owned() };
         Some(echoes(&("192.0.2.1".to_owned(), full_size), &answer)?.join(" "))
+    }
+
+    #[test]
+    fn impossible_count_is_unknown() {
+        assert_eq!(parse_ping(&["192.0.2.1", "small", &format!("sent:{}", u64::MAX), "received:0", "ms:0"]), None);
     }
 
     #[test]
