@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
+use galera_rca_document::node_status::StateRemark;
 use galera_rca_host::probe::examine::ProbeContext;
 use galera_rca_host::probe::local_node::{LocalNode, host_name};
 use galera_rca_input::is_stream;
@@ -26,12 +27,14 @@ pub(super) struct LocalCollection<'a> {
 impl<'a> LocalCollection<'a> {
     /// Plans the collection of the only node on this host. `first` is the analysis of the inputs alone.
     ///
-    /// Returns `None` if the report ends at an earlier time, if the option files are missing or other users can change
+    /// Returns `None` if the report ends at an earlier time, if the node is alone after a bootstrap, if the option files are missing or other users can change
     /// them, or if a pipe has the logs of other nodes, because those cannot be read again.
     pub(super) fn plan(options: &VerifyArgs, first: &Analysis, context: &'a ProbeContext) -> Option<Self> {
         let [node] = &context.local_nodes[..] else { return None };
         let would_lose_logs = options.analysis.logs.has_stream() && first.scanned.logs.len() > 1;
-        if options.analysis.until.is_some() || !node.can_be_collected() || would_lose_logs {
+        // Its status would look healthy, although the other members may be a second cluster.
+        let is_alone = first.document.now.iter().any(|status| status.remark == Some(StateRemark::AloneAfterBootstrap));
+        if options.analysis.until.is_some() || is_alone || !node.can_be_collected() || would_lose_logs {
             return None;
         }
 
