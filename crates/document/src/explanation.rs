@@ -34,6 +34,8 @@ pub enum Reason {
     Fault { diagnosis: usize },
     /// Something that happened to the node and that no fault explains, such as a kill, a shutdown or a lost vote.
     Event { event: EventKind, at: Option<ReportTimestamp> },
+    /// The entry with this index in `changes`, such as a package upgrade, has stopped the server.
+    Change { change: usize },
     /// The node has no quorum without these members. Their own entries have the causes.
     AbsenceOf { nodes: Vec<NodeId> },
     /// The node was started without a bootstrap while there was no primary component to join.

@@ -133,7 +133,10 @@ pub struct KeyEvent {
     /// The rank of the diagnosis that explains the event.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub diagnosis: Option<usize>,
-    /// The title of that diagnosis, if it says more than `description`.
+    /// For a shutdown, the index in `changes` of the change that has caused it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub change: Option<usize>,
+    /// The title of `diagnosis`, if it says more than `description`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
     /// True if the event split the cluster, passed over newer data or discarded data.

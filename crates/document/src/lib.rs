@@ -18,6 +18,7 @@
 //! ```
 
 pub mod cause;
+pub mod change;
 pub mod check;
 pub mod command;
 pub mod comparison;
@@ -120,6 +121,9 @@ pub struct Document {
     /// proven cause, or if the only findings are errors that no rule knows.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub leads: Vec<lead::Lead>,
+    /// What has changed on the hosts during the logs, in chronological order.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub changes: Vec<change::HostChange>,
     /// The notable events of that incident that are no causes, oldest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub other_events: Vec<incident::KeyEvent>,
@@ -813,6 +817,7 @@ impl Document {
             explanation: explanation::Explanation::default(),
             causes: Vec::new(),
             leads: Vec::new(),
+            changes: Vec::new(),
             other_events: Vec::new(),
             diagnoses: Vec::new(),
             unexplained: Vec::new(),

@@ -6,6 +6,7 @@ use std::path::{Component, Path};
 use galera_rca_model::facts::LogFact;
 use galera_rca_model::log::Log;
 use galera_rca_node::catalog::Catalog;
+use galera_rca_node::configuration::server::parse_bool;
 use galera_rca_node::host_facts::{FactList, linked_table_name};
 use galera_rca_rules::schema::CaptureType;
 use galera_rca_text::printable::sanitize;
@@ -23,6 +24,10 @@ const ENGINE_DIRECTORY_OPTIONS: [(&str, FileKind, &str); 3] = [
 
 /// The options that must have the node's values for a server to open its files, apart from `innodb_data_file_path`.
 const FORMAT_OPTIONS: [&str; 3] = ["innodb_page_size", "innodb_undo_tablespaces", "lower_case_table_names"];
+
+/// The options with which the key management plugins find their keys.
+const KEY_OPTIONS: [&str; 3] =
+    ["file_key_management_filename", "hashicorp_key_management_vault_url", "aws_key_management_master_key_id"];
 
 /// Where the server of one node keeps its data. All paths are absolute, and are untrusted text.
 #[derive(Clone, Debug, Default)]
@@ -49,6 +54,10 @@ pub struct DataLayout {
     /// Shell patterns for the entries of `datadir` that have keys or certificates, without which the server cannot
     /// start. An SST does not transfer them.
     pub key_entries: Vec<String>,
+    /// Whether a key management plugin is configured, without which a server cannot read the data.
+    pub is_encrypted: bool,
+    /// Whether only a server can read the binary logs (`encrypt_binlog`).
+    pub has_encrypted_binary_logs: bool,
     /// The options and their values with which a server opens a copy that has all files in one directory.
     pub format_arguments: Vec<(&'static str, String)>,
 }
@@ -141,6 +150,10 @@ impl DataLayout {
             links: data_links.map(escaped_values).unwrap_or_default(),
             foreign_files: foreign_files.map(escaped_values),
             key_entries: datadir.as_deref().map(|datadir| key_entries(options, datadir, tls_files)).unwrap_or_default(),
+            is_encrypted: KEY_OPTIONS.iter().any(|name| options.value(name).is_some()),
+            has_encrypted_binary_logs: options
+                .value("encrypt_binlog")
+                .is_some_and(|value| parse_bool(value) != Some(false)),
             format_arguments: format_arguments(options),
             datadir,
             state_dir,

@@ -62,6 +62,17 @@ pub enum Change {
     OpenClientPort { port: u16, sources: Vec<String>, filter: PacketFilter },
     /// A person installs `program`, which Debian ships in `package`.
     Install { program: String, package: String },
+    /// The package of the stopped server is installed, and does not start it.
+    InstallServer,
+    /// dpkg completes an interrupted operation, and does not start the stopped server.
+    CompletePackages,
+    /// The copy `saved` replaces the option file `file`, which is kept under another name.
+    RestoreFile { saved: String, file: String },
+    /// A drop-in makes a systemd unit wait until `path` is mounted.
+    RequireMount { unit: String, path: String },
+    /// The key file `file` gets the keys with these `ids` from the file `source` of `peer`. Without IDs, that file replaces
+    /// it. The old file is kept in both cases.
+    CopyKeys { file: String, peer: String, source: String, ids: Vec<u32> },
     /// A person creates the account `user@localhost` with the password in `wsrep_sst_auth`.
     CreateSstAccount { user: String },
     /// The account `user@localhost` gets the privileges that `mariadb-backup` needs.
@@ -304,6 +315,20 @@ impl Change {
                 sources.join(", ")
             ),
             Self::Install { program, .. } => format!("Install {program}."),
+            Self::InstallServer => "Install the package mariadb-server.".to_owned(),
+            Self::CompletePackages => "Complete the interrupted package operation.".to_owned(),
+            Self::RestoreFile { saved, file } => format!("Restore {file} from {saved}."),
+            Self::RequireMount { unit, path } => {
+                format!("Make {unit} wait for {path}, with RequiresMountsFor in a drop-in.")
+            }
+            Self::CopyKeys { file, peer, ids, .. } if ids.is_empty() => {
+                format!(
+                    "Replace {file} by the key file of {peer}. Keep {file}.old, without which the old data cannot be read."
+                )
+            }
+            Self::CopyKeys { file, peer, .. } => {
+                format!("Append the missing keys from the key file of {peer} to {file}.")
+            }
             Self::CreateSstAccount { user } => {
                 format!("Create the account {user}@localhost with the password in wsrep_sst_auth.")
             }

@@ -60,6 +60,9 @@ const LIST_DIRECTIVES: [&str; 10] = [
     "Restrict",
 ];
 
+/// The option that names the file with the keys for data-at-rest encryption.
+pub(crate) const KEY_FILE_OPTION: &str = "file_key_management_filename";
+
 /// Where a setting is written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SettingKind {
@@ -133,6 +136,12 @@ impl<'a> SettingLine<'a> {
             lines.extend((!is_reset).then_some(directive));
         }
         lines
+    }
+
+    /// Returns the paths of the certificates, the TLS keys and the encryption keys that the options of a node name.
+    pub fn key_and_certificate_paths(node: &NodeConfig) -> Vec<PathBuf> {
+        let is_of_keys = |setting: &SettingLine<'_>| setting.name.contains("ssl_") || setting.name == KEY_FILE_OPTION;
+        SettingLine::all(node).into_iter().filter(is_of_keys).flat_map(|setting| setting.paths).collect()
     }
 
     fn of_directive(Cited { value: directive, line: cited }: &'a Cited<UnitDirective>) -> Self {
@@ -219,7 +228,7 @@ pub(crate) fn has_options_changed_since(logged: Timestamp, files: &NodeConfig, n
 }
 
 /// Converts a time in the log of `node` to seconds since 1970. A server that logs no time zone uses that of its host.
-fn unix_time(logged: Timestamp, node: &NodeHistory<'_>) -> Option<i64> {
+pub(crate) fn unix_time(logged: Timestamp, node: &NodeHistory<'_>) -> Option<i64> {
     let offset = logged.offset.or_else(|| node.live.collection?.at?.offset)?;
     Some(logged.time.and_utc().timestamp() - i64::from(offset))
 }

@@ -138,20 +138,74 @@ repack() {
 server_version() { on "$1" "dpkg-query -W -f '\${Version}' mariadb-server"; }
 has_mirror() { [ -d "$lab/$1/root/srv/mirror" ]; }
 
+# create_mirror HOST SUFFIX PACKAGE...: adds these packages to the mirror of a host, with SUFFIX after their versions.
+create_mirror() {
+    local root=$lab/$1/root package version
+    mkdir -p "$root/srv/mirror"
+    for package in "${@:3}"; do
+        version=$(on desk "dpkg-query -W -f '\${Version}' $package")
+        repack "$package" "$version$2" "$root/srv/mirror"
+    done >>"$root/srv/mirror/Packages"
+    echo 'deb [trusted=yes] file:/srv/mirror ./' >"$root/etc/apt/sources.list"
+    echo 'APT::Get::Assume-Yes "true"; Dpkg::Options:: "--force-unsafe-io";' >"$root/etc/apt/apt.conf.d/99lab"
+    on "$1" 'apt-get -qq update'
+}
+
+offer_new_release() { create_mirror "$1" +1 mariadb-{common,client,client-core,server,server-core,backup}; }
+
 # offer_update HOST [PACKAGE]: removes mariadb-backup, and gives the host a mirror with a newer release of MariaDB. Of the
 # installed release, the mirror has only PACKAGE. Fails unless a plain installation would then upgrade the server.
 offer_update() {
-    local root=$lab/$1/root version package
-    version=$(server_version "$1")
-    mkdir "$root/srv/mirror"
-    {
-        for package in mariadb-{common,client,client-core,server,server-core,backup}; do repack $package "$version+1" "$root/srv/mirror"; done
-        [ -z "${2:-}" ] || repack "$2" "$version" "$root/srv/mirror"
-    } >"$root/srv/mirror/Packages"
-    echo 'deb [trusted=yes] file:/srv/mirror ./' >"$root/etc/apt/sources.list"
-    echo 'APT::Get::Assume-Yes "true"; Dpkg::Options:: "--force-unsafe-io";' >"$root/etc/apt/apt.conf.d/99lab"
-    on "$1" 'apt-get -qq update && dpkg -r mariadb-backup && apt-get -s install mariadb-backup' | grep '^Inst mariadb-server '
+    offer_new_release "$1"
+    [ -z "${2:-}" ] || create_mirror "$1" '' "$2"
+    on "$1" 'dpkg -r mariadb-backup && apt-get -s install mariadb-backup' | grep '^Inst mariadb-server '
 }
+
+# The scripts of the packages start only an enabled unit.
+apt_upgrade() { as_admin "$1" 'sudo systemctl -q enable mariadb; sudo DEBIAN_FRONTEND=noninteractive apt-get -q upgrade'; }
+
+# interrupt_upgrade HOST: kills the package manager while it configures the server.
+interrupt_upgrade() {
+    apt_upgrade "$1" &
+    timeout 300 sh -c 'until grep -q " configure mariadb-server:.*+1" $0; do sleep 0.1; done' "$lab/$1/root/var/log/dpkg.log"
+    on "$1" 'pkill -KILL -x "apt-get|dpkg|frontend|mariadb-server."'
+    wait
+}
+
+# install_needrestart HOST: lets needrestart restart services without asking.
+install_needrestart() {
+    on "$1" 'dpkg --force-unsafe-io -i /root/needrestart/*.deb'
+    # shellcheck disable=SC2016
+    echo '$nrconf{restart} = "a";' >"$lab/$1/root/etc/needrestart/conf.d/automatic.conf"
+}
+
+# add_key HOST ID: adds the cluster's encryption key with this ID to the key file of a host.
+add_key() {
+    [ -e "$lab/key-$2" ] || echo "$2;$(openssl rand -hex 32)" >"$lab/key-$2"
+    on "$1" 'install -d -m 700 -o mysql /srv/keys'
+    cat "$lab/key-$2" >>"$lab/$1/root/srv/keys/keyfile"
+}
+
+# encrypt HOST: restarts a server with encrypted tables, redo log and binary logs.
+encrypt() {
+    add_key "$1" 1
+    printf '%s\n' '[mariadb]' 'plugin_load_add = file_key_management' 'file_key_management_filename = /srv/keys/keyfile' \
+        {innodb_encrypt_tables,innodb_encrypt_log,encrypt_binlog,log_slave_updates}' = ON' 'innodb_encryption_threads = 1' \
+        'log_bin = db' >"$lab/$1/root/etc/mysql/mariadb.conf.d/97-encryption.cnf"
+    stop "$1"
+    rejoin "$1"
+}
+
+# move_keys_to_volume HOST: gives the keys a volume of their own, which is not mounted yet.
+move_keys_to_volume() {
+    on "$1" 'mv /srv/keys /srv/key-volume; mkdir /srv/keys'
+    printf '%s\n' '[Mount]' What=/srv/key-volume Where=/srv/keys Options=bind >"$lab/$1/root/etc/systemd/system/srv-keys.mount"
+    on "$1" 'systemctl daemon-reload'
+}
+
+# Prints the contents of all archives on the workstation.
+print_archives() { for archive in "$desk"/galera-*.tar.gz; do tar -xzOf "$archive"; done; }
+has_no_key_in_archives() { ! print_archives | grep -qaFf <(cut -d ';' -f 2 $lab/key-*); }
 
 server_process() { on "$1" 'systemctl show --value -p MainPID mariadb'; }
 

@@ -52,6 +52,8 @@ pub(super) struct Scenario {
     /// A script that must succeed after the repair.
     #[serde(default)]
     verify: String,
+    /// A regular expression for the first screen of the first collection, with its lines joined by spaces.
+    screen: Option<String>,
     /// The host from whose journal alone the first plan is made.
     journal_of: Option<String>,
     /// Whether the first plan must refuse before it changes anything. Otherwise, it must repair the cluster.
@@ -308,7 +310,15 @@ impl<'a> Operator<'a> {
             None => self.lab.run("echo $collect", &[])?,
         };
         let report = self.lab.run_as_admin("desk", &format!("{collect} 2>/dev/null"));
-        self.note(&report.unwrap_or_else(|output| output));
+        let report = report.unwrap_or_else(|output| output);
+        self.note(&report);
+
+        let screen = Vec::from_iter(report.split_whitespace().take_while(|word| *word != "Details")).join(" ");
+        if let Some(pattern) = self.scenario.screen.as_ref().filter(|_| self.rounds == 1)
+            && !Regex::new(pattern).expect("a regex").is_match(&screen)
+        {
+            return Err(format!("the first screen does not match `{pattern}`"));
+        }
         self.lab.run_as_admin("desk", &format!("echo {LATEST_ARCHIVE}")).map(|name| name.trim().to_owned())
     }
 
@@ -497,6 +507,10 @@ impl<'a> Operator<'a> {
             Some(Change::CreateSstAccount { .. }) => {
                 let command = step.example.replace("<password>", SST_PASSWORD);
                 return self.on_nodes_of(step, r#"as_admin "$@""#, &[&command]);
+            }
+            Some(Change::CopyKeys { .. }) => {
+                let commands = Vec::from_iter(step.example.lines().map(super::lab::as_printed)).join("\n");
+                return self.on_nodes_of(step, r#"as_admin "$@""#, &[&commands]);
             }
             Some(Change::FreeSpace { path }) => return self.on_nodes_of(step, r#"delete_old_dumps "$@""#, &[path]),
             Some(Change::ReplaceCertificate { certificate, key, issuer, .. }) => {

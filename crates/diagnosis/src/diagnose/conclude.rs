@@ -93,7 +93,7 @@ pub(super) fn conclude<'a>(
     let rank_reasons = explain_ranks(&ranked);
     let mut ranked = Vec::from_iter(ranked.into_iter().map(|(_, fault)| fault));
 
-    let (explanation, events) = explain(&document.now, &ranked, &listed, effects);
+    let (explanation, events) = explain(&document, &ranked, &listed, effects);
     document.explanation = explanation;
 
     ranked.extend(rank(hidden, effects).into_iter().map(|(_, fault)| fault));

@@ -4,13 +4,14 @@
 //! 2. [`conditions`] lets the facts about the nodes confirm or refute each fault.
 //! 3. [`effect`] determines what each open fault does to the cluster, and [`unexplained`] adds the effects that nothing
 //!    explains.
-//! 4. [`rank`] orders the faults, [`explanation`] says why each member is out of service, and [`open_faults`] hands the
+//! 4. [`rank`] orders the faults, [`explanation`] says, with the [`changes`] on the hosts, why each member is out of service, and [`open_faults`] hands the
 //!    independent faults to the planner.
 //! 5. [`mod@conclude`] derives the verdict, and writes the diagnoses and the [`incidents`]. The headline is chosen last.
 //! 6. [`leads`] adds observations if a failure has no proven cause.
 //!
 //! Nothing here does IO or can fail.
 
+mod changes;
 mod conclude;
 mod conditions;
 pub(crate) mod data_report;
@@ -93,7 +94,7 @@ pub(crate) struct Diagnosed<'a> {
 
 /// Adds the diagnoses, the verdict and the missing evidence to `document`.
 pub(crate) fn diagnose<'a>(
-    document: Document,
+    mut document: Document,
     checked: CheckedFindings<'_>,
     model: &'a ClusterModel<'a>,
     incidents: &'a Incidents<'a>,
@@ -108,6 +109,9 @@ pub(crate) fn diagnose<'a>(
         effects.failing.clear();
     }
 
+    if inputs.detail != Detail::Brief {
+        document.changes = changes::list_changes(model, &inputs.nodes.configurations);
+    }
     let mut diagnosed = decide(document, checked.findings, &checked.readiness, &effects, inputs.options);
 
     let document = &mut diagnosed.document;

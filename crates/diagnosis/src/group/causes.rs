@@ -109,7 +109,8 @@ fn of_outage<'d>(
 ) -> Option<CauseEntry<'d>> {
     // The loss of a node that has returned since is a cause only if nothing else is.
     let is_loss = |listed: &mut ListedEvent| {
-        matches!(listed.event.kind, EventKind::Kill | EventKind::Crash | EventKind::Unreachable)
+        let is_unordered = matches!(listed.event.kind, EventKind::Kill | EventKind::Crash | EventKind::Unreachable);
+        (is_unordered || (state.is_some() && package_restart(document, &listed.event).is_some()))
             && (faults.is_empty() || (document.is_open_failure() && is_reason(document, &listed.event)))
     };
     let mut cause = of_events(most_important(&Vec::from_iter(events.extract_if(.., is_loss))));
@@ -144,7 +145,16 @@ fn is_reason(document: &Document, event: &KeyEvent) -> bool {
     // An event of the chain can stand for repetitions, and for several nodes.
     let is_during =
         |at: &Option<ReportTimestamp>| event.count > 1 || (event.at..=event.until.max(event.at)).contains(at);
-    reasons.any(|reason| matches!(reason, Reason::Event { event: kind, at } if *kind == event.kind && is_during(at)))
+    reasons.any(|reason| match reason {
+        Reason::Event { event: kind, at } => *kind == event.kind && is_during(at),
+        Reason::Change { change } => event.change == Some(*change),
+        _ => false,
+    })
+}
+
+/// Returns the clause that says how an operation on packages has caused a shutdown, which then nobody has ordered.
+fn package_restart<'d>(document: &'d Document, event: &KeyEvent) -> Option<&'d str> {
+    document.changes.get(event.change?).filter(|change| change.is_of_packages())?.stop_description.as_deref()
 }
 
 /// Returns one entry for the members that were shut down and need only a start, if `collect` has seen them down beside a
@@ -236,6 +246,7 @@ fn choose_headline_ending<'d>(document: &'d Document, causes: &[CauseEntry<'_>])
     let headline = document.headline_diagnosis().filter(|_| document.is_open_failure())?;
     match causes {
         [] => None,
+        [only] if let Some(ending) = find_package_restart(document, only) => Some(ending),
         [only] => {
             let fault = document.diagnosis_with_rank(only.diagnosis?)?;
             let is_headline = fault.rank == headline.rank || only.further_diagnoses.contains(&headline.rank);
@@ -243,6 +254,12 @@ fn choose_headline_ending<'d>(document: &'d Document, causes: &[CauseEntry<'_>])
         }
         several => Some(HeadlineEnding::FaultCount(several.len())),
     }
+}
+
+/// Returns the ending for an outage that an operation on packages has begun. It would otherwise read like a person's mistake.
+fn find_package_restart<'d>(document: &'d Document, cause: &CauseEntry<'_>) -> Option<HeadlineEnding<'d>> {
+    let stop = &cause.events.last()?.event;
+    Some(HeadlineEnding::PackageRestart(package_restart(document, stop)?, stop.nodes.clone()))
 }
 
 /// Returns the events of the headline's incident.
@@ -360,7 +377,7 @@ fn notable_events(document: &Document, faults: &[&Diagnosis]) -> Vec<ListedEvent
 
     let mut events = Vec::new();
     for (index, event) in chain.iter().enumerate() {
-        if !has_bootstrap_fault && is_restart_of_last_member(document, event) {
+        if !has_bootstrap_fault && event.change.is_none() && is_restart_of_last_member(document, event) {
             events.push(ListedEvent { event: event.clone(), meaning: EventMeaning::RestartOfLastMember });
         } else if is_notable(document, event, index, faults) {
             events.push(ListedEvent { event: event.clone(), meaning: meaning_of(document, event) });
@@ -368,7 +385,7 @@ fn notable_events(document: &Document, faults: &[&Diagnosis]) -> Vec<ListedEvent
     }
 
     events.dedup_by(|later, earlier| later.repeats(earlier));
-    combine_shutdowns(combine_crashes(events, chain))
+    combine_shutdowns(document, combine_crashes(events, chain))
 }
 
 /// Returns whether `event`, which is at `index` in the chain of the headline's incident, adds something to `faults`.
@@ -381,7 +398,7 @@ fn is_notable(document: &Document, event: &KeyEvent, index: usize, faults: &[&Di
 
     let chain = chain_of(document);
     let is_routine = event.importance() < 2
-        || begins_failed_restart(chain, index)
+        || (begins_failed_restart(chain, index) && package_restart(document, event).is_none())
         || index < installation_length(chain)
         || (document.is_open_failure() && has_passed_without_effect(chain, index));
 
@@ -574,13 +591,14 @@ fn combine_crashes(events: Vec<ListedEvent>, chain: &[KeyEvent]) -> Vec<ListedEv
 
 /// Combines shutdowns that follow each other closely into one event, which keeps their order. The restart of the last
 /// member stays separate.
-fn combine_shutdowns(events: Vec<ListedEvent>) -> Vec<ListedEvent> {
+fn combine_shutdowns(document: &Document, events: Vec<ListedEvent>) -> Vec<ListedEvent> {
     let is_plain_stop =
         |listed: &ListedEvent| listed.event.kind == EventKind::Stop && listed.meaning == EventMeaning::Unchanged;
     let are_in_turn = |earlier: &ListedEvent, later: &ListedEvent| {
         let gap = earlier.event.at.zip(later.event.at).map(|(earlier, later)| later.instant() - earlier.instant());
         is_plain_stop(earlier)
             && is_plain_stop(later)
+            && package_restart(document, &earlier.event) == package_restart(document, &later.event)
             && gap.is_some_and(|gap| gap <= SAME_EVENT_WINDOW)
             && earlier.event.nodes != later.event.nodes
     };
@@ -593,7 +611,7 @@ fn combine_shutdowns(events: Vec<ListedEvent>) -> Vec<ListedEvent> {
             let last_of = |stop: &KeyEvent| stop.until.filter(|_| stop.count == 1).or(stop.at);
             event.nodes = stops.clone().flat_map(|stop| stop.nodes.clone()).collect();
             (event.until, event.count) = (stops.filter_map(last_of).max(), 1);
-            meaning = EventMeaning::Shutdowns;
+            meaning = EventMeaning::Shutdowns(package_restart(document, &event).map(str::to_owned));
         }
         combined.push(ListedEvent { event, meaning });
     }

@@ -5,7 +5,7 @@ use galera_rca_document::cause::Cause;
 use galera_rca_document::history::QuorumLoss;
 use galera_rca_document::incident::{Incident, KeyEvent};
 use galera_rca_document::node_id::NodeId;
-use galera_rca_text::prose::format_name_list;
+use galera_rca_text::prose::{capitalized, format_name_list};
 
 /// A [`Cause`] whose text is not yet written.
 #[derive(Default)]
@@ -70,7 +70,7 @@ pub(crate) struct ListedEvent {
 }
 
 /// What a listed event stands for.
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq)]
 pub(crate) enum EventMeaning {
     /// The same as in the chain.
     Unchanged,
@@ -82,14 +82,16 @@ pub(crate) enum EventMeaning {
     SuspectedDeath,
     /// All cycles of a crash loop.
     CrashLoop,
-    /// Several shutdowns that followed each other closely.
-    Shutdowns,
+    /// Several shutdowns that followed each other closely, with the clause that says how packages have caused all of them.
+    Shutdowns(Option<String>),
 }
 
 /// What the headline of an open failure adds about its causes.
 pub(crate) enum HeadlineEnding<'d> {
     /// The only fault, if the headline is about its effect.
     OnlyFault(&'d Diagnosis),
+    /// The clause that says how an operation on packages has stopped these nodes.
+    PackageRestart(&'d str, Vec<NodeId>),
     FaultCount(usize),
 }
 
@@ -195,14 +197,15 @@ impl ListedEvent {
 
     fn describe(&self) -> String {
         let KeyEvent { description, nodes, .. } = &self.event;
-        match self.meaning {
+        match &self.meaning {
             EventMeaning::Unchanged | EventMeaning::LossSeenByPeer => description.clone(),
             EventMeaning::RestartOfLastMember => {
                 format!("{description} as the last member, and started without a bootstrap")
             }
             EventMeaning::SuspectedDeath => format!("{description} (dead or frozen)"),
             EventMeaning::CrashLoop => format!("{} kept starting and crashing", format_name_list(nodes)),
-            EventMeaning::Shutdowns => format!("{} were shut down", format_name_list(nodes)),
+            EventMeaning::Shutdowns(None) => format!("{} were shut down", format_name_list(nodes)),
+            EventMeaning::Shutdowns(Some(clause)) => format!("{} {}", capitalized(clause), format_name_list(nodes)),
         }
     }
 }
@@ -212,6 +215,7 @@ impl HeadlineEnding<'_> {
     pub(crate) fn write(self) -> String {
         match self {
             Self::OnlyFault(fault) => format!(". {}", fault.title),
+            Self::PackageRestart(clause, nodes) => format!(". {} {}", capitalized(clause), format_name_list(&nodes)),
             Self::FaultCount(count) => format!(" ({count} faults)"),
         }
     }

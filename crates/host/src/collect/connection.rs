@@ -8,6 +8,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use galera_rca_node::gaps::MISSING_PERMISSION;
+use galera_rca_node::host_facts::FactCommand;
 use galera_rca_rules::command::check_read_only;
 
 use super::bundle::{CollectOptions, NodeBundle, TimeLimits};
@@ -53,6 +54,8 @@ pub(super) struct RemoteCommand {
     /// How long the command may wait by itself, as a client does for the greeting of its server.
     pub(super) own_wait: Duration,
     pub(super) runs_as_root: bool,
+    /// See [`FactCommand::filter`]. It runs as the login user.
+    pub(super) filter: Option<&'static str>,
 }
 
 impl RemoteCommand {
@@ -66,6 +69,7 @@ impl RemoteCommand {
             time_limit: None,
             own_wait: Duration::ZERO,
             runs_as_root: false,
+            filter: None,
         }
     }
 
@@ -113,7 +117,10 @@ impl RemoteCommand {
             if self.runs_as_root && !is_root { vec!["sudo".to_owned(), "-n".to_owned()] } else { Vec::new() };
         words.extend(self.time_limit.into_iter().flat_map(|limit| ["timeout".to_owned(), limit.as_secs().to_string()]));
         words.extend_from_slice(&self.argv);
-        CommandSpec { stages: vec![words], user: None }.to_shell_string()
+        let stages = [words].into_iter().chain(self.filter.map(FactCommand::filter_stage)).collect();
+        let command = CommandSpec { stages, user: None }.to_shell_string();
+        // The caller redirects the errors of the whole pipeline.
+        if self.filter.is_some() { format!("({command})") } else { command }
     }
 }
 
@@ -405,7 +412,7 @@ impl RemoteOutput {
             "Authorization failed",
         ];
         // `namei` prints its error on standard output.
-        let is_path_denied = self.has_failed() && self.text.trim_end().ends_with(" - Permission denied");
+        let is_path_denied = self.has_failed() && self.text.lines().any(|line| line.ends_with(" - Permission denied"));
         is_path_denied || (self.status.is_some() && DENIAL_MESSAGES.iter().any(|phrase| self.message.contains(phrase)))
     }
 

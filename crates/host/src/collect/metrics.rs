@@ -41,7 +41,7 @@ impl NodeCollector<'_> {
             ShellLocation::Host => {
                 facts.add_host_facts(process.map(|process| &*process.control_group).filter(|unit| !unit.is_empty()));
                 facts.add_paths_of_start(&self.files.node, &self.files.datadir, &self.latest_failed_calls());
-                facts.scope.process_id = self.process_id;
+                (facts.scope.process_id, facts.scope.needs_operations) = (self.process_id, true);
             }
             ShellLocation::Container => {}
             ShellLocation::ContainerHost => facts.move_to_container_host(),
@@ -117,7 +117,7 @@ impl NodeCollector<'_> {
             Wait::Connection => Some(limits.greeting),
             Wait::DirectoryScan => Some(limits.directory_scan),
         };
-        RemoteCommand { sudo, time_limit, ..RemoteCommand::new(&command.argv) }
+        RemoteCommand { sudo, time_limit, filter: command.filter, ..RemoteCommand::new(&command.argv) }
     }
 
     /// Adds a second size of the data, which shows the rate of a state transfer.
@@ -157,7 +157,9 @@ impl NodeCollector<'_> {
         if answer.status.is_none() {
             return Ok(());
         }
-        self.bundle.append_text(file_name, &format!("$ {}\n{}\n", command.argv.join(" "), answer.text))
+        // `mariadb-backup --version` prints to standard error.
+        let output = if answer.is_success() && answer.text.is_empty() { &answer.message } else { &answer.text };
+        self.bundle.append_text(file_name, &format!("$ {}\n{output}\n", command.argv.join(" ")))
     }
 
     /// Fills in the placeholders of a [`MetricCommand`]. The result runs without `sudo`.

@@ -123,6 +123,9 @@ impl FactSelection {
             neighbors: _,
             needs_firewall: _,
             needs_mounts: _,
+            needs_packages: _,
+            needs_operations: _,
+            key_file: _,
             cluster_ports: _,
             peers: _,
             markers: _,
@@ -166,6 +169,8 @@ impl FactSelection {
     pub(crate) fn add_host_facts(&mut self, running_unit: Option<&str>) {
         self.add_firewall_and_mounts();
         self.add_unit(running_unit);
+        self.scope.needs_packages = true;
+        self.scope.programs.insert("needrestart".to_owned());
         self.scope.markers.extend(tools().values().filter_map(|tool| tool.marker.as_deref()).map(PathBuf::from));
     }
 
@@ -226,7 +231,8 @@ pub(crate) fn gather_subjects(asked: &Scope) -> HostFacts {
 }
 
 fn run_locally(command: &FactCommand, time_limit: Duration) -> Answer {
-    match program::run(&CommandSpec { stages: vec![command.argv.clone()], user: None }, time_limit) {
+    let stages = [command.argv.clone()].into_iter().chain(command.filter.map(FactCommand::filter_stage)).collect();
+    match program::run(&CommandSpec { stages, user: None }, time_limit) {
         Ok(CommandOutput { output, abort_reason, status }) => {
             Answer { status, error: abort_reason.unwrap_or_else(|| output.clone()), output }
         }

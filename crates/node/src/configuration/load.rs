@@ -368,6 +368,8 @@ fn mask_value(value: &str, kind: SecretKind) -> String {
         Some((user, password)) if !password.is_empty() => format!("{user}:***"),
         Some(_) => value.to_owned(),
         None if value.is_empty() => String::new(),
+        // A passphrase can be read from a file.
+        None if value.starts_with("FILE:") => "FILE:***".to_owned(),
         None => "***".to_owned(),
     }
 }

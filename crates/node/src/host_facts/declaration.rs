@@ -94,6 +94,12 @@ pub struct Scope {
     pub neighbors: BTreeSet<String>,
     pub needs_firewall: bool,
     pub needs_mounts: bool,
+    /// Whether the states of the packages and the releases of the programs are needed.
+    pub needs_packages: bool,
+    /// Whether the package operations, boots, mounts and commands of the host are needed.
+    pub needs_operations: bool,
+    /// The file with the encryption keys.
+    pub key_file: Option<PathBuf>,
     /// The ports whose listeners and firewall rules are kept.
     pub ports: BTreeSet<u16>,
     /// The ports whose connections are listed.
@@ -155,6 +161,8 @@ pub struct FactCommand {
     pub argv: Vec<String>,
     pub privilege: Privilege,
     pub wait: Wait,
+    /// A script for `sed -nE`, through which the output passes on the host. It removes what must not leave the host.
+    pub filter: Option<&'static str>,
 }
 
 /// When `collect` runs a command with `sudo`.
@@ -177,9 +185,14 @@ pub enum Wait {
 }
 
 impl FactCommand {
+    /// Returns the words of the command that applies a [`Self::filter`].
+    pub fn filter_stage(script: &str) -> Vec<String> {
+        row(["sed", "-nE", script])
+    }
+
     pub(super) fn new(words: &[&str]) -> Self {
         let argv = words.iter().map(|word| (*word).to_owned()).collect();
-        Self { argv, privilege: Privilege::Never, wait: Wait::Nothing }
+        Self { argv, privilege: Privilege::Never, wait: Wait::Nothing, filter: None }
     }
 
     /// Returns the command with `paths` as its last arguments. It uses `sudo` if access is denied.

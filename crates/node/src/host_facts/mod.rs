@@ -11,18 +11,21 @@
 //! Addresses are text, because those in a redacted archive are pseudonyms. Nothing in a fact is escaped.
 
 mod access;
+mod changes;
 mod data_directory;
 mod declaration;
 mod directives;
 mod files;
 mod firewall;
 mod network;
+mod packages;
 mod paths;
 mod process;
 mod unit;
 mod volumes;
 
 pub use self::access::{Component, Link, PathChanges, PathStep, PathWalk, WalkEnd, join_lexically};
+pub use self::changes::{HostOperation, OperationKind, is_library_package, is_related_package};
 pub use self::data_directory::{SYSTEM_DIRECTORIES, linked_table_name};
 use self::declaration::Fact;
 pub use self::declaration::{Answer, Content, Examined, FactCommand, Privilege, Scope, Wait};
@@ -33,6 +36,7 @@ pub use self::network::{
     ADDRESS_NETWORKS, AddressNetworks, Connection, Endpoint, InterfaceAddress, InterfaceNetwork, Listener, PeerPort,
     PortState, Resolution,
 };
+pub use self::packages::{KeyFile, Package, Release, is_server_package};
 pub use self::paths::{Conntrack, Interface, Neighbor, Ping, Route};
 pub use self::unit::{UnitArgument, UnitProperty};
 pub use self::volumes::{Mount, MountMode, Space, Usage};
@@ -62,6 +66,8 @@ fn all_facts() -> impl Iterator<Item = &'static Fact> {
         process::FACTS,
         access::FACTS,
         firewall::FACTS,
+        packages::FACTS,
+        changes::FACTS,
     ];
     subjects.into_iter().flatten()
 }
@@ -144,6 +150,14 @@ pub struct HostFacts {
     pub mount_modes: Option<FactList<Examined<MountMode>>>,
     /// See [`Self::allocated_bytes`].
     pub allocations: Option<FactList<Examined<u64>>>,
+    /// The Debian packages of MariaDB and Galera that are installed, or of which dpkg has kept something.
+    pub packages: Option<FactList<Package>>,
+    /// The releases of the installed server and backup program. A program that is not listed is unknown.
+    pub releases: Option<FactList<Release>>,
+    /// It has one item.
+    pub key_files: Option<FactList<KeyFile>>,
+    /// The latest operations on the host, oldest first. The list may be incomplete.
+    pub operations: Option<FactList<HostOperation>>,
     /// The text that was parsed, from which redaction learns the names.
     pub text: String,
 }

@@ -15,6 +15,10 @@ use crate::shell::{Shell, paths};
 use crate::{Action, Command, NodeRole, Step, Subject};
 use galera_rca_text::fill::CommandValues;
 
+/// What to do if a file whose options are not in effect yet may move the data directory.
+const DATADIR_BY_HAND: &str =
+    "If the file sets datadir, make the change by hand, and make a new plan before any start.";
+
 impl Steps<'_> {
     /// Returns a sentence, after a space, with the paths at which the option file of stopped containers can be edited.
     fn describe_files_on_host(self, repair: &Repair) -> Option<String> {
@@ -116,6 +120,41 @@ fn with_commands(step: Step, shell: &Shell, change: &Change) -> Step {
             let step = Step { installs: Some(package.clone()), ..step };
             step.printing(shell, Operation::VerifyProgram, "", paths([("program", program)]), "installed")
         }
+        Change::InstallServer => without_start(step, shell, Operation::InstallServer),
+        Change::CompletePackages => without_start(step, shell, Operation::CompletePackages),
+        Change::RestoreFile { saved, file } => {
+            // The saved file has the options that will take effect.
+            let (mut script, values) = (Script::new(shell), paths([("saved", saved), ("file", file)]));
+            script.require(
+                Operation::RequireNoDatadirOption,
+                paths([("file", saved)]),
+                "the file must not set datadir",
+            );
+            changing(step, script, Operation::RestoreFile, Operation::VerifyRestoredFile, values)
+                .unless(DATADIR_BY_HAND, Vec::new())
+        }
+        Change::RequireMount { unit, path } => {
+            let directory = format!("/etc/systemd/system/{unit}.d");
+            let values = paths([
+                ("directory", &directory),
+                ("service", unit),
+                ("property", "RequiresMountsFor"),
+                ("path", path),
+            ]);
+            changing(step, Script::new(shell), Operation::RequireMount, Operation::VerifyUnitProperty, values)
+        }
+        Change::CopyKeys { file, peer, source, ids } => {
+            let pattern = format!("^({});", Vec::from_iter(ids.iter().map(u32::to_string)).join("|"));
+            let mut values = paths([("file", file), ("source", source)]);
+            values.insert("peer".to_owned(), (peer.clone(), CaptureType::Node));
+            values.insert("pattern".to_owned(), (pattern, CaptureType::Text));
+            if !ids.is_empty() {
+                return with_example(step, shell, Operation::AppendKeys, values);
+            }
+            let passphrase =
+                format!("If {peer} has another passphrase for that file, use it too, and keep the old one.");
+            with_example(step, shell, Operation::CopyKeyFile, values).unless(passphrase, Vec::new())
+        }
         Change::CreateSstAccount { user } => {
             let create = format!("CREATE USER '{user}'@localhost IDENTIFIED BY '{{password}}'; {}", sst_grant(user));
             having_sst_privileges(Step { example: shell.sql(&create), ..step }, shell, user)
@@ -185,8 +224,19 @@ fn activating(step: Step, shell: &Shell, operation: Operation, check: Operation,
     let condition = "the file must not set datadir";
     let mut script = Script::new(shell);
     script.require(Operation::RequireNoDatadirOption, values.clone(), condition);
-    let by_hand = "If the file sets datadir, make the change by hand, and make a new plan before any start.";
-    changing(step, script, operation, check, values).unless(by_hand, Vec::new())
+    changing(step, script, operation, check, values).unless(DATADIR_BY_HAND, Vec::new())
+}
+
+/// Adds a package `operation` for a stopped server. The scripts of its package would start it without a bootstrap, and
+/// before the other repairs.
+fn without_start(step: Step, shell: &Shell, operation: Operation) -> Step {
+    let mut script = Script::new(shell);
+    script.require(Operation::VerifyProgram, paths([("program", "apt-get")]), "the host must have apt");
+    script.require_stopped();
+    for part in [Operation::ForbidStarts, operation, Operation::AllowStarts] {
+        script.run(part, CommandValues::new());
+    }
+    step.then_script(script).printing(shell, Operation::VerifyServerPackage, "", CommandValues::new(), "changed")
 }
 
 /// Adds the commands of `operation` as an example, which a person reviews and adapts.

@@ -394,7 +394,7 @@ impl Saver<'_> {
     /// Appends the line that finds the binary logs `logs`, and the guard that fails unless the target has room for them.
     fn require_room_for(&self, script: &mut Script<'_>, logs: &FileSet) {
         let mut values = paths([("target_directory", &self.target.directory), ("directory", &logs.directory)]);
-        let tests = name_tests(logs, &mut values);
+        let tests = name_tests(&logs.patterns, &mut values);
         let files = script.capture("files", Operation::FindFiles, &tests, values.clone());
 
         // Without any file, `du` would measure the current directory.
@@ -538,7 +538,7 @@ impl Saver<'_> {
         values.extend(paths([("file", &self.dump_file())]));
         let (arguments, _) = DumpScope { table: None, is_serving: false }.arguments();
 
-        let mut commands = self.start_on_copy(&self.copy_path("copy", "data"));
+        let mut commands = self.start_on_copy(&self.copy_path("copy", "data"), "");
         commands.extend(self.shell.commands_with(Operation::DumpCopy, &arguments, values));
 
         let text = "Dump the copy. The commands start a temporary server on it, and stop that server again.".to_owned();
@@ -546,39 +546,40 @@ impl Saver<'_> {
     }
 
     /// Returns the commands that start a temporary server on `copy`, which has all files in one directory.
-    fn start_on_copy(&self, copy: &str) -> Vec<Command> {
-        let (layout, mut values) = (self.layout(), paths([("copy", copy)]));
-        let (mut script, mut arguments) = (Script::new(&self.shell), String::new());
-        if !layout.is_known {
-            arguments = script.capture("options", Operation::PrintFormatOptions, "", CommandValues::new());
-        }
+    /// `further_options` begins with a space.
+    fn start_on_copy(&self, copy: &str, further_options: &str) -> Vec<Command> {
+        let (shell, layout, mut values) = (&self.shell, self.layout(), paths([("copy", copy)]));
+
+        // The option files can name the files of the live node, so the server gets only what it needs of them.
+        let needs_options = (!layout.is_known || layout.is_encrypted) && shell.supports(Operation::WriteCopyOptions);
+        let mut arguments = if needs_options { "--defaults-file={copy}/copy.cnf" } else { "--no-defaults" }.to_owned();
         for (name, value) in layout.format_arguments.iter().filter(|_| layout.is_known) {
             values.insert((*name).to_owned(), (value.clone(), CaptureType::Text));
             arguments += &format!(" --{name}={{{name}}}");
         }
+        arguments += further_options;
 
         let operation = if self.handles_outside_tables() {
             Operation::StartOnCopyWithOutsideTables
         } else {
             Operation::StartOnCopy
         };
-
-        // The last command waits for the server, which the one before it starts in the background.
-        let mut commands = self.shell.commands_with(operation, &arguments, values);
-        let wait = commands.pop();
-        // Without a subshell of its own, its `&` would also apply to the earlier lines of the script.
-        let has_lookup = script.command().is_some();
-        script.run_commands(commands.pop().map(|start| if has_lookup { start.between("( ", " )") } else { start }));
-        commands.into_iter().chain(script.command()).chain(wait).collect()
+        let start = shell.commands_with(operation, &arguments, values.clone());
+        if !needs_options {
+            return start;
+        }
+        let [write, remove] = [Operation::WriteCopyOptions, Operation::RemoveCopyOptions]
+            .map(|operation| shell.commands_with(operation, "", values.clone()));
+        [write, start, remove].concat()
     }
 
     /// Returns the commands that open a client on a copy of the save.
     pub(crate) fn read_saved_data(&self) -> Vec<Command> {
         let (shell, copy) = (&self.shell, self.copy_path("saved", "read"));
         let mut parts = vec![self.copy_path("saved", "data")];
-        parts.extend(
-            self.separate_files().into_iter().filter(|(set, _)| set.kind.belongs_to_engine()).map(|(_, part)| part),
-        );
+        let encrypted_logs = self.encrypted_binary_logs().filter(|_| shell.supports(Operation::IndexBinaryLogs));
+        let is_needed = |set: &FileSet| set.kind.belongs_to_engine() || Some(set) == encrypted_logs;
+        parts.extend(self.separate_files().into_iter().filter(|(set, _)| is_needed(set)).map(|(_, part)| part));
         parts.extend(self.handles_outside_tables().then(|| self.copy_path("saved", TABLES_PART)));
 
         let mut lines = Vec::new();
@@ -595,7 +596,20 @@ impl Saver<'_> {
         }
         lines.extend(copying.command());
 
-        lines.extend(self.start_on_copy(&copy));
+        if let Some(logs) = encrypted_logs {
+            let values = binary_log_values(logs, "copy", &copy);
+            lines.extend(shell.commands_with(Operation::IndexBinaryLogs, "", values.clone()));
+            lines.extend(self.start_on_copy(&copy, " --log-bin=copy-bin --log-bin-index=copy.index"));
+
+            lines.push(Command::complete(
+                "# This shows the changes in the saved binary logs, which only a server can decrypt.",
+            ));
+            let read =
+                shell.commands_with(Operation::ReadBinaryLogsOfServer, " --no-defaults -S {copy}/copy.sock", values);
+            lines.extend(read.into_iter().map(|read| read.between("", " | less")));
+        } else {
+            lines.extend(self.start_on_copy(&copy, ""));
+        }
         lines.extend(shell.commands_with(Operation::QueryCopy, "", paths([("copy", &copy)])));
         lines
     }
@@ -615,7 +629,7 @@ impl Saver<'_> {
             let mut values = paths([("directory", &set.directory)]);
             commands.extend(self.shell.commands_with(
                 Operation::SetOwnerOfFiles,
-                &name_tests(set, &mut values),
+                &name_tests(&set.patterns, &mut values),
                 values,
             ));
         }
@@ -630,23 +644,52 @@ impl Saver<'_> {
     /// Returns the binary logs, if they also have the transactions of the other members and the platform can read them.
     fn complete_binary_logs(&self) -> Option<&FileSet> {
         let is_readable = self.shell.host.logs_write_sets && self.shell.supports(Operation::ReadBinaryLogs);
-        self.layout().binary_logs.first().filter(|_| is_readable)
+        let is_decrypted = self.encrypted_binary_logs().is_none() || self.node.is_serving();
+        self.layout().binary_logs.first().filter(|_| is_readable && is_decrypted)
+    }
+
+    /// Returns the binary logs, if `mariadb-binlog` cannot read their files.
+    fn encrypted_binary_logs(&self) -> Option<&FileSet> {
+        self.layout().binary_logs.first().filter(|_| self.layout().has_encrypted_binary_logs)
+    }
+
+    /// Returns the step that copies the key files out of the data directory of an encrypted node, where an SST deletes them.
+    fn copy_keys(&self) -> Option<Step> {
+        let layout = self.layout();
+        if !layout.is_encrypted || layout.key_entries.is_empty() || !self.shell.supports(Operation::CreateSave) {
+            return None;
+        }
+
+        let (mut script, save) = (Script::new(&self.shell), self.target.path("keys"));
+        let mut values = paths([("directory", &self.target.datadir), ("save", &save)]);
+        script.run(Operation::CreateSave, values.clone());
+        let tests = name_tests(&layout.key_entries, &mut values);
+        script.run_with(Operation::CopyEntries, &tests, values);
+
+        let text = format!("Copy the keys from the data directory to {save}, because an SST can delete them.");
+        Some(Step { risk: Risk::Low, ..self.step(Rejoin, Action::Protect, text).then_script(script) })
     }
 
     /// Returns the pipeline that prints the binary logs `set` in `directory`, from the time at which the nodes parted if
     /// that is known.
     fn read_binary_logs(&self, set: &FileSet, directory: &str, steps: Steps<'_>) -> Command {
         let since = steps.state.parted_at.map(|at| at.format(" --start-datetime='%Y-%m-%d %H:%M:%S'").to_string());
-        let mut values = paths([("directory", directory)]);
-        // Since 11.4, each binary log has an .idx file next to it.
-        values.extend(
-            set.patterns.first().map(|logs| ("pattern".to_owned(), (format!("{logs}[0-9]"), CaptureType::Text))),
-        );
-        self.shell
-            .commands_with(Operation::ReadBinaryLogs, &since.unwrap_or_default(), values)
-            .pop()
-            .unwrap_or_default()
+        let operation = if self.encrypted_binary_logs().is_some() {
+            Operation::ReadBinaryLogsOfServer
+        } else {
+            Operation::ReadBinaryLogs
+        };
+        let values = binary_log_values(set, "directory", directory);
+        self.shell.commands_with(operation, &since.unwrap_or_default(), values).pop().unwrap_or_default()
     }
+}
+
+/// Returns the pattern for the files of the binary logs `set`, and the path of the `directory` under its `name`.
+fn binary_log_values(set: &FileSet, name: &str, directory: &str) -> CommandValues {
+    let mut values = paths([(name, directory)]);
+    // Since 11.4, each binary log has an .idx file next to it.
+    values.extend(set.patterns.first().map(|logs| ("pattern".to_owned(), (format!("{logs}[0-9]"), CaptureType::Text))));
+    values
 }
 
 /// What the check of a save prints. A failed check prints the path of the save, so this word must not be part of it.
@@ -655,7 +698,7 @@ const VERIFIED: &str = "verified";
 /// Appends an operation on the files of `set`, whose target is `copy`.
 fn run_on_files(script: &mut Script<'_>, operation: Operation, set: &FileSet, copy: &str) {
     let mut values = paths([("directory", &set.directory), ("copy", copy)]);
-    script.run_with(operation, &name_tests(set, &mut values), values);
+    script.run_with(operation, &name_tests(&set.patterns, &mut values), values);
 }
 
 /// Returns the template of one argument for each path, each after a space, and adds the paths to `values`.
@@ -668,10 +711,10 @@ fn list_arguments(name: &str, paths: &[impl AsRef<str>], values: &mut CommandVal
     template
 }
 
-/// Returns the template of the tests of `find` that select the files of `set`, and adds its patterns to `values`.
-fn name_tests(set: &FileSet, values: &mut CommandValues) -> String {
+/// Returns the template of the tests of `find` that select the names with these `patterns`, and adds those to `values`.
+fn name_tests(patterns: &[String], values: &mut CommandValues) -> String {
     let mut tests = Vec::new();
-    for (index, pattern) in set.patterns.iter().enumerate() {
+    for (index, pattern) in patterns.iter().enumerate() {
         // As a path, `ibdata*` would be completed with the data directory.
         values.insert(format!("pattern_{index}"), (pattern.clone(), CaptureType::Text));
         tests.push(format!("-name {{pattern_{index}}}"));
@@ -743,7 +786,8 @@ impl<'a> Steps<'a> {
     /// Names the files that are not the server's, before a start that may end in an SST and that no save precedes. If
     /// `collect` has not looked for them, a person does so where an SST is expected.
     pub(crate) fn warn_of_foreign_files(self, node: &Node) -> Vec<Step> {
-        let (saver, mut steps) = (self.saver(node), Vec::new());
+        let saver = self.saver(node);
+        let mut steps = Vec::from_iter(saver.copy_keys());
         let known = saver.layout().foreign_files.as_ref();
         if let Some(files) = known.filter(|files| !files.is_empty()) {
             let text = format!(
@@ -781,12 +825,17 @@ impl<'a> Steps<'a> {
         if node.has_only_partial_sst() {
             let reason = "The failed SST has left only incomplete files, with which no start can succeed.";
             let proof = (Operation::RequireNoState, "grastate.dat must have no state UUID");
-            return [saver.delete_unsaved_data(reason, Some(proof))].into_iter().chain(last_look).collect();
+            return saver
+                .copy_keys()
+                .into_iter()
+                .chain([saver.delete_unsaved_data(reason, Some(proof))])
+                .chain(last_look)
+                .collect();
         }
 
         // Only the options show which files are binary logs, and those are never deleted.
         let may_skip_save = may_skip_save && node.is_expendable() && saver.layout().is_known;
-        self.save_and_clear(&saver, may_skip_save).into_iter().chain(last_look).collect()
+        saver.copy_keys().into_iter().chain(self.save_and_clear(&saver, may_skip_save)).chain(last_look).collect()
     }
 
     /// Returns the steps that save and clear the data of a stopped node, before a backup replaces it.
@@ -862,7 +911,8 @@ impl<'a> Steps<'a> {
     pub(crate) fn dump_before_rebuild(self, node: &Node) -> Vec<Step> {
         let is_outvoted = node.reason() == Some(Reason::LostVote { is_disputed: false });
         let table = node.unique.as_ref().and_then(|unique| unique.table.as_deref()).filter(|_| is_outvoted);
-        let has_logged_writes = self.has_binary_logs(node) && !node.has_unlogged_difference();
+        let is_plaintext = self.saver(node).encrypted_binary_logs().is_none();
+        let has_logged_writes = self.has_binary_logs(node) && is_plaintext && !node.has_unlogged_difference();
         if has_logged_writes || !self.can_dump(node) {
             return Vec::new();
         }
@@ -899,8 +949,7 @@ impl<'a> Steps<'a> {
         let outcome = format!("If the copy fails, delete it. {DECIDE_WITHOUT_DUMP}");
         let copy = saver.copy_for_dump().or_else(outcome, vec![self.collect()]);
 
-        let outcome =
-            format!("If the dump fails, as it does for encrypted tables, run the last command. {DECIDE_WITHOUT_DUMP}");
+        let outcome = format!("If the dump fails, run the last command. {DECIDE_WITHOUT_DUMP}");
         let dump = saver.dump_copy().or_else(outcome, vec![self.collect()]);
 
         self.check_layout(node, Isolate).into_iter().chain([check, copy, dump]).collect()
@@ -993,7 +1042,7 @@ impl<'a> Steps<'a> {
             text += &format!(
                 " {dump} has one INSERT statement for each row of the dumped tables. The save has all tables."
             );
-        } else if let Some(logs) = saver.complete_binary_logs() {
+        } else if let Some(logs) = saver.complete_binary_logs().filter(|_| saver.encrypted_binary_logs().is_none()) {
             commands.push(saver.read_binary_logs(logs, &saver.saved_binary_logs(), self).between("", " | less"));
             reading.push_str(" The first command shows its changes, from the saved binary logs.");
         }

@@ -11,8 +11,10 @@ mod failed_operation;
 mod firewall;
 mod group;
 mod host;
+mod keys;
 mod member;
 mod network;
+mod packages;
 mod plain_rules;
 mod storage;
 mod transfer;
@@ -44,9 +46,11 @@ pub fn add_findings(
         let (mut own, of_storage) = (host::findings(member), Vec::from_iter(storage::findings(member)));
         own.retain(|earlier| !of_storage.iter().any(|finding| finding.supersedes(earlier)));
         own.extend(of_storage);
+        own.extend(packages::findings(member));
         if member.config.is_galera_enabled() {
             own.extend(addresses::findings(member, &members, model));
             own.extend(group::findings(member, &members));
+            own.extend(keys::findings(member, &members, model));
         }
         findings.retain(|earlier| !own.iter().any(|finding| finding.supersedes(earlier)));
         findings.extend(own);

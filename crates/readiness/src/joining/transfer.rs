@@ -8,6 +8,7 @@ use galera_rca_node::host_facts::linked_table_name;
 use galera_rca_rules::tables::StartupOutcome;
 
 use super::member::{Member, possible_donors, resolve};
+use super::packages::find_removed_server;
 use crate::CheckFinding;
 use crate::configuration::sst::{required_programs, script_option, sst_method};
 use crate::repair::Change;
@@ -41,10 +42,13 @@ fn check_programs(member: &Member<'_>, joiners: &[&Member<'_>]) -> Vec<CheckFind
     if config.server.value("basedir").is_some_and(|basedir| Path::new(basedir) != Path::new("/usr")) {
         return findings;
     }
+    // The package of the server depends on these, and so installs them again.
+    let is_in_server_package = |name| matches!(name, "socat" | "rsync") && find_removed_server(member).is_some();
     let is_installed = |name| config.host.program(name).is_some_and(|item| item.value.is_installed);
     for item in config.host.programs.iter().flat_map(|list| &list.items).filter(|item| !item.value.is_installed) {
         let program = item.value.name.as_str();
         let (package, has_substitute) = match program {
+            _ if is_in_server_package(program) => continue,
             "mariadb-backup" => (program, is_installed("mariabackup")),
             "mariadb-dump" => ("mariadb-client", false),
             "socat" => (program, script_option(config, "transferfmt").is_some_and(|option| option.value == "nc")),

@@ -16,6 +16,9 @@ use crate::summary::describe_rule;
 /// Limits the contributing factors in a write-up.
 const MAX_FACTORS: usize = 4;
 
+/// Limits the commands and services among the changes in a write-up.
+const MAX_ACTIVITIES: usize = 8;
+
 /// Limits the log lines that a write-up quotes.
 const MAX_QUOTES: usize = 4;
 
@@ -62,7 +65,7 @@ pub(super) fn worst(document: &Document) -> Block<'_> {
     field("WORST", rows.map(Item::Entry))
 }
 
-/// Returns the chains of all incidents as one table. Only the latest incident has its routine events.
+/// Returns the chains of all incidents as one table. Only the latest incident has its routine events, and the changes on the hosts.
 pub(super) fn timeline(document: &Document) -> Section<'_> {
     let mut table = Table { keeps_last_rows: true, ..new_table("events", &["time", "event"]) };
     let mut events = Vec::new();
@@ -70,9 +73,17 @@ pub(super) fn timeline(document: &Document) -> Section<'_> {
         let is_latest = document.incidents.last().is_some_and(|last| last.number == incident.number);
         events.extend(incident.events.iter().filter(|event| is_latest || event.importance() > 0));
     }
-    events.sort_by_key(|event| event.at.map(ReportTimestamp::truncated_to_second));
-    for event in events {
-        table.rows.push(vec![Cell(format_time(event.at), CellKind::Time(event.at)), text(event.with_reason())]);
+
+    // Within one second, a change precedes its effect.
+    let changes = document.incidents.last().into_iter().flat_map(|latest| document.changes_around(latest));
+    let changes = changes.filter(|change| !change.is_activity() && change.stop_description.is_none());
+    let mut rows =
+        Vec::from_iter(changes.filter_map(|change| Some((Some(change.hosts.first()?.at), change.with_nodes()))));
+    rows.extend(events.into_iter().map(|event| (event.at, event.with_reason())));
+    rows.sort_by_key(|(at, _)| at.map(ReportTimestamp::truncated_to_second));
+
+    for (at, description) in rows {
+        table.rows.push(vec![Cell(format_time(at), CellKind::Time(at)), text(description)]);
     }
     Section::new(SectionKind::Timeline, format!("Timeline{}", document.time_zone_suffix()), [Block::Table(table)])
 }
@@ -90,6 +101,7 @@ pub(crate) fn write_up<'a>(document: &'a Document, incident: &'a Incident) -> Se
         text_field("TRIGGER", trigger.map(|event| event.sentence(incident.from))),
         text_field("ROOT CAUSE", describe_root_cause(document, incident)),
         Block::Table(event_table(document, incident)),
+        field("CHANGES", changes(document, incident)),
         field("LOG LINES", quoted_lines(document, incident)),
         field("OTHER FACTORS", other_factors(document, incident)),
         field("PREVENTION", incident.prevention.iter().cloned().map(Item::Entry)),
@@ -124,6 +136,20 @@ fn event_table<'a>(document: &Document, incident: &'a Incident) -> Table<'a> {
         ]);
     }
     table
+}
+
+/// Returns what has changed on the hosts around an incident. Of the commands and services, it has only the first few.
+fn changes<'a>(document: &Document, incident: &Incident) -> Vec<Item<'a>> {
+    let (mut items, mut activities) = (Vec::new(), 0);
+    for change in document.changes_around(incident) {
+        activities += usize::from(change.is_activity());
+        if let Some((host, from)) = change.hosts.first().zip(incident.from)
+            && (!change.is_activity() || activities <= MAX_ACTIVITIES)
+        {
+            items.push(Item::Entry(format!("{}  {}.", host.at.format_relative_to(from), change.with_nodes())));
+        }
+    }
+    items
 }
 
 /// Returns the first log lines that the events of an incident quote, each after its place.

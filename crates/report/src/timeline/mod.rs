@@ -12,6 +12,7 @@ use std::collections::BTreeMap;
 
 use chrono::NaiveDateTime;
 use galera_rca_document::Document;
+use galera_rca_document::change::ChangeKind;
 use galera_rca_document::printable::printable;
 use galera_rca_document::timestamp::ReportTimestamp;
 use galera_rca_log::block::file_line_number;
@@ -88,6 +89,9 @@ pub fn build_timeline(model: &ClusterModel<'_>, document: &Document, selected_no
     let mut entries: Vec<Vec<TimelineEntry>> =
         selected.iter().map(|(id, _)| log_entries(model, *id, &columns)).collect();
     insert_diagnoses(&selected_logs, document, &mut entries);
+    for (log, entries) in selected_logs.iter().zip(&mut entries) {
+        insert_changes(log, document, entries);
+    }
     for (log, entries) in selected_logs.iter().zip(&mut entries) {
         entries.retain(|entry| entry.row.at.zip(log.window.since).is_none_or(|(at, since)| at.instant() >= since));
     }
@@ -275,6 +279,32 @@ fn insert_diagnoses(logs: &[&Log], document: &Document, entries: &mut [Vec<Timel
             line: evidence.line,
         };
         let index = entries.partition_point(|entry| entry.row.at <= row.at);
+        entries.insert(index, TimelineEntry::new(row, None));
+    }
+}
+
+/// Inserts a row for each change on the host of `log` into its entries, before the events of the same second.
+fn insert_changes(log: &Log, document: &Document, entries: &mut Vec<TimelineEntry>) {
+    // The row of the start shows a new version.
+    for change in document.changes.iter().filter(|change| change.kind != ChangeKind::Version) {
+        let Some(host) = change.hosts.iter().find(|host| host.node == log.node_id()) else { continue };
+        let row = TimelineRow {
+            at: Some(host.at),
+            printed: None,
+            node: host.node.to_string(),
+            kind: RowKind::Change,
+            text: change.description.clone(),
+            from: None,
+            to: None,
+            phase: TransferPhase::default(),
+            confirmed_by: Vec::new(),
+            state: None,
+            count: 1,
+            last: None,
+            input: host.input.clone(),
+            line: host.line,
+        };
+        let index = entries.partition_point(|entry| entry.row.at < row.at);
         entries.insert(index, TimelineEntry::new(row, None));
     }
 }

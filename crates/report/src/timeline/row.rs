@@ -17,6 +17,8 @@ keyword_enum! {
         Link,
         Flow,
         Diagnosis,
+        /// Something has changed on the host.
+        Change,
     }
 }
 
@@ -38,7 +40,7 @@ pub struct TimelineRow {
     /// The time as it appears in the log.
     pub printed: Option<ReportTimestamp>,
     pub node: String,
-    /// `process`, `state`, `view`, `transfer`, `vote`, `link`, `flow` or `diagnosis`.
+    /// `process`, `state`, `view`, `transfer`, `vote`, `link`, `flow`, `diagnosis` or `change`.
     pub kind: RowKind,
     pub text: String,
     /// The donor of a state transfer, if the log names it.

@@ -57,6 +57,7 @@ pub(crate) const PROGRAMS: &[AllowedProgram] = &[
     manual("docker logs", "-n: --tail= --since= --until= -t", "NAME", QUERIES_OTHER_SYSTEM),
     manual("docker ps", "-a -f: --filter= --no-trunc", "", QUERIES_OTHER_SYSTEM),
     automatic("dpkg", "-l -L -s -S -V", "NAME..."),
+    automatic("dpkg-query", "!-W -f:", "NAME..."),
     automatic("du", "-a -b -c -h -k -m -s -x -d: --apparent-size --exclude= --max-depth=", "FILE..."),
     automatic("find", "-H -L !-maxdepth: -mindepth: -name: -printf: -type:", "FILE..."),
     automatic("findmnt", "-D -l -n -o: -O: -s -t: -T:", "FILE..."),
@@ -83,7 +84,7 @@ pub(crate) const PROGRAMS: &[AllowedProgram] = &[
     automatic(
         "journalctl",
         "-k -q -r -x -b --all --boot[=] --list-boots -F: -g: --grep= -n: --lines= -o: --output= -p: --priority= -t: -u: --unit= --no-pager --since= \
-         --until= --identifier=",
+         --until= --identifier= --output-fields=",
         "FIELD...",
     ),
     manual("kubectl describe", KUBECTL_OPTIONS, KUBECTL_RESOURCES, QUERIES_OTHER_SYSTEM),
@@ -140,7 +141,7 @@ pub(crate) const PROGRAMS: &[AllowedProgram] = &[
     // `-i` is allowed only after `-q`, because `rpm -i` installs a package.
     automatic("rpm -V", "", "NAME..."),
     automatic("rpm -q", "-a -f -i -l", "NAME..."),
-    automatic("rpm -qa", "", "NAME..."),
+    automatic("rpm -qa", "--queryformat=", "NAME..."),
     automatic("rpm -qf", "", "FILE..."),
     automatic("rsync --version", "", ""),
     automatic("sha256sum", "-b", "FILE..."),

@@ -149,6 +149,18 @@ pub enum Operation {
     AdmitHomePaths,
     /// Lets a unit write to the `{paths}`, with a drop-in in `{directory}`.
     AdmitWritablePaths,
+    /// Makes a unit wait for the mount of `{path}`, with a drop-in in `{directory}`.
+    RequireMount,
+    /// Replaces `{file}` by a copy of `{saved}`, and keeps the old one.
+    RestoreFile,
+    /// Prints `changed` if `{file}` and `{saved}` are equal.
+    VerifyRestoredFile,
+    /// Installs the package of the server.
+    InstallServer,
+    /// Completes the interrupted operations of the package manager.
+    CompletePackages,
+    /// Prints `changed` if the package of the server is installed and configured.
+    VerifyServerPackage,
     /// Prints `changed` if the `{property}` of the unit `{service}` has `{path}`.
     VerifyUnitProperty,
     /// Applies the `sed` command `{edit}` to the unit file `{file}`, and keeps the old file.
@@ -182,6 +194,10 @@ pub enum Operation {
     ReplaceCertificate,
     /// Shows how `{ca_file}` is replaced by the file `{source}` of `{peer}`.
     CopyCaFile,
+    /// Shows how the key file `{file}` is replaced by the file `{source}` of `{peer}`.
+    CopyKeyFile,
+    /// Shows how the lines of that file which match `{pattern}` are appended instead.
+    AppendKeys,
     /// Prints `OK` if `{ca_file}` verifies `{certificate}`.
     VerifyCertificate,
     /// Sets `safe_to_bootstrap: 1` in `{state_file}`.
@@ -251,6 +267,8 @@ pub enum Operation {
     FindFiles,
     /// Copies those files into `{copy}`.
     CopyFiles,
+    /// Copies the entries of `{directory}` that pass the tests `{command}` into `{save}`.
+    CopyEntries,
     /// Writes the files in the shell variable `files` to the new archive `{copy}`, and fails unless a second reading gives
     /// the same archive.
     ArchiveFiles,
@@ -266,9 +284,15 @@ pub enum Operation {
     CreateReader,
     /// Copies the part `{part}` of a save into that place.
     CopyToReader,
-    /// Prints the options of the node that a server needs to open a copy of its files.
-    PrintFormatOptions,
-    /// Starts a server with the options `{command}` on `{copy}`, which must have no `.isl` file.
+    /// Writes the options of the node that a server needs to open a copy of its files, into `copy.cnf` in `{copy}`.
+    WriteCopyOptions,
+    /// Removes that file, which can have the passphrase of the encryption keys.
+    RemoveCopyOptions,
+    /// Lists the binary logs in `{copy}` whose names match `{pattern}`, in the file `copy.index`.
+    IndexBinaryLogs,
+    /// Prints all binary logs of a server, which decrypts them. `{command}` has the further options.
+    ReadBinaryLogsOfServer,
+    /// Starts a server with the first options `{command}` on `{copy}`, which must have no `.isl` file.
     StartOnCopy,
     /// Does the same for a copy that has the file of each outside table next to its `.isl` file.
     StartOnCopyWithOutsideTables,

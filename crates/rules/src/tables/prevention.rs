@@ -24,6 +24,8 @@ pub enum PreventedEffect {
     WrongBootstrap,
     /// Data that the cluster lacked was discarded.
     DataLoss,
+    /// An upgrade or needrestart has stopped a server.
+    PackageRestart,
     /// No node served clients.
     ClusterDown,
 }

@@ -94,7 +94,7 @@ impl<T: DeserializeOwned> TableFile<T> {
 }
 
 /// The configuration checks, in one file per topic.
-pub(crate) static CONFIG_CHECKS: [TableFile<ConfigChecksFile>; 14] = [
+pub(crate) static CONFIG_CHECKS: [TableFile<ConfigChecksFile>; 15] = [
     TableFile::new("rules/tables/checks/server.toml"),
     TableFile::new("rules/tables/checks/address.toml"),
     TableFile::new("rules/tables/checks/provider.toml"),
@@ -107,6 +107,7 @@ pub(crate) static CONFIG_CHECKS: [TableFile<ConfigChecksFile>; 14] = [
     TableFile::new("rules/tables/checks/certificates.toml"),
     TableFile::new("rules/tables/checks/joining.toml"),
     TableFile::new("rules/tables/checks/network.toml"),
+    TableFile::new("rules/tables/checks/packages.toml"),
     TableFile::new("rules/tables/checks/failed_operation.toml"),
     TableFile::new("rules/tables/checks/upgrade.toml"),
 ];

@@ -119,7 +119,10 @@ pub(super) fn describe_difference(
 /// Compares the definitions of schemas, tables, views and sequences.
 pub(super) fn compare_tables(reading: &mut Reading<'_>) {
     let nodes = reading.nodes_for("table definitions", &TABLE_SECTIONS, &["SELECT", "SHOW VIEW"]);
-    for ((schema, name), mut facts) in objects(&nodes, &TABLE_KINDS) {
+    for ((schema, name), facts) in objects(&nodes, &TABLE_KINDS) {
+        // The definition of a table that a server cannot open is unknown there, and not another one.
+        let (nodes, mut facts): (Vec<_>, Vec<_>) =
+            nodes.iter().cloned().zip(facts).filter(|(_, facts)| !is_unopened(facts)).unzip();
         remove_incomparable_facts(&mut facts);
         let versions: Vec<Definition<'_>> = facts.iter().map(definition).collect();
         let Some((mut blame, source)) = vote_on_table(reading, &nodes, &versions) else { continue };
@@ -140,6 +143,12 @@ pub(super) fn compare_tables(reading: &mut Reading<'_>) {
         observation.names.extend(object_names(schema, name));
         reading.observations.push(Observation { rule: "compare-definitions-differ", blame, command, ..observation });
     }
+}
+
+/// Returns whether the server could not open a table, for example without its encryption key. `information_schema` then
+/// lists the table without an engine and without indexes.
+fn is_unopened(facts: &ObjectFacts<'_>) -> bool {
+    facts.iter().any(|fact| fact.kind == "table" && fact.value.trim_end() == "BASE TABLE")
 }
 
 /// Removes the facts of an object that must not count as a difference. `facts_by_node` has one entry for each node.

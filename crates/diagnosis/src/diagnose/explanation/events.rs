@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use chrono::{NaiveDateTime, TimeDelta};
 use galera_rca_document::Source;
+use galera_rca_document::change::{HostChange, find_cause_of_stop};
 use galera_rca_model::cluster::chain::{ChainEvent, Change, ClusterEvents};
 use galera_rca_model::cluster::{ClusterModel, NodeHistory};
 use galera_rca_model::ids::ClusterId;
@@ -26,6 +27,8 @@ pub(crate) struct ExplainedEvent<'a> {
     pub event: ChainEvent<'a>,
     /// The index of the fault that explains it, among the ranked ones.
     pub fault: Option<usize>,
+    /// For a shutdown, the index of the change on its host that has caused it.
+    pub change: Option<usize>,
     /// Whether it is a start that has waited in vain while no node served.
     pub lacks_bootstrap: bool,
 }
@@ -35,6 +38,7 @@ pub(super) fn explain_events<'a>(
     model: &'a ClusterModel<'a>,
     listed: &[ListedIncident<'a>],
     faults: &[RankedFault<'_, '_>],
+    changes: &[HostChange],
 ) -> IncidentEvents<'a> {
     let mut by_incident: BTreeMap<_, Vec<&RankedFault<'_, '_>>> = BTreeMap::new();
     for ranked in faults.iter().filter(|ranked| ranked.fault.root.severity >= Severity::Warning) {
@@ -48,7 +52,7 @@ pub(super) fn explain_events<'a>(
             (event.line.at.map(|at| at.and_utc().timestamp()), stage_of(&event.change), event.last_view, event.seqno)
         });
         let own = by_incident.remove(&Some(incident.id)).unwrap_or_default();
-        explained.push(explain_incident(model, events, &own));
+        explained.push(explain_incident(model, events, &own, changes));
     }
     explained
 }
@@ -125,6 +129,7 @@ fn explain_incident<'a>(
     model: &ClusterModel<'_>,
     events: Vec<ChainEvent<'a>>,
     faults: &[&RankedFault<'_, '_>],
+    changes: &[HostChange],
 ) -> Vec<ExplainedEvent<'a>> {
     let (deaths, others): (Vec<_>, Vec<_>) =
         faults.iter().copied().partition(|ranked| ranked.fault.root.has_tag(Tag::ServerDeath));
@@ -137,7 +142,9 @@ fn explain_incident<'a>(
         candidates.retain(|ranked| !lacks_bootstrap || !is_on_other_nodes(model, ranked, &event));
 
         let fault = find_fault(&event, &candidates);
-        explained.push(ExplainedEvent { event, fault, lacks_bootstrap: lacks_bootstrap && fault.is_none() });
+        let stopped = event.nodes.first().filter(|_| matches!(event.change, Change::Stopped));
+        let change = stopped.and_then(|name| find_cause_of_stop(changes, &NodeId::new(name), event.line.at));
+        explained.push(ExplainedEvent { event, fault, change, lacks_bootstrap: lacks_bootstrap && fault.is_none() });
     }
 
     let used = Vec::from_iter(explained.iter().filter_map(|operation| operation.fault));

@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 use galera_rca_document::explanation::{Absence, Explanation, FaultKind, Reason};
 use galera_rca_document::node_id::{NodeId, NodeList};
 use galera_rca_document::node_status::NodeStatus;
-use galera_rca_document::{Effect, Source};
+use galera_rca_document::{Document, Effect, Source};
 use galera_rca_model::cluster::chain::Change;
 use galera_rca_model::cluster::{ClusterModel, NodeHistory};
 use galera_rca_model::state::OperationalState;
@@ -55,10 +55,10 @@ struct Context<'c, 'f, 'a> {
     is_cluster_down: bool,
 }
 
-/// Explains the `statuses` of the nodes with the `ranked` faults. Also returns the events of the `listed` incidents,
+/// Explains the states of the nodes in `document` with its changes and the `ranked` faults. Also returns the events of the `listed` incidents,
 /// each with its reason, unless the analysis is brief.
 pub(super) fn explain<'a>(
-    statuses: &[NodeStatus],
+    document: &Document,
     ranked: &[Fault<'_>],
     listed: &[ListedIncident<'a>],
     effects: &ClusterEffects<'a>,
@@ -68,10 +68,13 @@ pub(super) fn explain<'a>(
     for (index, fault) in ranked.iter().enumerate() {
         faults.push(RankedFault { index, fault, kind: kind_of(fault, model), nodes: fault.nodes() });
     }
-    let events =
-        if effects.detail == Detail::Brief { Vec::new() } else { events::explain_events(model, listed, &faults) };
+    let events = if effects.detail == Detail::Brief {
+        Vec::new()
+    } else {
+        events::explain_events(model, listed, &faults, &document.changes)
+    };
 
-    let members = absent_members(statuses, listed, &events, effects);
+    let members = absent_members(&document.now, listed, &events, effects);
     let context = Context {
         model,
         reasons: select_reasons(&faults, ranked),
@@ -269,6 +272,7 @@ impl Context<'_, '_, '_> {
 
         match (self.reasons().find(is_explanation), &event.change) {
             (Some(ranked), _) => ranked.reason(),
+            (None, _) if let Some(change) = explained.change => Reason::Change { change },
             (None, Change::QuorumLost) if let Some(nodes) = self.other_absent_members(id) => nodes,
             (None, change) => Reason::Event { event: incidents::kind_of(change), at: event.line.at.map(Into::into) },
         }

@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 
 use chrono::{NaiveDateTime, TimeDelta};
+use galera_rca_document::change::HostChange;
 use galera_rca_document::explanation::{Absence, Explanation};
 use galera_rca_document::incident::{EventKind, Incident, IncidentKind, KeyEvent, select_events};
 use galera_rca_document::timestamp::ReportTimestamp;
@@ -37,6 +38,8 @@ const NO_BOOTSTRAP: &str = "no primary component was found, and a start without 
 struct Link<'a> {
     event: ChainEvent<'a>,
     diagnosis: Option<&'a Diagnosis>,
+    /// The change that has caused a shutdown, after its index in the document.
+    change: Option<(usize, &'a HostChange)>,
     lacks_bootstrap: bool,
     count: usize,
 }
@@ -44,12 +47,13 @@ struct Link<'a> {
 /// Adds the chain, the root cause, the trigger and the prevention to each incident of `document`, which has its answers
 /// about the data. `events` has those of each incident, in the same order.
 pub(in crate::diagnose) fn add_chains(model: &ClusterModel<'_>, document: &mut Document, events: IncidentEvents<'_>) {
-    let Document { incidents, diagnoses, explanation, .. } = document;
+    let Document { incidents, diagnoses, explanation, changes, .. } = document;
     for (incident, events) in incidents.iter_mut().zip(events) {
         let mut links = Vec::new();
-        for ExplainedEvent { event, fault, lacks_bootstrap } in events {
+        for ExplainedEvent { event, fault, change, lacks_bootstrap } in events {
             let diagnosis = fault.and_then(|index| diagnoses.get(index));
-            links.push(Link { count: event.count, event, diagnosis, lacks_bootstrap });
+            let change = change.and_then(|index| Some((index, changes.get(index)?)));
+            links.push(Link { count: event.count, event, diagnosis, change, lacks_bootstrap });
         }
 
         let own = Vec::from_iter(incident.diagnoses.iter().filter_map(|rank| diagnoses.get(rank - 1)));
@@ -105,7 +109,9 @@ fn add_chain(model: &ClusterModel<'_>, incident: &mut Incident, mut links: Vec<L
 
     let recoveries = incident.events.iter().filter(|event| event.is_recovery());
     incident.recovery = recoveries.map(|event| event.sentence(incident.from)).collect();
-    incident.prevention = prevention::measures(incident, diagnoses);
+    let has_package_restart =
+        links.iter().flatten().flat_map(|link| link.change).any(|(_, change)| change.is_of_packages());
+    incident.prevention = prevention::measures(incident, diagnoses, has_package_restart);
 }
 
 /// Returns whether a diagnosis that explains no event is important enough to appear in the chain by itself.
@@ -242,7 +248,7 @@ fn merge_simultaneous(links: Vec<Link<'_>>) -> Vec<Link<'_>> {
 /// Returns whether two events differ only in their nodes, times and positions.
 fn is_alike(left: &Link<'_>, right: &Link<'_>) -> bool {
     let rank = |link: &Link<'_>| link.diagnosis.map(|diagnosis| diagnosis.rank);
-    let reason = |link: &Link<'_>| (rank(link), link.lacks_bootstrap);
+    let reason = |link: &Link<'_>| (rank(link), link.change.map(|(index, _)| index), link.lacks_bootstrap);
     left.event.change.is_like(&right.event.change) && reason(left) == reason(right)
 }
 
@@ -257,7 +263,7 @@ fn is_split_brain(event: &ChainEvent<'_>) -> bool {
 /// Writes a link as an event without its cause. It cites the decisive line of the diagnosis that gives its reason, or
 /// else its own line.
 fn write(model: &ClusterModel<'_>, link: &Link<'_>) -> KeyEvent {
-    let Link { event, diagnosis, lacks_bootstrap, count } = link;
+    let Link { event, diagnosis, change, lacks_bootstrap, count } = link;
 
     let explanation = diagnosis.filter(|diagnosis| !only_restates(diagnosis, event));
     let reason = match explanation {
@@ -270,6 +276,7 @@ fn write(model: &ClusterModel<'_>, link: &Link<'_>) -> KeyEvent {
     let (input, line) = decisive.map_or((place.input, place.line), |line| (line.input.clone(), line.line));
 
     let times = describe_repetitions(event, *count);
+    let stopped_by = change.and_then(|(_, change)| change.stop_description.as_deref());
     KeyEvent {
         kind: sentences::kind_of(&event.change),
         at: event.line.at.map(Into::into),
@@ -278,9 +285,10 @@ fn write(model: &ClusterModel<'_>, link: &Link<'_>) -> KeyEvent {
         seqno: event.seqno,
         lost_seqnos: lost_seqnos(&event.change),
         count: *count,
-        description: sanitize(&format!("{}{times}", sentences::describe(event))),
+        description: sanitize(&format!("{}{times}", sentences::describe(event, stopped_by))),
         caused_by: None,
         diagnosis: diagnosis.map(|diagnosis| diagnosis.rank),
+        change: change.map(|(index, _)| index),
         reason,
         endangers_data: event.endangers_data(),
         is_noticed_death: matches!(event.change, Change::Killed { is_time_unknown: false, .. }),
@@ -365,6 +373,7 @@ fn fault_event(diagnosis: &Diagnosis, incident: &Incident) -> Option<KeyEvent> {
         description: diagnosis.title.clone(),
         caused_by: None,
         diagnosis: Some(diagnosis.rank),
+        change: None,
         reason: None,
         endangers_data: false,
         is_noticed_death: false,

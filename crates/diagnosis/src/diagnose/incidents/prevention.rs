@@ -9,9 +9,12 @@ use galera_rca_rules::tables::{PreventedEffect, prevention};
 const MAX_MEASURES: usize = 4;
 
 /// Returns the measures for an incident that has its chain and its root cause. `diagnoses` are its own.
-pub(super) fn measures(incident: &Incident, diagnoses: &[&Diagnosis]) -> Vec<String> {
+/// `has_package_restart` says that an operation on packages has stopped one of its servers.
+pub(super) fn measures(incident: &Incident, diagnoses: &[&Diagnosis], has_package_restart: bool) -> Vec<String> {
     let trigger = incident.trigger.and_then(|index| incident.events.get(index)?.diagnosis);
-    let effects = effects_of(incident).into_iter().filter_map(|effect| prevention().against_effect(effect));
+    let effects =
+        has_package_restart.then_some(PreventedEffect::PackageRestart).into_iter().chain(effects_of(incident));
+    let effects = effects.filter_map(|effect| prevention().against_effect(effect));
     let mut measures = Vec::from_iter(effects.map(str::to_owned));
     // An event that endangered data is the root cause itself, so its measure comes first.
     let mut place = if incident.events.iter().any(|event| event.endangers_data) { measures.len() } else { 0 };

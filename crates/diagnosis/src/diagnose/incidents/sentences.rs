@@ -4,7 +4,7 @@ use galera_rca_document::incident::EventKind;
 use galera_rca_log::parse::vocabulary::TransferKind;
 use galera_rca_model::cluster::chain::{ChainEvent, Change, Death, NewComponent, Transfer};
 use galera_rca_model::cluster::data_history::{Formation, Loss, LossCause, Writes};
-use galera_rca_text::prose::format_name_list;
+use galera_rca_text::prose::{capitalized, format_name_list};
 
 /// Returns the kind under which reports list a change.
 pub(in crate::diagnose) fn kind_of(change: &Change<'_>) -> EventKind {
@@ -33,13 +33,14 @@ pub(in crate::diagnose) fn kind_of(change: &Change<'_>) -> EventKind {
     }
 }
 
-/// Describes an event in the past tense, without a final period.
-pub(super) fn describe(event: &ChainEvent<'_>) -> String {
+/// Describes an event in the past tense, without a final period. `stopped_by` says how a change has caused a shutdown.
+pub(super) fn describe(event: &ChainEvent<'_>, stopped_by: Option<&str>) -> String {
     let names = format_name_list(&event.nodes);
     let (was, its) = if event.nodes.len() == 1 { ("was", "its") } else { ("were", "their") };
     let position = event.seqno.map(|seqno| format!(" at seqno {seqno}")).unwrap_or_default();
 
     match &event.change {
+        Change::Stopped if let Some(clause) = stopped_by => format!("{} {names}{position}", capitalized(clause)),
         Change::Stopped => format!("{names} {was} shut down{position}"),
         Change::Killed { is_time_unknown, manner: Death::WithHost } => {
             let hosts = if event.nodes.len() == 1 { "host" } else { "hosts" };

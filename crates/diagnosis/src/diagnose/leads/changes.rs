@@ -1,14 +1,10 @@
 //! Finds what has changed on a node since its last good start. Its log has most of that at every start.
 
-use std::collections::BTreeSet;
-
+use galera_rca_document::change::{ChangeKind, ChangedHost, HostChange, SHORTLY_BEFORE};
 use galera_rca_document::lead::{Lead, LeadKind};
 use galera_rca_document::timestamp::ReportTimestamp;
-use galera_rca_model::cluster::NodeHistory;
 use galera_rca_model::facts::LogFact;
 use galera_rca_model::log::{GoodStart, Log};
-use galera_rca_model::process::ServerProcess;
-use galera_rca_readiness::setting_line::is_modified_since_good_start;
 
 use super::differences::{MAX_ITEMS, logged_options};
 use super::{Failure, new_lead};
@@ -24,18 +20,22 @@ const LOGGED_FACTS: [(LogFact, &str); 6] = [
     (LogFact::ListenAddress, "the listen address"),
 ];
 
-/// Returns one lead for each node that takes part in the failure, and on which something has changed.
-pub(super) fn find(failure: &Failure<'_>) -> Vec<Lead> {
+/// Returns one lead for each node that takes part in the failure, and on which something has changed, according to
+/// its log or to the `listed` changes of the hosts.
+pub(super) fn find(failure: &Failure<'_>, listed: &[HostChange]) -> Vec<Lead> {
     let mut leads = Vec::new();
     for node in failure.participants() {
         let Some(log) = failure.model.log_of(node) else { continue };
         let Some(good) = log.good_start.as_deref() else { continue };
         let mut changes = logged_changes(log, good);
-        changes.extend(newer_files(failure, node));
-        let later_runs = log.processes.iter().filter(|process| process.number >= good.process);
-        changes.extend(
-            later_runs.into_iter().any(ServerProcess::is_followed_by_boot).then(|| "the host was booted".to_owned()),
-        );
+        let started = log.cluster_time(good.line.time);
+        let is_later = |host: &ChangedHost| host.node == node.id() && started.is_some_and(|at| host.at.instant() > at);
+        for change in listed.iter().filter(|change| !change.is_activity() && change.hosts.iter().any(is_later)) {
+            // The logged facts have the new version.
+            if change.kind != ChangeKind::Version && !changes.contains(&change.description) {
+                changes.push(change.description.clone());
+            }
+        }
         if changes.is_empty() {
             continue;
         }
@@ -76,12 +76,26 @@ fn logged_changes(log: &Log, good: &GoodStart) -> Vec<String> {
     changes
 }
 
-fn newer_files(failure: &Failure<'_>, node: &NodeHistory<'_>) -> Vec<String> {
-    let Some(files) = failure.configuration(node) else { return Vec::new() };
-    let included = files.host.option_entries.iter().flat_map(|list| &list.items).map(|entry| &entry.value.path);
-    let drop_ins = files.host.directives().map(|directive| &directive.value.file);
+/// Returns one lead for each failed node on which somebody or some service was active from shortly before its outage to its
+/// last start.
+pub(super) fn find_activity(failure: &Failure<'_>, changes: &[HostChange]) -> Vec<Lead> {
+    let mut leads = Vec::new();
+    for node in &failure.nodes {
+        let Some(began) = node.open_outage().and_then(|outage| outage.start.at) else { continue };
+        let last_start =
+            failure.model.log_of(node).and_then(|log| log.cluster_time(log.processes.last()?.started?.time));
+        let period = began - SHORTLY_BEFORE..=last_start.unwrap_or(began).max(began);
 
-    let mut paths = BTreeSet::from_iter(included.filter(|path| path.ends_with(".cnf")).chain(drop_ins));
-    paths.retain(|path| is_modified_since_good_start(path, files, node, failure.model) == Some(true));
-    paths.into_iter().map(|path| format!("{path} was modified")).collect()
+        let mut clauses = Vec::new();
+        for change in changes.iter().filter(|change| matches!(change.kind, ChangeKind::Command | ChangeKind::Service)) {
+            let own = change.hosts.iter().find(|host| host.node == node.id() && period.contains(&host.at.instant()));
+            clauses.extend(own.map(|host| format!("{} at {}", change.description, host.at.format_time())));
+        }
+        clauses.drain(..clauses.len().saturating_sub(MAX_ITEMS));
+        if !clauses.is_empty() {
+            let statement = format!("Shortly before {} failed, {}.", node.name, clauses.join("; "));
+            leads.push(new_lead(LeadKind::Change, node.id(), &statement, None));
+        }
+    }
+    leads
 }

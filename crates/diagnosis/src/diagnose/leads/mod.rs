@@ -110,7 +110,9 @@ fn add_leads_without_cause(
 
     let mut lines = lines::find(failure, document, unusual);
     let further_lines = lines.split_off(lines.len().min(PLACES_FOR_LINES));
-    leads.extend(lines.into_iter().chain(changes::find(failure)).chain(differences::find(failure, &settings)));
+    leads.extend(
+        lines.into_iter().chain(changes::find(failure, &document.changes)).chain(differences::find(failure, &settings)),
+    );
 
     let free_places = MAX_LEADS.saturating_sub(leads.len());
     let end_of_lines =
@@ -124,6 +126,10 @@ fn add_leads_without_cause(
         open.inspections.push(step_to_examine(&leads));
     }
     open.inspections.extend(checks);
+
+    // Commands and services are usual on every host, so the plan does not depend on them.
+    leads.extend(changes::find_activity(failure, &document.changes));
+    leads.truncate(MAX_LEADS);
     document.leads = leads;
 }
 

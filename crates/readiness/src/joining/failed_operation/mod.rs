@@ -105,6 +105,7 @@ impl<'a> Service<'a> {
         }
         directives::check(self, operation)
             .or_else(|| path_fault::check_failed_call(self, operation))
+            .or_else(|| path_fault::check_late_mount(self, operation))
             .or_else(|| path_fault::check_resolver(self, operation))
             .or_else(|| options::check(self, operation))
     }

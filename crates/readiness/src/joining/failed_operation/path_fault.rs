@@ -7,7 +7,7 @@ use galera_rca_log::parse::syscall::FailedCall;
 use galera_rca_log::parse::vocabulary::SystemOperation;
 use galera_rca_model::cluster::failed_operation::FailedOperation;
 use galera_rca_node::configuration::load::OPTION_FILES;
-use galera_rca_node::host_facts::{Component, HostFacts, WalkEnd};
+use galera_rca_node::host_facts::{Component, HostFacts, OperationKind, WalkEnd};
 use galera_rca_node::storage::is_full;
 
 use super::subjects::{RESOLVER_FILES, paths_of};
@@ -15,7 +15,8 @@ use super::{Service, path_repair};
 use crate::CheckFinding;
 use crate::access::{Access, Denial, MissingPart, Restriction, find_denial, find_missing_part, find_restriction};
 use crate::node_config::collected_path;
-use crate::setting_line::SettingLine;
+use crate::repair::Change;
+use crate::setting_line::{SettingLine, unix_time};
 
 /// The options without which a server starts outside its cluster.
 const GALERA_OPTIONS: [&str; 3] = ["wsrep_on", "wsrep_provider", "wsrep_cluster_address"];
@@ -152,6 +153,27 @@ pub(super) fn check_failed_call(service: &Service<'_>, operation: &FailedOperati
         return Some(path_repair::to_finding(service, path, &fault, setting));
     }
     None
+}
+
+/// Checks whether the path that an operation did not find is on a volume that was mounted afterward.
+pub(super) fn check_late_mount(service: &Service<'_>, operation: &FailedOperation<'_>) -> Option<CheckFinding> {
+    let (call, host) = (operation.failed_call(), &service.config().host);
+    let is_missing = call.errno.is_some_and(|errno| errno.matches_any("ENOENT"));
+    let path = paths_of(&call, Path::new(service.config().datadir())).pop().filter(|_| is_missing)?;
+    host.walk(&path).ok().filter(|walk| walk.end == WalkEnd::Complete)?;
+
+    let failed = unix_time(operation.first_error().line.position.time?, service.member.history?)?;
+    let mut mounts = host.operations.as_ref()?.items.iter().filter(|item| item.value.kind == OperationKind::Mount);
+    let mount = mounts.rfind(|item| item.value.time >= failed && path.starts_with(&item.value.object))?;
+
+    let volume = mount.value.object.clone();
+    let finding = service.member.finding("volume-mounted-late").with_line(&mount.line);
+    let finding = finding.with_text("path", path.display()).with_text("volume", &volume);
+    let is_plain = !volume.contains([' ', '%', '\\', '"', '\'']);
+    Some(match host.unit_property("Id").filter(|_| is_plain && service.uses_unit()) {
+        Some(unit) => finding.with_repair(Change::RequireMount { unit: unit.value.value.clone(), path: volume }),
+        None => finding,
+    })
 }
 
 /// Returns the accesses of which one has failed. The wording of the server is less reliable than the purpose of an option.

@@ -11,7 +11,7 @@ use galera_rca_node::host_facts::{Scope, join_lexically};
 
 use super::service_user;
 use crate::NodeConfig;
-use crate::setting_line::{SettingKind, SettingLine};
+use crate::setting_line::{KEY_FILE_OPTION, SettingKind, SettingLine};
 
 /// The files in which the C library looks up a host name.
 pub(super) const RESOLVER_FILES: [&str; 3] = ["/etc/hosts", "/etc/nsswitch.conf", "/etc/resolv.conf"];
@@ -53,6 +53,11 @@ pub fn add_start_subjects(node: &NodeConfig, scope: &mut Scope) {
     let named = SettingLine::all(node).into_iter().flat_map(|setting| setting.paths);
     scope.accessed_paths.extend(usable(files.map(PathBuf::from)).into_iter().chain(usable(named)));
     scope.users.insert(service_user(node).to_owned());
+
+    // Their times show a renewal.
+    scope.paths.extend(usable(SettingLine::key_and_certificate_paths(node)));
+    let key_file = SettingLine::all(node).into_iter().filter(|setting| setting.name == KEY_FILE_OPTION);
+    scope.key_file = usable(key_file.flat_map(|setting| setting.paths)).pop_first();
 }
 
 /// Adds what the facts about the unit of `node` call for: its drop-ins, the paths in them, and its user.
