@@ -1,6 +1,8 @@
 //! `galera-rca check`: runs the configuration checks on option files, TLS files, status snapshots and logs, and reports
 //! the findings as diagnoses.
 
+mod restart;
+
 use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -47,11 +49,15 @@ Exit status:
   1  Problems at or above the --fail-on severity
   2  Usage error, or an input could not be read
 
+With --before-restart, 0 allows the restart, 1 refuses it, and 2 means that
+something could not be found out.
+
 Examples:
   galera-rca check
   galera-rca check --node db1=db1/my.cnf --node db2=db2/my.cnf
   galera-rca check --diff my.cnf | patch -p0
-  galera-rca check --cert cert.pem --key key.pem --ca ca.pem";
+  galera-rca check --cert cert.pem --key key.pem --ca ca.pem
+  sudo galera-rca check --before-restart --wait 10m";
 
 /// The options of `check`.
 #[derive(Debug, Args)]
@@ -102,6 +108,8 @@ pub(crate) struct CheckArgs {
     pub output: OutputArgs,
     #[command(flatten)]
     pub tls: TlsArgs,
+    #[command(flatten)]
+    pub restart: restart::RestartArgs,
 }
 
 /// The options for checking certificates and keys.
@@ -136,6 +144,9 @@ pub(crate) struct TlsArgs {
 
 /// Runs the checks, prints the report (or the output of `--request` or `--diff`) and returns the exit status.
 pub(crate) fn run(options: &CheckArgs) -> Result<u8> {
+    if options.restart.is_requested() {
+        return restart::run(&options.restart, &options.analysis);
+    }
     let analysis = analyze(options)?;
     if options.tls.request {
         io::stdout().write_all(certificate_requests(&analysis.scanned)?.as_bytes())?;

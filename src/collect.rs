@@ -25,7 +25,7 @@ use galera_rca_host::collect::paths::Probes;
 use galera_rca_host::collect::pods::ClusterPods;
 use galera_rca_host::collect::ssh::SshTarget;
 use galera_rca_host::collect::{
-    CollectObserver as _, CollectOptions, CollectedNode, FollowUp, NodeBundle, TimeLimits, local,
+    CollectObserver as _, CollectOptions, CollectedNode, Extent, FollowUp, NodeBundle, TimeLimits, local,
 };
 use galera_rca_host::probe::client::ClientOptions;
 use galera_rca_node::layout::{COMMANDS_FILE, NODE_DIR_SUFFIX};
@@ -371,7 +371,8 @@ impl CollectArgs {
 
     fn options<'a>(&'a self, since: DateTime<Utc>, observer: &'a NodeProgress<'_>) -> CollectOptions<'a> {
         let (option_file, limits) = (self.config.as_deref(), TimeLimits::new(self.timeout));
-        CollectOptions { since, option_file, reads_all_definitions: self.definitions, limits, observer }
+        let extent = if self.definitions { Extent::AllDefinitions } else { Extent::Diagnosis };
+        CollectOptions { since, option_file, extent, limits, observer }
     }
 
     /// Asks the user before connecting to the peers that a node lists. Returns no peers if the user declines, or if
@@ -449,7 +450,7 @@ fn in_parallel<T: Send, R: Send>(
 }
 
 /// Writes the files to `out` as a tar archive, each with mode 0600.
-fn write_tar<W: Write>(files: Vec<(PathBuf, &File)>, out: W) -> Result<W> {
+pub(crate) fn write_tar<W: Write>(files: Vec<(PathBuf, &File)>, out: W) -> Result<W> {
     let mut archive = tar::Builder::new(out);
     for (name, mut file) in files {
         let mut header = tar::Header::new_gnu();

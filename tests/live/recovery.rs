@@ -19,6 +19,7 @@ mod network;
 mod operator;
 mod piped_journal;
 mod random;
+mod restart;
 mod restore;
 mod verify;
 

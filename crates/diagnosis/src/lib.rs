@@ -8,6 +8,7 @@
 //! - `planning` hands the open faults to the planner (stage 9).
 //!
 //! [`verify`] plans the confirming commands of a diagnosis, and [`follow`] turns successive documents into alerts.
+//! [`restart`] decides whether a node can be restarted.
 //!
 //! The caller reads the inputs and runs the commands. Incomplete input is not an error: the document lists the missing
 //! evidence, and its verdict is `unknown` if health is not proven.
@@ -31,5 +32,6 @@ pub mod inputs;
 pub mod matching;
 pub mod pipeline;
 mod planning;
+pub mod restart;
 pub mod verify;
 pub mod write;

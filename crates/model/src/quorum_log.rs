@@ -227,6 +227,11 @@ impl QuorumLog {
         self.recovery.is_some()
     }
 
+    /// Returns what keeps the member with this `wsrep_node_name` from being Synced, if the last server has logged it.
+    pub fn activity_of(&self, name: &str) -> Option<MemberActivity> {
+        self.activities.get(name).copied()
+    }
+
     /// Updates the records from the next event of the log.
     pub(crate) fn observe(&mut self, event: &Event, source: EventSource<'_>) {
         match event {

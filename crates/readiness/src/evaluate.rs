@@ -216,6 +216,8 @@ impl MissingFact {
 pub struct Readiness {
     pub obstacles: Vec<Obstacle>,
     pub trust: TrustTable,
+    /// The findings that may keep a node out of its cluster at its next start. Empty unless a node is about to be restarted.
+    pub restart_findings: Vec<CheckFinding>,
     /// The facts about each data node.
     nodes: BTreeMap<NodeId, NodeFacts>,
 }
@@ -252,6 +254,9 @@ impl Readiness {
         for finding in findings {
             finding.obstacle = Obstacle::of(finding, configurations, model);
             readiness.obstacles.extend(finding.obstacle.clone());
+            if configurations.iter().any(|node| node.is_restarting) && finding.may_prevent_return() {
+                readiness.restart_findings.push(finding.clone());
+            }
         }
         for node in model.nodes().filter(|node| !node.is_arbitrator && !configurations.is_empty()) {
             let facts = readiness.nodes.entry(node.id()).or_default();

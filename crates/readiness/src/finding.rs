@@ -101,6 +101,15 @@ impl CheckFinding {
         matches!(self.startup_outcome(), Some(DoesNotStart | MayNotStart | Standalone))
     }
 
+    /// Returns whether the problem may keep a node from starting or joining. A mere state, such as a lost quorum, does not.
+    pub(crate) fn may_prevent_return(&self) -> bool {
+        let Some(check) = config_check(self.check_id) else { return false };
+        match self.startup.or(check.startup) {
+            Some(outcome) => outcome != StartupOutcome::Joins || !self.keeps_out.is_empty(),
+            None => check.fails.is_some() && check.severity > Severity::Info,
+        }
+    }
+
     /// Returns the id of the condition that its check fails.
     pub(crate) fn condition(&self) -> Option<&'static str> {
         config_check(self.check_id)?.fails.as_deref()

@@ -36,6 +36,8 @@ pub struct NodeConfig {
     pub cluster: ClusterAddress,
     /// Whether the node is on the local host, so that its paths can be inspected.
     pub is_local: bool,
+    /// Whether the node is about to be restarted, so that its host is judged like that of a node out of service.
+    pub is_restarting: bool,
     /// What `collect` or a local `check` found on the node's host. For other inputs, every fact is unknown.
     pub host: Arc<HostFacts>,
 }
@@ -73,13 +75,23 @@ impl NodeConfig {
         let provider = ProviderOptionSet::parse(server.value("wsrep_provider_options").unwrap_or_default());
         let cluster = ClusterAddress::parse(server.value("wsrep_cluster_address").unwrap_or_default());
         let version = version.map(str::to_owned);
-        Self { name, configuration, version, server, provider, cluster, is_local: false, host: Arc::default() }
+        Self {
+            name,
+            configuration,
+            version,
+            server,
+            provider,
+            cluster,
+            is_local: false,
+            is_restarting: false,
+            host: Arc::default(),
+        }
     }
 
     /// Returns the same node with other option files.
     pub(crate) fn with_configuration(&self, configuration: Configuration) -> Self {
         let changed = Self::new(Some(&self.name), configuration, self.version.as_deref());
-        Self { is_local: self.is_local, host: Arc::clone(&self.host), ..changed }
+        Self { is_local: self.is_local, is_restarting: self.is_restarting, host: Arc::clone(&self.host), ..changed }
     }
 
     /// Returns the node as it would be if the server read the file and the group that have its cluster address.

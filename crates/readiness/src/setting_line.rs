@@ -211,7 +211,7 @@ pub fn is_modified_since_good_start(
 }
 
 /// Returns whether an option file of a node, or a directory of those, is known to have been modified after a `logged` time.
-pub(crate) fn has_options_changed_since(logged: Timestamp, files: &NodeConfig, node: &NodeHistory<'_>) -> bool {
+pub fn has_options_changed_since(logged: Timestamp, files: &NodeConfig, node: &NodeHistory<'_>) -> bool {
     let Some(logged) = unix_time(logged, node) else { return false };
     let configuration = &files.configuration;
     let mut paths = configuration.files.iter().map(|file| &file.path).chain(&configuration.directories);
@@ -219,7 +219,7 @@ pub(crate) fn has_options_changed_since(logged: Timestamp, files: &NodeConfig, n
 }
 
 /// Converts a time in the log of `node` to seconds since 1970. A server that logs no time zone uses that of its host.
-fn unix_time(logged: Timestamp, node: &NodeHistory<'_>) -> Option<i64> {
+pub fn unix_time(logged: Timestamp, node: &NodeHistory<'_>) -> Option<i64> {
     let offset = logged.offset.or_else(|| node.live.collection?.at?.offset)?;
     Some(logged.time.and_utc().timestamp() - i64::from(offset))
 }

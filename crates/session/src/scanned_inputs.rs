@@ -13,6 +13,7 @@ use galera_rca_diagnosis::follow::observed::{ObservedIncident, observe};
 use galera_rca_diagnosis::follow::state::{FollowedNodes, followed_nodes};
 use galera_rca_diagnosis::inputs::{AnalysisInputs, AnalysisOptions, Detail, ReadSummary};
 use galera_rca_diagnosis::pipeline::{self, PlanInputs};
+use galera_rca_diagnosis::restart::{Doubt, Objection};
 use galera_rca_document::left_out::LeftOutInput;
 use galera_rca_document::printable::printable;
 use galera_rca_document::{Diagnosis, Document, InputSummary, Verdict};
@@ -42,6 +43,7 @@ use galera_rca_plan::{ClusterState, FixOutline, OperatorChoices};
 use galera_rca_readiness::NodeConfig;
 use galera_rca_rules::schema::Severity;
 use galera_rca_rules::table::RuleTable;
+use galera_rca_text::node_id::NodeId;
 
 use super::discovered::{DiscoveredFiles, DiscoveredFilesEnv};
 use super::text_files::TextFiles;
@@ -295,6 +297,19 @@ impl ScannedInputs {
     /// Builds the model from all evidence, and returns the state of the cluster from which a plan would start.
     pub fn analyze_cluster_state(&self, table: &RuleTable, env: &dyn HostEnv) -> ClusterState {
         self.run_pipeline(table, env, Detail::Brief, |_, model, nodes| self.cluster_state(model, nodes)).1
+    }
+
+    /// Returns the objections to a restart of `node`. It can be restarted if there is none.
+    pub fn judge_restart(&self, table: &RuleTable, env: &dyn HostEnv, node: &NodeId) -> Vec<Objection> {
+        let env = DiscoveredFilesEnv { discovered: &self.discovered, fallback: env };
+        let saved_positions = self.saved_positions();
+        let mut model = ClusterModel::new(table, &self.logs, &saved_positions);
+        let nodes = NodeEvidence::new(&self.node_files, &model, &env).before_restart(node);
+
+        let mut objections = pipeline::judge_restart(table, &mut model, &nodes, node, &self.options);
+        let unread = self.problems.iter().filter(|problem| self.prevents_verdict(problem));
+        objections.extend(unread.map(|problem| Doubt::UnreadInput(problem.text.clone()).into()));
+        objections
     }
 
     /// Builds the document, and passes it to `query` with the model and the option files of the nodes.

@@ -7,6 +7,7 @@ use galera_rca_model::cluster::live::{LiveFact, LiveObservation, ProcessProbe};
 use galera_rca_node::gaps::SERVER_STOPPED;
 use galera_rca_readiness::joining;
 use galera_rca_rules::table::RuleTable;
+use galera_rca_text::node_id::NodeId;
 
 use crate::check::gaps::CollectionGap;
 use crate::check::live::status_observations;
@@ -50,6 +51,15 @@ impl<'a> NodeEvidence<'a> {
         observations.extend(status_observations(&statuses.snapshots));
 
         Self { files, host_env, configurations, statuses, samples, observations }
+    }
+
+    /// Marks `node` as about to be restarted.
+    #[must_use]
+    pub fn before_restart(mut self, node: &NodeId) -> Self {
+        for configuration in &mut self.configurations {
+            configuration.is_restarting = configuration.id() == *node;
+        }
+        self
     }
 
     /// Returns whether the lines of a rule match are refusals of the very login that `collect` has tried on that node. An

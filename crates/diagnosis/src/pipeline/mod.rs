@@ -15,12 +15,14 @@ use galera_rca_plan::bootstrap::BootstrapAdvice;
 use galera_rca_plan::from_model::Sources;
 use galera_rca_plan::{ClusterState, OperatorChoices};
 use galera_rca_rules::table::RuleTable;
+use galera_rca_text::node_id::NodeId;
 
 use crate::check::node_files::{HostEnv, NodeFiles, UnknownHost};
 use crate::check::{NodeChecks, NodeEvidence};
 use crate::diagnose::Diagnosed;
 use crate::inputs::{AnalysisInputs, AnalysisOptions};
 use crate::matching::causality::Causality;
+use crate::restart::{self, Objection};
 use crate::write::node_state::node_states;
 use crate::{diagnose, group, matching, planning};
 
@@ -82,6 +84,23 @@ fn failed_operations<'m>(
 ) -> Vec<FailedOperation<'m>> {
     let has_files = !inputs.nodes.configurations.is_empty() && inputs.read.until.is_none();
     if has_files { FailedOperation::find_all(table, model) } else { Vec::new() }
+}
+
+/// Runs stages 6 and 7 for a node that is about to be restarted, and returns the objections to that. `nodes` must be the
+/// result of [`NodeEvidence::before_restart`].
+pub fn judge_restart<'a>(
+    table: &RuleTable,
+    model: &mut ClusterModel<'a>,
+    nodes: &'a NodeEvidence<'a>,
+    node: &NodeId,
+    options: &'a AnalysisOptions,
+) -> Vec<Objection> {
+    matching::match_rules(table, model, &nodes.observations, |_, _| false);
+
+    let operations = failed_operations(table, model, &AnalysisInputs::new(nodes, options));
+    let mut document = Document::empty(ToolInfo::with_rules(0));
+    let (_, readiness) = nodes.files.check(nodes, &[], &operations, model, &mut document);
+    restart::objections(model, nodes, &readiness, node, options)
 }
 
 /// Analyzes logs without other inputs.

@@ -79,6 +79,18 @@ impl TimeLimits {
     }
 }
 
+/// How much is collected from a node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Extent {
+    /// What decides whether the node can be restarted. It has one status sample and a test of the group port of each peer,
+    /// but no sessions, table definitions or size of the data.
+    Restart,
+    /// What a diagnosis needs.
+    Diagnosis,
+    /// The same, with the definitions of the tables however many there are.
+    AllDefinitions,
+}
+
 /// The options for collecting from a node.
 #[derive(Clone, Copy)]
 pub struct CollectOptions<'a> {
@@ -86,8 +98,7 @@ pub struct CollectOptions<'a> {
     pub since: DateTime<Utc>,
     /// The servers' option file, if it is not in a default location.
     pub option_file: Option<&'a Path>,
-    /// Whether the definitions of the tables are read however many there are.
-    pub reads_all_definitions: bool,
+    pub extent: Extent,
     pub limits: TimeLimits,
     pub observer: &'a dyn CollectObserver,
 }

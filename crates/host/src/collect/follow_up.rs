@@ -35,7 +35,7 @@ enum Stage<'a> {
 }
 
 /// What remains to be read from the nodes.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Default)]
 pub struct FollowUp {
     /// A node has timed out, so the logs lack what the cluster did during that wait.
     needs_new_lines: bool,

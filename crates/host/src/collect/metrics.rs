@@ -8,6 +8,7 @@ use galera_rca_node::host_facts::{Answer, FactCommand, HOST_FACTS_FILE, HostFact
 use galera_rca_node::kind::MAX_SMALL_FILE_BYTES;
 use galera_rca_node::layout::{CLOCK_FILE, DISK_FILE};
 
+use super::bundle::Extent;
 use super::commands::{AFTER_STATUS, BEFORE_STATUS, CLOCK, DATA_SIZE, MetricCommand, SST_MARKERS};
 use super::connection::{RemoteCommand, Sudo};
 use super::node::{NodeCollector, ShellLocation};
@@ -53,9 +54,11 @@ impl NodeCollector<'_> {
         for command in commands.iter_mut().filter(|_| self.location == ShellLocation::ContainerHost) {
             command.sudo = Sudo::Optional;
         }
-        commands.extend(self.size_commands());
-        for marker in SST_MARKERS {
-            commands.push(RemoteCommand::new(&["ls", "-d", &self.files.datadir.join(marker).to_string_lossy()]));
+        if self.options.extent != Extent::Restart {
+            commands.extend(self.size_commands());
+            for marker in SST_MARKERS {
+                commands.push(RemoteCommand::new(&["ls", "-d", &self.files.datadir.join(marker).to_string_lossy()]));
+            }
         }
 
         let answers = self.run_with_facts(commands, &facts)?;

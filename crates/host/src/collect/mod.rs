@@ -29,6 +29,6 @@ mod stopped;
 mod tls;
 mod window;
 
-pub use bundle::{CollectObserver, CollectOptions, NodeBundle, TimeLimits};
+pub use bundle::{CollectObserver, CollectOptions, Extent, NodeBundle, TimeLimits};
 pub use error::{CollectError, ToolError};
 pub use follow_up::{CollectedNode, FollowUp};

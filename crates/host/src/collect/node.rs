@@ -20,7 +20,7 @@ use galera_rca_node::status::parse_snapshots;
 use galera_rca_node::supervision::{Hold, PacemakerResource, SUPERVISION_FILE, ServerProcess, Supervision};
 use galera_rca_readiness::NodeConfig;
 
-use super::bundle::{CollectOptions, NodeBundle};
+use super::bundle::{CollectOptions, Extent, NodeBundle};
 use super::commands::STATUS_FILE;
 use super::connection::{Connection, RemoteCommand, Sudo, SudoState};
 use super::logs::GrowingLogs;
@@ -187,11 +187,14 @@ impl<'a> NodeCollector<'a> {
         self.bundle.peers = find_peers(&self.files.node, &status, &own_names);
 
         self.collect_sessions()?;
-        self.collect_tls(&arbitrator)?;
+        self.collect_tls(&arbitrator, &status)?;
         self.collect_catalog()?;
         let is_in_sst = self.collect_metrics_and_facts()?;
         let first_size = self.options.observer.elapsed();
         self.save_supervision()?;
+        if self.options.extent == Extent::Restart {
+            return self.test_group_ports();
+        }
         if self.server.is_answering() {
             self.wait_until(first_sample + SAMPLE_INTERVAL, "the second status sample");
             self.collect_last_status()?;

@@ -67,6 +67,12 @@ impl NodeCollector<'_> {
         self.run_facts_concurrently(&FactSelection { scope })
     }
 
+    /// Saves the results of the tests of the peers' group ports alone.
+    pub(super) fn test_group_ports(&mut self) -> io::Result<()> {
+        let peers = self.peer_addresses(&self.host_facts()).into_iter().collect();
+        self.run_facts_concurrently(&FactSelection { scope: Scope { peers, ..Scope::default() } })
+    }
+
     /// Saves what the probes of all hosts have left on this one.
     pub(super) fn collect_neighbors(&mut self) -> io::Result<()> {
         let neighbors = self.peer_addresses(&self.host_facts()).into_keys().collect();

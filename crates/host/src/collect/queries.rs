@@ -12,6 +12,7 @@ use galera_rca_node::configuration::load::variables_without_secrets;
 use galera_rca_node::gaps::{GREETING_TIMEOUT, NO_STATUS_PREFIX};
 use galera_rca_node::status::parse_snapshots;
 
+use super::bundle::Extent;
 use super::commands::{SECOND_STATUS_FILE, SESSIONS_QUERY, STATUS_FILE, STATUS_QUERY, VARIABLES_QUERY};
 use super::connection::{EXIT_COMMAND_NOT_FOUND, RemoteCommand, Sudo, SudoState};
 use super::node::{NodeCollector, ShellLocation};
@@ -130,7 +131,7 @@ impl NodeCollector<'_> {
 
     /// Saves the sessions, transactions and locks. Statements are reduced to keywords and table names.
     pub(super) fn collect_sessions(&mut self) -> io::Result<()> {
-        if !self.server.is_answering() {
+        if !self.server.is_answering() || self.options.extent == Extent::Restart {
             return Ok(());
         }
         // Otherwise a SELECT could wait for the very write-sets that are stalled.
@@ -156,7 +157,8 @@ impl NodeCollector<'_> {
         if !self.server.is_answering() {
             return Ok(());
         }
-        let sections = [catalog::server_sections(false), vec![catalog::table_count_section()]].concat();
+        let mut sections = catalog::server_sections(false);
+        sections.extend((self.options.extent != Extent::Restart).then(catalog::table_count_section));
         let mut text = catalog::header() + &self.read_catalog_sections(&sections, CATALOG_QUERY_TIMEOUT)?;
         let may_have_credentials = match self.server.accepted_login {
             Some(Login::RootWithOptions) => true,
@@ -168,11 +170,11 @@ impl NodeCollector<'_> {
         }
         self.bundle.append_text(CATALOG_FILE, &text)?;
         let count = self.server.catalog.insert(Catalog::parse("", &text)).value(catalog::TABLE_COUNT).parse::<u64>();
-        let tables = match count {
-            _ if self.options.reads_all_definitions => return self.collect_definitions(),
-            Ok(..=MAX_ROUTINE_TABLES) => return self.collect_definitions(),
-            Ok(count) => format!("the {count} tables"),
-            Err(_) => "the tables, which could not be counted,".to_owned(),
+        let tables = match (self.options.extent, count) {
+            (Extent::Restart, _) => return Ok(()),
+            (Extent::AllDefinitions, _) | (_, Ok(..=MAX_ROUTINE_TABLES)) => return self.collect_definitions(),
+            (_, Ok(count)) => format!("the {count} tables"),
+            (_, Err(_)) => "the tables, which could not be counted,".to_owned(),
         };
         self.server.omitted_definitions =
             Some(format!("the definitions of {tables} were not read; to read them, use collect --definitions"));
@@ -182,7 +184,7 @@ impl NodeCollector<'_> {
     /// Adds the definitions of the tables, views, triggers and sequences to the catalog.
     pub(super) fn collect_definitions(&mut self) -> io::Result<()> {
         self.server.omitted_definitions = None;
-        let is_requested = self.options.reads_all_definitions;
+        let is_requested = self.options.extent == Extent::AllDefinitions;
         let timeout = if is_requested { self.options.limits.slow_command / 2 } else { CATALOG_QUERY_TIMEOUT };
         let mut text = self.read_catalog_sections(&catalog::definition_sections(), timeout)?;
         let sequences = catalog::sequence_sections(&Catalog::parse("", &text));

@@ -6,6 +6,7 @@ use std::io;
 use std::path::Path;
 
 use galera_rca_node::configuration::ProviderOptionSet;
+use galera_rca_node::status::parse_snapshots;
 use galera_rca_node::tls_facts::{ArbitratorTls, FileStatus, TLS_FACTS_FILE, TlsFacts};
 use galera_rca_readiness::NodeConfig;
 use galera_rca_readiness::tls::settings::tls_settings;
@@ -33,10 +34,17 @@ const ARBITRATOR_OPTIONS: [&str; 7] = [
 ];
 
 impl NodeCollector<'_> {
-    /// Collects all of this in one batch; see [`TlsRequests::new`] for the arguments.
-    pub(super) fn collect_tls(&mut self, arbitrator: &[String; 2]) -> io::Result<()> {
-        let requests =
+    /// Collects all of this in one batch; see [`TlsRequests::new`] for `arbitrator`. `status` has the variables of the running
+    /// server, whose CA file may no longer be the configured one.
+    pub(super) fn collect_tls(&mut self, arbitrator: &[String; 2], status: &str) -> io::Result<()> {
+        let mut requests =
             TlsRequests::new(&self.files.node, &self.files.datadir, arbitrator.each_ref().map(String::as_str));
+        for snapshot in parse_snapshots(status) {
+            let running = ProviderOptionSet::parse(snapshot.text("wsrep_provider_options").unwrap_or_default());
+            let ca_file = running.get("socket.ssl_ca").filter(|path| path.starts_with('/'));
+            requests.certificates.extend(ca_file.map(str::to_owned));
+        }
+
         let commands =
             Vec::from_iter(requests.reads().iter().map(|argv| RemoteCommand::new(argv).with_sudo(Sudo::Optional)));
         let answers = self.connection.run_all(&commands)?;

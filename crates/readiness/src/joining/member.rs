@@ -19,7 +19,7 @@ pub(super) struct Member<'a> {
     pub history: Option<&'a NodeHistory<'a>>,
     pub log: Option<&'a Log>,
     pub sst_account: Option<&'a SstAccount>,
-    /// It is in service, and not in a cluster that was bootstrapped by mistake.
+    /// It is in service, is not about to be restarted, and is not in a cluster that was bootstrapped by mistake.
     pub is_serving: bool,
     /// It has no position from which an IST could continue.
     pub needs_sst: bool,
@@ -54,7 +54,7 @@ impl<'a> Member<'a> {
                 history,
                 log,
                 sst_account: accounts.iter().find(|(name, _)| *name == config.name).map(|(_, account)| account),
-                is_serving: history.is_some_and(|node| model.has_joined_cluster(node)),
+                is_serving: !config.is_restarting && history.is_some_and(|node| model.has_joined_cluster(node)),
                 needs_sst: has_no_position || history.is_some_and(|node| model.is_bootstrapped_by_mistake(node)),
                 seen_at: log.and_then(|log| address_seen_by_peers(log, model)),
                 own_address: None,

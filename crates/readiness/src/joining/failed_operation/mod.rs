@@ -34,7 +34,7 @@ struct Service<'a> {
 }
 
 /// Adds the obstacle that each of the `operations` has met, and those of the option files that a stopped or standalone
-/// server cannot read. An obstacle that the other `findings` have shown already takes precedence, and
+/// server cannot read. All paths are checked for a node that is about to be restarted. An obstacle that the other `findings` have shown already takes precedence, and
 /// explains the error if it has the same line or path.
 pub fn add_causes_of_errors(
     findings: &mut Vec<CheckFinding>,
@@ -48,6 +48,9 @@ pub fn add_causes_of_errors(
         if let Some(finding) = path_fault::check_option_files(&service).filter(|_| !member.is_serving) {
             findings.retain(|other| !finding.supersedes(other));
             findings.push(finding);
+        }
+        if member.config.is_restarting {
+            findings.extend(path_fault::check_paths_of_start(&service));
         }
 
         let Some(operation) = operations.iter().find(|operation| operation.node == member.name()) else { continue };

@@ -20,6 +20,19 @@ use crate::setting_line::SettingLine;
 /// The options without which a server starts outside its cluster.
 const GALERA_OPTIONS: [&str; 3] = ["wsrep_on", "wsrep_provider", "wsrep_cluster_address"];
 
+/// The beginnings of the names of the options, other than those for data, without whose paths a server does not start.
+const START_OPTIONS: [&str; 9] = [
+    "file_key_management_file",
+    "init_file",
+    "log_error",
+    "pid_file",
+    "socket",
+    "ssl_ca",
+    "ssl_cert",
+    "ssl_key",
+    "tmpdir",
+];
+
 /// Why the server cannot use a path.
 pub(super) enum PathFault<'a> {
     Restricted(Restriction<'a>),
@@ -221,6 +234,25 @@ pub(super) fn check_option_files(service: &Service<'_>) -> Option<CheckFinding> 
         let fault = FailedUse::reading(path).find_fault(service)?;
         Some(path_repair::to_deeper_finding(service, "option-file-not-read", path, &fault))
     })
+}
+
+/// Checks the paths that the next start needs, before any error names one. The checks of TLS cover those of the provider.
+pub(super) fn check_paths_of_start(service: &Service<'_>) -> Vec<CheckFinding> {
+    let mut findings = Vec::new();
+    for setting in service.settings.iter().filter(|setting| !setting.name.starts_with("socket.")) {
+        if !setting.locates_data() && !START_OPTIONS.iter().any(|start| setting.name.starts_with(start)) {
+            continue;
+        }
+
+        // The server creates a missing file, but no directory.
+        let is_directory = setting.name.ends_with("dir") || setting.name.ends_with("directory");
+        for path in &setting.paths {
+            let fault_of = |access| FailedUse { path, access, errno: None, is_file: false }.find_fault(service);
+            let fault = fault_of(setting.access()).or_else(|| fault_of(Access::Read).filter(|_| is_directory));
+            findings.extend(fault.map(|fault| path_repair::to_finding(service, path, &fault, Some(setting))));
+        }
+    }
+    findings
 }
 
 /// Returns whether a default option file is a symbolic link to a file that does not exist.

@@ -1,0 +1,221 @@
+//! Decides whether a node can be restarted: the cluster keeps serving without it, and it will start and join again.
+//!
+//! Invariant: a restart is allowed only if there is no [`Objection`], and evidence that is missing is one. `members` asks
+//! the model about the cluster and the data, and `files` asks `readiness` about the next start.
+
+mod files;
+mod members;
+mod text;
+
+use galera_rca_model::cluster::data_history::Reason;
+use galera_rca_model::cluster::{ClusterModel, NodeHistory};
+use galera_rca_model::log::Log;
+use galera_rca_model::quorum_log::MemberActivity;
+use galera_rca_model::state::OperationalState;
+use galera_rca_node::configuration::ProviderOptionSet;
+use galera_rca_readiness::Readiness;
+use galera_rca_text::node_id::NodeId;
+
+use crate::check::{NodeConfig, NodeEvidence};
+use crate::inputs::AnalysisOptions;
+
+/// A reason not to restart a node.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Objection {
+    Refusal(Refusal),
+    Doubt(Doubt),
+}
+
+/// Something that makes a restart unsafe. Strings are not escaped.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Refusal {
+    /// The node's server runs, and is not Synced.
+    NotSynced(OperationalState),
+    /// No other data node is in its primary component, or was when it left.
+    LastMember,
+    /// All other members have `pc.weight` 0, so they lose quorum even after a graceful leave.
+    OnlyWeight,
+    /// The node is stopped, and no other node serves.
+    NoPrimaryComponent,
+    MemberMissing(NodeId),
+    MemberBusy(NodeId, MemberActivity),
+    /// The member has stopped responding, and is about to be dropped.
+    MemberSuspected(NodeId),
+    /// The member reaches another one only through a third.
+    MemberNeedsRelay(NodeId),
+    SeveralComponents,
+    UniqueData(Reason),
+    /// This member lacks writes of the cluster, and could be the donor.
+    MemberLacksWrites(NodeId),
+    UnitMasked,
+    /// A finding of the configuration check `check_id` keeps the node out.
+    Obstacle {
+        check_id: &'static str,
+        cause: String,
+    },
+    /// The option files change a value that all members must share.
+    ChangedSetting {
+        name: String,
+        configured: String,
+        running: String,
+    },
+    /// No entry of `wsrep_cluster_address` accepts a connection.
+    NoPeerListens,
+    /// The next start would use only TLS among members without it.
+    OnlyTls,
+    /// The next start would use no TLS among members that require it.
+    OnlyPlaintext,
+    /// The certificate fails with `error` against the CA file that the server of `holder` has loaded.
+    UntrustedCertificate {
+        holder: NodeId,
+        ca_file: String,
+        error: String,
+    },
+}
+
+/// Something that the evidence does not show. Strings are not escaped.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Doubt {
+    UnreadInput(String),
+    /// The evidence has no node of that name.
+    NoSuchNode,
+    /// Neither a status query nor a process list shows the state of the server, for this reason if one is known.
+    StateNotObserved(Option<String>),
+    /// The log lacks the last view, so it does not show the states of the other members.
+    ViewNotLogged,
+    /// A member that the log does not name was joining in the last view.
+    UnnamedJoiner,
+    /// This member was missing when the node left, so it may have been bootstrapped without the node's writes.
+    MemberMissedWrites(NodeId),
+    MayHaveUniqueData,
+    /// The option files or the facts about the host are incomplete.
+    FilesNotCollected,
+    /// A finding of the configuration check `check_id` may keep the node out.
+    PossibleObstacle {
+        check_id: &'static str,
+        cause: String,
+    },
+    /// The last start has failed, and no file has changed since.
+    FailedStart,
+    /// No entry of `wsrep_cluster_address` is known to lead to a running member.
+    NoPeerKnown,
+    /// The files end the use of `socket.dynamic`, which hides whether the other members use TLS.
+    EncryptionOfPeers,
+    /// The files encrypt state transfers, which the last one was not.
+    SstEncryptionOfPeers,
+    /// Both the certificate and the CA file are newer than the last start.
+    LoadedCa,
+    /// The certificate or the key is new, and an archive has no key.
+    KeyPair,
+}
+
+impl Objection {
+    /// Returns whether the restart is known to be unsafe.
+    pub fn is_refusal(&self) -> bool {
+        matches!(self, Self::Refusal(_))
+    }
+
+    /// Returns the rule with which `--ignore` accepts the objection. None does for those about members and data.
+    fn rule(&self) -> Option<&'static str> {
+        match self {
+            Self::Refusal(Refusal::Obstacle { check_id, .. })
+            | Self::Doubt(Doubt::PossibleObstacle { check_id, .. }) => Some(check_id),
+            Self::Doubt(Doubt::EncryptionOfPeers) => Some("tls-half-way"),
+            Self::Doubt(Doubt::SstEncryptionOfPeers) => Some("sst-encrypted-on-some-nodes"),
+            Self::Doubt(Doubt::LoadedCa) => Some("tls-reload-unproven"),
+            _ => None,
+        }
+    }
+}
+
+impl From<Refusal> for Objection {
+    fn from(refusal: Refusal) -> Self {
+        Self::Refusal(refusal)
+    }
+}
+
+impl From<Doubt> for Objection {
+    fn from(doubt: Doubt) -> Self {
+        Self::Doubt(doubt)
+    }
+}
+
+/// A node together with all evidence.
+#[derive(Clone, Copy)]
+struct Subject<'a> {
+    model: &'a ClusterModel<'a>,
+    evidence: &'a NodeEvidence<'a>,
+    node: &'a NodeHistory<'a>,
+}
+
+/// Returns the objections to a restart of the node `id`, with the refusals first.
+pub(crate) fn objections(
+    model: &ClusterModel<'_>,
+    evidence: &NodeEvidence<'_>,
+    readiness: &Readiness,
+    id: &NodeId,
+    options: &AnalysisOptions,
+) -> Vec<Objection> {
+    let Some(node) = model.nodes().find(|node| node.id() == *id && !node.is_arbitrator) else {
+        return vec![Doubt::NoSuchNode.into()];
+    };
+    let subject = Subject { model, evidence, node };
+
+    let mut objections = Vec::new();
+    for objection in [members::objections(subject, &options.without), files::objections(subject, readiness)].concat() {
+        let is_ignored = options.ignored_rules.iter().any(|rule| Some(rule.as_str()) == objection.rule());
+        if !is_ignored && !objections.contains(&objection) {
+            objections.push(objection);
+        }
+    }
+    objections.sort_by_key(|objection| !objection.is_refusal());
+    objections
+}
+
+impl<'a> Subject<'a> {
+    fn log(self) -> Option<&'a Log> {
+        self.model.log_of(self.node)
+    }
+
+    fn configuration(self) -> Option<&'a NodeConfig> {
+        self.evidence.configurations.iter().find(|own| own.name == self.node.name)
+    }
+
+    /// Returns the value of a variable or status variable on the running server.
+    fn variable(self, name: &str) -> Option<&'a str> {
+        let snapshots = self.evidence.statuses.snapshots.iter().rev();
+        snapshots.filter(|snapshot| snapshot.node == self.node.name).find_map(|snapshot| snapshot.text(name))
+    }
+
+    fn running_options(self) -> Option<ProviderOptionSet> {
+        self.variable("wsrep_provider_options").map(ProviderOptionSet::parse)
+    }
+
+    /// Returns whether the server has answered a query as a member of a primary component.
+    fn is_seen_serving(self) -> bool {
+        self.node.live.status().is_some_and(|status| status.state.is_available())
+    }
+
+    /// Iterates over the other members that have not been removed, including arbitrators.
+    fn peers(self) -> impl Iterator<Item = Self> {
+        let others = self.model.nodes().filter(move |other| other.name != self.node.name);
+        let members = others.filter(move |other| self.model.log_of(other).is_none_or(Log::is_member));
+        members.filter(move |other| !self.model.was_removed(other)).map(move |node| Self { node, ..self })
+    }
+
+    /// Returns whether `host`, a name or an address that the host of `resolver` uses, stands for this node.
+    fn has_host(self, host: &str, resolver: &NodeConfig) -> bool {
+        let mut names = vec![host];
+        names.extend(host.split('.').next());
+        names.extend(resolver.host.resolution(host).iter().flat_map(|own| &own.value.addresses).map(String::as_str));
+
+        let configuration = self.configuration();
+        let advertised = configuration.and_then(NodeConfig::address);
+        let interfaces = configuration.iter().flat_map(|own| &own.host.addresses).flat_map(|list| &list.items);
+        let mut own = vec![self.node.name];
+        own.extend(self.model.address_seen_by_peers(self.node));
+        own.extend(advertised.as_ref().map(|address| address.host.as_str()));
+        own.extend(interfaces.map(|interface| interface.value.address.as_str()));
+        names.iter().any(|name| own.contains(name))
+    }
+}

@@ -1,0 +1,118 @@
+//! Writes the objections to a restart.
+
+use galera_rca_model::cluster::data_history::Reason;
+use galera_rca_model::quorum_log::MemberActivity;
+use galera_rca_model::state::OperationalState;
+use galera_rca_text::node_id::NodeId;
+use galera_rca_text::printable::sanitize;
+
+use super::{Doubt, Objection, Refusal};
+
+/// The advice for a question that the evidence of all members answers.
+const USE_ARCHIVE: &str = "Check an archive of all nodes from galera-rca collect";
+
+impl Objection {
+    /// Returns the objection to a restart of `node` as one escaped line, which begins with `refused:` or `unknown:`.
+    pub fn describe(&self, node: &NodeId) -> String {
+        let (label, text) = match self {
+            Self::Refusal(refusal) => ("refused", describe_refusal(refusal, node)),
+            Self::Doubt(doubt) => ("unknown", describe_doubt(doubt, node)),
+        };
+        let rule = self.rule().map(|rule| format!(" [{rule}]")).unwrap_or_default();
+        sanitize(&format!("{label}: {text}{rule}"))
+    }
+}
+
+fn describe_refusal(refusal: &Refusal, node: &NodeId) -> String {
+    match refusal {
+        Refusal::NotSynced(OperationalState::Donor) => format!("{node} is a donor or is desynced."),
+        Refusal::NotSynced(OperationalState::Joining) => format!("{node} is still starting or joining."),
+        Refusal::NotSynced(state) => {
+            format!("{node} is {}. Run galera-rca collect for a recovery plan.", state.display_parts().0)
+        }
+        Refusal::LastMember => format!("{node} is the last member with data, so it would find no cluster to join."),
+        Refusal::OnlyWeight => format!("The other members have a pc.weight of 0, and lose quorum without {node}."),
+        Refusal::NoPrimaryComponent => {
+            "No other node is in a primary component. Run galera-rca runbook on the archive.".to_owned()
+        }
+        Refusal::MemberMissing(member) => {
+            format!("{member} is missing from the cluster. Start it first, or accept its absence with --without.")
+        }
+        Refusal::MemberBusy(member, MemberActivity::Joining) => format!("{member} is still joining."),
+        Refusal::MemberBusy(member, MemberActivity::Donating) => format!("{member} is the donor of a state transfer."),
+        Refusal::MemberBusy(member, MemberActivity::Desynced) => format!("{member} is desynced."),
+        Refusal::MemberSuspected(member) => format!("{member} has stopped responding to another member."),
+        Refusal::MemberNeedsRelay(member) => format!("{member} lacks a direct connection to another member."),
+        Refusal::SeveralComponents => "The nodes are in several primary components.".to_owned(),
+        Refusal::UniqueData(reason) => {
+            let origin = match reason {
+                Reason::Standalone => ", because it has run without Galera",
+                Reason::OtherComponent | Reason::OtherUuid => ", because it has been in another primary component",
+                Reason::LostVote { .. } => ", because it has lost a vote",
+                Reason::AheadOfBootstrap | Reason::AheadOfCluster => ", because it was ahead of them",
+                Reason::NoPosition | Reason::UnexplainedPosition | Reason::DiscardedHistory => "",
+            };
+            format!("{node} may have data that the others lack{origin}. Run galera-rca collect for a recovery plan.")
+        }
+        Refusal::MemberLacksWrites(member) => format!("{member} lacks writes that {node} has, and could be its donor."),
+        Refusal::UnitMasked => format!("The systemd unit of {node} is masked."),
+        Refusal::Obstacle { cause, .. } => cause.clone(),
+        Refusal::ChangedSetting { name, configured, running } => {
+            format!("The option files of {node} set {name} to {configured}, but it has joined with {running}.")
+        }
+        Refusal::NoPeerListens => {
+            format!("No other host in the wsrep_cluster_address of {node} accepts a connection to its group port.")
+        }
+        Refusal::OnlyTls => format!(
+            "The option files of {node} require TLS, but the cluster uses plaintext. Add socket.dynamic=true; see \
+             galera-rca runbook enable-tls."
+        ),
+        Refusal::OnlyPlaintext => format!("The option files of {node} turn TLS off, but the cluster requires it."),
+        Refusal::UntrustedCertificate { holder, ca_file, error } => {
+            format!("The certificate of {node} fails against {ca_file}, which {holder} has loaded: {error}.")
+        }
+    }
+}
+
+fn describe_doubt(doubt: &Doubt, node: &NodeId) -> String {
+    match doubt {
+        Doubt::UnreadInput(problem) => problem.clone(),
+        Doubt::NoSuchNode => format!("The evidence shows no Galera server called {node}."),
+        Doubt::StateNotObserved(Some(reason)) => format!("The present state of {node} was not collected: {reason}"),
+        Doubt::StateNotObserved(None) => format!("The present state of {node} was not collected."),
+        Doubt::ViewNotLogged => {
+            format!("The log of {node} lacks its last view, and so the states of the other members. {USE_ARCHIVE}.")
+        }
+        Doubt::UnnamedJoiner => format!("A member that the log does not name may still be joining. {USE_ARCHIVE}."),
+        Doubt::MemberMissedWrites(member) => format!(
+            "{member} was missing when {node} left, so a cluster that was bootstrapped from it would lack writes. \
+             {USE_ARCHIVE}, or accept its absence with --without."
+        ),
+        Doubt::MayHaveUniqueData => format!("The evidence does not show that the others have all data of {node}."),
+        Doubt::FilesNotCollected => format!("The option files of {node} or the facts about its host are incomplete."),
+        Doubt::PossibleObstacle { cause, .. } => cause.clone(),
+        Doubt::FailedStart => {
+            format!(
+                "The last start of {node} failed, and its files are unchanged. Run sudo galera-rca there for the cause."
+            )
+        }
+        Doubt::NoPeerKnown => {
+            format!("No host in the wsrep_cluster_address of {node} is known to be a running member.")
+        }
+        Doubt::EncryptionOfPeers => format!(
+            "Without socket.dynamic, {node} needs the same encryption on all members, which this host cannot see. \
+             {USE_ARCHIVE}."
+        ),
+        Doubt::SstEncryptionOfPeers => format!(
+            "The last state transfer of {node} was not encrypted, and the next one needs a donor that encrypts. \
+             {USE_ARCHIVE}."
+        ),
+        Doubt::LoadedCa => format!(
+            "Both the certificate and the CA file of {node} have changed since it joined, so the running servers may not \
+             have loaded that CA. See galera-rca runbook rotate-ca."
+        ),
+        Doubt::KeyPair => {
+            format!("The certificate or the key of {node} is new, and no archive has a key. Run this check on {node}.")
+        }
+    }
+}

@@ -1,0 +1,101 @@
+//! Asks `check --before-restart` in the states of `restart.sh`, and restarts the server under writes wherever it agrees.
+//!
+//! `GALERA_RCA_SCENARIOS` selects states.
+
+use std::env;
+use std::time::{Duration, Instant};
+
+use super::lab::{Lab, Site};
+use crate::support::prerequisites::require_root;
+use crate::support::repo_root;
+
+/// The time in which the gate must answer on a healthy node.
+const TIME_LIMIT: Duration = Duration::from_secs(3);
+
+/// A host with the options of the gate, its exit status there, and a part of its output. The exit status 0 is followed by a
+/// restart.
+type Question = (&'static str, u8, &'static str);
+
+/// Each state with its questions. The arbitrator comes last, because the cluster expects it from then on.
+const STATES: &[(&str, &[Question])] = &[
+    ("healthy", &[("db1", 0, "db1 can be restarted")]),
+    ("harmless_option", &[("db1", 0, "")]),
+    ("renewed_certificate", &[("db1", 0, "")]),
+    ("peer_stopped", &[("db1", 1, "db3 is missing"), ("db1 --without db3", 0, ""), ("db3", 0, "")]),
+    ("peer_killed", &[("db1", 1, ""), ("db1 --without db2", 1, ""), ("db3", 0, "")]),
+    ("peer_cut_off", &[("db1", 1, "db3 is missing"), ("db3", 1, "non-Primary")]),
+    ("peer_desynced", &[("db1", 1, "db2 is desynced"), ("db2", 1, "donor or is desynced")]),
+    ("last_member", &[("db1 --without db2 --without db3", 1, "last member"), ("db2", 2, "db3 was missing")]),
+    ("cluster_stopped", &[("db1", 1, "last member"), ("db3", 1, "accepts a connection")]),
+    ("link_down", &[("db2", 1, ""), ("db3", 1, "")]),
+    ("no_weight", &[("db1", 1, "pc.weight")]),
+    ("slow_ist", &[("db3", 1, "joining"), ("db1", 1, "db3 is still joining"), ("db1 --wait 5m", 0, "waiting")]),
+    ("sst", &[("db2", 1, "db2 is a donor"), ("db1", 1, "db2 is the donor"), ("db3", 1, "joining")]),
+    ("misspelled_option", &[("db1", 1, "max_conections"), ("db1 --wait 3s", 1, "waiting")]),
+    ("stopped_with_misspelled_option", &[("db1", 1, "max_conections")]),
+    ("misspelled_provider_option", &[("db1", 1, "gcache.sise")]),
+    ("other_cluster_name", &[("db1", 1, "wsrep_cluster_name")]),
+    ("other_page_size", &[("db1", 1, "innodb_page_size")]),
+    ("bootstrap_address", &[("db1", 1, "[cluster-address-empty]")]),
+    ("missing_directory", &[("db1", 1, "/srv/binlog")]),
+    ("foreign_address", &[("db1", 1, "192.0.2.99")]),
+    ("closed_ist_port", &[("db1", 1, "4568")]),
+    ("unreadable_options", &[("db1", 1, "60-galera.cnf")]),
+    ("masked_unit", &[("db1", 1, "masked")]),
+    ("missing_sst_program", &[("db1", 1, "socat")]),
+    ("key_of_root", &[("db1", 1, "[certificate-file-denied]")]),
+    ("mismatched_key", &[("db1", 1, "[certificate-key-mismatch]")]),
+    ("expired_certificate", &[("db1", 1, "[certificate-expired]")]),
+    ("foreign_certificate", &[("db1", 1, "other-ca")]),
+    ("other_ca_file", &[("db1", 1, "which db1 has loaded")]),
+    ("replaced_ca", &[("db1", 2, "may not have loaded that CA")]),
+    ("plaintext_among_tls", &[("db1", 1, "turn TLS off")]),
+    ("encrypted_sst", &[("db1", 2, "needs a donor that encrypts")]),
+    ("ran_standalone", &[("db3", 1, "data that the others lack")]),
+    ("rotated_log", &[("db1", 2, "lacks its last view")]),
+    ("two_nodes", &[("db1", 0, ""), ("db2", 0, "")]),
+    ("arbitrator", &[("db1", 0, ""), ("db2", 0, "")]),
+    ("alone_with_arbitrator", &[("db1 --without db2", 1, "last member")]),
+];
+
+/// Returns a description of what is wrong, if anything is.
+fn ask(lab: &Lab, state: &str, (arguments, status, phrase): Question) -> Option<String> {
+    let started = Instant::now();
+    let answer = lab.run(&format!("gate {arguments}"), &[]).expect("an answer");
+    let elapsed = started.elapsed();
+    println!("{state}, {arguments}, {elapsed:.1?}:\n{answer}\n");
+
+    let host = arguments.split(' ').next().expect("a host");
+    let fault = if !answer.ends_with(&format!("exit {status}")) || !answer.contains(phrase) {
+        answer
+    } else if state == "healthy" && elapsed > TIME_LIMIT {
+        format!("the answer took {elapsed:?}")
+    } else if status == 0 {
+        lab.run(&format!("restart_under_writes {host}"), &[]).err()?
+    } else {
+        return None;
+    };
+    Some(format!("{state}, {arguments}: {fault}"))
+}
+
+#[test]
+#[ignore = "needs root and systemd-nspawn, and takes ten minutes"]
+fn long_running_gate_allows_only_safe_restarts() {
+    require_root();
+    let prelude = format!("source {}", repo_root().join("tests/live/recovery/restart.sh").display());
+    let lab = Lab::customized(Site::Hosts("bookworm"), env!("CARGO_BIN_EXE_galera-rca"), prelude).expect("a cluster");
+    let run = |script: &str| lab.run(script, &[]).unwrap_or_else(|output| panic!("{script}: {output}"));
+    run("save_hosts");
+
+    let selection = env::var("GALERA_RCA_SCENARIOS").ok();
+    let is_selected = |state: &str| selection.as_ref().is_none_or(|wanted| wanted.split(',').any(|own| own == state));
+    let mut faults = Vec::new();
+    for (state, questions) in STATES.iter().filter(|(state, _)| is_selected(state)) {
+        run(&format!("enter_{state}"));
+        faults.extend(questions.iter().filter_map(|question| ask(&lab, state, *question)));
+        run(&format!("if declare -F leave_{state}; then leave_{state}; fi; reset_hosts"));
+    }
+
+    run("check_signals; check_cluster");
+    assert!(faults.is_empty(), "{}", faults.join("\n"));
+}

@@ -1,0 +1,193 @@
+# shellcheck shell=bash disable=SC2154
+# Shell functions that put the cluster of hosts.sh into the states of restart.rs. Each enter_NAME has a leave_NAME, unless
+# `reset_hosts` ends that state.
+
+options_dir=/etc/mysql/mariadb.conf.d
+
+# gate HOST [OPTION...]: prints the answer of the gate, and then its exit status.
+gate() {
+    local status=0
+    as_admin "$1" "sudo galera-rca check --before-restart ${*:2}" || status=$?
+    echo "exit $status"
+}
+
+# start_writing HOST...: writes on each host five times a second, and records the writes that fail.
+start_writing() {
+    local host
+    : >$lab/failed-writes
+    : >$lab/good-writes
+    touch $lab/writing
+    for host; do
+        while [ -e $lab/writing ]; do
+            try_write "$host"
+            sleep 0.2
+        done </dev/null >/dev/null 2>&1 &
+    done
+}
+
+try_write() {
+    local error
+    if error=$(sql "$1" "INSERT INTO shop.orders VALUES ($(date +%s%N), 1)" 2>&1); then
+        echo "$1" >>$lab/good-writes
+    else
+        echo "$1: $error" >>$lab/failed-writes
+    fi
+}
+
+# Fails unless every write has succeeded.
+stop_writing() {
+    rm $lab/writing
+    wait
+    [ -s $lab/good-writes ] && ! grep . $lab/failed-writes
+}
+
+# Fails if a server has ended with a signal other than SIGKILL, which the tests and a timeout of systemd send.
+check_signals() {
+    local host
+    for host in $nodes; do
+        if server_log "$host" | grep -qE "got signal|code=dumped|'timeout'"; then echo "a server has crashed or hung"; return 1; fi
+    done
+}
+
+is_synced() { has_status "$1" wsrep_local_state_comment Synced; }
+is_running() { on "$1" 'systemctl -q is-active mariadb'; }
+has_size() { has_status "$1" wsrep_cluster_size "$2"; }
+
+# restart_under_writes HOST: restarts a server while all others accept writes.
+restart_under_writes() {
+    local host others=()
+    for host in $nodes; do
+        if [ "$host" != "$1" ] && is_running "$host"; then others+=("$host"); fi
+    done
+    start_writing "${others[@]}"
+    sleep 1
+    on "$1" 'systemctl restart mariadb' && retry 120 is_synced "$1"
+    stop_writing && is_synced "$1"
+}
+
+save_hosts() {
+    local host
+    for host in $nodes; do cp -a "$lab/$host/root/etc/mysql/tls" "$lab/$host/tls"; done
+}
+
+# Removes the additional options and the firewalls, restores the TLS files that differ, and starts all servers.
+reset_hosts() {
+    local host file target
+    for host in $nodes; do
+        rm -f "$lab/$host/root$options_dir/99-local.cnf"
+        open_firewall "$host"
+        for file in "$lab/$host"/tls/*; do
+            target=$lab/$host/root/etc/mysql/tls/${file##*/}
+            cmp -s "$file" "$target" || cp -a "$file" "$target"
+        done
+    done
+    for host in $nodes; do is_running "$host" || { on "$host" 'systemctl start mariadb' && retry 120 is_synced "$host"; }; done
+    for host in $nodes; do retry 120 is_whole "$host"; done
+}
+
+set_provider_options() { configure "$1" "wsrep_provider_options = \"gcache.size=16M;$2\""; }
+
+# The server then has loaded the files that are on its disk.
+restore_and_restart() { reset_hosts; sleep 1; stop "$1"; }
+
+enter_healthy() { :; }
+enter_peer_stopped() { stop db3; }
+enter_peer_killed() { kill_server db3; }
+enter_peer_cut_off() { firewall db3 'tcp dport 4567 drop'; firewall db3 'tcp sport 4567 drop'; retry 60 has_size db1 2; }
+enter_last_member() { stop db3; stop db2; }
+enter_peer_desynced() { sql db2 'SET GLOBAL wsrep_desync = ON'; }
+leave_peer_desynced() { sql db2 'SET GLOBAL wsrep_desync = OFF'; }
+enter_link_down() { firewall db2 "ip saddr $(address db3) drop"; sleep 8; }
+leave_link_down() { open_firewall db2; sleep 8; }
+enter_no_weight() { sql db2 "SET GLOBAL wsrep_provider_options = 'pc.weight=0'"; sql db3 "SET GLOBAL wsrep_provider_options = 'pc.weight=0'"; sleep 1; }
+leave_no_weight() { sql db2 "SET GLOBAL wsrep_provider_options = 'pc.weight=1'"; sql db3 "SET GLOBAL wsrep_provider_options = 'pc.weight=1'"; }
+
+enter_cluster_stopped() { stop db3; stop db2; stop db1; }
+leave_cluster_stopped() { on db1 galera_new_cluster; }
+
+# db3 receives 8 MB by IST at 200 kB/s, and its unit has reported the start.
+enter_slow_ist() {
+    sql db1 'CREATE TABLE IF NOT EXISTS shop.files (id INT PRIMARY KEY, content LONGBLOB)'
+    stop db3
+    sql db1 "$(for id in $(seq 80); do echo "REPLACE INTO shop.files VALUES ($id, CONCAT(UUID(), SPACE(100000)));"; done)"
+    firewall db3 'tcp dport 4568 limit rate over 200 kbytes/second burst 200 kbytes drop'
+    on db3 'systemctl start mariadb'
+    ! is_synced db3
+}
+
+# db2 is the donor of an SST that cannot connect yet.
+enter_sst() {
+    need_sst db3
+    configure db3 'wsrep_sst_donor = db2'
+    firewall db3 'tcp dport 4444 drop'
+    on db3 'systemctl --no-block start mariadb'
+    retry 60 has_status db2 wsrep_local_state_comment Donor/Desynced
+}
+leave_sst() { open_firewall db3; retry 120 is_synced db3; }
+
+enter_ran_standalone() {
+    stop db3
+    configure db3 'wsrep_on = OFF'
+    on db3 'systemctl start mariadb'
+    sql db3 'INSERT INTO shop.orders VALUES (1, 1)'
+    stop db3
+    configure db3
+}
+leave_ran_standalone() { rm $lab/db3/data/grastate.dat; }
+
+enter_misspelled_option() { configure db1 'max_conections = 500'; }
+enter_stopped_with_misspelled_option() { stop db1; enter_misspelled_option; }
+enter_misspelled_provider_option() { set_provider_options db1 "$tls;gcache.sise=1G"; }
+enter_other_cluster_name() { configure db1 'wsrep_cluster_name = other'; }
+enter_other_page_size() { configure db1 'innodb_page_size = 8k'; }
+enter_bootstrap_address() { configure db1 'wsrep_cluster_address = gcomm://'; }
+enter_missing_directory() { configure db1 'log_bin = /srv/binlog/db1'; }
+enter_foreign_address() { configure db1 'wsrep_node_address = 192.0.2.99'; }
+enter_harmless_option() { configure db1 'max_connections = 500'; }
+enter_closed_ist_port() { firewall db1 'tcp dport 4568 drop'; }
+enter_unreadable_options() { chmod 600 "$lab/db1/root$options_dir/60-galera.cnf"; }
+leave_unreadable_options() { chmod 644 "$lab/db1/root$options_dir/60-galera.cnf"; }
+enter_masked_unit() { on db1 'systemctl -q mask mariadb'; }
+leave_masked_unit() { on db1 'systemctl -q unmask mariadb'; }
+enter_missing_sst_program() { mv $lab/db1/root/usr/bin/socat $lab/socat; }
+leave_missing_sst_program() { mv $lab/socat $lab/db1/root/usr/bin/socat; }
+
+enter_key_of_root() { chown root: $lab/db1/root/etc/mysql/tls/key.pem; }
+leave_key_of_root() { chown --reference=$lab/db1/data $lab/db1/root/etc/mysql/tls/key.pem; }
+enter_mismatched_key() { cp $lab/db2/tls/key.pem $lab/db1/root/etc/mysql/tls/key.pem; }
+enter_expired_certificate() { issue db1 cluster-ca 0; }
+enter_renewed_certificate() { issue db1; }
+enter_foreign_certificate() { create_ca other-ca; issue db1 other-ca; }
+enter_plaintext_among_tls() { set_provider_options db1 ''; }
+enter_encrypted_sst() { configure db1 $'[sst]\nencrypt = 3\ntcert = /etc/mysql/tls/cert.pem\ntkey = /etc/mysql/tls/key.pem'; }
+
+enter_other_ca_file() {
+    enter_foreign_certificate
+    cp $lab/other-ca.pem $lab/db1/root/etc/mysql/other-ca.pem
+    set_provider_options db1 "${tls/tls\/ca.pem/other-ca.pem}"
+}
+
+enter_replaced_ca() { enter_foreign_certificate; cp $lab/other-ca.pem $lab/db1/root/etc/mysql/tls/ca.pem; }
+leave_replaced_ca() { restore_and_restart db1; }
+
+enter_rotated_log() { on db1 'journalctl --rotate; sleep 1; journalctl -q --vacuum-time=1s'; sql db2 'SET GLOBAL wsrep_desync = ON; SET GLOBAL wsrep_desync = OFF'; }
+leave_rotated_log() { stop db1; }
+
+enter_two_nodes() {
+    local host
+    stop db3
+    for host in db1 db2; do configure $host 'wsrep_cluster_address = gcomm://db1,db2'; done
+}
+
+# start_arbitrator NAME: lets garbd on the workstation join, with the certificate of db3.
+start_arbitrator() {
+    cp $lab/db3/tls/* $lab/desk/root/etc/mysql/tls
+    on desk "systemd-run -q --collect -u arbitrator garbd -n $1 -g shop -a gcomm://db1:4567,db2:4567 -o 'socket.ssl=yes;$tls'"
+    retry 60 has_size db1 3
+    sleep 2
+}
+
+enter_arbitrator() { enter_two_nodes; start_arbitrator judge; }
+leave_arbitrator() { on desk 'systemctl stop arbitrator'; }
+enter_alone_with_arbitrator() { enter_arbitrator; stop db2; }
+leave_alone_with_arbitrator() { leave_arbitrator; }
