@@ -25,6 +25,7 @@ jobs:
           - { name: checks on real hosts, steps: conditions }
           - { name: follow on real hosts, steps: follow }
           - { name: network faults, steps: network }
+          - { name: restarts and playbooks, steps: restart ansible }
           - { name: all variations, steps: variations }
           - { name: incomplete logs, steps: excerpts }
           - { name: simulated plans, steps: simulator }

@@ -11,6 +11,7 @@
 //! comma-separated list to run only those scenarios in the long tests, and `GALERA_RCA_CLUSTERS` to the number of
 //! clusters that run at once.
 
+mod ansible;
 mod conditions;
 mod first_screen;
 mod follow;

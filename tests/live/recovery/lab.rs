@@ -20,6 +20,8 @@ const SCRIPT_TIME_LIMIT: Duration = Duration::from_secs(1800);
 pub(super) enum Site {
     /// Hosts with this Debian release.
     Hosts(&'static str),
+    /// Hosts with Debian 12 and Ansible.
+    AnsibleHosts,
     /// Hosts with Debian 13, more than 1 GB of data and a small root file system.
     LargeHosts,
     /// Hosts with this Debian release, on which Pacemaker runs the servers.
@@ -32,6 +34,7 @@ impl Site {
     pub(super) fn name(self) -> &'static str {
         match self {
             Self::Hosts(name) | Self::Containers(name) => name,
+            Self::AnsibleHosts => "ansible",
             Self::LargeHosts => "large",
             Self::Pacemaker(_) => "pacemaker",
         }
@@ -40,7 +43,7 @@ impl Site {
     /// Returns the path of the file with the site's shell functions. Its scenarios are next to it.
     fn library(self) -> PathBuf {
         repo_root().join("tests/live/recovery").join(match self {
-            Self::Hosts(_) => "hosts.sh".to_owned(),
+            Self::Hosts(_) | Self::AnsibleHosts => "hosts.sh".to_owned(),
             Self::LargeHosts | Self::Pacemaker(_) | Self::Containers(_) => format!("{}/lab.sh", self.name()),
         })
     }
@@ -50,7 +53,7 @@ impl Site {
         toml::from_str::<ScenarioFile>(&text).expect("valid scenarios").scenario
     }
 
-    /// Returns the paths of the Debian root and of the platform's programs. Those for containers and Pacemaker are installed if they
+    /// Returns the paths of the Debian root and of the platform's programs. Those for containers, Ansible and Pacemaker are installed if they
     /// are missing.
     fn prepare(self) -> (String, String) {
         let install = |script: &str, argument: &str| {
@@ -70,6 +73,7 @@ impl Site {
                 assert!(root.join("ready").exists(), "run `scripts/servers/systemd-root {release}` first");
                 (root.to_string_lossy().into_owned(), String::new())
             }
+            Self::AnsibleHosts => (install("scripts/servers/ansible-root", "bookworm"), String::new()),
             Self::LargeHosts => Self::Hosts("trixie").prepare(),
             Self::Pacemaker(release) => (install("scripts/servers/pacemaker-root", release), String::new()),
             Self::Containers(platform) => {

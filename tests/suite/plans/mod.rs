@@ -11,4 +11,5 @@ mod plan_saving;
 mod printed_commands;
 mod runbook_steps;
 pub(crate) mod simulated_plans;
+mod simulated_restarts;
 mod suggested_commands;

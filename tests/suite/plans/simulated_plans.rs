@@ -163,7 +163,7 @@ fn recommended_node(document: &Document) -> Option<&NodeId> {
 }
 
 /// Returns what a process list or a status query shows about a node. A server that waits answers no query.
-fn probe(cluster: &SimulatedCluster, node: usize) -> Option<LiveObservation> {
+pub(super) fn probe(cluster: &SimulatedCluster, node: usize) -> Option<LiveObservation> {
     let status = |state| {
         LiveFact::Status(StatusReport {
             state,

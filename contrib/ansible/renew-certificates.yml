@@ -1,0 +1,17 @@
+# Replaces the certificates and keys without a restart. The CA stays the same; to replace it, see
+# `galera-rca runbook rotate-ca`.
+- name: Renew the certificate of one node at a time
+  hosts: galera
+  become: true
+  gather_facts: false
+  serial: 1
+  tasks:
+    - ansible.builtin.import_tasks: tasks/certificates.yml
+
+    # This is no handler, because a repeated play must also load the files that a failed one has installed.
+    - name: Reload the files
+      ansible.builtin.shell: "! systemctl -q is-active mariadb || mariadb -e 'FLUSH SSL'"
+
+    - name: Check that the node could return with these files
+      ansible.builtin.command: galera-rca check --before-restart --wait {{ galera_patience }}
+      changed_when: false

@@ -1,0 +1,9 @@
+# Restarts the servers of the group "galera" one at a time, and stops at the first one whose restart is not safe.
+- name: Restart one node at a time
+  hosts: galera
+  become: true
+  gather_facts: false
+  serial: 1
+  tasks:
+    - ansible.builtin.import_tasks: tasks/gate.yml
+    - ansible.builtin.import_tasks: tasks/restart.yml

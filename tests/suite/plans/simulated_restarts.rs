@@ -1,0 +1,103 @@
+//! Restarts each node of a simulated cluster that `check --before-restart` allows, and checks that this does no harm.
+
+use std::collections::BTreeSet;
+
+use galera_rca_diagnosis::restart::Doubt;
+use galera_rca_model::cluster::live::LiveFact;
+use galera_rca_session::Session;
+
+use super::simulated_plans::probe;
+use crate::support::analysis::scanner;
+use crate::support::simulator::history::{Evidence, History, map_in_parallel};
+use crate::support::simulator::{ARBITRATOR, ClusterAction, ServerState, SimulatedCluster};
+
+/// Returns whether the gate allows a restart of `node`. The simulator has no option files, so it has no obstacles.
+fn is_allowed(history: &History, cluster: &SimulatedCluster, evidence: Evidence, node: usize) -> bool {
+    let mut session = Session::new(scanner());
+    for (name, text) in history.logs(cluster, evidence) {
+        session.feed(&name, text.as_bytes());
+    }
+
+    let observed = (0..cluster.servers.len()).filter(|other| evidence == Evidence::AllLogs || *other == node);
+    for (other, mut observation) in observed.filter_map(|other| Some((other, probe(cluster, other)?))) {
+        let component = cluster.primary_components().into_iter().find(|members| members.contains(&other));
+        if let (LiveFact::Status(status), Some(members)) = (&mut observation.fact, component) {
+            let data_nodes = members.iter().copied().filter(|member| *member != ARBITRATOR);
+            status.member_addresses = data_nodes.map(SimulatedCluster::name).collect();
+            status.cluster_size = Some(members.len());
+        }
+        session.node_files.observations.push(observation);
+    }
+
+    let inputs = session.finish();
+    let objections = inputs.judge_restart(&scanner().table, inputs.host_env(), &SimulatedCluster::id(node));
+    objections == [Doubt::FilesNotCollected.into()]
+}
+
+/// Restarts `node`, and returns the harm that this does.
+fn restart(mut cluster: SimulatedCluster, node: usize) -> Option<&'static str> {
+    let all_writes = |cluster: &SimulatedCluster| {
+        BTreeSet::from_iter((0..cluster.servers.len()).flat_map(|other| cluster.writes(other)))
+    };
+    let serves = |cluster: &SimulatedCluster, other: usize| cluster.state(other) == ServerState::Synced;
+    let others = Vec::from_iter((0..cluster.servers.len()).filter(|other| *other != node && serves(&cluster, *other)));
+    let (was_running, writes) = (cluster.state(node) != ServerState::Down, all_writes(&cluster));
+
+    cluster.advance_clock(60);
+    cluster.apply(ClusterAction::Stop(node));
+    if (was_running && others.is_empty()) || !others.iter().all(|other| serves(&cluster, *other)) {
+        return Some("the cluster stops serving");
+    }
+
+    // An SST replaces the data of the node, and an IST mixes it with that of the cluster.
+    for start in [ClusterAction::Start(node, true), ClusterAction::AttemptStart(node)] {
+        let mut after = cluster.clone();
+        after.apply(start);
+        let has_conflict = after.conflicts[cluster.conflicts.len()..].iter().any(|own| !own.own_writes.is_empty());
+        if has_conflict || all_writes(&after) != writes {
+            return Some("a write is lost");
+        }
+        if !others.is_empty() && !others.iter().chain([&node]).all(|member| serves(&after, *member)) {
+            return Some("the node does not return");
+        }
+    }
+    None
+}
+
+#[test]
+fn an_allowed_restart_loses_neither_a_write_nor_the_primary_component() {
+    let histories = History::all(4).into_iter().chain((0..200).map(|seed| History::seeded(seed).0));
+    let outcomes = map_in_parallel(histories.collect(), |history| {
+        let (cluster, mut allowed) = (history.cluster(), Vec::new());
+        for node in 0..cluster.servers.len() {
+            for evidence in [Evidence::Only { node }, Evidence::AllLogs] {
+                if is_allowed(&history, &cluster, evidence, node) {
+                    let harm = restart(cluster.clone(), node);
+                    allowed.push(harm.map(|harm| format!("{history}; {evidence:?}; db{}: {harm}", node + 1)));
+                }
+            }
+        }
+        allowed
+    });
+
+    let allowed = outcomes.concat();
+    let harms = Vec::from_iter(allowed.iter().flatten().map(String::as_str));
+    assert!(harms.is_empty(), "{} of {} restarts do harm:\n{}", harms.len(), allowed.len(), harms.join("\n"));
+    assert!(allowed.len() > 100, "only {} restarts are allowed", allowed.len());
+}
+
+#[test]
+fn each_node_of_a_whole_cluster_can_be_restarted_in_turn() {
+    use ClusterAction::{AttemptStart, Kill, Stop};
+    let actions = [Stop(0), AttemptStart(0), Kill(1), AttemptStart(1)];
+
+    for (weights, has_arbitrator) in [(&[1, 1][..], true), (&[1; 3], false), (&[2, 1, 1, 1], true)] {
+        for (length, nodes) in [(0, 0..2), (1, 0..1), (2, 0..2), (3, 1..2), (4, 0..2)] {
+            let history = History { has_arbitrator, ..History::new(weights, &actions[..length]) };
+            for (node, evidence) in nodes.flat_map(|node| [(node, Evidence::Only { node }), (node, Evidence::AllLogs)])
+            {
+                assert!(is_allowed(&history, &history.cluster(), evidence, node), "{history}; {evidence:?}; {node}");
+            }
+        }
+    }
+}
