@@ -1,6 +1,8 @@
 //! `galera-rca check`: runs the configuration checks on option files, TLS files, status snapshots and logs, and reports
 //! the findings as diagnoses.
 
+mod destination;
+
 use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -11,7 +13,7 @@ use clap::Args;
 use galera_rca_diagnosis::check::node_files::{CheckOptions, NodeOptionFiles};
 use galera_rca_document::Document;
 use galera_rca_host::host::{LocalHost, installed_server_series, read_local_tls_file};
-use galera_rca_host::probe::file::{self, CopiedFiles, LocalFiles};
+use galera_rca_host::probe::file::{self, CheckedFiles, CopiedFiles, LocalFiles};
 use galera_rca_host::probe::host_facts::gather_local;
 use galera_rca_host::probe::local_log;
 use galera_rca_input::{STDIN, roots};
@@ -22,7 +24,7 @@ use galera_rca_node::certificate::read_certificates;
 use galera_rca_node::configuration::load::{OPTION_FILES, OptionFileSource as _, load};
 use galera_rca_node::kind::{InputKind, detect_kind, is_snapshot};
 use galera_rca_readiness::NodeConfig;
-use galera_rca_readiness::tls::{TlsFile, TlsFileSet, TlsPurpose, csr};
+use galera_rca_readiness::tls::{TlsFile, TlsFileSet, csr};
 use galera_rca_rules::schema::Severity;
 use galera_rca_rules::tables::Release;
 use galera_rca_session::{ScannedInputs, Session, SessionProblem};
@@ -50,6 +52,7 @@ Exit status:
 Examples:
   galera-rca check
   galera-rca check --node db1=db1/my.cnf --node db2=db2/my.cnf
+  galera-rca check new.cnf --as /etc/mysql/mariadb.conf.d/60-galera.cnf
   galera-rca check --diff my.cnf | patch -p0
   galera-rca check --cert cert.pem --key key.pem --ca ca.pem";
 
@@ -65,6 +68,14 @@ pub(crate) struct CheckArgs {
     /// automatic for option files in the standard locations.
     #[arg(long)]
     pub here: bool,
+    /// Check the first FILE as if it were at PATH.
+    ///
+    /// FILE is an option file, a certificate, a key or a CA file. It is checked together with the other files of this host,
+    /// or with those of NODE in the archive that follows FILE. Only the faults that it would add make the check fail. A
+    /// certificate is compared with a key only if you pass --key.
+    #[arg(long = "as", value_name = "[NODE:]PATH", value_parser = destination::parse, group = "checked_file")]
+    #[arg(conflicts_with_all = ["here", "diff", "format", "json", "request", "upgrade_to"])]
+    pub destination: Option<destination::Destination>,
     /// Print the fixes as a patch instead of a report.
     ///
     /// Apply the patch with 'patch -p0', or with 'patch -d/ -p0' if the paths are absolute.
@@ -111,15 +122,15 @@ pub(crate) struct TlsArgs {
     /// Certificate to check (repeatable).
     ///
     /// Pass one certificate per node. By default, the certificates specified in the option files are checked.
-    #[arg(long = "cert", value_name = "FILE")]
+    #[arg(long = "cert", value_name = "FILE", group = "checked_file")]
     pub certificates: Vec<PathBuf>,
-    /// Private key for each --cert, in the same order.
-    #[arg(long = "key", value_name = "FILE", requires = "certificates")]
+    /// Private key for each --cert, in the same order, or for the FILE of --as.
+    #[arg(long = "key", value_name = "FILE", requires = "checked_file")]
     pub keys: Vec<PathBuf>,
     /// CA file to verify the certificates against.
     ///
-    /// Specify it once for all certificates, or once per --cert.
-    #[arg(long = "ca", value_name = "FILE", requires = "certificates")]
+    /// Specify it once for all certificates, or once per --cert. Without it, the chain of a --cert is not checked.
+    #[arg(long = "ca", value_name = "FILE", requires = "checked_file")]
     pub authorities: Vec<PathBuf>,
     /// Host name or address that the certificate must cover (repeatable).
     #[arg(long = "host", value_name = "NAME")]
@@ -136,7 +147,11 @@ pub(crate) struct TlsArgs {
 
 /// Runs the checks, prints the report (or the output of `--request` or `--diff`) and returns the exit status.
 pub(crate) fn run(options: &CheckArgs) -> Result<u8> {
+    if let Some(destination) = &options.destination {
+        return destination::run(options, destination);
+    }
     let analysis = analyze(options)?;
+    destination::suggest(&analysis)?;
     if options.tls.request {
         io::stdout().write_all(certificate_requests(&analysis.scanned)?.as_bytes())?;
         return Ok(EXIT_OK);
@@ -289,7 +304,7 @@ impl CheckInputClassifier<'_, '_> {
         let is_here = self.assume_local || top_level.iter().any(|path| is_local_option_file(path));
         let dir = top_level.first().and_then(|path| path.parent()).unwrap_or(Path::new("")).to_path_buf();
         let configuration =
-            if is_here { load(&LocalFiles, &top_level) } else { load(&CopiedFiles { dir }, &top_level) };
+            if is_here { load(&CheckedFiles, &top_level) } else { load(&CopiedFiles { dir }, &top_level) };
         let host = is_here.then(|| gather_local(&NodeConfig::new(None, configuration.clone(), None)));
         self.session.node_files.configurations.push(NodeOptionFiles {
             node: node.map(str::to_owned),
@@ -325,31 +340,27 @@ fn certificate_requests(ScannedInputs { node_files: given, logs, .. }: &ScannedI
 /// position, and the last CA file also applies to all remaining certificates.
 fn read_tls_files(options: &TlsArgs) -> Result<Vec<TlsFileSet>> {
     let (count, keys, ca_files) = (options.certificates.len(), &options.keys, &options.authorities);
-    if keys.len() > count || ca_files.len() > count.max(1) {
+    if count > 0 && keys.len().max(ca_files.len()) > count {
         bail!("too many --key or --ca files; pass at most one of each per --cert");
     }
-    let read = |path: &PathBuf| {
-        let file = read_local_tls_file(path);
-        match &file.content {
-            Ok(_) => Ok(file),
-            Err(reason) => bail!("cannot read {}: {reason}", path.display()),
-        }
-    };
+    let read = |path: &PathBuf| read_given_tls_file(path);
     let read_file_set = |(index, certificate): (usize, &PathBuf)| {
         let certificate = read(certificate)?;
-        Ok(TlsFileSet {
-            key_path: None,
-            node: certificate_name(&certificate),
-            purpose: TlsPurpose::Group,
-            key: keys.get(index).map(read).transpose()?,
-            ca_file: ca_files.get(index).or(ca_files.last()).map(read).transpose()?,
-            has_password: false,
-            hosts: options.hosts.clone(),
-            donor_name_check: None,
-            certificate,
-        })
+        let key = keys.get(index).map(read).transpose()?;
+        let ca_file = ca_files.get(index).or(ca_files.last()).map(read).transpose()?;
+        let files = TlsFileSet::unconfigured(&certificate_name(&certificate), certificate, key, ca_file);
+        Ok(TlsFileSet { hosts: options.hosts.clone(), ..files })
     };
     options.certificates.iter().enumerate().map(read_file_set).collect()
+}
+
+/// Reads a TLS file that an argument names.
+fn read_given_tls_file(path: &Path) -> Result<TlsFile> {
+    let file = read_local_tls_file(path);
+    match &file.content {
+        Ok(_) => Ok(file),
+        Err(reason) => bail!("cannot read {}: {reason}", path.display()),
+    }
 }
 
 /// Returns the certificate's common name, or its path if it has none.

@@ -196,13 +196,21 @@ pub(crate) enum FailOn {
 impl FailOnArgs {
     /// Returns the exit status for a report, according to `--fail-on`.
     pub(crate) fn exit_status(&self, document: &Document) -> u8 {
-        terminal::exit_status(match self.fail_on {
-            FailOn::Info => document.outcome(Severity::Info),
-            FailOn::Warning => document.outcome(Severity::Warning),
-            FailOn::Error => document.outcome(Severity::Error),
-            FailOn::Critical => document.outcome(Severity::Critical),
-            FailOn::Never => document.coverage.outcome(false),
+        terminal::exit_status(match self.threshold() {
+            Some(severity) => document.outcome(severity),
+            None => document.coverage.outcome(false),
         })
+    }
+
+    /// Returns the lowest severity that fails, or `None` for `never`.
+    pub(crate) fn threshold(&self) -> Option<Severity> {
+        match self.fail_on {
+            FailOn::Info => Some(Severity::Info),
+            FailOn::Warning => Some(Severity::Warning),
+            FailOn::Error => Some(Severity::Error),
+            FailOn::Critical => Some(Severity::Critical),
+            FailOn::Never => None,
+        }
     }
 }
 

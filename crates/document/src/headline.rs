@@ -7,6 +7,7 @@ use galera_rca_model::cluster::arbitrator;
 use galera_rca_model::state::OperationalState;
 use galera_rca_rules::schema::{Role, Severity};
 use galera_rca_rules::tables::StartupOutcome;
+use galera_rca_rules::tag::Tag;
 use galera_rca_text::node_id::NodeId;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -83,9 +84,13 @@ pub enum CheckRef {
 
 impl Headline {
     /// Chooses the headline of a ranked document whose verdict is set: the worst startup forecast, or else the result of
-    /// [`Self::without_forecast`].
+    /// [`Self::without_forecast`]. A coming fault, such as an expiry, precedes the forecast that all nodes will join.
     pub fn choose(document: &Document) -> Self {
-        match document.startup_headlines().first() {
+        let is_coming = |first: &Diagnosis| first.severity > Severity::Info && first.tags.contains(&Tag::ComingFault);
+        let has_coming_fault = document.leading_diagnosis().is_some_and(is_coming);
+
+        let worst = document.startup_headlines().first();
+        match worst.filter(|worst| worst.outcome != StartupOutcome::Joins || !has_coming_fault) {
             Some(worst) => {
                 Self { label: worst.label(document.verdict), text: worst.summary.clone(), ..Self::default() }
             }

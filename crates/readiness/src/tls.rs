@@ -98,6 +98,8 @@ pub struct TlsFileSet {
     pub key_path: Option<String>,
     /// The file of trusted CA certificates. If `None`, the certificate file is used in its place.
     pub ca_file: Option<TlsFile>,
+    /// Whether the user has passed the certificate without its CA file, so that its issuer cannot be checked.
+    pub is_ca_omitted: bool,
     /// Whether a password for an encrypted key is configured.
     pub has_password: bool,
     /// The host names and addresses of the node.
@@ -153,10 +155,21 @@ impl TlsFileSet {
             key,
             key_path,
             ca_file,
+            is_ca_omitted: false,
             has_password,
             hosts,
             donor_name_check,
         }
+    }
+
+    /// Creates the set for files that the user has passed, and that no option names.
+    pub fn unconfigured(node: &str, certificate: TlsFile, key: Option<TlsFile>, ca_file: Option<TlsFile>) -> Self {
+        Self { key, is_ca_omitted: ca_file.is_none(), ..Self::new(node, certificate, ca_file) }
+    }
+
+    /// Returns whether the CA certificates are unknown, although the server may be able to read them.
+    fn lacks_ca(&self) -> bool {
+        self.is_ca_omitted || self.ca_file.as_ref().is_some_and(TlsFile::needs_privilege)
     }
 
     /// Returns whether the peer's certificate is verified. SST scripts without a CA file encrypt but do not
@@ -190,10 +203,15 @@ impl TlsFileSet {
         })
     }
 
-    /// Parses the certificate and CA files. Returns `None` if either is unreadable or invalid.
+    /// Parses the certificate and CA files. Returns `None` if either is unknown, unreadable or invalid.
     fn parse(&self, now: DateTime<Utc>) -> Option<ParsedTlsFiles<'_>> {
+        let ca_file = self.effective_ca_file().content.as_ref().ok().filter(|_| !self.is_ca_omitted)?;
+        self.parse_with(read_certificates(ca_file).ok()?, now)
+    }
+
+    /// Parses the certificate file, and takes `ca_certificates` for the contents of the CA file.
+    fn parse_with(&self, ca_certificates: Vec<Certificate>, now: DateTime<Utc>) -> Option<ParsedTlsFiles<'_>> {
         let chain = read_certificates(self.certificate.content.as_ref().ok()?).ok()?;
-        let ca_certificates = read_certificates(self.effective_ca_file().content.as_ref().ok()?).ok()?;
         let presented_chain = presented_chain(&chain, &ca_certificates, now);
         Some(ParsedTlsFiles { files: self, chain, ca_certificates, presented_chain })
     }
@@ -225,6 +243,12 @@ impl TlsFile {
             access_denied: None,
             world_readable: None,
         }
+    }
+
+    /// Returns whether the user of this program may not read the file. That says nothing about the server's user.
+    pub fn needs_privilege(&self) -> bool {
+        let is_denied = |error: &TlsFileReadError| error.kind == std::io::ErrorKind::PermissionDenied;
+        self.access_denied.is_none() && self.content.as_ref().is_err_and(is_denied)
     }
 
     /// Adds a line of this file to the evidence of `finding`. The line itself is base64, so `text` describes it

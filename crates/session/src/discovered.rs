@@ -17,6 +17,7 @@ use galera_rca_input::{NodeDir, open, read_small_file};
 use galera_rca_model::cluster::live::Collection;
 use galera_rca_model::log::Log;
 use galera_rca_node::catalog::{Catalog, MAX_CATALOG_BYTES};
+use galera_rca_node::configuration::Configuration;
 use galera_rca_node::container;
 use galera_rca_node::host_facts::{HOST_FACTS_FILE, HostFacts};
 use galera_rca_node::layout::{CLOCK_FILE, DISK_FILE, FileKind, NOT_COLLECTED_FILE, UNIT_FILE, parse_node_dir_name};
@@ -179,6 +180,17 @@ impl DiscoveredFiles {
             node_files.observations.extend(container.map(|container| container_observation(node, container)));
         }
         unread
+    }
+
+    /// Loads the option files as they would be with `content` at the absolute `path` on the node.
+    pub(super) fn configuration_with(&self, path: &Path, content: &[u8]) -> Option<Configuration> {
+        let copy = self.root().join(path.strip_prefix("/").ok()?).display().to_string();
+        let (mut changed, mut parsed) = (self.clone(), NodeFiles::default());
+        changed.texts.remove(&copy);
+        changed.add(&copy, content);
+
+        changed.texts.parse_into(&mut parsed, &BTreeMap::new());
+        Some(changed.combine_option_files(&parsed.configurations).map(|files| files.configuration).unwrap_or_default())
     }
 
     /// Returns the databases in the listing, or else in the catalog, because a running server may use another directory.

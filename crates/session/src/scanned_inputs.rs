@@ -8,7 +8,8 @@ use std::path::{Path, PathBuf};
 
 use chrono::NaiveDateTime;
 use galera_rca_diagnosis::check::NodeEvidence;
-use galera_rca_diagnosis::check::node_files::{HostEnv, NodeFiles};
+use galera_rca_diagnosis::check::candidate::{Assessment, Candidate, assess};
+use galera_rca_diagnosis::check::node_files::{HostEnv, NodeFiles, NodeOptionFiles};
 use galera_rca_diagnosis::follow::observed::{ObservedIncident, observe};
 use galera_rca_diagnosis::follow::state::{FollowedNodes, followed_nodes};
 use galera_rca_diagnosis::inputs::{AnalysisInputs, AnalysisOptions, Detail, ReadSummary};
@@ -258,6 +259,22 @@ impl ScannedInputs {
     /// Returns a host environment that consists only of the fed files, for callers that cannot inspect a host.
     pub fn host_env(&self) -> &dyn HostEnv {
         &self.texts
+    }
+
+    /// Returns the index of a collected node among the configurations, and its option files as they would be with `content`
+    /// at the absolute `path`. Returns `None` if its option files were not collected.
+    pub fn option_files_with(&self, node: &str, path: &Path, content: &[u8]) -> Option<(usize, NodeOptionFiles)> {
+        let mut configurations = self.node_files.configurations.iter().enumerate();
+        let (index, files) = configurations.find(|(_, files)| files.node.as_deref() == Some(node))?;
+        let first = &files.configuration.files.first()?.path;
+        let directory = self.discovered.iter().find(|directory| directory.line_count(first) > 0)?;
+
+        Some((index, NodeOptionFiles { configuration: directory.configuration_with(path, content)?, ..files.clone() }))
+    }
+
+    /// Finds the faults that a file would add to its node. `model` is the one that [`Self::analyze`] passes to its query.
+    pub fn assess(&self, file: &Candidate<'_>, model: &ClusterModel<'_>, env: &dyn HostEnv) -> Option<Assessment> {
+        assess(&self.node_files, file, model, &DiscoveredFilesEnv { discovered: &self.discovered, fallback: env })
     }
 
     /// Builds the complete document. `env` supplies what the configuration checks need from the host.

@@ -3,6 +3,7 @@
 mod certificate;
 mod check;
 mod check_agreement;
+mod check_destination;
 mod check_status;
 mod check_tls;
 mod conditions;

@@ -4,6 +4,7 @@
 //! containers and planned upgrades. [`stall`] finds what blocks commits, and [`compare`] finds what differs between the
 //! catalogs. All of them take parsed inputs, and perform no IO.
 
+pub mod candidate;
 pub mod compare;
 mod container;
 mod divergence;

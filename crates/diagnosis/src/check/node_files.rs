@@ -152,7 +152,8 @@ impl NodeFiles {
         }
 
         let tls_files = self.tls_files(if self.options.only_obstacles { &[] } else { nodes }, host_env, missing);
-        let (tls_findings, trust) = self.check_tls(&tls_files, nodes, snapshots, model, missing);
+        let now = self.collection_time().or(self.options.now);
+        let (tls_findings, trust) = self.check_tls(&tls_files, nodes, snapshots, now, model, missing);
         findings.extend(tls_findings);
         missing.dedup();
         document.tls = trust.channels.iter().any(|channel| channel.has_refusal()).then(|| trust.clone());
@@ -183,7 +184,7 @@ impl NodeFiles {
     }
 
     /// Returns the findings about how the nodes, their volumes and their containers are configured.
-    fn configuration_findings(
+    pub(super) fn configuration_findings(
         &self,
         nodes: &[NodeConfig],
         targets: GcacheTargets,
@@ -286,22 +287,30 @@ impl NodeFiles {
         missing
     }
 
-    /// Checks the TLS settings and `files`. If the date is unknown, it is added to `missing` and the files are skipped.
-    fn check_tls(
+    /// Checks the TLS settings and `files` at the time `now`, or else at the end of the logs. If the date is unknown, it is
+    /// added to `missing` and the files are skipped.
+    pub(super) fn check_tls(
         &self,
         files: &[TlsFileSet],
         nodes: &[NodeConfig],
         snapshots: &[StatusSnapshot],
+        now: Option<DateTime<Utc>>,
         model: &ClusterModel<'_>,
         missing: &mut Vec<MissingEvidence>,
     ) -> (Vec<CheckFinding>, TrustTable) {
         let end_of_logs = || Some(model.logs().iter().filter_map(Log::utc_end_time).max()?.and_utc());
-        let now = self.collection_time().or(self.options.now).or_else(end_of_logs);
+        let now = now.or_else(end_of_logs);
         if now.is_none() && !files.is_empty() {
             missing.push(MissingEvidence {
                 what: "the current date".to_owned(),
                 why: "certificates cannot be checked without it".to_owned(),
             });
+        }
+
+        for note in files.iter().flat_map(unchecked_files) {
+            if !missing.contains(&note) {
+                missing.push(note);
+            }
         }
 
         let (files, collected) = if now.is_some() { (files, &self.collected_tls[..]) } else { Default::default() };
@@ -428,24 +437,26 @@ impl NodeFiles {
 
     /// Builds the effective configuration of each node from its option files. The returned names are made distinct.
     pub fn configured_nodes(&self, logs: &[Log]) -> Vec<NodeConfig> {
-        let node = |files: &NodeOptionFiles| {
-            let for_series =
-                |series: Option<&str>| NodeConfig::new(files.node.as_deref(), files.configuration.clone(), series);
-            let mut node = for_series(None);
-            // The series determines the valid options, and which option groups, such as `[mariadb-10.11]`, apply.
-            let installed = self.options.installed_series.filter(|_| files.is_local);
-            if let Some(series) =
-                self.options.server_series.or(installed).or_else(|| self.observed_series(&node.name, logs))
-            {
-                node = for_series(Some(&series.to_string()));
-            }
-            node.is_local = files.is_local;
-            node.host = Arc::clone(&files.host);
-            node.with_group_suffix()
-        };
-        let mut nodes = Vec::from_iter(self.configurations.iter().map(node));
+        let mut nodes = Vec::from_iter(self.configurations.iter().map(|files| self.configured_node(files, logs)));
         nodes.sort_by(|left, right| left.name.cmp(&right.name));
         disambiguate_names(nodes)
+    }
+
+    /// Builds the effective configuration of one node.
+    pub(super) fn configured_node(&self, files: &NodeOptionFiles, logs: &[Log]) -> NodeConfig {
+        let for_series =
+            |series: Option<&str>| NodeConfig::new(files.node.as_deref(), files.configuration.clone(), series);
+        let mut node = for_series(None);
+        // The series determines the valid options, and which option groups, such as `[mariadb-10.11]`, apply.
+        let installed = self.options.installed_series.filter(|_| files.is_local);
+        if let Some(series) =
+            self.options.server_series.or(installed).or_else(|| self.observed_series(&node.name, logs))
+        {
+            node = for_series(Some(&series.to_string()));
+        }
+        node.is_local = files.is_local;
+        node.host = Arc::clone(&files.host);
+        node.with_group_suffix()
     }
 
     /// Returns the release series of a node according to its log. Without one, returns the series of the other logs and
@@ -468,7 +479,7 @@ impl NodeFiles {
     }
 
     /// Returns the TLS files of all nodes, and adds those that are on another host to `missing`.
-    fn tls_files(
+    pub(super) fn tls_files(
         &self,
         nodes: &[NodeConfig],
         host_env: &dyn HostEnv,
@@ -594,11 +605,23 @@ fn disambiguate_names(mut nodes: Vec<NodeConfig>) -> Vec<NodeConfig> {
 }
 
 /// Lists the included option files that were not provided, and whose settings are therefore unknown.
-fn missing_includes(node: &NodeConfig) -> impl Iterator<Item = MissingEvidence> {
-    node.configuration.not_provided.iter().map(|path| MissingEvidence {
-        what: printable(format!("all files in {path} on {}", node.name).as_bytes()),
-        why: "an option file loads them, so they may override the settings found so far".to_owned(),
+pub(super) fn missing_includes(node: &NodeConfig) -> impl Iterator<Item = MissingEvidence> {
+    node.configuration.not_provided.iter().map(|path| {
+        if node.is_local {
+            return missing_privilege(path);
+        }
+        MissingEvidence {
+            what: printable(format!("all files in {path} on {}", node.name).as_bytes()),
+            why: "an option file loads them, so they may override the settings found so far".to_owned(),
+        }
     })
+}
+
+fn missing_privilege(path: &str) -> MissingEvidence {
+    MissingEvidence {
+        what: printable(format!("access to {path}").as_bytes()),
+        why: "you may not read it, so it was not checked; run the command with sudo".to_owned(),
+    }
 }
 
 /// Returns a note if the firewall of a node cannot be checked, as in a bundle of version 0.6.0.
@@ -608,6 +631,19 @@ fn missing_networks(node: &NodeConfig) -> Option<MissingEvidence> {
         why: "the description of its redacted addresses is missing or damaged, so its firewall was not checked"
             .to_owned(),
     })
+}
+
+/// Lists what cannot be checked in a set of TLS files, for lack of a privilege or of the CA file.
+fn unchecked_files(files: &TlsFileSet) -> Vec<MissingEvidence> {
+    let all = [&files.certificate].into_iter().chain(&files.key).chain(&files.ca_file);
+    let mut notes = Vec::from_iter(all.filter(|file| file.needs_privilege()).map(|file| missing_privilege(&file.path)));
+    if files.is_ca_omitted {
+        notes.push(MissingEvidence {
+            what: printable(format!("the CA file for {}", files.certificate.path).as_bytes()),
+            why: "without --ca, the chain was not checked".to_owned(),
+        });
+    }
+    notes
 }
 
 fn missing_files_note(node: &NodeConfig, certificate: &str) -> MissingEvidence {

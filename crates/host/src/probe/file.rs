@@ -9,6 +9,8 @@ use galera_rca_input::roots;
 use galera_rca_node::configuration::load::{FileAccessError, OptionFileSource, find_copy};
 use galera_rca_node::kind::{MAX_SMALL_FILE_BYTES, SNIFF_BYTES};
 
+use super::user::SystemUser;
+
 /// The local file system, as a source of option files.
 pub struct LocalFiles;
 
@@ -26,6 +28,26 @@ impl OptionFileSource for LocalFiles {
         let entries = roots::read_dir(dir).map_err(|error| to_absent(&error))?;
         Ok(entries.flatten().map(|entry| entry.path()).filter(|path| path.is_file()).collect())
     }
+}
+
+/// The local file system, as a source of the option files that are checked. A file that only the user of this program may
+/// not read counts as not provided, because the server may well read it.
+pub struct CheckedFiles;
+
+impl OptionFileSource for CheckedFiles {
+    fn read(&self, path: &Path) -> Result<Vec<u8>, FileAccessError> {
+        unless_denied(LocalFiles.read(path), path)
+    }
+
+    fn list(&self, dir: &Path) -> Result<Vec<PathBuf>, FileAccessError> {
+        unless_denied(LocalFiles.list(dir), dir)
+    }
+}
+
+fn unless_denied<T>(result: Result<T, FileAccessError>, path: &Path) -> Result<T, FileAccessError> {
+    let is_server = || SystemUser::find("mysql").is_some_and(|user| user.uid == rustix::process::geteuid().as_raw());
+    let is_denied = || rustix::fs::access(path, rustix::fs::Access::READ_OK) == Err(rustix::io::Errno::ACCESS);
+    result.map_err(|error| if is_denied() && !is_server() { FileAccessError::NotProvided } else { error })
 }
 
 fn to_absent(error: &std::io::Error) -> FileAccessError {

@@ -140,6 +140,7 @@ pub fn load_file_sets(
                 Some(configured) => Some(file(configured)?),
                 None => None,
             },
+            is_ca_omitted: false,
             has_password: settings.has_password,
             hosts: hosts.to_vec(),
             donor_name_check: settings.donor_name_check.clone(),

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use galera_rca_node::certificate::{
     CertError, Certificate, PemError, build_path, certificate_lines, key_matches_certificate, read_certificates,
-    read_key,
+    read_key, validate_chain,
 };
 use galera_rca_rules::schema::CaptureType;
 
@@ -25,7 +25,15 @@ pub(super) fn findings(files: &TlsFileSet, window: ValidityWindow) -> Vec<CheckF
     findings.extend(
         files.key.as_ref().and_then(|key| pem_error_finding(files, key, read_key(key.content.as_deref().ok()?).err()?)),
     );
-    if let Some(parsed) = files.parse(window.now) {
+    let parsed = if files.lacks_ca() { files.parse_with(Vec::new(), window.now) } else { files.parse(window.now) };
+    if let Some(parsed) = parsed {
+        // With a CA file, the comparison of all members reports these faults.
+        if files.lacks_ca() {
+            let mut errors = validate_chain(&parsed.chain, &[], window.now);
+            errors.retain(|error| Acceptance::of_error(error) != Acceptance::Untrusted);
+            findings.extend(chain_findings(&parsed, &parsed, &errors, None));
+            findings.extend(check_expires_soon(&parsed, window));
+        }
         if files.verifies_peer() {
             findings.extend(names::check_names(&parsed));
             findings.extend(check_ca_count(&parsed));
@@ -67,7 +75,9 @@ fn check_permissions(files: &TlsFileSet) -> Vec<CheckFinding> {
     let all_files = [Some(&files.certificate), files.key.as_ref(), files.ca_file.as_ref()];
     let unreadable = |file: &TlsFile| match (&file.access_denied, &file.content) {
         (Some(reason), _) => Some(file_finding(files, "certificate-file-denied", file, reason, 1)),
-        (None, Err(error)) => Some(file_finding(files, "certificate-file-missing", file, &error.message, 1)),
+        (None, Err(error)) if !file.needs_privilege() => {
+            Some(file_finding(files, "certificate-file-missing", file, &error.message, 1))
+        }
         _ => None,
     };
     let mut findings: Vec<CheckFinding> = all_files.into_iter().flatten().filter_map(unreadable).collect();

@@ -433,7 +433,11 @@ fn label_of(document: &Document, diagnosis: &Diagnosis, is_first: bool) -> Diagn
     let all_nodes_work = !forecasts.is_empty() && forecasts.iter().all(|forecast| forecast.rule.is_none());
     if diagnosis.is_refuted() {
         DiagnosisLabel::Refuted
-    } else if is_first && all_nodes_work && diagnosis.severity < Severity::Error {
+    } else if is_first
+        && all_nodes_work
+        && document.headline.diagnosis.is_none()
+        && diagnosis.severity < Severity::Error
+    {
         DiagnosisLabel::Advice
     } else {
         DiagnosisLabel::Severity

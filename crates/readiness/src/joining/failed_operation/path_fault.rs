@@ -215,6 +215,9 @@ pub(super) fn check_option_files(service: &Service<'_>) -> Option<CheckFinding> 
         needed.extend(files.filter(|file| OPTION_FILES.iter().any(|top| file == Path::new(top))).last());
         needed.push(on_node(&setting.position.file));
     }
+    // A file that `check --here` was given may be a copy, whose place says nothing about the server.
+    let first = config.configuration.files.first().map(|file| Path::new(&file.path));
+    needed.retain(|path| !config.is_local || path.starts_with("/etc") || Some(path.as_path()) != first);
     needed.extend(broken_option_link(&config.host).filter(|_| !config.is_galera_enabled()).map(PathBuf::from));
 
     needed.iter().find_map(|path| {
