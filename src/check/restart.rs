@@ -45,7 +45,7 @@ pub(crate) struct RestartArgs {
     /// cannot prevent two simultaneous restarts.
     #[arg(long, value_name = "NODE")]
     #[arg(conflicts_with_all = ["here", "diff", "upgrade_to", "format", "json", "fail_on", "since", "until"])]
-    #[arg(conflicts_with_all = ["certificates", "request", "server_version"])]
+    #[arg(conflicts_with_all = ["certificates", "destination", "request", "server_version"])]
     before_restart: Option<Option<String>>,
     /// Repeat the check until it passes, for at most DURATION.
     #[arg(long, value_name = "DURATION", value_parser = parse_wait, requires = "before_restart")]

@@ -26,7 +26,7 @@
     dest: "{{ galera_cert }}"
     mode: "0644"
     backup: true
-    validate: galera-rca check %s --as {{ galera_cert }}
+    validate: galera-rca check %s --as {{ galera_cert }} --ca {{ galera_ca }}
 
 - name: Install the key
   ansible.builtin.copy:

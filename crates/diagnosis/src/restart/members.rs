@@ -1,7 +1,7 @@
 //! Finds the objections to a restart that concern the states of the members and their data.
 
 use galera_rca_model::cluster::Moment;
-use galera_rca_model::cluster::data_history::Writes;
+use galera_rca_model::cluster::data_history::{Formation, Writes};
 use galera_rca_model::cluster::live::StatusReport;
 use galera_rca_model::identity::id::is_same_id;
 use galera_rca_model::membership::View;
@@ -167,7 +167,7 @@ fn of_stopped_node(subject: Subject<'_>, without: &[NodeId]) -> Vec<Objection> {
 
 /// Returns the objections from the history of the data.
 fn about_data(subject: Subject<'_>) -> Vec<Objection> {
-    let mut objections = Vec::new();
+    let mut objections = Vec::from_iter(may_have_unseen_fork(subject).then_some(Doubt::UnseenFork.into()));
     for (_, history) in subject.model.data_histories() {
         objections.extend((!history.sides.is_empty()).then_some(Refusal::SeveralComponents.into()));
 
@@ -184,4 +184,38 @@ fn about_data(subject: Subject<'_>) -> Vec<Objection> {
         }
     }
     objections
+}
+
+/// Returns whether members without a log may have had a primary component beside that of the node, since its last SST. An
+/// IST does not notice that. Its log then shows that it was the last member and yet found a cluster at its next start, or
+/// that it was bootstrapped without being the last member.
+fn may_have_unseen_fork(subject: Subject<'_>) -> bool {
+    let Subject { model, node, .. } = subject;
+    let Some((id, log)) = node.log.zip(subject.log()) else { return false };
+    if subject.peers().all(|peer| peer.node.is_arbitrator || peer.node.log.is_some()) {
+        return false;
+    }
+
+    let is_alone = |view: &View| {
+        let is_arbitrator = |name| model.is_arbitrator(node.cluster, name);
+        view.members.iter().filter(|member| !model.name_of_id(log, member).is_some_and(is_arbitrator)).count() == 1
+    };
+    let views = || log.membership.views().filter(|(_, view)| view.is_primary);
+    let mut lines = Vec::new();
+    for ((before, last), (after, first)) in views().zip(views().skip(1)) {
+        if before.process != after.process && is_alone(last) && !is_alone(first) {
+            lines.push(Moment::new(model.logs(), id, after.position));
+        }
+    }
+    for point in model.data_histories().iter().flat_map(|(_, history)| &history.formations) {
+        let has_left_out_members = match point.formation {
+            Formation::Bootstrap => model.may_have_passed_over_unseen_data(point),
+            Formation::Forced | Formation::Split => true,
+            Formation::Recovery | Formation::Merge => false,
+        };
+        if has_left_out_members && point.line.log == id {
+            lines.push(point.line);
+        }
+    }
+    lines.iter().any(|line| !node.ssts.iter().any(|sst| line.is_above(*sst)))
 }

@@ -88,6 +88,8 @@ pub enum Doubt {
     /// This member was missing when the node left, so it may have been bootstrapped without the node's writes.
     MemberMissedWrites(NodeId),
     MayHaveUniqueData,
+    /// A bootstrap may have created a second primary component, which the logs of the other members would show.
+    UnseenFork,
     /// The option files or the facts about the host are incomplete.
     FilesNotCollected,
     /// A finding of the configuration check `check_id` may keep the node out.
@@ -115,13 +117,14 @@ impl Objection {
         matches!(self, Self::Refusal(_))
     }
 
-    /// Returns the rule with which `--ignore` accepts the objection. None does for those about members and data.
+    /// Returns the rule with which `--ignore` accepts the objection. Most have none.
     fn rule(&self) -> Option<&'static str> {
         match self {
             Self::Refusal(Refusal::Obstacle { check_id, .. })
             | Self::Doubt(Doubt::PossibleObstacle { check_id, .. }) => Some(check_id),
             Self::Doubt(Doubt::EncryptionOfPeers) => Some("tls-half-way"),
             Self::Doubt(Doubt::SstEncryptionOfPeers) => Some("sst-encrypted-on-some-nodes"),
+            Self::Doubt(Doubt::UnseenFork) => Some("members-may-differ"),
             Self::Doubt(Doubt::LoadedCa) => Some("tls-reload-unproven"),
             _ => None,
         }

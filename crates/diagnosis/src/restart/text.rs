@@ -89,6 +89,10 @@ fn describe_doubt(doubt: &Doubt, node: &NodeId) -> String {
              {USE_ARCHIVE}, or accept its absence with --without."
         ),
         Doubt::MayHaveUniqueData => format!("The evidence does not show that the others have all data of {node}."),
+        Doubt::UnseenFork => format!(
+            "A node other than the last member has been bootstrapped, so {node} may have writes that the others lack. \
+             {USE_ARCHIVE}."
+        ),
         Doubt::FilesNotCollected => format!("The option files of {node} or the facts about its host are incomplete."),
         Doubt::PossibleObstacle { cause, .. } => cause.clone(),
         Doubt::FailedStart => {
