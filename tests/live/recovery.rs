@@ -11,6 +11,7 @@
 //! comma-separated list to run only those scenarios in the long tests, and `GALERA_RCA_CLUSTERS` to the number of
 //! clusters that run at once.
 
+mod ansible;
 mod conditions;
 mod first_screen;
 mod follow;
@@ -19,6 +20,7 @@ mod network;
 mod operator;
 mod piped_journal;
 mod random;
+mod restart;
 mod restore;
 mod verify;
 

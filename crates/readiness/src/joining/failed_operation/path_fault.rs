@@ -21,6 +21,19 @@ use crate::setting_line::{SettingLine, unix_time};
 /// The options without which a server starts outside its cluster.
 const GALERA_OPTIONS: [&str; 3] = ["wsrep_on", "wsrep_provider", "wsrep_cluster_address"];
 
+/// The beginnings of the names of the options, other than those for data, without whose paths a server does not start.
+const START_OPTIONS: [&str; 9] = [
+    "file_key_management_file",
+    "init_file",
+    "log_error",
+    "pid_file",
+    "socket",
+    "ssl_ca",
+    "ssl_cert",
+    "ssl_key",
+    "tmpdir",
+];
+
 /// Why the server cannot use a path.
 pub(super) enum PathFault<'a> {
     Restricted(Restriction<'a>),
@@ -237,12 +250,34 @@ pub(super) fn check_option_files(service: &Service<'_>) -> Option<CheckFinding> 
         needed.extend(files.filter(|file| OPTION_FILES.iter().any(|top| file == Path::new(top))).last());
         needed.push(on_node(&setting.position.file));
     }
+    // A file that `check --here` was given may be a copy, whose place says nothing about the server.
+    let first = config.configuration.files.first().map(|file| Path::new(&file.path));
+    needed.retain(|path| !config.is_local || path.starts_with("/etc") || Some(path.as_path()) != first);
     needed.extend(broken_option_link(&config.host).filter(|_| !config.is_galera_enabled()).map(PathBuf::from));
 
     needed.iter().find_map(|path| {
         let fault = FailedUse::reading(path).find_fault(service)?;
         Some(path_repair::to_deeper_finding(service, "option-file-not-read", path, &fault))
     })
+}
+
+/// Checks the paths that the next start needs, before any error names one. The checks of TLS cover those of the provider.
+pub(super) fn check_paths_of_start(service: &Service<'_>) -> Vec<CheckFinding> {
+    let mut findings = Vec::new();
+    for setting in service.settings.iter().filter(|setting| !setting.name.starts_with("socket.")) {
+        if !setting.locates_data() && !START_OPTIONS.iter().any(|start| setting.name.starts_with(start)) {
+            continue;
+        }
+
+        // The server creates a missing file, but no directory.
+        let is_directory = setting.name.ends_with("dir") || setting.name.ends_with("directory");
+        for path in &setting.paths {
+            let fault_of = |access| FailedUse { path, access, errno: None, is_file: false }.find_fault(service);
+            let fault = fault_of(setting.access()).or_else(|| fault_of(Access::Read).filter(|_| is_directory));
+            findings.extend(fault.map(|fault| path_repair::to_finding(service, path, &fault, Some(setting))));
+        }
+    }
+    findings
 }
 
 /// Returns whether a default option file is a symbolic link to a file that does not exist.
