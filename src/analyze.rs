@@ -2,11 +2,12 @@
 
 use anyhow::Result;
 use clap::Args;
+use galera_rca_report::explain;
 use galera_rca_report::nagios::PluginState;
 
 use super::incidents::IncidentArgs;
 use super::logs::{Analysis, AnalysisArgs};
-use super::options::{DetailArgs, FailOnArgs, OutputArgs, OutputFormat};
+use super::options::{DetailArgs, FailOnArgs, OutputArgs, OutputFormat, load_rule_table};
 use super::redaction::{self, RedactionArgs};
 use super::report::bundle;
 use super::terminal;
@@ -53,6 +54,7 @@ pub(crate) fn run(options: &AnalyzeArgs) -> Result<u8> {
     {
         // Each input has had its error message, and a report would only repeat them.
         if !scanned.problems.is_empty() && document.inputs.iter().all(|input| input.lines == 0 && input.bytes == 0) {
+            options.output.print_rendered(&explain_client_errors(options, &analyses)?)?;
             return Ok(options.exit_policy.exit_status(document));
         }
         // The list must have the numbers that `incidents` and `--incident` use. A pipe cannot be read again.
@@ -98,6 +100,11 @@ pub(crate) fn run(options: &AnalyzeArgs) -> Result<u8> {
             _ => terminal::print_message(&Vec::from_iter(note.split_whitespace().skip(1)).join(" ")),
         }
     }
+    let client_errors = explain_client_errors(options, &analyses)?;
+    if !client_errors.is_empty() {
+        output.push(b'\n');
+        output.extend(client_errors);
+    }
     options.output.print_rendered(&output)?;
     let status_of = |Analysis { document, .. }: &Analysis| {
         options.output.exit_status(document, options.exit_policy.exit_status(document))
@@ -106,4 +113,18 @@ pub(crate) fn run(options: &AnalyzeArgs) -> Result<u8> {
     // The process exits next, and freeing thousands of small strings takes longer than analyzing a small log.
     std::mem::forget(analyses);
     Ok(status)
+}
+
+/// Returns the short answer of `explain` for the client errors in the inputs that are no logs. It quotes nothing from them,
+/// and is empty unless the format is text.
+fn explain_client_errors(options: &AnalyzeArgs, analyses: &[Analysis]) -> Result<Vec<u8>> {
+    let mut answer = Vec::new();
+    let text = analyses.first().map(|first| first.scanned.other_texts.join(&b'\n')).unwrap_or_default();
+    if !text.is_empty()
+        && options.output.format.selected() == OutputFormat::Text
+        && let Some(errors) = explain::explain_errors(&load_rule_table(&options.analysis.rules)?, &text)
+    {
+        explain::print::write_errors(&mut answer, &errors, terminal::text_options(&options.output.terminal))?;
+    }
+    Ok(answer)
 }

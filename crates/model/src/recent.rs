@@ -87,6 +87,11 @@ impl RecentLines {
         })
     }
 
+    /// Returns the text of the kept lines that the scanner has reported.
+    pub fn reported_lines(&self) -> impl Iterator<Item = &[u8]> {
+        self.classified_lines().filter_map(|(_, text, class)| class.map(|_| text))
+    }
+
     /// Returns the file index, line number and text of each kept line. The result does not depend on block boundaries.
     pub fn lines(&self) -> impl Iterator<Item = (usize, u64, &[u8])> {
         let all_lines = self.blocks.iter().flat_map(|block| {

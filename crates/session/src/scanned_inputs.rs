@@ -19,6 +19,7 @@ use galera_rca_document::printable::printable;
 use galera_rca_document::{Diagnosis, Document, InputSummary, Verdict};
 use galera_rca_input::rotation_number;
 use galera_rca_log::block::file_line_number;
+use galera_rca_log::parse::client_error::is_client_error;
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_model::cluster::NodeHistory;
 use galera_rca_model::cluster::correlate::correlate;
@@ -123,6 +124,8 @@ pub struct ScannedInputs {
     pub file_ids: BTreeMap<String, FileId>,
     /// The name and the content of the only log input, if it is short and does not look like a database log.
     pub short_text: Option<(String, Vec<u8>)>,
+    /// The last lines of each input that is not a database log. They may have the error of a client.
+    pub other_texts: Vec<Vec<u8>>,
     pub(super) texts: TextFiles,
     /// Whether all files lie outside the requested time range.
     pub is_outside_window: bool,
@@ -139,6 +142,9 @@ impl ScannedInputs {
         mut problems: Vec<SessionProblem>,
         identified: IdentifiedInputs,
     ) -> Self {
+        logs.iter_mut().for_each(|summarizer| disown_client_errors(&mut summarizer.log));
+        let is_other = |log: &&Log| log.files.iter().all(|file| !has_database_lines(file) && !file.is_optional);
+        let other_texts = logs.iter().map(|summarizer| &summarizer.log).filter(is_other).map(last_lines).collect();
         let short_text = short_text(&logs).filter(|_| problems.is_empty());
         problems.extend(non_database_file_problems(&logs, &problems));
         // An input that is not a database log must not appear as a node.
@@ -160,7 +166,7 @@ impl ScannedInputs {
             }
         }
         let is_outside_window = flag_files_outside_window(window, &mut logs);
-        Self { logs, node_files, problems, identified, short_text, texts, is_outside_window, window, ..Self::default() }
+        Self { logs, node_files, problems, identified, short_text, other_texts, texts, is_outside_window, window, ..Self::default() }
     }
 
     /// Adds the files discovered in node directories and reports those that cannot be parsed.
@@ -520,8 +526,27 @@ fn short_text(logs: &[Summarizer<'_>]) -> Option<(String, Vec<u8>)> {
     let [Summarizer { log, .. }] = logs else { return None };
     let [file] = &log.files[..] else { return None };
     let is_short = file.lines <= MAX_PASTED_LINES && log.recent.has_entire_log();
-    let text = || log.recent.lines().flat_map(|(_, _, line)| line).copied().collect();
-    (is_short && !has_database_lines(file) && !file.is_optional).then(|| (file.path.clone(), text()))
+    let is_other = is_short && !has_database_lines(file) && !file.is_optional;
+    (is_other && !log.recent.lines().any(|(_, _, line)| is_client_error(line)))
+        .then(|| (file.path.clone(), last_lines(log)))
+}
+
+fn last_lines(log: &Log) -> Vec<u8> {
+    log.recent.lines().flat_map(|(_, _, line)| line).copied().collect()
+}
+
+/// Discards the matches of a text in which rules know only the errors of clients, so that it does not become a node.
+fn disown_client_errors(log: &mut Log) {
+    // In the journal of a server, the client of `debian-start` prints such an error without the name of a program.
+    let has_host = log.files.iter().any(|file| file.host.is_some());
+    let is_from_client = |line: &[u8]| is_client_error(line) && !(has_host && line.starts_with(b"ERROR "));
+
+    if log.files.iter().all(|file| file.prefixed_lines == 0) {
+        let verdicts = BTreeSet::from_iter(log.recent.reported_lines().map(is_from_client));
+        if verdicts == BTreeSet::from([true]) {
+            log.files.iter_mut().for_each(|file| file.hits = 0);
+        }
+    }
 }
 
 /// Reports text files without any line of a known form, unless they already have a fatal problem. Optional files are

@@ -17,7 +17,7 @@ use super::prefix::CustomPrefix;
 use super::servers::{ServerRegistry, SourceNames, is_server_line, is_server_program, record_name};
 use super::table::{DecodeMethod, LogFormat};
 use super::word_wrap::{self, WordWrap};
-use super::{color, embedded, hard_wrap, json, no_break_space, syslog};
+use super::{ansible, color, detect, embedded, hard_wrap, json, no_break_space, syslog};
 use crate::parse::line_prefix::parse_line_prefix;
 use crate::parse::server::host_boot;
 use crate::parse::timestamp::Timestamp;
@@ -76,6 +76,8 @@ pub struct EnvelopeDecoder {
     paste: PasteArtifacts,
     /// Whether some lines contain a whole log with escaped newlines.
     has_embedded_logs: bool,
+    /// Whether the input is the output of `ansible -o`, in which each line has the log of one host.
+    has_one_line_results: bool,
     /// The state of the headings that show whose log follows, such as shell prompts, if the input has any.
     headings: Option<Headings>,
     /// The column at which lines were hard-wrapped, if they were.
@@ -118,6 +120,7 @@ impl EnvelopeDecoder {
             prefix: CustomPrefix::default(),
             paste: PasteArtifacts::default(),
             has_embedded_logs: false,
+            has_one_line_results: false,
             headings: None,
             hard_wrap_width: None,
             word_wrap: None,
@@ -143,6 +146,12 @@ impl EnvelopeDecoder {
     ///
     /// Returns `true` if all lines must be decoded, regardless of [`needs_decoding`].
     pub(crate) fn detect_layout(&mut self, sample: &[u8], format: LogFormat) -> bool {
+        self.has_one_line_results |= split_lines(sample).any(|line| ansible::parse(line).is_some());
+        if self.has_one_line_results {
+            self.headings.get_or_insert_default();
+            return true;
+        }
+
         let is_plain = format == LogFormat::Plain;
         self.word_wrap = WordWrap::detect(sample).filter(|_| is_plain).map(|wrap| (wrap, Vec::new()));
         let is_plain = is_plain && self.word_wrap.is_none();
@@ -163,7 +172,7 @@ impl EnvelopeDecoder {
     /// Returns whether words in the raw lines are escaped or wrapped onto other lines.
     #[must_use]
     pub(crate) const fn has_obscured_text(&self) -> bool {
-        self.word_wrap.is_some() || self.paste.has_escapes
+        self.word_wrap.is_some() || self.paste.has_escapes || self.has_one_line_results
     }
 
     /// Decodes complete raw lines and appends the result to `out`. `first_line` is the number of the first raw line.
@@ -239,6 +248,11 @@ impl EnvelopeDecoder {
 
     fn decode_line(&mut self, line: &[u8], format: LogFormat, out: &mut DecodedLines) {
         let line = no_break_space::replace(color::strip(strip_bom_and_nuls(line)));
+        if self.has_one_line_results
+            && let Some((host, output)) = ansible::parse(&line)
+        {
+            return self.decode_result(host, &ansible::unescape(output), out);
+        }
         let line = &*self.paste.strip_line(&line);
         if self.try_join_wrapped(line, out) {
             return;
@@ -258,6 +272,26 @@ impl EnvelopeDecoder {
                 let host = envelope.host.or(Some(Cow::Owned(heading)));
                 self.process_envelope(Envelope { host, ..envelope }, self.tracker.line, out);
             }
+        }
+    }
+
+    /// Decodes the lines of `text`, which a command has printed on `host`, in their own format.
+    fn decode_result(&mut self, host: &[u8], text: &[u8], out: &mut DecodedLines) {
+        let format = detect(text);
+        if self.years.is_at_start() {
+            self.years.look_ahead(text);
+        }
+
+        // The output of `tail` may begin in the middle of a record.
+        let host = Some(Cow::Borrowed(host));
+        if let Some(first) = split_lines(text).find(|line| is_server_line(line)) {
+            self.servers.resolve(&Envelope { host: host.clone(), ..Envelope::from_text(first) });
+        }
+
+        // The name in the inventory also covers hosts that all have the same name in their journals.
+        for line in split_lines(text.strip_suffix(b"\n").unwrap_or(text)) {
+            let envelope = self.parse_envelope(line, format).unwrap_or_else(|| Envelope::from_text(line));
+            self.process_envelope(Envelope { host: host.clone(), ..envelope }, self.tracker.line, out);
         }
     }
 

@@ -8,6 +8,7 @@
 //! For any input, the raw byte ranges of the decoded lines cover the input in order, without gaps or overlaps.
 
 pub mod aggregator;
+mod ansible;
 mod calendar;
 mod chat_markup;
 mod color;

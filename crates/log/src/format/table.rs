@@ -7,7 +7,7 @@ use std::fmt;
 use super::envelope::{self, Envelope, EnvelopeSpans};
 use super::json::JsonLogKind;
 use super::syslog::SyslogStyle;
-use super::{container, fluent_bit, journal_export, json, prefix, syslog};
+use super::{ansible, container, fluent_bit, journal_export, json, prefix, syslog};
 use crate::parse::line_prefix::{LinePrefix, Producer, parse_line_prefix};
 use crate::parse::timestamp;
 
@@ -171,6 +171,10 @@ pub(super) fn detect_line(line: &[u8]) -> Option<LogFormat> {
 }
 
 fn vote_plain(line: &[u8]) -> Option<FormatVote> {
+    // Such a line resembles the output of Docker Compose. The decoder detects the format of the log within it.
+    if ansible::parse(line).is_some() {
+        return Some(FormatVote::For(LogFormat::Plain));
+    }
     match parse_line_prefix(line)? {
         // A leading `mysqld[812]: ` may be a custom prefix.
         LinePrefix { producer: Producer::Host, .. } => None,

@@ -3,6 +3,7 @@
 //! The parsers do no IO and accept any input: text that does not match yields `None` or an error, never a panic.
 
 pub mod address;
+pub mod client_error;
 pub mod errno;
 pub mod event;
 pub mod exit;

@@ -12,6 +12,7 @@ use std::collections::BTreeSet;
 
 use galera_rca_document::printable::printable;
 use galera_rca_log::decode::decode_to_text;
+use galera_rca_log::parse::client_error::is_client_error;
 use galera_rca_log::parse::event::Event;
 use galera_rca_log::parse::line_prefix::{Level, LinePrefix, Producer, parse_line_prefix};
 use galera_rca_log::parse::record::records;
@@ -33,6 +34,9 @@ pub const SCHEMA: &str = "galera-rca/explain/1";
 
 /// Maximum number of messages in one explanation. Whole logs belong to the `analyze` command.
 const MAX_MESSAGES: usize = 40;
+
+/// Maximum number of client errors that are explained for the output of an application.
+const MAX_ERRORS: usize = 3;
 
 /// Maximum number of distinct lines that are looked up in the reference. All wsrep variables together are about 130.
 const MAX_QUERY_LINES: usize = 400;
@@ -125,6 +129,12 @@ pub fn explain_query(scanner: &Scanner, text: &[u8]) -> Explanation {
         return explanation;
     }
 
+    // The other lines of a traceback are about the application.
+    let of_errors = Some(text).filter(|text| lookup::is_traceback(text)).and_then(|text| explain_errors(table, text));
+    if let Some(explanation) = of_errors {
+        return explanation;
+    }
+
     let mut explanation = Explanation::default();
     let mut remaining = Vec::new();
     for (index, pasted) in distinct_messages(&lookup::join_vertical_rows(text)).into_iter().enumerate() {
@@ -152,6 +162,31 @@ pub fn explain_query(scanner: &Scanner, text: &[u8]) -> Explanation {
         not_found: explanation.not_found,
         ..explain_messages(scanner, &remaining)
     }
+}
+
+/// Explains only the client errors in the output of an application. Returns `None` if there is none.
+pub fn explain_errors(table: &RuleTable, text: &[u8]) -> Option<Explanation> {
+    let mut explanation = Explanation::default();
+    let mut seen = BTreeSet::new();
+    // The log of an application ends with its latest error.
+    for line in String::from_utf8_lossy(text).lines().rev().map(str::trim).filter(|line| seen.insert(*line)) {
+        let Some(found) = lookup::look_up_error(table, line) else { continue };
+        if found.is_ambiguous && !is_client_error(line.as_bytes()) {
+            continue;
+        }
+
+        for entry in found.entries {
+            if explanation.entries.iter().all(|known| known.name != entry.name) {
+                explanation.entries.push(entry);
+            }
+        }
+        if explanation.not_found.is_empty() {
+            explanation.not_found = found.not_found;
+        }
+    }
+
+    explanation.entries.truncate(MAX_ERRORS);
+    (!explanation.entries.is_empty() || !explanation.not_found.is_empty()).then_some(explanation)
 }
 
 /// Returns the reference entries that the lines of a log record name unambiguously.

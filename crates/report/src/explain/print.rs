@@ -72,6 +72,20 @@ fn write_parts(out: &mut dyn Write, answer: &Explanation, options: TextOptions, 
 /// # Errors
 /// Returns an error if writing to `out` fails.
 pub fn write_summary(out: &mut dyn Write, answer: &Explanation, options: TextOptions) -> io::Result<()> {
+    write_short(out, answer, options, "Add --full for details.")
+}
+
+/// Works like [`write_summary`], for the client errors that another command has found in its input.
+///
+/// # Errors
+/// Returns an error if writing to `out` fails.
+pub fn write_errors(out: &mut dyn Write, answer: &Explanation, options: TextOptions) -> io::Result<()> {
+    let number = answer.entries.first().map_or("", |entry| &entry.name);
+    write_short(out, answer, options, &format!("galera-rca explain --full {number}"))
+}
+
+/// Writes the summary, and then `more` if that omits something.
+fn write_short(out: &mut dyn Write, answer: &Explanation, options: TextOptions, more: &str) -> io::Result<()> {
     let mut text = Vec::new();
     write_parts(&mut text, answer, options, Detail::Summary)?;
     let mut lines = Vec::from_iter(text.split_inclusive(|byte| *byte == b'\n'));
@@ -87,7 +101,7 @@ pub fn write_summary(out: &mut dyn Write, answer: &Explanation, options: TextOpt
     let (summary, mut full) = (lines.concat(), Vec::new());
     write(&mut full, answer, options)?;
     out.write_all(&summary)?;
-    if summary == full { Ok(()) } else { TextWriter { out, options }.write_field("MORE", "Add --full for details.") }
+    if summary == full { Ok(()) } else { TextWriter { out, options }.write_field("MORE", more) }
 }
 
 impl TextWriter<'_> {

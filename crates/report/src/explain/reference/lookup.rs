@@ -50,6 +50,14 @@ pub(crate) fn is_decoration(line: &str) -> bool {
     DECORATION.is_match(line)
 }
 
+/// Returns whether `text` has a stack frame of Python, Java, Node.js, .NET, PHP or Ruby.
+pub(crate) fn is_traceback(text: &[u8]) -> bool {
+    static FRAME: LazyLock<Regex> = LazyLock::new(|| {
+        regex(r#"(?m)^\s+File ".+", line \d|^\s+at \S.*[(:]|^#\d+ .+\.php\(\d|\.rb:\d+:in "#)
+    });
+    FRAME.is_match(&String::from_utf8_lossy(text))
+}
+
 /// Joins the `Variable_name:` and `Value:` lines of the client's vertical output into `name=value` lines.
 pub(crate) fn join_vertical_rows(text: &[u8]) -> Vec<u8> {
     static ROW: LazyLock<regex::bytes::Regex> = LazyLock::new(|| {
@@ -209,7 +217,7 @@ fn unknown_name_message(name: &str, suggestions: &[&str]) -> String {
 }
 
 /// Looks up a client error by its number, symbol, message text or SQLSTATE, in that order.
-fn look_up_error(table: &RuleTable, line: &str) -> Option<LineLookup> {
+pub(crate) fn look_up_error(table: &RuleTable, line: &str) -> Option<LineLookup> {
     static SYMBOL: LazyLock<Regex> = LazyLock::new(|| regex(r"(?i)\b[EC]R_[A-Z0-9_]+\b"));
     static LABELED_NUMBER: LazyLock<Regex> =
         LazyLock::new(|| regex(r#"(?i)(?:error|errno|\bno|code)["']?[\s:=\[]+(\d{4})(?:$|[\s,.:;)}\]])"#));
