@@ -15,6 +15,8 @@ pub struct CertificateRefusals {
     pub by_node: Option<EvidenceLine>,
     /// A peer refused the certificate of the node.
     pub by_peer: Option<EvidenceLine>,
+    /// In `by_node`, the node had a CA with the name of the issuer, whose key did not verify the certificate.
+    pub is_bad_signature: bool,
 }
 
 impl CertificateRefusals {
@@ -24,6 +26,9 @@ impl CertificateRefusals {
         {
             let latest = if *by == TlsSide::Own { &mut self.by_node } else { &mut self.by_peer };
             *latest = Some(EvidenceLine::new(position, text));
+            if *by == TlsSide::Own {
+                self.is_bad_signature = *reason == BadSignature;
+            }
         }
     }
 }

@@ -76,6 +76,9 @@ pub enum Change {
         issuer: String,
         /// The issuer of the present certificate, if the peers do not trust it.
         untrusted_issuer: Option<String>,
+        /// Another CA that has the name of `issuer`, if the repair must deal with one.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        other_ca: Option<SameNameCa>,
     },
     /// The file `source` of `peer` replaces `ca_file`.
     CopyCaFile {
@@ -103,6 +106,16 @@ pub enum Change {
         #[serde(skip)]
         paste: String,
     },
+}
+
+/// Where a CA is that has the name of the intended one, but another key.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(tag = "place", rename_all = "kebab-case")]
+pub enum SameNameCa {
+    /// It has issued the present certificate. `intended_since` is the start of the validity of the intended CA, in words.
+    Issuer { intended_since: String },
+    /// The running `members`, a list in words, have loaded it. They need a key identifier to choose the intended CA.
+    Loaded { members: String },
 }
 
 /// Whether a host accepts or opens a connection.
@@ -266,9 +279,16 @@ impl Change {
             Self::SetOption(OptionEdit { file, line: None, new, .. }) => {
                 format!("Add `{new}` to a [mysqld] group in {file}.")
             }
-            Self::ReplaceCertificate { certificate, issuer, .. } => {
-                format!("Replace {certificate} with a new certificate from '{issuer}'.")
-            }
+            Self::ReplaceCertificate { certificate, issuer, other_ca, .. } => match other_ca {
+                None => format!("Replace {certificate} with a new certificate from '{issuer}'."),
+                Some(SameNameCa::Issuer { intended_since }) => format!(
+                    "Replace {certificate} with a certificate from the '{issuer}' of {intended_since}. If the key of that \
+                     CA is gone, restore the former certificate and its key from a backup."
+                ),
+                Some(SameNameCa::Loaded { .. }) => format!(
+                    "Replace {certificate} with a certificate from '{issuer}' that has an authority key identifier."
+                ),
+            },
             Self::ChooseValue { file, line, text, .. } if text.contains(file) => {
                 text.replacen(file, &format!("{file}:{line}"), 1)
             }

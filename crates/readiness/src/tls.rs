@@ -10,6 +10,7 @@ mod member;
 mod migration;
 mod names;
 pub mod nodes;
+mod same_name;
 pub mod settings;
 mod single_node;
 mod table;
@@ -26,7 +27,7 @@ use galera_rca_text::printable::sanitize;
 
 use super::finding::CheckFinding;
 use crate::node_config::CitedFileLine;
-use crate::repair::Change;
+use crate::repair::{Change, SameNameCa};
 
 /// What a donor verifies in the joiner's certificate before it sends an SST.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -190,7 +191,12 @@ impl TlsFileSet {
     }
 
     /// Returns the replacement of the certificate, unless a path is unknown or that file has the key as well.
-    fn new_certificate(&self, issuer: &Certificate, untrusted_issuer: Option<&str>) -> Option<Change> {
+    fn new_certificate(
+        &self,
+        issuer: &Certificate,
+        untrusted_issuer: Option<&str>,
+        other_ca: Option<SameNameCa>,
+    ) -> Option<Change> {
         let key = self.key_path.as_ref().filter(|key| **key != self.certificate.path)?;
         let values = [&self.certificate.path, key, &self.separate_ca_file()?.path, &issuer.subject];
         let [certificate, key, ca_file, issuer] = values.map(|value| sanitize(value));
@@ -200,6 +206,7 @@ impl TlsFileSet {
             ca_file,
             issuer,
             untrusted_issuer: untrusted_issuer.map(sanitize),
+            other_ca,
         })
     }
 

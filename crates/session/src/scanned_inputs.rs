@@ -15,7 +15,7 @@ use galera_rca_diagnosis::follow::state::{FollowedNodes, followed_nodes};
 use galera_rca_diagnosis::inputs::{AnalysisInputs, AnalysisOptions, Detail, ReadSummary};
 use galera_rca_diagnosis::pipeline::{self, PlanInputs};
 use galera_rca_document::left_out::LeftOutInput;
-use galera_rca_document::printable::printable;
+use galera_rca_document::printable::{printable, sanitize};
 use galera_rca_document::{Diagnosis, Document, InputSummary, Verdict};
 use galera_rca_input::rotation_number;
 use galera_rca_log::block::file_line_number;
@@ -166,7 +166,18 @@ impl ScannedInputs {
             }
         }
         let is_outside_window = flag_files_outside_window(window, &mut logs);
-        Self { logs, node_files, problems, identified, short_text, other_texts, texts, is_outside_window, window, ..Self::default() }
+        Self {
+            logs,
+            node_files,
+            problems,
+            identified,
+            short_text,
+            other_texts,
+            texts,
+            is_outside_window,
+            window,
+            ..Self::default()
+        }
     }
 
     /// Adds the files discovered in node directories and reports those that cannot be parsed.
@@ -527,8 +538,11 @@ fn short_text(logs: &[Summarizer<'_>]) -> Option<(String, Vec<u8>)> {
     let [file] = &log.files[..] else { return None };
     let is_short = file.lines <= MAX_PASTED_LINES && log.recent.has_entire_log();
     let is_other = is_short && !has_database_lines(file) && !file.is_optional;
-    (is_other && !log.recent.lines().any(|(_, _, line)| is_client_error(line)))
-        .then(|| (file.path.clone(), last_lines(log)))
+    (is_other && !has_client_error(log)).then(|| (file.path.clone(), last_lines(log)))
+}
+
+fn has_client_error(log: &Log) -> bool {
+    log.recent.lines().any(|(_, _, line)| is_client_error(line))
 }
 
 fn last_lines(log: &Log) -> Vec<u8> {
@@ -569,7 +583,16 @@ fn non_database_file_problems(logs: &[Summarizer<'_>], known: &[SessionProblem])
     }
     let mut problems = Vec::new();
     for file in candidates {
-        if handled.insert(&file.path) {
+        if !handled.insert(&file.path) {
+            continue;
+        }
+        let is_in = |log: &&Log| log.files.iter().any(|own| own.path == file.path);
+        if !has_no_database_log
+            && logs.iter().map(|summarizer| &summarizer.log).find(is_in).is_some_and(has_client_error)
+        {
+            let text = format!("{}: this is the output of a client, so it is not a node", sanitize(&file.path));
+            problems.push(SessionProblem::note(&file.path, text));
+        } else {
             let problem = SessionProblem::unreadable(&file.path, REASON);
             problems.push(SessionProblem { is_unusable_input: true, may_hide_evidence: false, ..problem });
         }

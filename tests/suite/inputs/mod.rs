@@ -2,6 +2,7 @@
 
 mod arbitrary_input;
 mod archives;
+mod automation;
 mod exports;
 mod mixed_input;
 mod quotations;

@@ -428,6 +428,15 @@ fn overrules(obstacle: &Obstacle, fault: &Fault<'_>, readiness: &Readiness) -> b
 /// Makes an obstacle to a TLS handshake the cause of the refusals that the logs show. Each end of a refused connection has
 /// only guessed the node and the file, and the table of who accepts whom has decided them.
 fn add_handshake_obstacle<'a>(faults: &mut Vec<Fault<'a>>, check: Finding<'a>, readiness: &Readiness) {
+    // The check may only add a step to the repair of an earlier one.
+    let is_part_of = |fault: &&mut Fault<'_>| {
+        let mut findings = [&fault.root].into_iter().chain(&fault.confirmations);
+        check.severity == Severity::Info && findings.any(|own| own.scope.explains.iter().any(|rule| rule == check.rule))
+    };
+    if let Some(fault) = faults.iter_mut().find(is_part_of) {
+        return fault.add_symptom(Fault::new(check));
+    }
+
     let obstacle = check.scope.obstacle.as_ref().filter(|_| check.severity >= Severity::Error);
     let is_explained = |fault: &mut Fault<'_>| {
         let is_decided = fault.confirmations.iter().any(|other| other.scope.obstacle.is_some());

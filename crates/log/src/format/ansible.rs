@@ -37,7 +37,8 @@ mod tests {
 
     #[test]
     fn output_of_one_host_is_split_into_lines() {
-        let (host, output) = parse(br"db1 | FAILED | rc=1 | (stdout) a\r\nc:\temp\nb (stderr) failed").expect("a result");
+        let (host, output) =
+            parse(br"db1 | FAILED | rc=1 | (stdout) a\r\nc:\temp\nb (stderr) failed").expect("a result");
         assert_eq!((host, &unescape(output)[..]), (&b"db1"[..], &b"a\nc:\\temp\nb\nfailed\n"[..]));
         assert_eq!(parse(b"db1 | CHANGED | rc=0 >>"), None);
     }

@@ -93,6 +93,9 @@ pub struct CertificateDescription {
     roles: Vec<TlsRole>,
     extended_roles: Vec<TlsRole>,
     is_ca: bool,
+    /// Descriptions of 0.8.0 lack this field. It then has the value that asks for a repair.
+    #[serde(default)]
+    identifies_issuer: bool,
     has_basic_constraints: bool,
     has_name_constraints: bool,
     #[serde(deserialize_with = "Option::deserialize")]
@@ -220,6 +223,7 @@ impl Describer {
             roles: certificate.roles.clone(),
             extended_roles: certificate.details.extended_roles.clone(),
             is_ca: certificate.is_ca,
+            identifies_issuer: certificate.identifies_issuer,
             has_basic_constraints: info.has_basic_constraints,
             has_name_constraints: info.has_name_constraints,
             path_length: info.path_length,
@@ -289,6 +293,7 @@ impl From<CertificateDescription> for Certificate {
             key: description.key_type,
             signature: description.signature_algorithm,
             is_ca: description.is_ca,
+            identifies_issuer: description.identifies_issuer,
             roles: description.roles,
             details: CertDetails {
                 // Normalized names are only compared, so numbers serve as well.

@@ -31,6 +31,8 @@ pub struct Certificate {
     pub signature: SignatureAlgorithm,
     /// Whether the certificate may issue other certificates.
     pub is_ca: bool,
+    /// Whether it has an authority key identifier. Without one, OpenSSL takes the first CA with the name of its issuer.
+    pub identifies_issuer: bool,
     /// The TLS roles that its key usage and extended key usage allow. Galera needs both.
     pub roles: Vec<TlsRole>,
     pub(super) details: CertDetails,
@@ -106,6 +108,8 @@ pub fn read_certificate(der: &[u8]) -> Option<Certificate> {
             && extensions
                 .is_ca
                 .unwrap_or(extensions.has_key_usage || (is_v1 && subject_comparable == issuer_comparable)),
+        identifies_issuer: extensions.issuer_info.authority_key_id.is_some()
+            || extensions.issuer_info.issuer_serial.is_some(),
         roles: extensions.roles,
         details: CertDetails {
             relations: None,

@@ -3,7 +3,7 @@
 //! Only hosts have commands. The files of a container come from a mount or a ConfigMap, whose source a person must edit.
 
 use galera_rca_node::configuration::address::is_ipv6;
-use galera_rca_readiness::repair::{Change, Direction, OptionEdit, PacketFilter, Repair};
+use galera_rca_readiness::repair::{Change, Direction, OptionEdit, PacketFilter, Repair, SameNameCa};
 use galera_rca_rules::schema::{CaptureType, Risk};
 use galera_rca_rules::tables::RunbookStage;
 use galera_rca_rules::tables::platform::Operation;
@@ -141,16 +141,26 @@ fn with_commands(step: Step, shell: &Shell, change: &Change) -> Step {
             );
             editing(step, shell, edit).unless(alternative, Vec::new())
         }
-        Change::ReplaceCertificate { certificate, key, ca_file, untrusted_issuer, .. } => {
+        Change::ReplaceCertificate { certificate, key, ca_file, untrusted_issuer, other_ca, .. } => {
             let values = paths([("certificate", certificate), ("key", key), ("ca_file", ca_file)]);
             let step = with_example(step, shell, Operation::ReplaceCertificate, values.clone());
             let step = step.printing(shell, Operation::VerifyCertificate, "", values, "OK");
 
-            let Some(issuer) = untrusted_issuer else { return step };
-            let alternative = format!(
-                "If '{issuer}' is an intermediate of the cluster's CA, append its certificate to the file instead. If \
-                 you intend to trust it as a new CA, add it to all CA files; see `galera-rca runbook rotate-ca`."
-            );
+            let alternative = match (other_ca, untrusted_issuer) {
+                (Some(SameNameCa::Loaded { members }), _) => format!(
+                    "If you cannot issue certificates, stop {members} instead, because only that removes the former CA. \
+                     Then run `galera-rca runbook` again, which plans the start or the bootstrap."
+                ),
+                (Some(SameNameCa::Issuer { .. }), _) => {
+                    "With `backup: true`, Ansible keeps each former file beside the new one, as NAME.PID.DATE@TIME~."
+                        .to_owned()
+                }
+                (None, Some(issuer)) => format!(
+                    "If '{issuer}' is an intermediate of the cluster's CA, append its certificate to the file instead. If \
+                     you intend to trust it as a new CA, add it to all CA files; see `galera-rca runbook rotate-ca`."
+                ),
+                (None, None) => return step,
+            };
             step.unless(alternative, Vec::new())
         }
         Change::CopyCaFile { ca_file, peer, source, rejected, certificate, .. } => {

@@ -146,6 +146,21 @@ fn describe(certificate: &Certificate) -> String {
     format!("{}, issued by {}, valid until {}", certificate.subject, certificate.issuer, certificate.not_after)
 }
 
+/// Reports a member that runs with another `socket.ssl_cipher` than its option files have. A reload does not read those.
+pub(super) fn check_cipher_list(member: &Member<'_>) -> Option<CheckFinding> {
+    const OPTION: &str = "socket.ssl_cipher";
+    /// The value that Galera 3 shows if the option is not set.
+    const FORMER_DEFAULT: &str = "AES128-SHA";
+
+    let node = member.configuration.filter(|node| node.has_tls() && node.has_all_options())?;
+    let running = member.running_options.as_ref()?.get(OPTION)?;
+    let configured = node.provider.get(OPTION).unwrap_or(if running == FORMER_DEFAULT { running } else { "" });
+
+    let finding =
+        CheckFinding::new("tls-cipher-not-loaded", member.name).with_settings(node.provider_options_setting());
+    (running != configured).then(|| finding.with_text("running", running).with_text("configured", configured))
+}
+
 /// Reports a member whose files are known to be newer than its process.
 fn check_changed_files(member: &Member<'_>) -> Option<CheckFinding> {
     let text = format!("the TLS files were changed at {}", member.files_changed_at()?);

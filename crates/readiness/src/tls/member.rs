@@ -64,6 +64,8 @@ pub(super) struct Member<'a> {
     pub collected_at: Option<DateTime<Utc>>,
     /// Its latest refusal of a peer.
     pub has_refused: Option<LoggedRefusal>,
+    /// In that refusal, it had a CA with the name of the issuer, but with another key.
+    pub has_refused_signature: bool,
     /// The latest refusal of its own certificate.
     pub was_refused: Option<LoggedRefusal>,
 }
@@ -160,6 +162,7 @@ impl<'a> TlsEvidence<'a> {
             })
         };
         member.has_refused = log.refusals.by_node.as_ref().and_then(refusal);
+        member.has_refused_signature = member.has_refused.is_some() && log.refusals.is_bad_signature;
         member.was_refused = log.refusals.by_peer.as_ref().and_then(refusal);
         member.started_at = log.last_start().and_then(|line| line.time).map(to_utc);
         member.collected_at = Some(to_utc(clock));
@@ -198,6 +201,12 @@ impl<'a> Member<'a> {
         let (certificate, ca_file) =
             (facts.file(&files.certificate.path)?, facts.file(&files.effective_ca_file().path)?);
         DateTime::from_timestamp(certificate.changed.max(ca_file.changed), 0)
+    }
+
+    /// Returns whether its CA file is known to have been changed since its start.
+    pub(super) fn has_newer_ca_file(&self) -> bool {
+        let status = || self.collected?.facts.file(&self.group.as_ref()?.files.effective_ca_file().path);
+        status().zip(self.started_at).is_some_and(|(status, start)| status.changed > start.timestamp())
     }
 
     /// Returns whether its files were changed during a start that went on to log refusals and did not succeed.

@@ -12,7 +12,7 @@ use super::table::Handshakes;
 use super::trust::Trust;
 use super::{
     CollectedTls, TlsEvidence, TlsFile, TlsFileSet, TlsPurpose, TrustTable, ValidityWindow, loaded, migration,
-    single_node,
+    same_name, single_node,
 };
 use crate::{CheckFinding, NodeConfig};
 
@@ -31,6 +31,10 @@ pub fn analyze(evidence: TlsEvidence<'_>, window: ValidityWindow) -> (Vec<CheckF
         Some(reference) => loaded::add_findings(&mut findings, &members, reference, window),
         None => Vec::new(),
     };
+    if let Some((reference, issuer)) = group.reference_files().zip(group.intended_issuer()) {
+        same_name::add_findings(&mut findings, &members, &logged, (reference, issuer), window.now);
+    }
+    findings.extend(members.iter().filter_map(loaded::check_cipher_list));
     findings.extend(migration::group_findings(&members));
     findings.extend(sst.findings());
     findings.extend(migration::check_sst(&members));

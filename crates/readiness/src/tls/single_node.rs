@@ -9,10 +9,11 @@ use galera_rca_node::certificate::{
 };
 use galera_rca_rules::schema::CaptureType;
 
+use super::same_name::valid_since;
 use super::table::Acceptance;
 use super::{ParsedTlsFiles, TlsFile, TlsFileSet, ValidityWindow, names};
 use crate::finding::CheckFinding;
-use crate::repair::Change;
+use crate::repair::{Change, SameNameCa};
 
 /// Returns the findings for one file set. The names are checked only if peers verify the certificate.
 pub(super) fn findings(files: &TlsFileSet, window: ValidityWindow) -> Vec<CheckFinding> {
@@ -137,9 +138,11 @@ pub(super) fn chain_findings(
                 CertError::Expired { .. }
                 | CertError::SelfSigned { .. }
                 | CertError::UnknownAuthority { .. }
-                | CertError::BadSignature { .. } => {
-                    issuer.and_then(|ca| owner.files.new_certificate(ca, untrusted_issuer))
-                }
+                | CertError::BadSignature { .. } => issuer.and_then(|ca| {
+                    let has_same_name = untrusted_issuer == Some(&ca.subject);
+                    let other_ca = has_same_name.then(|| SameNameCa::Issuer { intended_since: valid_since(ca) });
+                    owner.files.new_certificate(ca, untrusted_issuer, other_ca)
+                }),
                 _ => None,
             };
             if matches!(error, CertError::MissingRoot { .. }) {

@@ -14,6 +14,7 @@ use galera_rca_text::printable::sanitize;
 use galera_rca_text::prose::format_name_list;
 
 use super::member::Member;
+use super::same_name::{name_ca, valid_since};
 use super::single_node::{chain_findings, check_expires_soon};
 use super::table::Acceptance;
 use super::{ParsedTlsFiles, TlsPurpose, ValidityWindow};
@@ -55,13 +56,18 @@ impl<'a> Trust<'a> {
         Some(self.nodes[self.reference()?])
     }
 
+    /// Returns the CA that should issue new certificates; see [`Self::issuer`].
+    pub(super) fn intended_issuer(&self) -> Option<&'a Certificate> {
+        self.issuer(self.reference()?)
+    }
+
     /// Returns the findings about CA files, and then those about certificates. That is the order of their repairs.
     pub(super) fn findings(&self) -> Vec<CheckFinding> {
         let (reference, mut findings) = (self.reference(), Vec::new());
         if let Some(reference) = reference {
             findings.extend(self.indexes().filter_map(|verifier| self.check_ca_file(verifier, reference)));
         }
-        let issuer = reference.and_then(|reference| self.issuer(reference));
+        let issuer = self.intended_issuer();
         for (index, owner) in self.nodes.iter().enumerate() {
             let verifier = self.nodes[reference.unwrap_or(index)];
             findings.extend(chain_findings(owner, verifier, &self.chain_errors(owner, verifier), issuer));
@@ -132,13 +138,19 @@ impl<'a> Trust<'a> {
         let error = trust_error(own, missed.first()?, now)?;
         let root = *build_path(&missed.first()?.presented_chain, &source.ca_certificates, now).certificates.last()?;
         let has_foreign_certificate = !self.trusts[reference][verifier];
+        let same_name = own.ca_certificates.iter().find(|ca| ca.subject == root.subject && *ca != root);
         let check_id = match error {
             CertError::Expired { .. } => "ca-file-expired",
+            _ if same_name.is_some() && !own.ca_certificates.contains(root) => "ca-file-has-same-name",
             _ if self.trusts[verifier].contains(&true) => "certificate-distrusted",
             _ => "ca-file-rejects-cluster",
         };
         let rejected = format_name_list(&Vec::from_iter(missed.iter().map(|node| node.files.node.as_str())));
         let ca_file = own.files.effective_ca_file();
+        let both_files = [&own.ca_certificates[..], &source.ca_certificates].concat();
+        let name_all = |cas: &mut dyn Iterator<Item = &Certificate>| {
+            format_name_list(&Vec::from_iter(cas.map(|ca| name_ca(ca, &both_files))))
+        };
         let mut finding = own
             .files
             .finding(check_id)
@@ -146,7 +158,9 @@ impl<'a> Trust<'a> {
             .with_value("peer", &source.files.node, CaptureType::Node)
             .with_text("rejected", &rejected)
             .with_text("needed", &root.subject)
-            .with_text("contained", subjects(own.ca_certificates.iter()))
+            .with_text("needed_since", valid_since(root))
+            .with_text("own_since", same_name.map(valid_since).unwrap_or_default())
+            .with_text("contained", name_all(&mut own.ca_certificates.iter()))
             .with_text("reason", &error);
         if has_foreign_certificate {
             let remark = format!(", and they reject its {}", own.files.certificate.path);
@@ -160,8 +174,8 @@ impl<'a> Trust<'a> {
                 ca_file: sanitize(&ca_file.path),
                 peer: sanitize(&source.files.node),
                 source: sanitize(&original.path),
-                added: sanitize(&subjects(
-                    source.ca_certificates.iter().filter(|ca| !own.ca_certificates.contains(ca)),
+                added: sanitize(&name_all(
+                    &mut source.ca_certificates.iter().filter(|ca| !own.ca_certificates.contains(ca)),
                 )),
                 rejected: sanitize(&rejected),
                 certificate: is_verifiable.then(|| sanitize(&own.files.certificate.path)),
@@ -181,12 +195,6 @@ fn trust_error(verifier: &ParsedTlsFiles, owner: &ParsedTlsFiles, now: DateTime<
         _ => Acceptance::of_error(error) == Acceptance::Untrusted,
     };
     validate_chain(&owner.presented_chain, &verifier.ca_certificates, now).into_iter().find(is_about_ca_file)
-}
-
-/// Lists the subjects of certificates in quotes, because they contain commas.
-fn subjects<'a>(certificates: impl Iterator<Item = &'a Certificate>) -> String {
-    let quoted = Vec::from_iter(certificates.map(|certificate| format!("'{}'", certificate.subject)));
-    format_name_list(&quoted)
 }
 
 /// Reports a CA rotation that is in progress: some node trusts a root CA that is newer than the oldest root in use.
@@ -216,8 +224,9 @@ fn check_ca_rotation(nodes: &[&ParsedTlsFiles], window: ValidityWindow) -> Optio
     for node in &untrusting {
         let (path, source) = (&node.files.effective_ca_file().path, &holder.files.effective_ca_file().path);
         let text = format!(
-            "Append '{}' to {path}, and keep the old CA. It is in {source} on {}.",
-            newest.subject, holder.files.node
+            "Append {} to {path}, and keep the old CA. It is in {source} on {}.",
+            name_ca(newest, std::slice::from_ref(oldest)),
+            holder.files.node
         );
         preparations.push(manual_repair(&[node], &text));
     }
@@ -227,7 +236,7 @@ fn check_ca_rotation(nodes: &[&ParsedTlsFiles], window: ValidityWindow) -> Optio
     ));
     let unchanged = Vec::from_iter(nodes.iter().copied().filter(|node| !uses_new(node)));
     for node in &unchanged {
-        preparations.push(match node.files.new_certificate(newest, None) {
+        preparations.push(match node.files.new_certificate(newest, None, None) {
             Some(change) => repair_on(&[node], change),
             None => manual_repair(&[node], &format!("Install a certificate from '{}'.", newest.subject)),
         });
@@ -235,8 +244,8 @@ fn check_ca_rotation(nodes: &[&ParsedTlsFiles], window: ValidityWindow) -> Optio
     preparations.push(manual_repair(nodes, "Run FLUSH SSL again; any garbd needs a restart."));
     let finding = holder.files.finding("certificate-authority-change");
     let finding = CheckFinding { node: node_list(nodes.iter().copied()), preparations, ..finding }
-        .with_value("old", &oldest.subject, CaptureType::Text)
-        .with_value("new", &newest.subject, CaptureType::Text)
+        .with_text("old", name_ca(oldest, std::slice::from_ref(newest)))
+        .with_text("new", name_ca(newest, std::slice::from_ref(oldest)))
         .with_value("with", names_where(true, &has_new), CaptureType::Text)
         .with_value("without", names_where(false, &has_new), CaptureType::Text)
         .with_value("changed", names_where(true, &uses_new), CaptureType::Text)

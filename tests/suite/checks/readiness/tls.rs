@@ -57,6 +57,8 @@ fn one_plan_repairs_all_nodes_and_channels_before_it_starts_a_joiner() {
         ("arbitrator-left-without-tls", "Fix garb, Restart garb"),
         ("expired-after-the-last-log-line", "server-cert.pem db1 db2 db3, ReloadTls db1 db2 db3"),
         ("files-replaced-without-reload", "ReloadTls db2 db3, Start db1"),
+        ("reload-keeps-the-old-ca", "node-cert.pem db1 db2, ReloadTls db3, Start db1, Start db2"),
+        ("two-cas-with-one-name", "galera-ca.pem db1, node-cert.pem db1, Start db1"),
         ("ok-tls-being-enabled", "Fix db2 db3"),
         ("one-node-of-another-ca", "Bootstrap db1, ca.pem db2, server-cert.pem db2, Start db2, Start db3"),
         ("reload-on-the-wrong-node", "ca.pem db3, ReloadTls db3"),
@@ -231,4 +233,32 @@ fn subjects_are_redacted_at_the_start_of_a_text() {
         let document = Collection::of(name).0.run(&["analyze", "--json", "--redact", "case"]).json().to_string();
         assert!(document.contains("O=subject-") && !document.contains("O=Example"), "{document}");
     }
+}
+
+#[test]
+fn plan_does_not_rely_on_a_reload_to_remove_a_ca() {
+    let (collection, earlier) = (Collection::of("reload-keeps-the-old-ca"), Collection::of("two-cas-with-one-name"));
+    let repaired = "node-cert.pem db1 db2, ReloadTls db3, Start db1, Start db2";
+
+    // `collect` no longer reads the certificate that a server presents, so only the logs show the former CA.
+    collection.edit("db3", "/tls.json", |text| {
+        TlsFacts { presented: String::new(), ..TlsFacts::parse(text.as_bytes()).expect("facts") }.to_json()
+    });
+    assert_eq!((collection.changes().as_str(), collection.nodes_of("tls-former-ca-loaded")), (repaired, json!("db3")));
+
+    // Before db3 gets the new files, its CA file shows what it has loaded.
+    for file in ["/etc/mysql/ssl/galera-ca.pem", "/etc/mysql/ssl/node-cert.pem", "/tls.json"] {
+        fs::copy(earlier.path("db3", file), collection.path("db3", file)).expect("copied");
+    }
+    let changes = collection.changes();
+    assert!(changes.starts_with("galera-ca.pem db3, node-cert.pem db3, ") && changes.ends_with(repaired), "{changes}");
+}
+
+#[test]
+fn cipher_list_that_only_the_option_file_has_needs_a_restart() {
+    let collection = Collection::of("two-cas-with-one-name");
+    assert_eq!(collection.nodes_of("tls-cipher-not-loaded"), Value::Null);
+
+    collection.edit("db2", "/etc/mysql/mariadb.conf.d/70-tls.cnf", |text| text.replace("AES256-GCM-SHA384", "ECDHE"));
+    assert_eq!(collection.nodes_of("tls-cipher-not-loaded"), json!("db2"));
 }

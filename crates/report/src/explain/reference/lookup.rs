@@ -52,9 +52,8 @@ pub(crate) fn is_decoration(line: &str) -> bool {
 
 /// Returns whether `text` has a stack frame of Python, Java, Node.js, .NET, PHP or Ruby.
 pub(crate) fn is_traceback(text: &[u8]) -> bool {
-    static FRAME: LazyLock<Regex> = LazyLock::new(|| {
-        regex(r#"(?m)^\s+File ".+", line \d|^\s+at \S.*[(:]|^#\d+ .+\.php\(\d|\.rb:\d+:in "#)
-    });
+    static FRAME: LazyLock<Regex> =
+        LazyLock::new(|| regex(r#"(?m)^\s+File ".+", line \d|^\s+at \S.*[(:]|^#\d+ .+\.php\(\d|\.rb:\d+:in "#));
     FRAME.is_match(&String::from_utf8_lossy(text))
 }
 
