@@ -131,7 +131,9 @@ pub(crate) struct TlsArgs {
     /// Pass one certificate per node. By default, the certificates specified in the option files are checked.
     #[arg(long = "cert", value_name = "FILE", group = "checked_file")]
     pub certificates: Vec<PathBuf>,
-    /// Private key for each --cert, in the same order, or for the FILE of --as.
+    /// Private key for each --cert, in the same order.
+    ///
+    /// With --as, it is the key for FILE.
     #[arg(long = "key", value_name = "FILE", requires = "checked_file")]
     pub keys: Vec<PathBuf>,
     /// CA file to verify the certificates against.

@@ -20,9 +20,13 @@ pub(crate) const CONTAINERS: &str = "Container options";
 /// Heading of the options that every command accepts.
 pub(crate) const GLOBAL: &str = "Global options";
 
-/// The commands that the overview describes. It only names the others.
-const MAIN_COMMANDS: [&str; 11] =
-    ["analyze", "collect", "follow", "incidents", "open", "runbook", "report", "check", "explain", "stall", "compare"];
+/// The tasks in the overview, each with the commands that it describes and those that it only names. One screen has no room
+/// to describe all of them.
+const TASKS: [(&str, &[&str], &str); 3] = [
+    ("Handle a failure", &["collect", "follow", "runbook", "report", "explain", "analyze"], ""),
+    ("Examine a cluster", &["check", "stall", "compare", "incidents"], "open timeline whois verify bootstrap"),
+    ("Share and set up", &[], "redact mcp rules config completions"),
+];
 
 const EXAMPLES: &str = "  journalctl -u mariadb | galera-rca     Find out what happened on this node
   galera-rca collect db1 db2 db3         Analyze the whole cluster over SSH
@@ -37,7 +41,7 @@ const COMMON_OPTIONS: [(&str, &str); 14] = [
     ("whois", "node format json"),
     ("stall", "watch save user socket defaults-file interval timeout json full"),
     ("compare", "rows show-values keep user socket defaults-file json full redact"),
-    ("check", "node diff server-version upgrade-to downtime cert key ca expiry ignore json"),
+    ("check", "before-restart as node diff upgrade-to cert key ca expiry ignore json"),
     ("verify", "yes dry-run ssh on config user socket defaults-file timeout json full"),
     ("bootstrap", "size without node format json"),
     ("runbook", "node keep without list format json redact"),
@@ -49,18 +53,25 @@ const COMMON_OPTIONS: [(&str, &str); 14] = [
 /// The width of a standard terminal, which `-h` must fit.
 const SHORT_HELP_COLUMNS: usize = 80;
 
-/// Replaces the top-level help with one screen that has the commands and three examples.
+/// Replaces the top-level help with one screen that has the commands by task, and three examples.
 pub(crate) fn with_overview(parser: Command) -> Command {
     let (header, literal) = (*parser.get_styles().get_header(), *parser.get_styles().get_literal());
     let mut template = "{about}\n{usage-heading} {usage}\n\n".to_owned();
-    for name in MAIN_COMMANDS {
-        let about = parser.find_subcommand(name).and_then(Command::get_about).cloned().unwrap_or_default();
-        template += &format!("  {literal}{name:11}{literal:#}{about}\n");
+    for (task, described, named) in TASKS {
+        template += &format!("{header}{task}:{header:#}");
+        for name in described {
+            let about = parser.find_subcommand(name).and_then(Command::get_about).cloned().unwrap_or_default();
+            template += &format!("\n  {literal}{name:11}{literal:#}{about}");
+        }
+        if !named.is_empty() {
+            template += if described.is_empty() { " " } else { "\n  Also: " };
+            template += named;
+        }
+        template += "\n";
     }
-    let visible = parser.get_subcommands().filter(|command| !command.is_hide_set()).map(Command::get_name);
-    let others = Vec::from_iter(visible.filter(|name| !MAIN_COMMANDS.contains(name))).join(" ");
+
     template += &format!(
-        "  Also: {others}\n\n{header}Examples:{header:#}\n{EXAMPLES}\n\n\
+        "\n{header}Examples:{header:#}\n{EXAMPLES}\n\n\
          'galera-rca COMMAND -h' lists common options, and 'COMMAND --help' all of them."
     );
     parser.help_template(template)

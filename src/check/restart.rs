@@ -37,9 +37,9 @@ const LOG_PERIODS: [TimeDelta; 2] = [TimeDelta::days(7), TimeDelta::days(3650)];
 #[derive(Debug, Args)]
 #[command(next_help_heading = "Restart options")]
 pub(crate) struct RestartArgs {
-    /// Check whether this host's node, or NODE of an archive, can be restarted.
+    /// Check whether the node can be restarted.
     ///
-    /// The check passes only if the cluster keeps serving without the node, and the node will start and join with the files
+    /// The node is that of this host, or NODE of an archive. The check passes only if the cluster keeps serving without the node, and the node will start and join with the files
     /// that are on its disk now. It prints one line for each reason against the restart. Without an archive, it needs root
     /// privileges, and logs in to no other node. Use --without to accept a missing member. The check is not a lock, so it
     /// cannot prevent two simultaneous restarts.

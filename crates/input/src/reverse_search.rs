@@ -30,7 +30,8 @@ pub fn find_last_line_with(path: &Path, needles: &[&[u8]]) -> io::Result<Option<
         let from = end.saturating_sub(BLOCK_BYTES);
         // Overlap the blocks, because a match may start in this block and end in the next.
         let block = read_range(&mut file, from, end + max_needle_len)?;
-        let last_match = needles.iter().filter_map(|needle| memchr::memmem::rfind(&block, needle)).max();
+        // Only the forward search uses vector instructions.
+        let last_match = needles.iter().flat_map(|needle| memchr::memmem::find_iter(&block, needle)).max();
         if let Some(at) = last_match {
             return find_line_start(&mut file, from + at as u64).map(Some);
         }

@@ -7,6 +7,7 @@
 
 use std::collections::{HashMap, VecDeque};
 use std::hash::{DefaultHasher, Hasher as _};
+use std::sync::LazyLock;
 
 use chrono::{NaiveDateTime, TimeDelta, Timelike as _};
 use galera_rca_log::decode::{BLOCK_BYTES, Block};
@@ -19,6 +20,7 @@ use galera_rca_node::layout::mentions_database;
 use galera_rca_node::pod::PodEvent;
 use galera_rca_scan::block::ScanScratch;
 use galera_rca_scan::scanner::Scanner;
+use memchr::memmem::Finder;
 
 use super::feed::ReadStep;
 
@@ -28,6 +30,9 @@ const MAX_OPEN_SOURCES: usize = 10;
 /// Limits the records remembered for deduplication within one second. A second can last very long if the clock was set
 /// back.
 const MAX_RECORDS_PER_SECOND: usize = 50_000;
+
+/// Finds the line with which a server begins its log.
+static START_MARKER: LazyLock<Finder<'_>> = LazyLock::new(|| Finder::new(" as process "));
 
 /// The programs whose lines a source contains.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -221,6 +226,46 @@ fn first_line(text: &[u8]) -> &[u8] {
     &text[..memchr::memchr(b'\n', text).map_or(text.len(), |end| end + 1)]
 }
 
+/// The first record of the latest second in a block.
+struct LatestSecond {
+    second: NaiveDateTime,
+    /// Byte offset of the record.
+    offset: usize,
+    lines_before: u64,
+}
+
+/// Finds the latest second in whole lines of a server, which is not the last one if the clock was set back. Returns `None`
+/// if a line has its time in another form than `2026-11-24  9:05:00` or `2026-11-24T09:05:00`.
+fn find_latest_second(text: &[u8]) -> Option<LatestSecond> {
+    let own_time = |line: &[u8]| {
+        let prefix = parse_line_prefix(line.trim_ascii_end())?;
+        prefix.timestamp.filter(|_| !matches!(prefix.producer, Producer::Host | Producer::SstScript))
+    };
+
+    // Times in these forms are ordered like their text, so only the latest has to be parsed.
+    let mut latest = None;
+    let (mut offset, mut lines_before) = (0, 0);
+    while offset < text.len() {
+        let line = first_line(&text[offset..]);
+        match line.first_chunk::<19>() {
+            Some(time) if time[0].is_ascii_digit() && matches!(time[10], b' ' | b'T') && time[16] == b':' => {
+                let time = (&time[..10], &time[11..]);
+                if latest.is_none_or(|(known, _, _)| time > known) {
+                    latest = Some((time, offset, lines_before));
+                }
+            }
+            _ if own_time(line).is_some() => return None,
+            _ => {}
+        }
+        offset += line.len();
+        lines_before += 1;
+    }
+
+    let (_, offset, lines_before) = latest?;
+    let second = own_time(first_line(&text[offset..]))?.time.with_nanosecond(0)?;
+    Some(LatestSecond { second, offset, lines_before })
+}
+
 /// Hashes a line without its surrounding whitespace, for deduplication.
 fn fingerprint(line: &[u8]) -> u64 {
     let mut hasher = DefaultHasher::new();
@@ -350,6 +395,37 @@ impl<'a> LogMerger<'a> {
         (source.second, !is_at_boot, source.origin != SourceOrigin::Server, index)
     }
 
+    /// Removes and returns the lines of a server's block that precede its latest second, if [`Self::read_run`] would keep
+    /// all of them in one run. That saves most of the work for a large error log beside a short journal.
+    fn take_unmerged_lines(&mut self, index: usize) -> Option<Block> {
+        let source = &self.open[index];
+        let is_plain_block =
+            source.origin == SourceOrigin::Server && source.offset == 0 && source.block.origins.is_empty();
+        let continues_file =
+            !source.is_new_file && source.keeps_record == Some(true) && self.last_server_time.is_some();
+        // Otherwise, another source has supplied records of the present second, which this block may repeat.
+        let has_no_duplicates = source.record_counts == self.emitted_counts;
+        if !is_plain_block || !continues_file || !has_no_duplicates || START_MARKER.find(&source.block.text).is_some() {
+            return None;
+        }
+
+        let latest = find_latest_second(&source.block.text)?;
+        let second = Some(latest.second);
+        let mut others = self.open.iter().enumerate().filter(|(other, _)| *other != index);
+        if second <= source.second.max(self.second) || others.any(|(_, other)| other.second < second) {
+            return None;
+        }
+
+        // The latest second stays behind, because another source may repeat its records.
+        let source = &mut self.open[index];
+        let first_line = source.block.first_line;
+        let rest = source.block.text.split_off(latest.offset);
+        let text = std::mem::replace(&mut source.block.text, rest);
+        source.block.first_line += latest.lines_before;
+        source.second = second;
+        Some(Block { text, first_line, ..Block::default() })
+    }
+
     /// Returns the kept lines of one source, up to the point where another source is due or the block is full.
     fn read_run(&mut self, index: usize) -> Block {
         let next = (0..self.open.len()).filter(|other| *other != index).map(|other| self.merge_key(other)).min();
@@ -389,7 +465,7 @@ impl<'a> LogMerger<'a> {
             self.last_server_time = Some(timestamp);
         }
         let source = &self.open[index];
-        if !is_system_log && memchr::memmem::find(source.current_line(), b" as process ").is_some() {
+        if !is_system_log && START_MARKER.find(source.current_line()).is_some() {
             self.started = source.second;
         }
         // `galera_recovery` ran before the start in the same second. Placed after that start, its result would mark the
@@ -496,6 +572,10 @@ impl Iterator for LogMerger<'_> {
                 self.sort_sources();
             }
             let index = (0..self.open.len()).min_by_key(|index| self.merge_key(*index))?;
+            if let Some(block) = self.take_unmerged_lines(index) {
+                return Some(ReadStep::Block { log: self.log, file: self.open[index].file, block });
+            }
+
             let block = self.read_run(index);
             if let Some(first) = block.origins.first() {
                 let source = &mut self.open[index];
@@ -510,3 +590,6 @@ impl Iterator for LogMerger<'_> {
         }
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -13,7 +13,7 @@ const TINY_CHUNK_BYTES: usize = 7;
 /// A prime chunk size, so that chunks do not line up with internal buffers.
 const UNALIGNED_CHUNK_BYTES: usize = 4099;
 
-static SCANNER: LazyLock<Scanner> = LazyLock::new(|| {
+pub(crate) static SCANNER: LazyLock<Scanner> = LazyLock::new(|| {
     Scanner::new(galera_rca_builtin::rule_table(&[]).expect("the built-in rules load")).expect("the scanner builds")
 });
 

@@ -43,6 +43,7 @@ const STATES: &[(&str, &[Question])] = &[
     ("unreadable_options", &[("db1", 1, "60-galera.cnf")]),
     ("masked_unit", &[("db1", 1, "masked")]),
     ("missing_sst_program", &[("db1", 1, "socat")]),
+    ("unfinished_upgrade", &[("db1", 1, "[package-operation-unfinished]")]),
     ("key_of_root", &[("db1", 1, "[certificate-file-denied]")]),
     ("mismatched_key", &[("db1", 1, "[certificate-key-mismatch]")]),
     ("expired_certificate", &[("db1", 1, "[certificate-expired]")]),

@@ -151,6 +151,9 @@ enter_masked_unit() { on db1 'systemctl -q mask mariadb'; }
 leave_masked_unit() { on db1 'systemctl -q unmask mariadb'; }
 enter_missing_sst_program() { mv $lab/db1/root/usr/bin/socat $lab/socat; }
 leave_missing_sst_program() { mv $lab/socat $lab/db1/root/usr/bin/socat; }
+set_package_state() { sed -i "/^Package: mariadb-server\$/,/^Status/s/ok .*/ok $1/" $lab/db1/root/var/lib/dpkg/status; }
+enter_unfinished_upgrade() { set_package_state half-configured; }
+leave_unfinished_upgrade() { set_package_state installed; }
 
 enter_key_of_root() { chown root: $lab/db1/root/etc/mysql/tls/key.pem; }
 leave_key_of_root() { chown --reference=$lab/db1/data $lab/db1/root/etc/mysql/tls/key.pem; }

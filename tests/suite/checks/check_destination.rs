@@ -64,7 +64,7 @@ fn file_is_rejected_only_for_the_faults_that_it_adds() {
         (&foreign, CERTIFICATE, &[], 1, "certificate-signature-wrong"),
         (&foreign, "/etc/mysql/ssl/later.pem", &[], 0, "the chain was not checked"),
         (&foreign_key, KEY, &[], 0, "OK"),
-        (&foreign_ca, CA_FILE, &[], 1, "ca-file-rejects-cluster"),
+        (&foreign_ca, CA_FILE, &[], 1, "ca-file-has-same-name"),
         (&ca[..200], CA_FILE, &[], 1, "certificate-file-damaged"),
     ];
     for (content, path, options, status, phrase) in cases {

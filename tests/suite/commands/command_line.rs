@@ -128,8 +128,12 @@ fn every_duration_option_accepts_the_same_forms() {
     let mut checked = BTreeSet::new();
     for (name, command) in all_commands() {
         for (long, _) in options_of(&command).into_iter().filter(|(_, arg)| value_name(arg) == "DURATION") {
-            let host = (name == "collect").then(|| "db1".to_owned());
-            let arguments = |value| [name.clone(), format!("--{long}={value}")].into_iter().chain(host.clone());
+            let required = match (name.as_str(), long) {
+                ("collect", _) => Some("db1".to_owned()),
+                ("check", "wait") => Some("--before-restart".to_owned()),
+                _ => None,
+            };
+            let arguments = |value| [name.clone(), format!("--{long}={value}")].into_iter().chain(required.clone());
             let parses = |value| command.clone().try_get_matches_from(arguments(value)).is_ok();
             assert!(["5s", "3h", "90", "2 minutes"].into_iter().all(parses), "{name} --{long}");
             assert!(!["soon", "-5s", "99999999999d"].into_iter().any(parses), "{name} --{long}");

@@ -230,6 +230,8 @@ const OPTION_CASES: &[(&str, &str, &str, OptionEffect)] = &[
     ("check", "--cert db1.pem --ca ca.pem", "--expiry 300d", Adds("WARNING")),
     ("check", "--request --host db1", "--host tauri", Adds("DNS:tauri")),
     ("check", "my.cnf", "--request", Adds("openssl req")),
+    ("check", "db1.pem", "--as /etc/mysql/new.pem", Adds("/etc/mysql/new.pem")),
+    ("check", "", "--before-restart=node1", Adds("It is not known whether node1 can be restarted")),
     ("follow", "--timeout 0 short.log", "--from end", Removes("cannot join")),
     ("follow", "", "--metrics out/metrics", WritesFile("out/metrics", "galera_rca_")),
     ("follow", "", "--state out/state", WritesFile("out/state", TITLE)),
@@ -281,7 +283,8 @@ const OPTION_CASES: &[(&str, &str, &str, OptionEffect)] = &[
 ];
 
 /// The command, the option and the reason for each combination that is not tested here.
-const SKIPPED_OPTIONS: [(&str, &str, &str); 5] = [
+const SKIPPED_OPTIONS: [(&str, &str, &str); 6] = [
+    ("check", "--wait", "it needs a server on this host; live/recovery/restart.rs has one"),
     ("rules lint", "--rules", "each run tries all examples, for seconds; rules.rs gives it wrong rules"),
     ("rules lint", "--verbose", "the same; `rules test` runs the same code"),
     ("rules lint", "--debug", "the same; `rules test` runs the same code"),

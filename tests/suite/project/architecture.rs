@@ -38,8 +38,9 @@ const CRATE_ORDER: &[&str] = &[
 ];
 
 /// The modules of the crate `diagnosis`. Each may import only those before it, and `pipeline` may import all.
-const DIAGNOSIS_MODULE_ORDER: &[&str] =
-    &["finding", "matching", "write", "group", "check", "verify", "inputs", "diagnose", "planning", "follow"];
+const DIAGNOSIS_MODULE_ORDER: &[&str] = &[
+    "finding", "matching", "write", "group", "check", "verify", "inputs", "diagnose", "planning", "restart", "follow",
+];
 
 /// The crates that only compute: they take text or data and return data.
 const PURE_CRATES: &[&str] = &[

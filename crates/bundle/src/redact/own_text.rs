@@ -4,6 +4,8 @@
 //! `wsrep_sst_method = mariabackup`. A word is our own if the built-in rules or the sentences in our code contain it
 //! with the same neighbors. Leaving it reveals nothing, because both are public.
 
+use std::cell::RefCell;
+use std::collections::HashMap;
 use std::ops::Range;
 use std::sync::LazyLock;
 
@@ -13,6 +15,9 @@ use memchr::memmem;
 
 /// The number of neighboring words that must also agree.
 const CONTEXT_WORDS: usize = 2;
+
+/// Limits the memory for the results of earlier searches.
+const MAX_REMEMBERED_PHRASES: usize = 20_000;
 
 /// The parts between the placeholders of the sentences in our code, one on each line; see `build.rs`.
 const PHRASES: &str = concat!("\n", include_str!(concat!(env!("OUT_DIR"), "/phrases.txt")));
@@ -35,7 +40,7 @@ static OWN_TEXT: LazyLock<String> = LazyLock::new(|| {
 
 /// Returns whether the bytes `range` of `text`, which this program wrote, are its own and not from an input.
 pub(super) fn is_own_wording(text: &[u8], range: Range<usize>) -> bool {
-    let is_own = |range: Range<usize>| memmem::find(OWN_TEXT.as_bytes(), &text[range].to_ascii_lowercase()).is_some();
+    let is_own = |range: Range<usize>| is_in_own_text(text[range].to_ascii_lowercase());
     // Nearly all names contain a digit, which saves loading the rules.
     if text[range.clone()].iter().any(u8::is_ascii_digit) || !is_own(range.clone()) {
         return false;
@@ -59,6 +64,21 @@ pub(super) fn is_own_wording(text: &[u8], range: Range<usize>) -> bool {
                 _ => false,
             }
         })
+}
+
+/// Returns whether [`OWN_TEXT`] contains `phrase`, which must be in lower case.
+fn is_in_own_text(phrase: Vec<u8>) -> bool {
+    thread_local! {
+        // A report has the same name thousands of times, and each search reads the text of all rules.
+        static RESULTS: RefCell<HashMap<Vec<u8>, bool>> = RefCell::default();
+    }
+
+    RESULTS.with_borrow_mut(|results| {
+        if results.len() >= MAX_REMEMBERED_PHRASES {
+            results.clear();
+        }
+        *results.entry(phrase).or_insert_with_key(|phrase| memmem::find(OWN_TEXT.as_bytes(), phrase).is_some())
+    })
 }
 
 /// Returns how many of `bytes` it takes to include no word, one word, and so on up to [`CONTEXT_WORDS`].

@@ -120,7 +120,7 @@ impl RemoteCommand {
         let stages = [words].into_iter().chain(self.filter.map(FactCommand::filter_stage)).collect();
         let command = CommandSpec { stages, user: None }.to_shell_string();
         // The caller redirects the errors of the whole pipeline.
-        if self.filter.is_some() { format!("({command})") } else { command }
+        if self.filter.is_some() { format!("{{ {command}; }}") } else { command }
     }
 }
 

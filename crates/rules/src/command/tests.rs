@@ -12,6 +12,7 @@ date +%s
 debsums -s galera-4
 df -h /tmp /var/tmp
 dpkg -S /usr/bin/wsrep_sst_common
+dpkg-query -W mariadb-server
 du -xhd1 /srv
 find -H /srv -maxdepth 2 -name '*.isl'
 ip6tables-legacy-save

@@ -251,7 +251,9 @@ fn description_that_lacks_any_field_or_its_end_is_not_read() {
     for length in 0..text.trim_end().len() {
         assert!(FileDescription::parse(&text.as_bytes()[..length]).is_none(), "{length}");
     }
-    for (end_of_name, _) in text.match_indices("\":") {
+    // Descriptions of 0.8.0 lack one field, whose default asks for a repair.
+    let is_required = |end_of_name: &usize| !text[..*end_of_name].ends_with("identifies_issuer");
+    for end_of_name in text.match_indices("\":").map(|(at, _)| at).filter(is_required) {
         let renamed = format!("{}x{}", &text[..end_of_name], &text[end_of_name..]);
         assert!(FileDescription::parse(renamed.as_bytes()).is_none(), "{renamed}");
     }
