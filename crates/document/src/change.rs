@@ -79,7 +79,8 @@ impl HostChange {
 
     /// Returns the description after the names of its nodes.
     pub fn with_nodes(&self) -> String {
-        let nodes = Vec::from_iter(self.hosts.iter().map(|host| &host.node));
+        let mut nodes = Vec::from_iter(self.hosts.iter().map(|host| &host.node));
+        nodes.sort();
         format!("On {}, {}", galera_rca_text::prose::format_name_list(&nodes), self.description)
     }
 }

@@ -27,7 +27,7 @@ use galera_rca_node::storage::Storage;
 use galera_rca_node::supervision::SUPERVISION_FILE;
 use galera_rca_node::tls_facts::TLS_FACTS_FILE;
 use galera_rca_readiness::NodeConfig;
-use galera_rca_readiness::joining::{has_broken_option_link, ignored_option_file};
+use galera_rca_readiness::joining::{has_broken_option_link, ignored_option_file, replaced_option_file};
 use galera_rca_readiness::tls::{CollectedTls, TlsFile};
 
 use super::text_files::{DAMAGED_DESCRIPTION, TextFiles};
@@ -266,7 +266,9 @@ fn is_galera_config(files: &NodeOptionFiles, log: Option<&Log>) -> bool {
     let ignored = node.configuration.ignored_files.iter().flat_map(|file| &file.options);
     let mentions_galera =
         node.configuration.options.iter().chain(ignored).any(|option| option.name.starts_with("wsrep"));
-    let lacks_file = ignored_option_file(&files.host).is_some() || has_broken_option_link(&files.host);
+    let lacks_file = ignored_option_file(&files.host).is_some()
+        || replaced_option_file(&files.host).is_some()
+        || has_broken_option_link(&files.host);
     node.is_galera_enabled() || (!was_member && (mentions_galera || lacks_file))
 }
 

@@ -44,6 +44,7 @@ fn find_causes(document: &Document) -> (Vec<CauseEntry<'_>>, Vec<ListedEvent>) {
     let mut events = notable_events(document, &Vec::from_iter(state.into_iter().chain(faults.iter().copied())));
 
     let mut causes = of_faults(document, &faults);
+    add_package_restarts(document, &mut causes, &mut events);
     causes.extend(of_outage(document, &mut events, state, &faults));
     if !causes.is_empty() {
         let shutdowns = of_shutdowns(document, &mut events, &causes);
@@ -155,6 +156,20 @@ fn is_reason(document: &Document, event: &KeyEvent) -> bool {
 /// Returns the clause that says how an operation on packages has caused a shutdown, which then nobody has ordered.
 fn package_restart<'d>(document: &'d Document, event: &KeyEvent) -> Option<&'d str> {
     document.changes.get(event.change?).filter(|change| change.is_of_packages())?.stop_description.as_deref()
+}
+
+/// Moves the shutdowns by packages from `events` to the entry of a missing bootstrap, which they have brought about.
+fn add_package_restarts(document: &Document, causes: &mut [CauseEntry<'_>], events: &mut Vec<ListedEvent>) {
+    let is_missing_bootstrap = |cause: &&mut CauseEntry<'_>| {
+        let fault = cause.diagnosis.and_then(|rank| document.diagnosis_with_rank(rank));
+        fault.is_some_and(|fault| fault.tags.contains(&Tag::MissingBootstrap))
+    };
+    let Some(cause) = causes.iter_mut().find(is_missing_bootstrap) else { return };
+
+    let is_restart = |listed: &mut ListedEvent| {
+        package_restart(document, &listed.event).is_some() && is_reason(document, &listed.event)
+    };
+    cause.events.extend(events.extract_if(.., is_restart));
 }
 
 /// Returns one entry for the members that were shut down and need only a start, if `collect` has seen them down beside a

@@ -29,6 +29,7 @@ use galera_rca_node::sst_account::SstAccount;
 pub use host::ignored_option_file;
 use member::Member;
 pub use network::{UnreachedHost, add_network_fault};
+pub use packages::replaced_option_file;
 pub use storage::has_lost_its_data;
 
 use crate::{CheckFinding, NodeConfig};

@@ -2,7 +2,7 @@
 
 use galera_rca_log::parse::vocabulary::SstMethod;
 use galera_rca_node::configuration::load::FileLine;
-use galera_rca_node::host_facts::is_server_package;
+use galera_rca_node::host_facts::{Cited, FileEntry, HostFacts, is_server_package};
 
 use super::member::Member;
 use crate::CheckFinding;
@@ -85,18 +85,23 @@ fn check_replaced_option_file(member: &Member<'_>) -> Option<CheckFinding> {
         return None;
     }
 
-    let mut replaced = Vec::new();
-    for entry in &config.host.option_entries.as_ref()?.items {
-        let file = SAVED_FILE_SUFFIXES.iter().find_map(|suffix| entry.value.path.strip_suffix(suffix));
-        replaced.extend(file.filter(|file| file.ends_with(".cnf")).map(|file| (entry, file)));
-    }
-    // Among several, only the name can show which one has had the options of Galera.
-    let is_only = replaced.len() == 1;
-    let (saved, file) = replaced.into_iter().find(|(_, file)| is_only || file.contains("galera"))?;
-
+    let (saved, file) = replaced_option_file(&config.host)?;
     let finding = member.finding("option-file-replaced-by-package").with_line(&saved.line);
     let change = Change::RestoreFile { saved: saved.value.path.clone(), file: file.to_owned() };
     Some(finding.with_text("file", file).with_text("saved", &saved.value.path).with_repair(change))
+}
+
+/// Returns the copy of an option file that a package has replaced, with the path of that file.
+pub fn replaced_option_file(host: &HostFacts) -> Option<(&Cited<FileEntry>, &str)> {
+    let mut replaced = Vec::new();
+    for entry in &host.option_entries.as_ref()?.items {
+        let file = SAVED_FILE_SUFFIXES.iter().find_map(|suffix| entry.value.path.strip_suffix(suffix));
+        replaced.extend(file.filter(|file| file.ends_with(".cnf")).map(|file| (entry, file)));
+    }
+
+    // Among several, only the name can show which one has had the options of Galera.
+    let is_only = replaced.len() == 1;
+    replaced.into_iter().find(|(_, file)| is_only || file.contains("galera"))
 }
 
 /// Reports a `mariadb-backup` of another series than the server. The minor releases of one series work together.

@@ -50,6 +50,11 @@ log-space\t/acmelogs\t10\t9000000
 limit\tacmelimit\tacmevalue
 open-files\tacmecount
 wait-channel\tacmedriver_wait\tacmethreads
+operation\t1799000000\tcommand\tacmetool\t\t\tacmeuser
+operation\t1799000001\tstop-command\tsystemctl\t\t\tacmeadmin
+operation\t1799000002\tupgrade\tacmepackage\t1-acme\t2-acme\t
+operation\t1799000003\tservice\tacmejob.service\t\t\t
+operation\t1799000004\tmount\t/acmevolume\t\t\t
 acmefact\tacmecell";
 
 impl Collection {
