@@ -11,7 +11,6 @@ permissions:
 
 env:
   RUSTUP_TOOLCHAIN: 1.95.0
-  CARGO_INCREMENTAL: "0"
 
 jobs:
   check:

@@ -15,7 +15,6 @@ concurrency:
 
 env:
   RUSTUP_TOOLCHAIN: 1.95.0
-  CARGO_INCREMENTAL: "0"
 
 jobs:
   check:

@@ -1,6 +1,7 @@
 //! Tests that collected files decide what is wrong now, and that one plan repairs all of it.
 
 mod bundle;
+mod changes;
 mod donor;
 mod incomplete_sst;
 mod installation;

@@ -1,7 +1,7 @@
 //! Finds the objections to a restart that concern the states of the members and their data.
 
 use galera_rca_model::cluster::Moment;
-use galera_rca_model::cluster::data_history::{Formation, Writes};
+use galera_rca_model::cluster::data_history::{Formation, Reason, Writes};
 use galera_rca_model::cluster::live::StatusReport;
 use galera_rca_model::identity::id::is_same_id;
 use galera_rca_model::membership::View;
@@ -173,10 +173,11 @@ fn about_data(subject: Subject<'_>) -> Vec<Objection> {
 
         for data in &history.nodes {
             let Some(divergence) = data.divergence() else { continue };
+            let may_have_written_alone = divergence.reason == Reason::Standalone && divergence.writes != Writes::None;
             if data.name != subject.node.name {
                 let lacks_writes = data.is_member && divergence.skips_writes;
                 objections.extend(lacks_writes.then(|| Refusal::MemberLacksWrites(NodeId::new(&data.name)).into()));
-            } else if history.risk(data).is_some() {
+            } else if history.risk(data).is_some() || may_have_written_alone {
                 objections.push(Refusal::UniqueData(divergence.reason).into());
             } else if divergence.writes != Writes::None {
                 objections.push(Doubt::MayHaveUniqueData.into());

@@ -893,7 +893,7 @@ impl<'a> FirstScreen<'a> {
         let name = &node.node;
         if !node.run.is_empty() && self.document.has_only_logs() {
             let meaning = if node.state == OperationalState::Stopped {
-                "The output shows whether the server is running again."
+                "It shows if the server runs again. `collect` can show what stopped it."
             } else if node.suppressed_lines.is_some() || node.alive.is_some() {
                 "If it prints Synced, the node is healthy. Otherwise, check the logs of the other nodes."
             } else {
