@@ -71,7 +71,7 @@ pub(crate) fn with_overview(parser: Command) -> Command {
     }
 
     template += &format!(
-        "\n{header}Examples:{header:#}\n{EXAMPLES}\n\n\
+        "\n{header}Examples:{header:#}\n{EXAMPLES}\n\
          'galera-rca COMMAND -h' lists common options, and 'COMMAND --help' all of them."
     );
     parser.help_template(template)

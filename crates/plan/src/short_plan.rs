@@ -49,6 +49,8 @@ fn is_needed(step: &Step, branch: &Branch) -> bool {
         _ if branch.skips > 0 => false,
         // A bootstrap setting that is left behind would form a second cluster.
         Action::Bootstrap => true,
+        // Without the stop, a new plan would ask for the same dump.
+        Action::Dump if branch.on_failure => true,
         // These say what a difference means for the data.
         Action::Verify if branch.on_failure => true,
         _ => is_instruction || !is_remedy_for_failure,

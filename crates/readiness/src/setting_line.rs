@@ -234,7 +234,7 @@ pub fn unix_time(logged: Timestamp, node: &NodeHistory<'_>) -> Option<i64> {
 }
 
 /// Returns when a path on the host of a node was modified, in seconds since 1970.
-fn modification_time(path: &str, files: &NodeConfig) -> Option<i64> {
+pub fn modification_time(path: &str, files: &NodeConfig) -> Option<i64> {
     let mut entries = files.host.option_entries.iter().chain(&files.host.paths).flat_map(|list| &list.items);
     Some(entries.find(|entry| Path::new(&entry.value.path) == Path::new(path))?.value.metadata.as_ref()?.modified)
 }

@@ -41,11 +41,16 @@ try_write() {
     echo "$1 and $host have refused a write at $(date +%T)" >>$lab/failed-writes
 }
 
+print_logs_of_stopped_servers() {
+    local host
+    for host in $nodes; do is_running "$host" || server_log "$host" | tail -n 150; done
+}
+
 # play_under_writes PLAYBOOK: fails unless the play and all writes succeed.
 play_under_writes() {
     local status=0
     start_writing db1 db3
-    play "$@" || status=$?
+    play "$@" || { status=$?; print_logs_of_stopped_servers; }
     stop_writing && [ $status = 0 ] && check_cluster
 }
 

@@ -102,6 +102,10 @@ leave_link_down() { open_firewall db2; sleep 8; }
 enter_no_weight() { sql db2 "SET GLOBAL wsrep_provider_options = 'pc.weight=0'"; sql db3 "SET GLOBAL wsrep_provider_options = 'pc.weight=0'"; sleep 1; }
 leave_no_weight() { sql db2 "SET GLOBAL wsrep_provider_options = 'pc.weight=1'"; sql db3 "SET GLOBAL wsrep_provider_options = 'pc.weight=1'"; }
 
+reject_queries() { local host; for host in db2 db3; do sql $host "SET GLOBAL wsrep_reject_queries = $1"; done; }
+enter_peers_reject_queries() { reject_queries ALL; as_admin desk "$collect -o all.tar.gz" || true; }
+leave_peers_reject_queries() { reject_queries NONE; }
+
 enter_cluster_stopped() { stop db3; stop db2; stop db1; }
 leave_cluster_stopped() { on db1 galera_new_cluster; }
 
@@ -154,6 +158,32 @@ leave_missing_sst_program() { mv $lab/socat $lab/db1/root/usr/bin/socat; }
 set_package_state() { sed -i "/^Package: mariadb-server\$/,/^Status/s/ok .*/ok $1/" $lab/db1/root/var/lib/dpkg/status; }
 enter_unfinished_upgrade() { set_package_state half-configured; }
 leave_unfinished_upgrade() { set_package_state installed; }
+enter_missing_export_directory() { configure db1 'secure_file_priv = /srv/exports'; }
+enter_large_redo_log() { configure db1 'innodb_log_file_size = 100G'; }
+enter_new_plugin() { configure db1 'plugin_load_add = ha_rocksdb'; }
+enter_start_script_not_executable() { chmod -x $lab/db1/root/etc/mysql/debian-start; }
+leave_start_script_not_executable() { chmod +x $lab/db1/root/etc/mysql/debian-start; }
+
+# set_directive [LINE]: replaces the additional directive of the unit of db1.
+set_directive() {
+    local directory=$lab/db1/root/etc/systemd/system/mariadb.service.d
+    mkdir -p $directory
+    printf '[Service]\n%s\n' "${1:-}" >$directory/local.conf
+    on db1 'systemctl daemon-reload'
+}
+enter_harmless_directive() { set_directive LimitNOFILE=10000; }
+enter_new_directive() { set_directive EnvironmentFile=/etc/default/missing; }
+leave_new_directive() { set_directive; }
+enter_invalid_unit() { set_directive ExecStart=/usr/sbin/mariadbd; }
+leave_invalid_unit() { set_directive; }
+
+keys=$lab/db1/root/srv/keys
+enter_encrypted() { local host; for host in $nodes; do [ -e $lab/$host/root/srv/keys ] || encrypt $host; done; }
+enter_replaced_encryption_key() { enter_encrypted; sleep 1; cp -p $keys/keyfile $lab; echo "1;$(openssl rand -hex 32)" >$keys/keyfile; }
+leave_replaced_encryption_key() { cp -p $lab/keyfile $keys; }
+enter_other_key_file() { enter_encrypted; sleep 1; cp -p $keys/{keyfile,other}; printf '[mariadb]\nfile_key_management_filename = /srv/keys/other\n' >$lab/db1/root$options_dir/99-local.cnf; }
+enter_key_plugin_removed() { enter_encrypted; mv $lab/db1/root$options_dir/97-encryption.cnf $lab; }
+leave_key_plugin_removed() { mv $lab/97-encryption.cnf $lab/db1/root$options_dir; }
 
 enter_key_of_root() { chown root: $lab/db1/root/etc/mysql/tls/key.pem; }
 leave_key_of_root() { chown --reference=$lab/db1/data $lab/db1/root/etc/mysql/tls/key.pem; }

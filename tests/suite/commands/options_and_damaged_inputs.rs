@@ -225,7 +225,7 @@ const OPTION_CASES: &[(&str, &str, &str, OptionEffect)] = &[
     ("check", "my.cnf", "--downtime 4h", Adds("gcache")),
     ("check", "my.cnf", "--interval 10s", Unchanged),
     ("check", "my.cnf", "--cert db1.pem", Adds("db1.pem")),
-    ("check", "--cert db1.pem", "--ca ca.pem", Adds("exit 0")),
+    ("check", "--cert db1.pem", "--ca ca.pem", Removes("the chain was not")),
     ("check", "--cert db1.pem --ca ca.pem", "--key ca.key", Adds("exit 1")),
     ("check", "--cert db1.pem --ca ca.pem", "--expiry 300d", Adds("WARNING")),
     ("check", "--request --host db1", "--host tauri", Adds("DNS:tauri")),

@@ -4,7 +4,6 @@
 
 use std::path::Path;
 
-use chrono::{DateTime, Utc};
 use galera_rca_model::facts::LogFact;
 use galera_rca_node::certificate::{Certificate, presented_chain, read_certificates, validate_chain};
 use galera_rca_node::host_facts::PortState;
@@ -15,7 +14,7 @@ use galera_rca_readiness::tls::settings::{Encryption, TlsSettings, tls_settings}
 use galera_rca_readiness::{Readiness, Stage};
 use galera_rca_rules::tables::{SettingEffect, config_check, settings};
 
-use super::{Doubt, Objection, Refusal, Subject};
+use super::{Doubt, Objection, Refusal, Subject, unproven};
 use crate::check::{CheckFinding, NodeConfig};
 
 pub(super) fn objections(subject: Subject<'_>, readiness: &Readiness) -> Vec<Objection> {
@@ -38,6 +37,7 @@ pub(super) fn objections(subject: Subject<'_>, readiness: &Readiness) -> Vec<Obj
         objections.extend(changed_settings(subject, files).into_iter().map(Objection::from));
         objections.extend(check_cluster_address(subject, files));
         objections.extend(check_encryption(subject, files));
+        objections.extend(unproven::objections(subject, files));
     }
     for tls in tls_settings(files) {
         objections.extend(check_key(subject, files, &tls).map(Objection::from));
@@ -87,7 +87,6 @@ fn check_failed_start(subject: Subject<'_>, files: &NodeConfig) -> Option<Doubt>
 
 /// Returns the settings that must be equal on all members, and whose value in the files is not the one in use.
 fn changed_settings(subject: Subject<'_>, files: &NodeConfig) -> Vec<Refusal> {
-    let catalog = subject.evidence.files.catalogs.iter().find(|(node, _)| *node == files.name);
     let mut refusals = Vec::new();
     for entry in &settings().equal {
         // A joiner takes the GTID settings of its donor, or joins with its own.
@@ -98,9 +97,8 @@ fn changed_settings(subject: Subject<'_>, files: &NodeConfig) -> Vec<Refusal> {
         };
 
         for name in entry.names.iter().filter(prevents_return) {
-            let of_catalog = || Some(catalog?.1.of_kind("setting").find(|fact| fact.name == *name)?.value.as_str());
             let of_log = || last_join_fact(subject, LogFact::ClusterName).filter(|_| name == "wsrep_cluster_name");
-            let running = subject.variable(name).or_else(of_catalog).or_else(of_log);
+            let running = subject.setting(name).or_else(of_log);
             let configured = files.server.value(name).or(entry.default.as_deref());
             let Some((configured, running)) = configured.zip(running) else { continue };
 
@@ -199,7 +197,7 @@ fn check_certificate(subject: Subject<'_>, files: &NodeConfig, tls: &TlsSettings
     }
 
     let ca_file = &tls.ca_file.as_ref().unwrap_or(&tls.certificate).path;
-    let Some(now) = collection_time(subject) else { return Some(Doubt::FilesNotCollected.into()) };
+    let Some(now) = subject.collection_time() else { return Some(Doubt::FilesNotCollected.into()) };
     let chain = presented_chain(&read(subject, certificate)?, &read(subject, ca_file)?, now);
     let mut is_proven = false;
     for holder in subject.peers().filter(|peer| peer.is_seen_serving()).chain([subject]) {
@@ -223,16 +221,9 @@ fn read(member: Subject<'_>, path: &str) -> Option<Vec<Certificate>> {
     read_certificates(&file.content.ok()?).ok()
 }
 
-fn collection_time(member: Subject<'_>) -> Option<DateTime<Utc>> {
-    Some(member.node.live.collection?.at?.utc_or_local().and_utc())
-}
-
 /// Returns whether a TLS file is known not to have changed since the last start that made the node a member.
 fn is_older_than_start(member: Subject<'_>, path: &str) -> bool {
-    let logged = || unix_time(member.log()?.good_start.as_ref()?.line.time?, member.node);
-    let of_uptime = || collection_time(member)?.timestamp().checked_sub(member.variable("uptime")?.parse().ok()?);
-
     let host = member.evidence.files.collected_tls.iter().find(|host| host.node == member.node.name);
     let changed = host.and_then(|host| host.facts.file(path)).map(|file| file.changed);
-    changed.zip(logged().or_else(of_uptime)).is_some_and(|(changed, started)| changed <= started)
+    changed.zip(member.good_start_time()).is_some_and(|(changed, started)| changed <= started)
 }

@@ -53,6 +53,10 @@ fn of_member(subject: Subject<'_>, status: &StatusReport, without: &[NodeId]) ->
     let unnamed = status.cluster_size.unwrap_or_default().saturating_sub(present.len() + 1);
     refusals.extend(missing_members(subject, &absent, unnamed, without).into_iter().map(Refusal::MemberMissing));
     refusals.extend(present.iter().filter_map(|peer| check_peer(subject, *peer)));
+    let rejects_queries = |peer: &Subject<'_>| peer.variable("wsrep_reject_queries").is_some_and(|own| own != "NONE");
+    if has_data_peer && present.iter().filter(|peer| !peer.node.is_arbitrator).all(rejects_queries) {
+        refusals.push(Refusal::OthersRejectQueries);
+    }
     let relayed = present.iter().chain([&subject]).filter(|member| subject.model.needs_relay(member.node));
     refusals.extend(relayed.map(|member| Refusal::MemberNeedsRelay(member.node.id())));
 

@@ -1,19 +1,24 @@
 //! Decides whether a node can be restarted: the cluster keeps serving without it, and it will start and join again.
 //!
 //! Invariant: a restart is allowed only if there is no [`Objection`], and evidence that is missing is one. `members` asks
-//! the model about the cluster and the data, and `files` asks `readiness` about the next start.
+//! the model about the cluster and the data, `files` asks `readiness` about the next start, and `unproven`
+//! finds the changes that neither can judge.
 
 mod files;
 mod members;
 mod text;
+mod unproven;
 
+use chrono::{DateTime, Utc};
 use galera_rca_model::cluster::data_history::Reason;
 use galera_rca_model::cluster::{ClusterModel, NodeHistory};
 use galera_rca_model::log::Log;
 use galera_rca_model::quorum_log::MemberActivity;
 use galera_rca_model::state::OperationalState;
+use galera_rca_node::catalog::Catalog;
 use galera_rca_node::configuration::ProviderOptionSet;
 use galera_rca_readiness::Readiness;
+use galera_rca_readiness::setting_line::unix_time;
 use galera_rca_text::node_id::NodeId;
 
 use crate::check::{NodeConfig, NodeEvidence};
@@ -47,7 +52,13 @@ pub enum Refusal {
     UniqueData(Reason),
     /// This member lacks writes of the cluster, and could be the donor.
     MemberLacksWrites(NodeId),
+    /// All other members with data have `wsrep_reject_queries` set.
+    OthersRejectQueries,
     UnitMasked,
+    /// The unit runs this script, which is missing or not executable.
+    StartScript(&'static str),
+    /// The running server has a plugin for encryption keys, and the option files have none.
+    KeyPluginRemoved,
     /// A finding of the configuration check `check_id` keeps the node out.
     Obstacle {
         check_id: &'static str,
@@ -97,6 +108,12 @@ pub enum Doubt {
         check_id: &'static str,
         cause: String,
     },
+    /// This setting, with its place, is newer than the last good start, and no check covers it.
+    UnprovenSetting(String),
+    /// This file with encryption keys is newer than the last good start.
+    NewKeyFile(String),
+    /// systemd has no unit for the server, or has rejected its settings.
+    UnitNotLoaded,
     /// The last start has failed, and no file has changed since.
     FailedStart,
     /// No entry of `wsrep_cluster_address` is known to lead to a running member.
@@ -126,6 +143,7 @@ impl Objection {
             Self::Doubt(Doubt::SstEncryptionOfPeers) => Some("sst-encrypted-on-some-nodes"),
             Self::Doubt(Doubt::UnseenFork) => Some("members-may-differ"),
             Self::Doubt(Doubt::LoadedCa) => Some("tls-reload-unproven"),
+            Self::Doubt(Doubt::UnprovenSetting(_) | Doubt::NewKeyFile(_)) => Some("change-unproven"),
             _ => None,
         }
     }
@@ -188,6 +206,28 @@ impl<'a> Subject<'a> {
     fn variable(self, name: &str) -> Option<&'a str> {
         let snapshots = self.evidence.statuses.snapshots.iter().rev();
         snapshots.filter(|snapshot| snapshot.node == self.node.name).find_map(|snapshot| snapshot.text(name))
+    }
+
+    fn catalog(self) -> Option<&'a Catalog> {
+        let mut catalogs = self.evidence.files.catalogs.iter();
+        catalogs.find(|(node, _)| node == self.node.name).map(|(_, catalog)| &**catalog)
+    }
+
+    /// Like [`Self::variable`], but also looks at the settings in the catalog.
+    fn setting(self, name: &str) -> Option<&'a str> {
+        let of_catalog = || Some(self.catalog()?.of_kind("setting").find(|fact| fact.name == name)?.value.as_str());
+        self.variable(name).or_else(of_catalog)
+    }
+
+    fn collection_time(self) -> Option<DateTime<Utc>> {
+        Some(self.node.live.collection?.at?.utc_or_local().and_utc())
+    }
+
+    /// Returns the time of the last start that made the node a member, in seconds since 1970.
+    fn good_start_time(self) -> Option<i64> {
+        let logged = || unix_time(self.log()?.good_start.as_ref()?.line.time?, self.node);
+        let of_uptime = || self.collection_time()?.timestamp().checked_sub(self.variable("uptime")?.parse().ok()?);
+        logged().or_else(of_uptime)
     }
 
     fn running_options(self) -> Option<ProviderOptionSet> {

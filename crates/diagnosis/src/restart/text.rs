@@ -55,6 +55,11 @@ fn describe_refusal(refusal: &Refusal, node: &NodeId) -> String {
             format!("{node} may have data that the others lack{origin}. Run galera-rca collect for a recovery plan.")
         }
         Refusal::MemberLacksWrites(member) => format!("{member} lacks writes that {node} has, and could be its donor."),
+        Refusal::OthersRejectQueries => "All other members reject queries, because of wsrep_reject_queries.".to_owned(),
+        Refusal::StartScript(path) => format!("The unit of {node} runs {path}, which is missing or not executable."),
+        Refusal::KeyPluginRemoved => {
+            format!("The option files of {node} no longer load the plugin for its encryption keys.")
+        }
         Refusal::UnitMasked => format!("The systemd unit of {node} is masked."),
         Refusal::Obstacle { cause, .. } => cause.clone(),
         Refusal::ChangedSetting { name, configured, running } => {
@@ -95,6 +100,13 @@ fn describe_doubt(doubt: &Doubt, node: &NodeId) -> String {
         ),
         Doubt::FilesNotCollected => format!("The option files of {node} or the facts about its host are incomplete."),
         Doubt::PossibleObstacle { cause, .. } => cause.clone(),
+        Doubt::UnprovenSetting(setting) => format!("No start of {node} is known to have worked with {setting}."),
+        Doubt::NewKeyFile(path) => {
+            format!("{path} on {node} has changed since it joined. Make sure that it still has all former keys.")
+        }
+        Doubt::UnitNotLoaded => {
+            format!("systemd on {node} has not loaded a unit for the server. Run systemctl status mariadb there.")
+        }
         Doubt::FailedStart => {
             format!(
                 "The last start of {node} failed, and its files are unchanged. Run sudo galera-rca there for the cause."

@@ -103,7 +103,9 @@ impl NodeCollector<'_> {
         if self.location == ShellLocation::Sidecar {
             return Ok(());
         }
-        self.collect_status(STATUS_FILE, &format!("{VARIABLES_QUERY}; {STATUS_QUERY}"))
+        // The check before a restart compares every option with its value in use, and keeps no archive.
+        let variables = if self.options.extent == Extent::Restart { "SHOW GLOBAL VARIABLES" } else { VARIABLES_QUERY };
+        self.collect_status(STATUS_FILE, &format!("{variables}; {STATUS_QUERY}"))
     }
 
     /// Saves or replaces the second status sample.

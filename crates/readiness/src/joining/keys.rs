@@ -10,6 +10,7 @@ use galera_rca_text::prose::format_name_list;
 use super::member::Member;
 use crate::CheckFinding;
 use crate::repair::Change;
+use crate::setting_line::{modification_time, unix_time};
 
 /// The options with which InnoDB encrypts files that an SST copies.
 const ENCRYPTING_OPTIONS: [&str; 2] = ["innodb_encrypt_tables", "innodb_encrypt_log"];
@@ -17,7 +18,7 @@ const ENCRYPTING_OPTIONS: [&str; 2] = ["innodb_encrypt_tables", "innodb_encrypt_
 pub(super) fn findings(member: &Member<'_>, members: &[Member<'_>], model: &ClusterModel<'_>) -> Vec<CheckFinding> {
     let mut donors = member.peers(members).filter(|peer| peer.is_serving);
     let of_keys = donors.find_map(|donor| check_keys(member, donor, model));
-    of_keys.into_iter().chain(check_passphrase(member)).collect()
+    [of_keys, check_changed_keys(member, model), check_passphrase(member)].into_iter().flatten().collect()
 }
 
 fn key_file<'a>(member: &Member<'a>) -> Option<&'a Cited<KeyFile>> {
@@ -54,6 +55,24 @@ fn check_keys(member: &Member<'_>, donor: &Member<'_>, model: &ClusterModel<'_>)
     let finding = member.finding(check_id).with_line(&own.line).with_line(&other.line).with_text("donor", &peer);
     let finding = finding.with_text("problem", format!("The key file {file} on {} {difference} {peer}", member.name()));
     Some(finding.with_repair(Change::CopyKeys { file, peer, source, ids }))
+}
+
+/// Reports a key file that was changed between the last good start and a start in which InnoDB has failed. With a wrong key,
+/// InnoDB calls its files corrupt.
+fn check_changed_keys(member: &Member<'_>, model: &ClusterModel<'_>) -> Option<CheckFinding> {
+    let (file, node, log) = (key_file(member)?, member.history?, member.log?);
+    if member.is_serving || model.failed_starts(node.log?) == 0 {
+        return None;
+    }
+
+    let error = log.processes.iter().rev().find_map(|process| process.first_error.as_ref())?;
+    let worked = unix_time(log.good_start.as_ref()?.line.time?, node)?;
+    let failed = unix_time(log.last_start()?.time?, node)?;
+    let modified = modification_time(&file.value.path, member.config)?;
+
+    let is_of_innodb = String::from_utf8_lossy(&error.text).contains("InnoDB: ");
+    let finding = member.finding("key-file-changed").with_line(&file.line).with_text("file", &file.value.path);
+    (is_of_innodb && worked < modified && modified <= failed).then_some(finding)
 }
 
 /// Reports a joiner that has no option of any key management plugin, whereas its donor encrypts its files.

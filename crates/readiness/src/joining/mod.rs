@@ -21,8 +21,8 @@ mod transfer;
 
 pub use client_port::{is_client_port_closed, is_server_listening, lacks_client_listener};
 pub use failed_operation::{
-    add_causes_of_errors, add_error_subjects, add_start_subjects, add_unit_subjects, failed_calls_in,
-    has_broken_option_link,
+    DEBIAN_START_SCRIPT, add_causes_of_errors, add_error_subjects, add_start_subjects, add_unit_subjects,
+    failed_calls_in, has_broken_option_link, is_path_of_start,
 };
 use galera_rca_model::cluster::ClusterModel;
 use galera_rca_node::sst_account::SstAccount;

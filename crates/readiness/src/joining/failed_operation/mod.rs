@@ -15,8 +15,8 @@ use galera_rca_model::cluster::failed_operation::FailedOperation;
 use galera_rca_rules::tables::StartupOutcome;
 use galera_rca_text::node_id::NodeId;
 use galera_rca_text::prose::format_name_list;
-pub use path_fault::has_broken_option_link;
-pub use subjects::{add_error_subjects, add_start_subjects, add_unit_subjects, failed_calls_in};
+pub use path_fault::{has_broken_option_link, is_path_of_start};
+pub use subjects::{DEBIAN_START_SCRIPT, add_error_subjects, add_start_subjects, add_unit_subjects, failed_calls_in};
 
 use super::member::{Member, possible_donors};
 use crate::setting_line::{SettingLine, has_options_changed_since, is_modified_since_good_start};

@@ -22,11 +22,14 @@ use crate::setting_line::{SettingLine, unix_time};
 const GALERA_OPTIONS: [&str; 3] = ["wsrep_on", "wsrep_provider", "wsrep_cluster_address"];
 
 /// The beginnings of the names of the options, other than those for data, without whose paths a server does not start.
-const START_OPTIONS: [&str; 9] = [
+const START_OPTIONS: [&str; 12] = [
+    "basedir",
     "file_key_management_file",
     "init_file",
     "log_error",
     "pid_file",
+    "plugin_dir",
+    "secure_file_priv",
     "socket",
     "ssl_ca",
     "ssl_cert",
@@ -261,14 +264,16 @@ pub(super) fn check_option_files(service: &Service<'_>) -> Option<CheckFinding> 
     })
 }
 
-/// Checks the paths that the next start needs, before any error names one. The checks of TLS cover those of the provider.
+/// Returns whether the paths of a setting are checked before a restart. The checks of TLS cover those of the provider.
+pub fn is_path_of_start(setting: &SettingLine<'_>) -> bool {
+    let is_listed = START_OPTIONS.iter().any(|start| setting.name.starts_with(start));
+    (setting.locates_data() || is_listed) && !setting.name.starts_with("socket.")
+}
+
+/// Checks the paths that the next start needs, before any error names one.
 pub(super) fn check_paths_of_start(service: &Service<'_>) -> Vec<CheckFinding> {
     let mut findings = Vec::new();
-    for setting in service.settings.iter().filter(|setting| !setting.name.starts_with("socket.")) {
-        if !setting.locates_data() && !START_OPTIONS.iter().any(|start| setting.name.starts_with(start)) {
-            continue;
-        }
-
+    for setting in service.settings.iter().filter(|setting| is_path_of_start(setting)) {
         // The server creates a missing file, but no directory.
         let is_directory = setting.name.ends_with("dir") || setting.name.ends_with("directory");
         for path in &setting.paths {

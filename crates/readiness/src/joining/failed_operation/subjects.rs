@@ -16,6 +16,9 @@ use crate::setting_line::{KEY_FILE_OPTION, SettingKind, SettingLine};
 /// The files in which the C library looks up a host name.
 pub(super) const RESOLVER_FILES: [&str; 3] = ["/etc/hosts", "/etc/nsswitch.conf", "/etc/resolv.conf"];
 
+/// The script that the unit of the Debian packages runs after the start of the server.
+pub const DEBIAN_START_SCRIPT: &str = "/etc/mysql/debian-start";
+
 /// The directories of the system's libraries on Debian and Red Hat.
 const LIBRARY_DIRECTORIES: [&str; 3] = ["/usr/lib/x86_64-linux-gnu", "/usr/lib/aarch64-linux-gnu", "/usr/lib64"];
 
@@ -48,7 +51,12 @@ pub fn add_start_subjects(node: &NodeConfig, scope: &mut Scope) {
     let configuration = &node.configuration;
     let loaded = configuration.files.iter().map(|file| file.path.as_str());
     let included = configuration.directories.iter().chain(&configuration.unreadable).map(String::as_str);
-    let files = OPTION_FILES.into_iter().chain(RESOLVER_FILES).chain([node.datadir()]).chain(included).chain(loaded);
+    let files = OPTION_FILES
+        .into_iter()
+        .chain(RESOLVER_FILES)
+        .chain([node.datadir(), DEBIAN_START_SCRIPT])
+        .chain(included)
+        .chain(loaded);
 
     let named = SettingLine::all(node).into_iter().flat_map(|setting| setting.paths);
     scope.accessed_paths.extend(usable(files.map(PathBuf::from)).into_iter().chain(usable(named)));
