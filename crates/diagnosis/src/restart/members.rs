@@ -7,6 +7,7 @@ use galera_rca_model::identity::id::is_same_id;
 use galera_rca_model::membership::View;
 use galera_rca_model::quorum_log::MemberActivity;
 use galera_rca_model::state::OperationalState;
+use galera_rca_node::host_facts::PortState;
 use galera_rca_text::node_id::NodeId;
 
 use super::{Doubt, Objection, Refusal, Subject};
@@ -87,8 +88,18 @@ fn check_peer(subject: Subject<'_>, peer: Subject<'_>) -> Option<Refusal> {
 
     match activity {
         Some(activity) => Some(Refusal::MemberBusy(id, activity)),
-        None => subject.model.is_suspected(peer.node).then_some(Refusal::MemberSuspected(id)),
+        None if subject.model.is_suspected(peer.node) => Some(Refusal::MemberSuspected(id)),
+        None => has_closed_port(subject, peer).then_some(Refusal::MemberUnreachable(id)),
     }
+}
+
+/// Returns whether a connection to the group port of a peer has failed. The members notice a death only after seconds.
+fn has_closed_port(subject: Subject<'_>, peer: Subject<'_>) -> bool {
+    let Some(files) = subject.configuration() else { return false };
+    let mut ports = files.host.peer_ports.iter().flat_map(|list| &list.items).map(|item| &item.value);
+    ports.any(|port| {
+        matches!(port.state, PortState::Refused | PortState::Unreachable(_)) && peer.has_host(&port.peer.address, files)
+    })
 }
 
 /// Checks that the node's log can show the states of the `present` peers, because it has the view that `status` reports.

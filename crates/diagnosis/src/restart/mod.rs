@@ -46,6 +46,8 @@ pub enum Refusal {
     MemberBusy(NodeId, MemberActivity),
     /// The member has stopped responding, and is about to be dropped.
     MemberSuspected(NodeId),
+    /// The member accepts no connection to its group port.
+    MemberUnreachable(NodeId),
     /// The member reaches another one only through a third.
     MemberNeedsRelay(NodeId),
     SeveralComponents,

@@ -42,6 +42,7 @@ fn describe_refusal(refusal: &Refusal, node: &NodeId) -> String {
         Refusal::MemberBusy(member, MemberActivity::Donating) => format!("{member} is the donor of a state transfer."),
         Refusal::MemberBusy(member, MemberActivity::Desynced) => format!("{member} is desynced."),
         Refusal::MemberSuspected(member) => format!("{member} has stopped responding to another member."),
+        Refusal::MemberUnreachable(member) => format!("{member} accepts no connection to its group port."),
         Refusal::MemberNeedsRelay(member) => format!("{member} lacks a direct connection to another member."),
         Refusal::SeveralComponents => "The nodes are in several primary components.".to_owned(),
         Refusal::UniqueData(reason) => {

@@ -110,7 +110,7 @@ fn is_predictable(subject: Subject<'_>, files: &NodeConfig, setting: &SettingLin
     match setting.kind {
         SettingKind::Directive => has_prefix(&HARMLESS_DIRECTIVES),
         _ if FILE_SIZES.contains(&name) => {
-            let free = subject.node.live.collection.and_then(|collection| collection.storage.volume.as_ref());
+            let free = subject.node.storage().and_then(|storage| storage.volume.as_ref());
             let fits = |growth: i64| growth <= 0 || free.is_some_and(|volume| growth.unsigned_abs() < volume.free);
             growth().is_some_and(fits)
         }

@@ -92,6 +92,8 @@ impl FactSelection {
             (false, true) => {
                 facts.add_host_facts(None);
                 facts.add_paths_of_start(node, datadir, calls);
+                // `collect` measures this volume too, and a fault that only its archive shows can ask for that.
+                facts.scope.measured_paths.insert(datadir.to_owned());
             }
             (false, false) => facts.add_unit(None),
         }
