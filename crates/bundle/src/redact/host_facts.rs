@@ -89,7 +89,7 @@ impl Redactor {
                 self.add_host(word);
             } else {
                 // A pseudonym for an option file would change the order in which the files are read.
-                let names = word.split(':').filter(|name| match kind {
+                let names = word.trim_end_matches(".service").split(':').filter(|name| match kind {
                     NameKind::Host => !is_system_name(name) || may_spell_address(name),
                     _ => !is_system_name(name) && !name.ends_with(".cnf"),
                 });

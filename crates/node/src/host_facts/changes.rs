@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use chrono::{FixedOffset, NaiveDateTime};
+use galera_rca_log::parse::sensitive::NameKind;
 use serde::Deserialize;
 
 use super::declaration::{Answer, Content, Fact, FactCommand, Privilege, Rows, Scope, row};
@@ -266,7 +267,7 @@ fn contents(cells: &[&str]) -> &'static [Content] {
         _ if is_listed(COMMON_PROGRAMS, object) || is_listed(PACKAGE_MANAGERS, object) => {
             &[Fixed, Fixed, Fixed, Fixed, Fixed, Content::USER]
         }
-        _ => &[Fixed, Fixed, Private, Fixed, Fixed, Content::USER],
+        _ => &[Fixed, Fixed, Content::Text(NameKind::File), Fixed, Fixed, Content::USER],
     }
 }
 
