@@ -600,6 +600,8 @@ impl Steps<'_> {
         let run = self.shell(&first.id).commands(Operation::ShowRoles).pop()?;
         let mut forbidden =
             vec!["Unpromoted:", "FAILED", "(unmanaged)", "(unmanaged):", "(maintenance)", "(maintenance):"];
+        // A server is Synced a few seconds before the agent ends its promotion, and nothing monitors it until then.
+        forbidden.extend(["Starting", "Promoting"]);
         // The instance for a host that was given up stays stopped.
         forbidden.extend(self.state.choices.without.is_empty().then_some("Stopped:"));
         let forbidden_words = forbidden.into_iter().map(str::to_owned).collect();
