@@ -9,6 +9,7 @@ use galera_rca_text::node_id::NodeId;
 use proptest::prelude::*;
 use proptest::sample::{Index, select};
 use proptest::test_runner::RngSeed;
+use regex::Regex;
 use serde_json::Value;
 
 use crate::support::analysis::document_in;
@@ -138,6 +139,19 @@ fn guards_start(steps: &[Step], node: &NodeId) -> bool {
     })
 }
 
+/// Returns whether the positions in `logs` have more than one state UUID, other than the one that is all zeros.
+fn has_several_histories(logs: &Logs) -> bool {
+    static POSITION: LazyLock<Regex> =
+        LazyLock::new(|| Regex::new(r"([0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}):-?\d").expect("a regex"));
+
+    let mut uuids = BTreeSet::new();
+    for (_, line) in logs.values().flatten() {
+        uuids.extend(POSITION.captures_iter(line).map(|position| position[1].to_owned()));
+    }
+    uuids.remove("00000000-0000-0000-0000-000000000000");
+    uuids.len() > 1
+}
+
 /// Returns a configuration with a fixed seed, so that a failure belongs to the change under test. The nightly workflow
 /// sets `PROPTEST_RNG_SEED`.
 fn repeatable() -> ProptestConfig {
@@ -163,7 +177,9 @@ proptest! {
             }
         }
         let is_kept = |(file, number): &(String, u64)| logs[file].iter().any(|(kept, _)| kept == number);
-        let shows_fault = complete.proof.iter().all(is_kept);
+        // Without any line of the earlier history, a cluster that was started anew looks like a first installation.
+        let has_lost_history = has_several_histories(&complete.logs) && !has_several_histories(&logs);
+        let shows_fault = complete.proof.iter().all(is_kept) && !has_lost_history;
         // The other logs show that one log begins late or lacks lines. A copy that ends early looks like an idle server.
         let lacks_start = |(name, lines): (&String, &Vec<(u64, String)>)| {
             let has_start = |lines: &[(u64, String)]| lines.iter().any(|(_, line)| line.contains("Starting MariaDB"));
@@ -189,6 +205,13 @@ proptest! {
             prop_assert!(is_allowed || is_guarded, "{:?} on {}: {}", step.action, step.on, step.text);
         }
     }
+}
+
+#[test]
+fn sst_onto_a_node_that_was_synced_before_its_first_logged_view_may_have_discarded_data() {
+    let mut logs = read_logs(&incident("mtr-gal-419"));
+    logs.values_mut().for_each(|lines| Alteration::Tail(342).apply(lines));
+    assert_eq!(answers(&logs).0["data"]["answer"], "unknown");
 }
 
 /// Runs a command on the archive or the only log of an incident, and returns its output without line breaks in the text.

@@ -853,8 +853,8 @@ impl<'m, 'a> Replay<'m, 'a> {
             (self.nodes[index].data, self.nodes[index].stored) = (Data::default(), None);
             return;
         };
-        if node.branch.is_none() && node.data.position().is_none() && !node.is_empty && self.begins_after_first_write()
-        {
+        let has_unknown_data = node.branch.is_none() && node.data.position().is_none() && !node.is_empty;
+        if has_unknown_data && (self.begins_after_first_write() || node.has_been_synced()) {
             self.doubts.insert(Doubt::MissingLog(node.name.clone()));
         }
 
@@ -941,6 +941,13 @@ impl NodeState<'_> {
     fn follows_lost_tail(&self, index: usize) -> bool {
         let Some([.., before, after]) = self.events.get(..=index) else { return false };
         self.tails.iter().any(|tail| tail.lies_between(before.line.at, after.line.at))
+    }
+
+    /// Returns whether the events that were applied show the node as Synced. It then had data, even if its log begins
+    /// after the view that would show the position.
+    fn has_been_synced(&self) -> bool {
+        let mut applied = self.events.iter().take(self.next_event);
+        applied.any(|own| matches!(own.event, Event::Shift { to: MemberState::Synced, .. }))
     }
 
     /// Makes the node a member of the view with this index. It does not have the state of that view yet.
