@@ -62,6 +62,25 @@ impl Collection {
         });
     }
 
+    /// Records that the option files of a node have changed just before the collection, as a new one would after an edit.
+    /// Without that fact, some faults do not count as corrected.
+    fn record_change(&self, node: &str) {
+        let Ok(clock) = fs::read_to_string(self.path(node, "/clock.txt")) else { return };
+        let time = clock.lines().nth(1).expect("the output of date");
+        let path = self.path(node, "/host-facts.tsv");
+        let facts = fs::read_to_string(&path).unwrap_or("# galera-rca host facts 1\n".to_owned());
+
+        let mut rows = Vec::new();
+        for directory in ["/etc/mysql", "/etc/mysql/conf.d", "/etc/mysql/mariadb.conf.d"] {
+            for entry in fs::read_dir(self.path(node, directory)).into_iter().flatten().flatten() {
+                rows.push(format!("path-change\t{directory}/{}\t{time}\t\n", entry.file_name().display()));
+            }
+        }
+
+        let others = String::from_iter(facts.split_inclusive('\n').filter(|line| !line.starts_with("path-change\t")));
+        fs::write(path, format!("{others}path-change\t{} found\n{}", rows.len(), rows.concat())).expect("written");
+    }
+
     fn analyze(&self) -> Document {
         document_in(&self.0.path(""), &["case".to_owned()])
     }
@@ -122,7 +141,10 @@ fn check_added_fault(collection: &Collection) -> Result<bool, String> {
         collection.edit(step.nodes[0].name(), GALERA_OPTIONS, |text| format!("[galera]\n{text}"));
     }
     let made = edits(&plan.steps);
-    made.iter().for_each(|(node, edit)| collection.apply(node, edit));
+    for (node, edit) in &made {
+        collection.apply(node, edit);
+        collection.record_change(node);
+    }
     let (steps, count_repairs) = (collection.steps(), |steps: &[Step]| {
         steps.iter().filter(|step| matches!(step.change(), Some(Change::Manual { .. }))).count()
     });
