@@ -96,17 +96,7 @@ impl LogDecoder {
     ///
     /// Call this before feeding any bytes, because it discards what the decoder has buffered.
     pub fn detect_input_kind(&mut self, head: &[u8]) {
-        self.begin_decoding(ExportReader::detect(head, &self.options.grouping, self.first_line));
-    }
-
-    /// Declares that the input is no export, which saves the examination of its start. Call this before feeding any
-    /// bytes.
-    pub fn expect_lines(&mut self) {
-        self.begin_decoding(None);
-    }
-
-    fn begin_decoding(&mut self, export: Option<ExportReader>) {
-        self.stage = match export {
+        self.stage = match ExportReader::detect(head, &self.options.grouping, self.first_line) {
             Some(export) => DecodeStage::Export(Box::new(export)),
             None => DecodeStage::Lines(
                 RecordChunker::new(self.first_line),

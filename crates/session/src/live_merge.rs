@@ -105,8 +105,6 @@ impl GrowingFile {
             return Vec::new();
         }
         let mut decoder = LogDecoder::new(&session.settings.decode_options, self.next_line);
-        // A host's own logs are never exports. Each batch would otherwise be tried as CSV with every separator.
-        decoder.expect_lines();
         decoder.feed(&lines);
         decoder.finish();
         let blocks = std::iter::from_fn(|| decoder.next_block());
