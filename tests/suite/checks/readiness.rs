@@ -62,8 +62,8 @@ impl Collection {
         });
     }
 
-    /// Records that the option files of a node have changed just before the collection, as a new one would after an edit.
-    /// Without that fact, some faults do not count as corrected.
+    /// Records in the host facts that the option files of a node have changed just before the collection. Some faults
+    /// count as corrected only if the files have changed since the last start.
     fn record_change(&self, node: &str) {
         let Ok(clock) = fs::read_to_string(self.path(node, "/clock.txt")) else { return };
         let time = clock.lines().nth(1).expect("the output of date");

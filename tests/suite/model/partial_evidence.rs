@@ -177,9 +177,7 @@ proptest! {
             }
         }
         let is_kept = |(file, number): &(String, u64)| logs[file].iter().any(|(kept, _)| kept == number);
-        // Without any line of the earlier history, a cluster that was started anew looks like a first installation.
-        let has_lost_history = has_several_histories(&complete.logs) && !has_several_histories(&logs);
-        let shows_fault = complete.proof.iter().all(is_kept) && !has_lost_history;
+        let shows_fault = complete.proof.iter().all(is_kept);
         // The other logs show that one log begins late or lacks lines. A copy that ends early looks like an idle server.
         let lacks_start = |(name, lines): (&String, &Vec<(u64, String)>)| {
             let has_start = |lines: &[(u64, String)]| lines.iter().any(|(_, line)| line.contains("Starting MariaDB"));
@@ -190,7 +188,11 @@ proptest! {
             return Ok(());
         }
         let (document, plan) = answers(&logs);
-        prop_assert_ne!(&document["data"]["answer"], "none-lost");
+        // Without any line of the earlier history, a cluster that was started anew looks like a first installation.
+        let lacks_earlier_history = has_several_histories(&complete.logs) && !has_several_histories(&logs);
+        if shows_gap || !lacks_earlier_history {
+            prop_assert_ne!(&document["data"]["answer"], "none-lost");
+        }
         for (index, step) in plan.iter().enumerate() {
             let is_allowed = complete.plan.iter().any(|own| (own.action, &own.nodes) == (step.action, &step.nodes));
             let is_guarded = match step.action {
