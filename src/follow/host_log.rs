@@ -104,7 +104,7 @@ impl<'a> HostLog<'a> {
             self.history = History::Reading(Box::new(backlog));
         }
         if let History::Reading(backlog) = &mut self.history
-            && let Some(end) = lines.bytes.rsplit(|byte| *byte == b'\n').find_map(time_of)
+            && let Some(end) = last_time_of(lines.bytes)
         {
             for entries in portions(backlog, Some(end), &mut self.history_lines) {
                 self.merger.push_journal(&entries);
@@ -186,4 +186,10 @@ fn portions(
 /// Returns the local time of the first of `lines` that has one.
 fn time_of(lines: &[u8]) -> Option<NaiveDateTime> {
     Some(DateTime::from_timestamp_millis(first_timestamp_millis(lines)?)?.naive_utc())
+}
+
+/// Returns the local time of the last of `lines` that has one.
+fn last_time_of(lines: &[u8]) -> Option<NaiveDateTime> {
+    // Text without a timestamp is tried in every export format, which is too slow for the empty end of each batch.
+    lines.trim_ascii_end().rsplit(|byte| *byte == b'\n').find_map(time_of)
 }
