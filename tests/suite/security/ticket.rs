@@ -272,7 +272,8 @@ impl Recording {
 }
 
 /// The archives that hold the collections of many unrelated clusters with the same node names, and so are not one incident.
-const ARCHIVES_OF_MANY_CLUSTERS: [&str; 2] = ["tests/conditions/facts.tar.xz", "tests/sweep/episodes.tar.xz"];
+const ARCHIVES_OF_MANY_CLUSTERS: [&str; 3] =
+    ["tests/conditions/facts.tar.xz", "tests/live/recovery/random/misses.tar.xz", "tests/sweep/episodes.tar.xz"];
 
 /// Adds the directories with an `incident.toml`, and the archives outside them.
 fn find_recordings(directory: &Path, recordings: &mut Vec<Recording>) {
