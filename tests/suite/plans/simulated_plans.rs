@@ -17,7 +17,7 @@ use galera_rca_text::node_id::NodeId;
 
 use crate::support::analysis::scanner;
 use crate::support::assert_snapshot;
-use crate::support::simulator::history::{Evidence, History, map_in_parallel};
+use crate::support::simulator::history::{Evidence, History, map_in_parallel, sampled};
 use crate::support::simulator::operator::{Ending, Operator};
 use crate::support::simulator::{ARBITRATOR, CLUSTER_UUID, ClusterAction, ServerState, SimulatedCluster};
 use crate::support::truth::Truth;
@@ -249,7 +249,8 @@ fn write_logs(history: &History, evidence: Evidence) {
 
 #[test]
 fn plans_from_all_logs_do_no_harm_and_repair_the_cluster() {
-    let outcomes = run_without_harm(History::all(4).into_iter().map(|history| (history, Evidence::AllLogs)).collect());
+    let outcomes =
+        run_without_harm(sampled(History::all(4)).into_iter().map(|history| (history, Evidence::AllLogs)).collect());
     let unrepaired = outcomes.iter().filter(|(.., outcome)| !outcome.is_repaired);
     let reports = Vec::from_iter(unrepaired.map(|(history, _, outcome)| format!("{history}\n{}", outcome.transcript)));
     assert!(reports.is_empty(), "{} histories are not repaired:\n{}", reports.len(), reports.join("\n"));
@@ -258,7 +259,7 @@ fn plans_from_all_logs_do_no_harm_and_repair_the_cluster() {
 #[test]
 fn plans_without_one_log_do_no_harm() {
     let mut trials = Vec::new();
-    for history in History::all(4) {
+    for history in sampled(History::all(4)) {
         trials.extend((0..3).map(|node| (history.clone(), Evidence::Missing { node })));
     }
     run_without_harm(trials);

@@ -3,10 +3,11 @@
 use std::collections::BTreeMap;
 use std::num::NonZero;
 use std::sync::Mutex;
-use std::{fmt, thread};
+use std::{env, fmt, thread};
 
 use super::ClusterAction::{AttemptStart, Bootstrap, ForcePrimary, Isolate, Kill, KillAll, Stop, Write};
 use super::{ARBITRATOR, ClusterAction, SimulatedCluster};
+use crate::support::incidents::is_input_selected;
 use crate::support::seeded::SeededChoices;
 
 /// What can happen to a member in a history.
@@ -154,6 +155,15 @@ impl History {
         }
         logs
     }
+}
+
+/// Returns a fixed tenth of `histories` in a plain `cargo test`, and all of them in CI. All are also kept if
+/// `GALERA_RCA_HISTORY` is set, so that it can select any of them.
+pub(crate) fn sampled(mut histories: Vec<History>) -> Vec<History> {
+    if env::var_os("GALERA_RCA_HISTORY").is_none() {
+        histories.retain(|history| is_input_selected(&history.to_string()));
+    }
+    histories
 }
 
 /// Runs the trials on all processors, and returns their outcomes in the same order.
