@@ -114,3 +114,9 @@ fn chart_gives_the_second_primary_component_its_own_color() {
     assert_eq!(Vec::from_iter(has_second), [false, true, false]);
     assert!(page.contains("lost seqno") && page.matches("class=\"picture\"").count() == 1);
 }
+
+#[test]
+fn states_of_a_past_incident_have_the_date_of_its_end() {
+    let screen = Sandbox::new().run_at_root(&["--incident=10", CHAOS]).text();
+    assert_phrases(&screen, &["the states at the end of incident 10", "As of 2026-12-26 08:27:23."], &[]);
+}

@@ -362,10 +362,10 @@ impl<'a> FirstScreen<'a> {
             None => {
                 // The status of a server is newer than the last line of its log.
                 let ends = self.document.now.iter().filter_map(|status| status.as_of).chain(self.document.end_time());
-                let end = if self.document.describes_present() {
-                    ends.max_by_key(|end| end.instant())
-                } else {
-                    self.document.end_time()
+                let end = match self.document.selected_incident() {
+                    Some(incident) if !incident.is_open => incident.to,
+                    _ if self.document.describes_present() => ends.max_by_key(|end| end.instant()),
+                    _ => self.document.end_time(),
                 };
                 Some(format!("As of {}.", end?.format_date_time()))
             }
