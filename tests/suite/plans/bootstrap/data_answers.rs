@@ -181,6 +181,30 @@ fn settings_matter_only_if_no_member_survives() {
     assert_eq!(answers(&[Kill(1), Stop(2), Stop(0), Bootstrap(0)]), [DataAnswer::NoneLost; 3]);
 }
 
+/// This is why [`has_died_unseen`] exempts a member from being complete.
+#[test]
+fn death_of_the_only_node_with_a_log_leaves_the_evidence_of_a_healthy_cluster() {
+    let evidence_after = |actions: &[ClusterAction]| {
+        let mut world = SimulatedCluster::new(2);
+        world.start_all(false);
+        for &action in actions {
+            world.advance_clock(1);
+            world.apply(action);
+        }
+        (world.servers[1].log.clone(), Vec::from_iter(world.servers.iter().map(|server| server.state.seqno)))
+    };
+    assert_eq!(evidence_after(&[Kill(1), Stop(0), Bootstrap(0), Write(0, 2)]), evidence_after(&[]));
+}
+
+/// Returns whether a node was killed while others may have continued, and no running server has a log to show that.
+fn has_died_unseen(world: &SimulatedCluster, with_log: &[bool], index: usize) -> bool {
+    let servers = || world.servers.iter().zip(with_log);
+    let is_dead = world.servers[index].was_killed && world.servers[index].component.is_none();
+    let is_log_missing = servers().any(|(_, has_log)| !has_log);
+    let has_witness = servers().any(|(server, has_log)| *has_log && server.component.is_some());
+    is_dead && is_log_missing && !has_witness
+}
+
 fn action_strategy() -> impl Strategy<Value = (u8, ClusterAction)> {
     prop_oneof![
         8 => timed_action_strategy(),
@@ -217,7 +241,9 @@ proptest! {
             if history.answer() == DataAnswer::NoneLost {
                 let is_complete = |index: usize| world.committed.is_subset(&world.writes(index));
                 prop_assert!((0..size).any(is_complete), "{history:#?}");
-                prop_assert!(members().all(|node| is_complete(index_of(&node.name))), "{history:#?}");
+                for index in members().map(|node| index_of(&node.name)) {
+                    prop_assert!(is_complete(index) || has_died_unseen(&world, &with_log, index), "{history:#?}");
+                }
             }
             if !has_all_logs {
                 continue;
