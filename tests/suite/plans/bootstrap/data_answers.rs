@@ -181,7 +181,8 @@ fn settings_matter_only_if_no_member_survives() {
     assert_eq!(answers(&[Kill(1), Stop(2), Stop(0), Bootstrap(0)]), [DataAnswer::NoneLost; 3]);
 }
 
-/// This is why [`has_died_unseen`] exempts a member from being complete.
+/// No analysis can notice such a death, so the property test accepts that this node counts as a member without having
+/// the later writes.
 #[test]
 fn death_of_the_only_node_with_a_log_leaves_the_evidence_of_a_healthy_cluster() {
     let evidence_after = |actions: &[ClusterAction]| {
