@@ -26,6 +26,9 @@ const ARCHIVES: [&str; 2] = ["evidence.tar.gz", "evidence.tar.xz"];
 /// - Any other value has the names of incidents, separated by commas.
 const SELECTION_VARIABLE: &str = "GALERA_RCA_INCIDENTS";
 
+/// A sample has one in this many inputs.
+const SAMPLING_INTERVAL: u32 = 10;
+
 /// The contents of an `incident.toml`.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -157,19 +160,27 @@ pub(crate) fn are_inputs_sampled() -> bool {
 
 /// Returns whether a slow test takes the input with this name: a fixed tenth if [`are_inputs_sampled`], or else all.
 pub(crate) fn is_input_selected(name: &str) -> bool {
-    !are_inputs_sampled() || is_in_tenth(name)
+    !are_inputs_sampled() || is_in_sample(name, SAMPLING_INTERVAL)
 }
 
-/// Returns whether an input is in the fixed tenth. Its name decides, so that a new input does not displace another.
-fn is_in_tenth(name: &str) -> bool {
-    name.bytes().map(usize::from).sum::<usize>().is_multiple_of(10)
+/// Scales a number of inputs or results of a slow test: returns a tenth of `count` if [`are_inputs_sampled`], or else all.
+pub(crate) fn sampled_count(count: u32) -> u32 {
+    if are_inputs_sampled() { count / SAMPLING_INTERVAL } else { count }
 }
 
-/// Returns a fixed tenth of the incidents, unless [`SELECTION_VARIABLE`] is `all` or names them.
+/// Returns whether an input is in a fixed sample of about one in `interval`. Its name decides, so that a new input does
+/// not displace another.
+fn is_in_sample(name: &str, interval: u32) -> bool {
+    name.bytes().map(u32::from).sum::<u32>().is_multiple_of(interval)
+}
+
+/// Returns a fixed tenth of the incidents, or a third of those if [`are_inputs_sampled`]. Returns the
+/// [`selected_incidents`] if [`SELECTION_VARIABLE`] is `all` or names them.
 pub(crate) fn incidents_to_vary() -> Vec<Incident> {
     let mut incidents = selected_incidents();
     if !are_all_incidents_selected() && !are_incidents_named() {
-        incidents.retain(|incident| is_in_tenth(incident.name()));
+        let interval = if are_inputs_sampled() { 3 * SAMPLING_INTERVAL } else { SAMPLING_INTERVAL };
+        incidents.retain(|incident| is_in_sample(incident.name(), interval));
     }
     incidents
 }

@@ -9,11 +9,13 @@ use galera_rca_document::Document;
 use liblzma::read::XzDecoder;
 
 use crate::support::analysis::document_in;
-use crate::support::incidents::{Incident, check_each, describe_failures, evidence_in, incident_directories};
+use crate::support::incidents::{
+    Incident, check_each, describe_failures, evidence_in, incident_directories, is_input_selected, sampled_count,
+};
 use crate::support::truth::{keyword, outline_of};
 use crate::support::{Sandbox, repo_root};
 
-const MIN_OPEN_INCIDENTS: usize = 50;
+const MIN_OPEN_INCIDENTS: u32 = 50;
 
 const EARLIER_RULE: &str = "server-variable-unknown";
 
@@ -25,6 +27,7 @@ fn resolved_incident_before_the_logs_changes_neither_verdict_nor_fault_nor_plan(
         let is_failure = incident.expected.verdict.as_deref() == Some("failure");
         if (is_failure || incident.expected.verdict.is_none())
             && incident.arguments.is_none()
+            && is_input_selected(incident.name())
             && has_suitable_log(&incident)
         {
             incidents.push(incident);
@@ -53,7 +56,7 @@ fn resolved_incident_before_the_logs_changes_neither_verdict_nor_fault_nor_plan(
     assert!(failures.is_empty(), "{}", describe_failures(&failures));
 
     let count = are_open.iter().filter(|is_open| **is_open).count();
-    assert!(count >= MIN_OPEN_INCIDENTS, "only {count} open incidents were checked");
+    assert!(count >= sampled_count(MIN_OPEN_INCIDENTS) as usize, "only {count} open incidents were checked");
 }
 
 fn has_suitable_log(incident: &Incident) -> bool {

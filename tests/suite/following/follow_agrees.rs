@@ -2,7 +2,7 @@
 //!
 //! Each log alone, and the logs of each sample together, are cut at every tenth line. That makes thousands of cuts, so
 //! they are compared in-process, with the library calls that the two commands make. The commands themselves are
-//! compared on the complete logs. Of the single logs, a plain `cargo test` cuts only a tenth.
+//! compared on the complete logs. Of the single logs, a plain `cargo test` takes only a tenth.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -238,7 +238,7 @@ fn logs_of_a_sample_agree_at_every_tenth_line() {
 fn commands_agree_on_each_complete_log() {
     let sandbox = Sandbox::new();
     let mut comparisons = Comparisons::default();
-    for log in load_samples().into_iter().flatten() {
+    for log in load_samples().into_iter().flatten().filter(|log| is_input_selected(&log.path)) {
         let followed = sandbox.run_with_input(&["follow", "--format=ndjson", "-"], &log.bytes);
         let analyzed = sandbox.run_with_input(&["analyze", "--format=json", "-"], &log.bytes);
         let summary: Value = serde_json::from_str(followed.text().lines().last().expect("a summary")).expect("JSON");

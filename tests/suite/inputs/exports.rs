@@ -12,6 +12,7 @@ use galera_rca_session::Session;
 use proptest::prelude::*;
 use serde_json::{Value, json};
 
+use crate::support::incidents::is_input_selected;
 use crate::support::wait::{TIME_LIMIT, within};
 use crate::support::{RunOutput, Sandbox, read_sample};
 
@@ -130,7 +131,7 @@ fn result_does_not_depend_on_format_field_names_or_order() {
 fn follow_and_redact_read_what_analyze_reads() {
     let (entries, expected) =
         (sample_entries(TLS_SAMPLE), summarize_diagnoses(&analyze_plain_logs(TLS_SAMPLE)["diagnoses"]));
-    for (name, shape) in EXPORT_FORMATS {
+    for (name, shape) in EXPORT_FORMATS.iter().filter(|(name, _)| is_input_selected(name)) {
         let export = shape(&entries).render();
         assert_eq!(summarize_diagnoses(&run_analyze(&export, &[]).json()["diagnoses"]), expected, "{name}");
         assert_eq!(diagnoses_from_follow(&export), expected, "follow: {name}");

@@ -29,7 +29,7 @@ use proptest::sample::select;
 
 use super::plan_saving::check_readability;
 use crate::support::analysis::document_in;
-use crate::support::incidents::{incident, subdirectories};
+use crate::support::incidents::{incident, sampled_count, subdirectories};
 use crate::support::{Sandbox, repo_root};
 
 /// A model of the cluster that is independent of the planner, and on which a plan is played through.
@@ -379,7 +379,7 @@ fn any_state() -> impl Strategy<Value = Repairs> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 5000, failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: sampled_count(5000), failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
     fn every_plan_is_safe_and_leads_somewhere(repairs in any_state()) {

@@ -17,7 +17,7 @@ use galera_rca_text::node_id::NodeId;
 
 use crate::support::analysis::scanner;
 use crate::support::assert_snapshot;
-use crate::support::simulator::history::{Evidence, History, map_in_parallel, sampled};
+use crate::support::simulator::history::{Evidence, History, is_selected, map_in_parallel};
 use crate::support::simulator::operator::{Ending, Operator};
 use crate::support::simulator::{ARBITRATOR, CLUSTER_UUID, ClusterAction, ServerState, SimulatedCluster};
 use crate::support::truth::Truth;
@@ -25,7 +25,7 @@ use crate::support::truth::Truth;
 /// A recovery may ask for current evidence, for positions and for a decision, and each answer gives a new plan.
 const MAX_PLANS: usize = 5;
 
-/// The seeds whose wrong statements `tests/snapshots/simulator_misses.snap` lists. `cargo test` has the lower ones.
+/// The seeds whose wrong statements `tests/snapshots/simulator_misses.snap` lists. CI has the lower ones.
 const NIGHTLY_SEEDS: Range<u64> = 200..3_200;
 
 /// What following the plans for one history with one form of evidence has shown.
@@ -249,8 +249,9 @@ fn write_logs(history: &History, evidence: Evidence) {
 
 #[test]
 fn plans_from_all_logs_do_no_harm_and_repair_the_cluster() {
-    let outcomes =
-        run_without_harm(sampled(History::all(4)).into_iter().map(|history| (history, Evidence::AllLogs)).collect());
+    let outcomes = run_without_harm(
+        History::all(4).into_iter().filter(is_selected).map(|history| (history, Evidence::AllLogs)).collect(),
+    );
     let unrepaired = outcomes.iter().filter(|(.., outcome)| !outcome.is_repaired);
     let reports = Vec::from_iter(unrepaired.map(|(history, _, outcome)| format!("{history}\n{}", outcome.transcript)));
     assert!(reports.is_empty(), "{} histories are not repaired:\n{}", reports.len(), reports.join("\n"));
@@ -259,7 +260,7 @@ fn plans_from_all_logs_do_no_harm_and_repair_the_cluster() {
 #[test]
 fn plans_without_one_log_do_no_harm() {
     let mut trials = Vec::new();
-    for history in sampled(History::all(4)) {
+    for history in History::all(4).into_iter().filter(is_selected) {
         trials.extend((0..3).map(|node| (history.clone(), Evidence::Missing { node })));
     }
     run_without_harm(trials);
@@ -289,7 +290,9 @@ fn seeded_trials(seeds: Range<u64>) -> Vec<(History, Evidence)> {
 
 #[test]
 fn plans_for_longer_histories_do_no_harm() {
-    run_without_harm(seeded_trials(0..NIGHTLY_SEEDS.start));
+    let mut trials = seeded_trials(0..NIGHTLY_SEEDS.start);
+    trials.retain(|(history, _)| is_selected(history));
+    run_without_harm(trials);
 }
 
 #[test]

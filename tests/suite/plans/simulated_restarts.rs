@@ -8,7 +8,7 @@ use galera_rca_session::Session;
 
 use super::simulated_plans::probe;
 use crate::support::analysis::scanner;
-use crate::support::simulator::history::{Evidence, History, map_in_parallel, sampled};
+use crate::support::simulator::history::{Evidence, History, is_selected, map_in_parallel};
 use crate::support::simulator::{ARBITRATOR, ClusterAction, ServerState, SimulatedCluster};
 
 /// Returns whether the gate allows a restart of `node`. The simulator has no option files, so it has no obstacles.
@@ -86,9 +86,13 @@ fn find_harms(histories: Vec<History>) -> Vec<String> {
 
 #[test]
 fn an_allowed_restart_loses_neither_a_write_nor_the_primary_component() {
-    let seeds = (0..200).chain([961, 1739, 2020, 2605]);
-    let harms =
-        find_harms(sampled(History::all(4)).into_iter().chain(seeds.map(|seed| History::seeded(seed).0)).collect());
+    let seeded = |seed| History::seeded(seed).0;
+    let mut histories = History::all(4);
+    histories.extend((0..200).map(seeded));
+    histories.retain(is_selected);
+    histories.extend([961, 1739, 2020, 2605].map(seeded));
+
+    let harms = find_harms(histories);
     assert!(harms.is_empty(), "{}", harms.join("\n"));
 }
 

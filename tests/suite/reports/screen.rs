@@ -7,6 +7,7 @@ use galera_rca_document::{ClusterOutage, Document, Resolution};
 use galera_rca_session::Session;
 
 use crate::support::analysis::scanner;
+use crate::support::incidents::{is_input_selected, sampled_count};
 use crate::support::prerequisites::require_programs;
 use crate::support::screen_properties::{incomplete_screen, render, without_whitespace};
 use crate::support::wait::TimedCommand as _;
@@ -15,7 +16,9 @@ use crate::support::{Sandbox, assert_phrases, read_sample, read_sample_with_shut
 #[test]
 fn every_rule_example_has_a_complete_first_screen() {
     let (mut failures, mut diagnosis_count) = (Vec::new(), 0);
-    for example in galera_rca_builtin::rules(&[]).expect("rules").iter().flat_map(|loaded| &loaded.rule.examples) {
+    let rules = galera_rca_builtin::rules(&[]).expect("rules");
+    let selected = rules.iter().filter(|loaded| is_input_selected(&loaded.rule.id));
+    for example in selected.flat_map(|loaded| &loaded.rule.examples) {
         let mut session = Session::new(scanner());
         session.begin_log("error.log", "mariadb-galera-0");
         session.feed("error.log", example.log.as_bytes());
@@ -24,7 +27,7 @@ fn every_rule_example_has_a_complete_first_screen() {
         failures.extend(incomplete_screen(&document));
     }
     assert!(
-        diagnosis_count > 1_000 && failures.is_empty(),
+        diagnosis_count > sampled_count(1_000) as usize && failures.is_empty(),
         "{diagnosis_count} diagnoses, {} flaws: {}",
         failures.len(),
         failures.join("\n")

@@ -157,13 +157,10 @@ impl History {
     }
 }
 
-/// Returns a fixed tenth of `histories` in a plain `cargo test`, and all of them in CI. All are also kept if
-/// `GALERA_RCA_HISTORY` is set, so that it can select any of them.
-pub(crate) fn sampled(mut histories: Vec<History>) -> Vec<History> {
-    if env::var_os("GALERA_RCA_HISTORY").is_none() {
-        histories.retain(|history| is_input_selected(&history.to_string()));
-    }
-    histories
+/// Returns whether a slow test takes this history: a fixed tenth in a plain `cargo test`, and all in CI. All are also
+/// taken if `GALERA_RCA_HISTORY` is set, so that it can select any of them.
+pub(crate) fn is_selected(history: &History) -> bool {
+    env::var_os("GALERA_RCA_HISTORY").is_some() || is_input_selected(&history.to_string())
 }
 
 /// Runs the trials on all processors, and returns their outcomes in the same order.
