@@ -51,6 +51,8 @@ pub fn ready(message: &[u8]) -> Option<Event> {
 /// (`sql/mysqld.cc`), `Received SHUTDOWN from user …. Shutting down mysqld (Version: …).` (MySQL 8) and `Received
 /// shutdown signal. Will sleep for 10 secs before initiating shutdown. …` (Percona XtraDB Cluster).
 pub(crate) fn shutdown_start(message: &[u8]) -> Option<Event> {
+    // In a journal, the "Stopping" line of systemd can follow. It has no prefix of the server, so it continues the record.
+    let message = run_parser(rest_of_line, message)?;
     let by = match split_last(message, b": Normal shutdown") {
         Some((before, suffix)) if suffix.trim_ascii().is_empty() => split_first(before, b"(initiated by: ")
             .map(|(_, initiator)| lossy_text(initiator.strip_suffix(b")").unwrap_or(initiator))),
@@ -327,6 +329,13 @@ mod tests {
             by(Some("signal"))
         );
         assert_eq!(shutdown_start(b"x: Normal shutdown was not possible"), None);
+    }
+
+    #[test]
+    fn shutdown_is_read_if_a_line_of_systemd_follows() {
+        let record = b"/usr/sbin/mariadbd (initiated by: unknown): Normal shutdown\n\
+                       Stopping mariadb.service - MariaDB 10.11.19 database server...";
+        assert_eq!(shutdown_start(record), Some(Event::ShutdownStart { by: Some("unknown".into()) }));
     }
 
     #[test]
