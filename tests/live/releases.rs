@@ -193,9 +193,15 @@ fn new_schema_feature_in_mixed_cluster_is_diagnosed() {
     node.release = new;
     node.start();
     node.wait_until_synced();
+
+    // Timestamps cannot order closer events of two logs. `schema-change-right-after-the-upgrade` records that case.
+    sleep(Duration::from_secs(3));
     node.sql(
         "CREATE TABLE shop.likeness (id INT PRIMARY KEY, point VECTOR(2)); INSERT INTO shop.likeness (id) VALUES (1)",
     );
     node.wait_for("is inconsistent with group");
-    assert_eq!(assert_first_diagnosis(&cluster, &[], &["schema-change-of-newer-member"])["node"], "node3");
+    node.wait_for("Shifting OPEN -> CLOSED");
+
+    let diagnosis = assert_first_diagnosis(&cluster, &[], &["schema-change-of-newer-member"]);
+    assert_eq!([&diagnosis["node"], &diagnosis["effect"]], ["node3", "member-out"]);
 }

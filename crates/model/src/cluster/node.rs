@@ -169,10 +169,11 @@ impl<'a> NodeHistory<'a> {
     pub fn outage_of(&self, moment: Moment, impact_window: TimeDelta) -> Option<&Outage> {
         let mut outages = self.outages_from(moment);
         let first = outages.next()?;
-        // The clocks leave open whether the line precedes the end of the first outage, so its own second decides.
-        let is_next_closer =
-            |next: &&Outage| first.end.is_some_and(|end| end.at < moment.at) && next.start.at <= moment.at;
-        let outage = outages.next().filter(is_next_closer).unwrap_or(first);
+
+        // The clocks leave open whether a line of another log precedes the end of the first outage. If it is not dated
+        // earlier, and the next outage may have begun with it, it belongs to that one.
+        let may_follow_first = first.end.is_some_and(|end| end.at <= moment.at && !moment.is_above(end));
+        let outage = outages.next().filter(|next| may_follow_first && next.start.may_precede(moment)).unwrap_or(first);
 
         let Some((not_before, at)) = outage.not_before.zip(moment.at) else { return Some(outage) };
         let belongs =
