@@ -267,7 +267,7 @@ fn read_saved_catalogs(inputs: &[PathBuf]) -> Result<(Vec<SavedNode>, Collection
         let mut bytes = Vec::new();
         open(path)?.reader.take(MAX_CATALOG_BYTES as u64).read_to_end(&mut bytes)?;
         ensure!(bytes.starts_with(HEADER.as_bytes()), "it is not a catalog from 'galera-rca collect' or --save");
-        Ok(String::from_utf8_lossy(&bytes).into_owned())
+        Ok(String::from_utf8_lossy_owned(bytes))
     };
     if paths.iter().all(|path| path.is_file() && read(path).is_err()) {
         bail!(

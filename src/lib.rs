@@ -45,6 +45,8 @@ use std::io;
 use std::process::ExitCode;
 
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
+// Only its manifest matters, which selects the features of the dependencies that the build script and the tests share.
+use galera_rca_features as _;
 use galera_rca_report::nagios::PluginState;
 // The tests analyze the labeled incidents exactly as the program does, but in their own process.
 pub use compare::compare_saved_catalogs;

@@ -222,8 +222,7 @@ fn write_logs_to_directory(directory: &Path, logs: Vec<RedactableLog>, redactor:
     for (number, log) in (1..).zip(logs) {
         let name = log.path().file_name().map_or_else(String::new, |name| redactor.redact(&name.to_string_lossy()));
         // The output is never compressed, so remove a compression suffix.
-        let stem =
-            [".gz", ".zst", ".xz"].iter().fold(name.as_str(), |name, suffix| name.strip_suffix(suffix).unwrap_or(name));
+        let stem = [".gz", ".zst", ".xz"].iter().fold(name.as_str(), |name, suffix| name.trim_suffix(suffix));
         let path = directory.join(format!("{number}-{}", if log.is_piped { "stdin.log" } else { stem }));
         write_new_file(&path, |out| write_redacted_log(log, redactor, false, out))?;
     }

@@ -6,6 +6,8 @@ use std::error::Error;
 use std::path::{Path, PathBuf};
 use std::{env, fs, io};
 
+// Only its manifest matters, which selects the features of the dependencies that this script shares with the program.
+use galera_rca_features as _;
 use galera_rca_rules::fragments::Fragments;
 use galera_rca_rules::frequency::{self, NgramFrequencies};
 use galera_rca_rules::read::LoadedRule;
@@ -38,8 +40,8 @@ fn main() -> Result<(), Box<dyn Error>> {
     let shared_texts: Vec<_> = shared_files.iter().map(|file| (&file.path, &file.text)).collect();
 
     let out_dir = PathBuf::from(env::var("OUT_DIR")?);
-    fs::write(out_dir.join("table.bin"), postcard::to_allocvec(&table)?)?;
-    fs::write(out_dir.join("shared.bin"), postcard::to_allocvec(&shared_texts)?)?;
+    fs::write(out_dir.join("table.bin"), postcard::to_vec(&table)?)?;
+    fs::write(out_dir.join("shared.bin"), postcard::to_vec(&shared_texts)?)?;
     fs::write(out_dir.join("similarity.bin"), similarity_index)?;
     fs::write(out_dir.join("grams.bin"), gram_counts)?;
     // The debug format of pairs of strings is a Rust expression.

@@ -1,7 +1,6 @@
 //! The stateless streamable HTTP transport of the MCP server. A bearer token keeps out other users of this machine, and
 //! the `Host` and `Origin` checks keep out web pages in their browsers.
 
-use std::convert::Infallible;
 use std::net::{SocketAddr, TcpListener};
 use std::sync::Arc;
 use std::time::Duration;
@@ -72,7 +71,7 @@ impl McpHttpListener {
                     if response.status().is_client_error() {
                         response.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
                     }
-                    Ok::<_, Infallible>(response)
+                    Ok::<_, !>(response)
                 }
             });
             tokio::spawn(

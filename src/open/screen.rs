@@ -177,7 +177,7 @@ fn restore_terminal() {
 fn restore_sequence() -> String {
     let mut bytes = Vec::new();
     let _ = execute!(bytes, Print(anstyle::Reset), EnableLineWrap, LeaveAlternateScreen, Show);
-    String::from_utf8_lossy(&bytes).into_owned()
+    String::from_utf8_lossy_owned(bytes)
 }
 
 /// Returns a command that runs `script` in its own process group, so that signals sent to this job do not reach it.

@@ -292,7 +292,7 @@ impl NodeFiles {
             _ => {}
         }
         let text = match read_small_file(path) {
-            Ok(bytes) => String::from_utf8_lossy(&bytes).into_owned(),
+            Ok(bytes) => String::from_utf8_lossy_owned(bytes),
             Err(problem) => {
                 self.problems.push(problem.to_string());
                 return None;
@@ -409,7 +409,7 @@ fn relative_output_path(node_dir: &NodeDir, path: &Path) -> String {
     let is_inside = |relative: &&Path| relative.components().all(|part| matches!(part, Component::Normal(_)));
     let relative = path.strip_prefix(&node_dir.root).ok().filter(is_inside);
     let name = relative.map(Path::as_os_str).or(path.file_name()).unwrap_or_default().to_string_lossy();
-    [".gz", ".zst", ".xz"].iter().fold(&*name, |name, suffix| name.strip_suffix(suffix).unwrap_or(name)).to_owned()
+    [".gz", ".zst", ".xz"].iter().fold(&*name, |name, suffix| name.trim_suffix(suffix)).to_owned()
 }
 
 /// Assigns each file a unique output path. With a `redactor`, the path contains no secret.

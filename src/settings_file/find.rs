@@ -61,7 +61,7 @@ pub(crate) fn load(parser: &Command) -> Result<(UserSettings, Vec<(PathBuf, Sett
 /// Reads a file after checking that only root and the current user can modify it.
 fn read_trusted(path: &Path) -> Result<String, String> {
     trust::ensure_trusted(path).map_err(|error| error.to_string())?;
-    file::read(path).map(|bytes| String::from_utf8_lossy(&bytes).into_owned()).map_err(|error| error.to_string())
+    file::read(path).map(String::from_utf8_lossy_owned).map_err(|error| error.to_string())
 }
 
 /// Returns the user's default rules directory, if it exists, with the result of [`check_rules_directory`].

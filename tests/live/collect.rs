@@ -199,7 +199,6 @@ fn long_running_collections_of_a_busy_cluster_report_no_failure() {
 }
 
 /// Collects a healthy cluster `runs` times under writes and DDL, and then once under writes with a table on one node.
-#[expect(clippy::print_stdout, reason = "with --nocapture, it shows how often the catalogs differed")]
 fn check_busy_cluster(runs: usize) {
     require_programs(&["sshd", "ssh", "sudo"]);
     let cluster = start_cluster(&ServerRelease::Installed);

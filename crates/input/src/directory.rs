@@ -142,7 +142,7 @@ fn contains_any_name(entries: &[PathBuf], names: &[&str]) -> bool {
 
 /// Returns `path` relative to the directory or archive `root`, or unchanged if it is not below `root`.
 pub(super) fn relative_name(root: &Path, path: &Path) -> String {
-    path.strip_prefix(root).unwrap_or(path).to_string_lossy().into_owned()
+    path.trim_prefix(root).to_string_lossy().into_owned()
 }
 
 /// Returns the last component of a path, or an empty string if there is none.

@@ -213,7 +213,7 @@ impl<'a> NodeDirBuilder<'a> {
 /// Returns whether the path below `root` is generic, meaning that it does not name a particular server.
 fn is_generic_path(path: &Path, root: &Path) -> bool {
     let path = path.with_file_name(LogName::parse(&file_name(path)).base);
-    let relative = path.strip_prefix(root).unwrap_or(&path).to_string_lossy();
+    let relative = path.trim_prefix(root).to_string_lossy();
     // Configuration fragments in `.d` directories have arbitrary names and numbers, which do not indicate a node.
     relative.contains(".d/") || layout::snapshot_node_name(&relative).is_empty() || layout::is_generic_path(&relative)
 }

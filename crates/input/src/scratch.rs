@@ -33,7 +33,7 @@ impl ScratchDir {
 
     /// Returns `path` relative to the root, to keep assertions short.
     pub(super) fn relative(&self, path: &Path) -> String {
-        path.strip_prefix(&self.root).unwrap_or(path).to_string_lossy().into_owned()
+        path.trim_prefix(&self.root).to_string_lossy().into_owned()
     }
 }
 

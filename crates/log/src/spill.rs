@@ -95,7 +95,7 @@ impl SpillPage {
 pub fn serialize_origins(lines: &[LineOrigin]) -> Option<Vec<u8>> {
     let time = |outer: Timestamp| (outer.time.and_utc().timestamp_micros(), outer.offset);
     let origins: Vec<StoredOrigin> = lines.iter().map(|line| (line.raw_line, line.envelope_time.map(time))).collect();
-    postcard::to_allocvec(&origins).ok()
+    postcard::to_vec(&origins).ok()
 }
 
 /// Restores the output of [`serialize_origins`]. Byte ranges and server indexes are not stored and come back as zero.

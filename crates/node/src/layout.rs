@@ -396,7 +396,7 @@ fn classify_small_file(head: &[u8]) -> Option<FileKind> {
 }
 
 fn is_system_log(file: &str) -> bool {
-    let file = file.strip_prefix("var.log.").unwrap_or(file);
+    let file = file.trim_prefix("var.log.");
     let first = file.split(['-', '_', '.']).next().unwrap_or_default();
     let is_unrelated = (file.contains("--unit") && !mentions_database(file.as_bytes()))
         || ["--list", "--disk", "verbose", ".conf", ".service"].iter().any(|word| file.contains(word));

@@ -139,7 +139,7 @@ fn parse_text_output(text: &str) -> Vec<NamedVariable> {
 
 /// Parses a table row such as `| wsrep_ready | ON |`.
 fn parse_table_row(line: &str) -> Option<(&str, &str)> {
-    let inside = line.trim().strip_prefix('|')?.strip_suffix('|')?;
+    let inside = line.trim().strip_circumfix('|', '|')?;
     let (name, value) = inside.split_once('|')?;
     Some((name.trim(), value.trim()))
 }

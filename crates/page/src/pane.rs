@@ -10,7 +10,7 @@ use galera_rca_log::parse::line_prefix::{Level, parse_line_prefix};
 use galera_rca_model::cluster::correlate::resolve::NodeResolver;
 use galera_rca_report::html::labels::{evidence_label, highlight_range};
 use galera_rca_report::line_reader::{DisplayLine, IndexedLineReader};
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -85,11 +85,7 @@ fn first_row_at_or_after(log: &IndexedLineReader, time_millis: i64) -> usize {
 
 /// Renders one line, highlighting it if it is cited. The corrected time replaces the line's prefix, which moves to a
 /// tooltip.
-fn line_html(
-    line: &DisplayLine,
-    citation: Option<(usize, &Evidence)>,
-    references: &[(Range<usize>, String)],
-) -> Markup {
+fn line_html(line: &DisplayLine, citation: Option<(usize, &Evidence)>, references: &[(Range<usize>, String)]) -> Html {
     let (text, prefix) = (line.text.as_str(), parse_line_prefix(line.text.as_bytes()));
     let level = prefix.as_ref().and_then(|head| head.level);
     let timestamped = prefix.as_ref().filter(|head| head.timestamp.is_some() && level.is_some());
@@ -117,7 +113,7 @@ fn line_html(
 }
 
 /// Renders `range` of `text`, replacing each node reference with the node's name. The original text becomes a tooltip.
-fn substitute_names(text: &str, range: Range<usize>, references: &[(Range<usize>, String)]) -> Markup {
+fn substitute_names(text: &str, range: Range<usize>, references: &[(Range<usize>, String)]) -> Html {
     let mut offset = range.start;
     html! {
         @for (place, name) in references.iter().filter(|(place, _)| range.start <= place.start && place.end <= range.end) {

@@ -35,7 +35,7 @@ pub fn write_json_lines<T: Serialize>(out: &mut dyn Write, items: &[T]) -> io::R
 pub fn to_json_line(value: &impl Serialize) -> serde_json::Result<String> {
     let mut text = Vec::new();
     serde_json::to_writer(EscapingWriter(&mut text), value)?;
-    Ok(String::from_utf8_lossy(&text).into_owned())
+    Ok(String::from_utf8_lossy_owned(text))
 }
 
 /// Writes the document as NDJSON. The record types are, in order, `summary`, `input`, `diagnosis`, `bootstrap`,

@@ -54,7 +54,7 @@ pub struct IndexedLineReader {
 
 impl IndexedLineReader {
     /// Creates a reader. The log has no rows unless it was read after a call to
-    /// [`Session::enable_index`](galera_rca_session::Session::enable_index).
+    /// `Session::enable_index`.
     pub fn new(log: Log) -> Self {
         Self { log, cache: RefCell::default() }
     }

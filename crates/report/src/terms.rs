@@ -21,7 +21,7 @@ impl TermExplainer {
         let words = || text.split(|character: char| !character.is_alphanumeric() && character != '_');
         let mut explanations = Vec::new();
         for ((term, meaning), is_explained) in TERMS.iter().zip(&mut self.0) {
-            if !*is_explained && words().any(|word| word.strip_suffix('s').unwrap_or(word) == *term) {
+            if !*is_explained && words().any(|word| word.trim_suffix('s') == *term) {
                 *is_explained = true;
                 explanations.push(format!("{term}: {meaning}"));
             }

@@ -17,7 +17,7 @@ pub enum RuleError {
     Invalid { path: PathBuf, problem: RuleFileError },
     /// The rules compiled into the program cannot be decoded.
     #[error("cannot read the built-in rules: {0}; rebuild galera-rca")]
-    Embedded(postcard::Error),
+    Embedded(postcard::DeserializerError<postcard::UnexpectedEnd, !>),
 }
 
 /// The reason why the content of a rule, fragment or overrides file is invalid. An `excerpt` field holds the offending

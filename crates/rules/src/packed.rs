@@ -214,7 +214,7 @@ mod tests {
 
     #[test]
     fn only_requested_records_are_decoded() {
-        let bytes = postcard::to_allocvec(&LazyList::from(vec![1, 2, 3_u32])).expect("numbers");
+        let bytes = postcard::to_vec(&LazyList::from(vec![1, 2, 3_u32])).expect("numbers");
         let records: LazyList<u32> = postcard::from_bytes(bytes.leak()).expect("the same");
         assert_eq!((records.get(1), records.get(3)), (Some(&2), None));
         assert_eq!(records.decoded.iter().filter_map(OnceLock::get).count(), 1);

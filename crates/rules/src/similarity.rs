@@ -82,7 +82,9 @@ struct TermOverlap {
 ///
 /// # Errors
 /// Serialization fails, which happens only when memory runs out.
-pub fn build_index<'a>(source_rules: impl Iterator<Item = &'a Rule>) -> postcard::Result<Vec<u8>> {
+pub fn build_index<'a>(
+    source_rules: impl Iterator<Item = &'a Rule>,
+) -> Result<Vec<u8>, postcard::SerializerError<!, !>> {
     let (mut rules, mut postings) = (Vec::new(), BTreeMap::<u32, (u32, Vec<u8>)>::new());
     for (rule, rule_index) in source_rules.filter(|rule| matches!(rule.role, Role::Cause | Role::Symptom)).zip(0..) {
         let term_sections = sections_by_term(rule);
@@ -91,18 +93,15 @@ pub fn build_index<'a>(source_rules: impl Iterator<Item = &'a Rule>) -> postcard
         rules.push(IndexedRule { id: &rule.id, area: &rule.area, weight });
         for (hash, sections) in term_sections {
             let (last, bytes) = postings.entry(hash).or_default();
-            *bytes = postcard::to_extend(
-                &((rule_index - *last) << SECTION_BITS | u32::from(sections)),
-                std::mem::take(bytes),
-            )?;
+            postcard::to_extend(&((rule_index - *last) << SECTION_BITS | u32::from(sections)), bytes)?;
             *last = rule_index;
         }
     }
     let mut terms = Vec::new();
     for (hash, (_, bytes)) in postings {
-        terms.push(((hash % BUCKET_COUNT) as usize, postcard::to_allocvec(&(hash / BUCKET_COUNT, bytes))?));
+        terms.push(((hash % BUCKET_COUNT) as usize, postcard::to_vec(&(hash / BUCKET_COUNT, bytes))?));
     }
-    postcard::to_allocvec(&(rules, PackedSlices::grouped(BUCKET_COUNT as usize, &terms)))
+    postcard::to_vec(&(rules, PackedSlices::grouped(BUCKET_COUNT as usize, &terms)))
 }
 
 /// Decodes consecutive postcard values until the bytes run out.

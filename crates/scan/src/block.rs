@@ -41,7 +41,7 @@ pub struct HitLine {
     /// The line's log level. Continuation lines have none.
     pub level: Option<Level>,
     /// Indexes of the matching signatures in the rule table.
-    pub signatures: SmallVec<[u32; 4]>,
+    pub signatures: SmallVec<u32, 4>,
     /// Range of the line's events in [`ScannedBlock::events`]: first the event of its message, then TLS failures, exit
     /// codes and errnos.
     pub events: Range<usize>,
@@ -217,7 +217,7 @@ impl<'a> BlockScan<'a> {
         if is_shell_trace(line.text) || quotations.is_whole_line() {
             return;
         }
-        let mut signatures: SmallVec<[u32; 4]> = SmallVec::new();
+        let mut signatures: SmallVec<u32, 4> = SmallVec::new();
         let mut explained = candidates.is_explained;
         for &signature in &candidates.signatures {
             let index = signature as usize;
@@ -350,7 +350,7 @@ fn is_error_or_warning(line: &mut LazyLine<'_>) -> bool {
 /// Returns the byte offset of the subslice `part` in `line`. It cannot be derived from the lengths, because prefix
 /// parsing may trim the end of the message.
 fn offset_in(line: &[u8], part: &[u8]) -> usize {
-    (part.as_ptr().addr()).saturating_sub(line.as_ptr().addr()).min(line.len())
+    line.subslice_range(part).map_or(0, |range| range.start)
 }
 
 /// Returns the end offset of the record that contains the line ending at `line_end`, which is just before the next

@@ -21,7 +21,7 @@ pub struct EventSignatureRef {
 }
 
 /// The event signatures that one event matches.
-pub(crate) type EventSignatureRefs = smallvec::SmallVec<[EventSignatureRef; 4]>;
+pub(crate) type EventSignatureRefs = smallvec::SmallVec<EventSignatureRef, 4>;
 
 impl EventSignatureRef {
     /// Creates a reference to `table.events[index]`.
@@ -67,7 +67,7 @@ impl EventMatcher {
             self.batches_by_kind[event.number()].get_or_insert_with(|| build_batches(table, event))
         {
             if *is_unconditional {
-                matched.extend_from_slice(signatures);
+                matched.extend(&*signatures);
                 continue;
             }
             self.cache_key.clear();

@@ -31,7 +31,7 @@ struct MemoSlot<T> {
 #[derive(Debug)]
 struct MemoEntry<T> {
     number: u32,
-    text: SmallVec<[u8; MAX_KEY_BYTES]>,
+    text: SmallVec<u8, MAX_KEY_BYTES>,
     value: T,
 }
 
@@ -54,7 +54,7 @@ impl<T: Clone> MemoCache<T> {
             _ if std::mem::replace(&mut slot.last_miss_hash, hash) != hash => compute(),
             _ => {
                 slot.hash = hash;
-                let entry = MemoEntry { number, text: SmallVec::from_slice(text), value: compute() };
+                let entry = MemoEntry { number, text: SmallVec::from(text), value: compute() };
                 slot.entry.insert(Box::new(entry)).value.clone()
             }
         }

@@ -54,7 +54,6 @@ fn lacks_tls_paths(report: &Value, case: &Case) -> bool {
 }
 
 /// Runs a printed check as an ordinary user on each of its nodes.
-#[expect(clippy::print_stderr, reason = "with --nocapture, it shows what each check has printed")]
 fn run_check(lab: &Lab, (command, on): (&str, &str), case: &Case) -> Finding {
     let hosts = ["db1", "db2", "db3"].into_iter().filter(|host| on.starts_with("every") || on.contains(host));
     let command = format!("{}; true", as_printed(command));
@@ -75,7 +74,6 @@ fn run_check(lab: &Lab, (command, on): (&str, &str), case: &Case) -> Finding {
 
 /// Takes one case through its states, and returns a line for each source that contradicts the truth. The error is the
 /// output of a script that has failed, after which the state of the lab is unknown.
-#[expect(clippy::print_stderr, reason = "with --nocapture, it shows the table of findings")]
 fn run_case(lab: &Lab, case: &Case, directory: &Path) -> Result<Vec<String>, String> {
     let run = |script: &str| lab.run(script, &[]).map_err(|output| format!("{}: {script}: {output}", case.name));
     let ask = |state, function: &str| {

@@ -72,7 +72,6 @@ const STATES: &[(&str, &[Question])] = &[
 ];
 
 /// Returns a description of what is wrong, if anything is.
-#[expect(clippy::print_stdout, reason = "with --nocapture, it shows each answer")]
 fn ask(lab: &Lab, state: &str, (arguments, status, phrase): Question) -> Option<String> {
     let started = Instant::now();
     let answer = lab.run(&format!("gate {arguments}"), &[]).expect("an answer");

@@ -611,7 +611,7 @@ fn option_files_are_read_as_the_server_does() {
             let normalize = |line: &str| {
                 let (name, value) = line.split_once('=').map_or((line, None), |(name, value)| (name, Some(value)));
                 let value = value.map_or_else(String::new, |value| format!("={value}"));
-                format!("{}{value}", name.strip_prefix("--").unwrap_or(name).replace('-', "_").to_lowercase())
+                format!("{}{value}", name.trim_prefix("--").replace('-', "_").to_lowercase())
             };
             let expected: Vec<String> = String::from_utf8_lossy(&output.stdout).lines().map(normalize).collect();
             prop_assert_eq!(actual.lines().map(normalize).collect::<Vec<_>>(), expected, "{}", text);

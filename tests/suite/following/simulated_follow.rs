@@ -179,7 +179,6 @@ impl<'a> Run<'a> {
 }
 
 /// Follows each log of a history alone, and all logs together. Returns a line for each mistake.
-#[expect(clippy::print_stdout, reason = "with --nocapture, a test shows the transcripts of the selected histories")]
 fn mistakes_in(history: &History) -> Vec<String> {
     let mut cluster = history.cluster();
     cluster.advance_clock(PAUSE);

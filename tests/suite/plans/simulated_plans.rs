@@ -202,7 +202,6 @@ fn run_without_harm(trials: Vec<(History, Evidence)>) -> Vec<(History, Evidence,
 }
 
 /// Returns the outcome of each trial, and a line for each one that has false statements. Panics if one does harm.
-#[expect(clippy::print_stdout, reason = "with --nocapture, a test shows the plans of the selected histories")]
 fn run_and_list_misses(mut trials: Vec<(History, Evidence)>) -> (Vec<(History, Evidence, Outcome)>, Vec<String>) {
     let selection = env::var("GALERA_RCA_HISTORY").ok();
     trials.retain(|(history, _)| selection.as_ref().is_none_or(|part| history.to_string().contains(part)));

@@ -276,7 +276,7 @@ impl Operator {
                 self.harms.insert(Harm::SecondPrimaryComponent(name.clone()));
             }
             let is_forced = matches!(action, Action::Bootstrap | Action::ForcePrimary);
-            self.founder = Some(index).filter(|_| is_forced && !self.has_chosen && !self.has_accepted_recommendation);
+            self.founder = (is_forced && !self.has_chosen && !self.has_accepted_recommendation).then_some(index);
             self.cluster.members().into_iter().for_each(|member| self.reconnect(member));
         }
         let is_wanted = self.has_chosen || precondition == Precondition::OnlyMember;

@@ -77,8 +77,8 @@ fn is_piece(line: &[u8]) -> bool {
 
 /// Returns `line` without its trailing line feed and carriage return.
 fn strip_line_ending(line: &[u8]) -> &[u8] {
-    let line = line.strip_suffix(b"\n").unwrap_or(line);
-    line.strip_suffix(b"\r").unwrap_or(line)
+    let line = line.trim_suffix(b"\n");
+    line.trim_suffix(b"\r")
 }
 
 /// Reads lines, including their line endings, in bounded memory.

@@ -138,7 +138,7 @@ impl Redactor {
             _ => None,
         }) {
             // A report then cites the directory under the name that it has in a bundle.
-            let directory = directory.strip_suffix(NODE_DIR_SUFFIX).unwrap_or(directory);
+            let directory = directory.trim_suffix(NODE_DIR_SUFFIX);
             if !is_generic_name(directory) && !is_generic_path(directory) {
                 self.add(NameKind::Directory, directory.as_bytes());
             }

@@ -85,7 +85,7 @@ fn is_in_own_text(phrase: Vec<u8>) -> bool {
 fn word_distances<'a>(bytes: impl Iterator<Item = &'a u8>) -> Vec<usize> {
     let mut distances = vec![0];
     let mut is_in_word = false;
-    for (distance, byte) in bytes.copied().chain([b' ']).enumerate() {
+    for (distance, byte) in bytes.copied().chain(*b" ").enumerate() {
         if is_in_word && !byte.is_ascii_alphanumeric() {
             distances.push(distance);
             if distances.len() > CONTEXT_WORDS {

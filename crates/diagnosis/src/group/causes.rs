@@ -82,7 +82,7 @@ fn listed_faults(document: &Document) -> Vec<&Diagnosis> {
 fn state_to_tell(document: &Document) -> Option<&Diagnosis> {
     let headline = document.headline_diagnosis()?;
     let is_death = is_told_by_event(document, headline);
-    let own = Some(headline).filter(|_| matches!(headline.kind, FaultKind::State | FaultKind::Death));
+    let own = matches!(headline.kind, FaultKind::State | FaultKind::Death).then_some(headline);
     if own.is_some() && !is_death {
         return own;
     }

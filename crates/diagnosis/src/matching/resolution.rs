@@ -405,7 +405,7 @@ impl<'a> FaultScope<'a> {
         let (peer, lost) = (tied.node, self.last.at.max(tied.outage.start.at));
         // The views of the loss itself can still have the peer.
         let settled = lost.map(|at| at + EvsTimeouts::DEFAULT.inactive);
-        let log = Some(&model.logs()[self.last.log]).filter(|_| self.rule.blame == Blame::Peer)?;
+        let log = (self.rule.blame == Blame::Peer).then_some(&model.logs()[self.last.log])?;
         let mut later = log
             .membership
             .views()

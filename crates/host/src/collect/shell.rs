@@ -191,7 +191,7 @@ pub(super) fn run_for_json(
 pub(super) fn read_text(mut file: &File) -> String {
     let mut bytes = Vec::new();
     let _ = file.rewind().and_then(|()| file.take(MAX_SMALL_FILE_BYTES as u64).read_to_end(&mut bytes));
-    String::from_utf8_lossy(&bytes).into_owned()
+    String::from_utf8_lossy_owned(bytes)
 }
 
 /// Returns whether a line is from the internal log of `kubectl`, as in `E1227 04:31:42.555723 11303 memcache.go:265] …`.

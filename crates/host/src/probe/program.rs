@@ -165,8 +165,7 @@ pub fn run(spec: &CommandSpec, timeout: Duration) -> Result<CommandOutput, Progr
     let mut group = ProcessGroup::default();
     spawn_pipeline(spec, Stdio::null(), writer, &mut group)?;
     let (output, abort_reason) = collect_output(&spawn_reader(reader), deadline, timeout, MAX_OUTPUT_BYTES, |_| false);
-    let mut result =
-        CommandOutput { output: String::from_utf8_lossy(&output).into_owned(), abort_reason, status: None };
+    let mut result = CommandOutput { output: String::from_utf8_lossy_owned(output), abort_reason, status: None };
     if result.abort_reason.is_none() {
         result.status = group.wait(deadline);
         if result.status.is_none() {
@@ -228,7 +227,7 @@ impl InteractiveProcess {
         };
         let (output, abort_reason) =
             collect_output(&self.chunks, Instant::now() + timeout, timeout, max_bytes, is_complete);
-        CommandOutput { output: String::from_utf8_lossy(&output).into_owned(), abort_reason, status: None }
+        CommandOutput { output: String::from_utf8_lossy_owned(output), abort_reason, status: None }
     }
 }
 

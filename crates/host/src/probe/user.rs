@@ -21,7 +21,7 @@ pub struct SystemUser {
 impl SystemUser {
     /// Looks up a user by name or numeric ID in `/etc/passwd` and `/etc/group`. Other name services are not consulted.
     pub fn find(user: &str) -> Option<Self> {
-        let text = |path: &str| file::read(Path::new(path)).map(|text| String::from_utf8_lossy(&text).into_owned());
+        let text = |path: &str| file::read(Path::new(path)).map(String::from_utf8_lossy_owned);
         Self::parse(user, &text("/etc/passwd").ok()?, &text("/etc/group").unwrap_or_default())
     }
 

@@ -206,7 +206,7 @@ impl ArchiveWalker<'_, '_> {
             );
             return Ok(());
         };
-        let name = path.strip_prefix(self.root).unwrap_or(&path).to_string_lossy();
+        let name = path.trim_prefix(self.root).to_string_lossy();
         if !should_sniff(&name) {
             self.skipped += 1;
             return Ok(());

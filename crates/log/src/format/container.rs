@@ -75,7 +75,7 @@ fn parse_compose_prefix(line: &[u8]) -> PrefixResult<'_, Envelope<'_>> {
     let number = pair(tag(&b" "[..]), digit1);
     let (rest, container) = recognize(pair(parse_name, opt(number))).parse(line)?;
     let (text, _) = (space0, tag(&b"|"[..])).parse(rest)?;
-    let text = text.strip_prefix(b" ").unwrap_or(text);
+    let text = text.trim_prefix(b" ");
     let host = memchr(b'@', container).and_then(|at| container.get(at + 1..));
     let envelope = Envelope {
         container: Some(Cow::Borrowed(container)),

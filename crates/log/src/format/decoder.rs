@@ -207,7 +207,7 @@ impl EnvelopeDecoder {
                 line = rest;
             }
             self.tracker.advance(line.len() as u64);
-            self.decode_line(line.strip_suffix(b"\n").unwrap_or(line), format, out);
+            self.decode_line(line.trim_suffix(b"\n"), format, out);
             self.tracker.line += 1;
         }
     }
@@ -289,7 +289,7 @@ impl EnvelopeDecoder {
         }
 
         // The name in the inventory also covers hosts that all have the same name in their journals.
-        for line in split_lines(text.strip_suffix(b"\n").unwrap_or(text)) {
+        for line in split_lines(text.trim_suffix(b"\n")) {
             let envelope = self.parse_envelope(line, format).unwrap_or_else(|| Envelope::from_text(line));
             self.process_envelope(Envelope { host: host.clone(), ..envelope }, self.tracker.line, out);
         }
@@ -529,7 +529,7 @@ fn split_at_lost_bytes(line: &[u8]) -> Option<(&[u8], &[u8])> {
 /// Strips a byte order mark, and the NUL bytes at the start of a log that was truncated while the server was writing to
 /// it.
 fn strip_bom_and_nuls(line: &[u8]) -> &[u8] {
-    let line = line.strip_prefix(BYTE_ORDER_MARK).unwrap_or(line);
+    let line = line.trim_prefix(BYTE_ORDER_MARK);
     let zeros = line.iter().take_while(|byte| **byte == 0).count();
     line.get(zeros..).unwrap_or_default()
 }

@@ -96,8 +96,6 @@ pub(super) fn spans_from_envelope(line: &[u8], envelope: Envelope<'_>) -> Option
 /// Returns the position of `name` in `line`, or `None` if it is empty or absent. If `name` is a subslice of `line`,
 /// that position is used instead of the first occurrence.
 pub(super) fn locate_name(line: &[u8], name: &[u8]) -> Option<NameSpan> {
-    let start = memchr::memmem::find(line, name)?;
-    let offset = (name.as_ptr() as usize).checked_sub(line.as_ptr() as usize);
-    let start = offset.filter(|at| line.get(*at..at + name.len()) == Some(name)).unwrap_or(start);
+    let start = line.subslice_range(name).map(|range| range.start).or_else(|| memchr::memmem::find(line, name))?;
     (!name.is_empty()).then(|| NameSpan { range: start..start + name.len(), is_certain: true })
 }

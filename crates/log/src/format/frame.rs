@@ -40,7 +40,7 @@ impl TerminalFrame {
         let mut contents: Vec<&[u8]> = lines.iter().copied().filter_map(strip_borders).collect();
         let width = display_width(contents.first()?);
         contents.retain(|content| display_width(content) == width);
-        let has_record = contents.iter().any(|&content| starts_record(content.strip_prefix(b" ").unwrap_or(content)));
+        let has_record = contents.iter().any(|&content| starts_record(content.trim_prefix(b" ")));
         if contents.len() * 2 < lines.len() || !has_record {
             return None;
         }
@@ -82,15 +82,15 @@ impl TerminalFrame {
     /// of a selection.
     fn unframe_line(self, raw: &[u8]) -> UnframedLine {
         let line = color::strip(raw);
-        let line = trim_trailing_cr(line.strip_suffix(b"\n").unwrap_or(&line));
+        let line = trim_trailing_cr(line.trim_suffix(b"\n"));
         let left = strip_left_border(line);
         let right = strip_right_border(left.unwrap_or(line));
         let mut text = right.or(left).unwrap_or(line);
         if self.is_padded && left.is_some() {
-            text = text.strip_prefix(b" ").unwrap_or(text);
+            text = text.trim_prefix(b" ");
         }
         if self.is_padded && right.is_some() {
-            text = text.strip_suffix(b" ").unwrap_or(text);
+            text = text.trim_suffix(b" ");
         }
         // One trailing space still counts as full width, because the line may have been wrapped after a space.
         let is_full = right.is_some() && !text.ends_with(b"  ");

@@ -89,7 +89,7 @@ pub(super) fn is_heading(line: &[u8]) -> bool {
 
 /// Parses `==> logs/node1.log <==`, and returns the path.
 fn parse_file_mark(line: &[u8]) -> Option<&str> {
-    let path = line.trim_ascii_end().strip_prefix(b"==> ")?.strip_suffix(b" <==")?;
+    let path = line.trim_ascii_end().strip_circumfix(b"==> ", b" <==")?;
     std::str::from_utf8(path).ok().filter(|path| !path.is_empty())
 }
 

@@ -22,11 +22,11 @@ pub(super) fn has_escapes(text: &[u8]) -> bool {
 
 /// Unescapes one line and drops its trailing literal `\n`.
 pub(super) fn unescape(line: &[u8]) -> Cow<'_, [u8]> {
-    let line = line.strip_suffix(br"\n").unwrap_or(line);
+    let line = line.trim_suffix(br"\n");
     if !line.contains(&b'\\') {
         return Cow::Borrowed(line);
     }
     // A line that was cut at an escaped quote ends in a lone backslash.
-    let text = serde_json::from_slice(&[b"\"", line.strip_suffix(b"\\").unwrap_or(line), b"\""].concat());
+    let text = serde_json::from_slice(&[b"\"", line.trim_suffix(b"\\"), b"\""].concat());
     Cow::Owned(text.map_or_else(|_| python::unescape(line), String::into_bytes))
 }

@@ -48,7 +48,7 @@ fn count_quotes(text: &[u8]) -> usize {
 /// Returns the log line within a pair of backticks, or `None` if `line` is not of that form. The server never starts a
 /// line with a backtick and a timestamp.
 fn strip_backticks(line: &[u8]) -> Option<&[u8]> {
-    let inner = line.trim_ascii_end().strip_prefix(b"`")?.strip_suffix(b"`")?;
+    let inner = line.trim_ascii_end().strip_circumfix(b"`", b"`")?;
     parse_line_prefix(inner).is_some().then_some(inner)
 }
 

@@ -105,7 +105,7 @@ impl OriginTracker {
         out: &mut DecodedLines,
     ) {
         let text = color::strip(text);
-        let mut rest = Some(trim_trailing_cr(text.strip_suffix(b"\n").unwrap_or(&text)));
+        let mut rest = Some(trim_trailing_cr(text.trim_suffix(b"\n")));
         while let Some(text) = rest {
             let (line, more) = split_first_line(text);
             out.text.extend_from_slice(line);
@@ -131,7 +131,7 @@ fn split_first_line(text: &[u8]) -> (&[u8], Option<&[u8]>) {
     };
     let returns = rest.iter().take_while(|byte| **byte == b'\r').count();
     let rest = rest.get(returns..).unwrap_or_default();
-    (line, Some(rest.strip_prefix(b"\n").unwrap_or(rest)))
+    (line, Some(rest.trim_prefix(b"\n")))
 }
 
 /// Returns `text` without trailing carriage returns.

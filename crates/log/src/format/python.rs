@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 /// Returns the value of a bytes literal, or `text` unchanged if it is not one.
 pub(super) fn unquote(text: &[u8]) -> Cow<'_, [u8]> {
-    let quoted = |quote: &[u8]| text.strip_prefix(b"b")?.strip_prefix(quote)?.strip_suffix(quote);
+    let quoted = |quote: &[u8]| text.strip_prefix(b"b")?.strip_circumfix(quote, quote);
     match quoted(b"'").or_else(|| quoted(b"\"")) {
         Some(inner) => Cow::Owned(unescape(inner)),
         None => Cow::Borrowed(text),

@@ -49,7 +49,7 @@ pub(super) fn parse(line: &[u8]) -> Option<(SyslogStyle, Envelope<'_>)> {
     }
     let (text, (host, program, pid)) = parse_source(rest).ok()?;
     if host.is_none() && SEVERITIES.contains(&program) {
-        let text = text.strip_prefix(b" ").unwrap_or(text);
+        let text = text.trim_prefix(b" ");
         return Some((
             style,
             Envelope {
@@ -179,8 +179,8 @@ fn parse_rfc5424(input: &[u8]) -> PrefixResult<'_, Envelope<'_>> {
     let (rest, pid) = terminated(parse_word, space1).parse(rest)?;
     let (rest, _) = terminated(parse_word, space1).parse(rest)?;
     let (rest, ()) = skip_structured_data(rest)?;
-    let text = rest.strip_prefix(b" ").unwrap_or(rest);
-    let text = text.strip_prefix(BYTE_ORDER_MARK).unwrap_or(text);
+    let text = rest.trim_prefix(b" ");
+    let text = text.trim_prefix(BYTE_ORDER_MARK);
     let present = |field: &'_ [u8]| field != b"-";
     let envelope = Envelope {
         timestamp,

@@ -32,7 +32,7 @@ pub struct ErrnoMatch {
 }
 
 /// All errnos in one message. Nested exceptions print one each.
-pub type ErrnoMatches = SmallVec<[ErrnoMatch; 4]>;
+pub type ErrnoMatches = SmallVec<ErrnoMatch, 4>;
 
 /// How far into a message errnos are searched for. No known message prints its errno further in.
 const MAX_SCAN_BYTES: usize = 4 << 10;
@@ -139,7 +139,7 @@ fn parse_symbol(text: &[u8]) -> Option<(Errno, &[u8])> {
 /// Parses an errno number at the start of `text`. `before` is the message up to that point and decides whether the
 /// number can be an errno.
 fn parse_number(before: &[u8], text: &[u8]) -> Option<(Errno, ErrnoNotation)> {
-    let before = before.strip_suffix(b"-").unwrap_or(before);
+    let before = before.trim_suffix(b"-");
     let (digits, rest) = text.split_at(text.iter().take_while(|byte| is_word_byte(**byte)).count());
     if digits.len() > 3 || digits.starts_with(b"0") || matches!(rest, [b'.' | b':' | b'-', b'0'..=b'9', ..]) {
         return None;

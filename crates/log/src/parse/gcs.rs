@@ -255,7 +255,7 @@ pub(crate) fn history_reversed(message: &[u8]) -> Option<Event> {
         None => (parse_old_format(message)?, None),
     };
     let is_meaningful = local_seqno > 0 && group >= 0;
-    let if_meaningful = |number| Some(number).filter(|_| is_meaningful);
+    let if_meaningful = |number| is_meaningful.then_some(number);
     Some(Event::HistoryReversed {
         own_seqno: if_meaningful(local_seqno),
         group_seqno: if_meaningful(group),

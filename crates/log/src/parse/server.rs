@@ -112,7 +112,7 @@ pub(crate) fn crash_query(message: &[u8]) -> Option<Event> {
 pub(crate) fn aborting(message: &[u8]) -> Option<Event> {
     let message = message.trim_ascii().split(|byte| *byte == b'\n').next()?.trim_ascii_end();
     // `galera_recovery` quotes the log of a failed recovery run, so the closing quote follows its last line.
-    let message = message.strip_suffix(b"'").unwrap_or(message);
+    let message = message.trim_suffix(b"'");
     (message == b"Aborting" || message.ends_with(b": Terminated.")).then_some(Event::Aborting)
 }
 
@@ -133,7 +133,7 @@ pub(crate) fn buffer_pool_file(message: &[u8]) -> Option<Event> {
 /// Reads `Can't create test file '/var/lib/mysql/db1.lower-test'` (`sql/mysqld.cc`). Older releases print no quotes.
 pub(crate) fn test_file_refused(message: &[u8]) -> Option<Event> {
     let (_, path) = split_first(run_parser(rest_of_line, message)?, b"Can't create test file ")?;
-    let (path, _) = split_first(path.strip_prefix(b"'").unwrap_or(path), b".lower-test")?;
+    let (path, _) = split_first(path.trim_prefix(b"'"), b".lower-test")?;
     let (directory, _) = split_last(path, b"/")?;
     directory.starts_with(b"/").then(|| Event::TestFileRefused { directory: lossy_text(directory) })
 }

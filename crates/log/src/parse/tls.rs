@@ -248,7 +248,7 @@ fn has_any_word(normalized: &str, wanted: &[&str]) -> bool {
 }
 
 fn tokens(line: &[u8]) -> impl Iterator<Item = &[u8]> {
-    line.split(|byte| b" '\"(),;=".contains(byte)).map(|word| word.strip_suffix(b":").unwrap_or(word))
+    line.split(|byte| b" '\"(),;=".contains(byte)).map(|word| word.trim_suffix(b":"))
 }
 
 /// Returns the address of the other end of the connection, if the line includes it.

@@ -96,7 +96,7 @@ pub fn server_connected(message: &[u8]) -> Option<Event> {
 /// Reads `Server node1 synced with group` (`wsrep-lib/src/server_state.cpp`).
 pub(crate) fn server_synced(message: &[u8]) -> Option<Event> {
     let line = run_parser(rest_of_line, message)?.trim_ascii_end();
-    let name = line.strip_prefix(b"Server ")?.strip_suffix(b" synced with group")?;
+    let name = line.strip_circumfix(b"Server ", b" synced with group")?;
     Some(Event::ServerSynced { name: lossy_text(name) })
 }
 
@@ -120,7 +120,7 @@ pub fn transfer_required(message: &[u8]) -> Option<Event> {
 pub fn sst_run(message: &[u8]) -> Option<Event> {
     let between = |opening: &[u8], closing: &[u8]| {
         let inner = message.strip_prefix(opening)?.trim_ascii_end();
-        Some(inner.strip_suffix(closing).unwrap_or(inner))
+        Some(inner.trim_suffix(closing))
     };
     let command =
         between(b"Running: '", b"'").or_else(|| between(b"Initiating SST/IST transfer on DONOR side (", b")"))?;
@@ -140,7 +140,7 @@ pub(crate) fn sst_tls_files(message: &[u8]) -> Option<Event> {
     let first_line = run_parser(rest_of_line, message)?;
     let value_after = |key: &&str| {
         let (_, rest) = split_first(first_line, key.as_bytes())?;
-        Some(lossy_text(run_parser(is_not("'\","), rest.strip_prefix(b"'").unwrap_or(rest))?))
+        Some(lossy_text(run_parser(is_not("'\","), rest.trim_prefix(b"'"))?))
     };
     let path = |keys: &[&str]| keys.iter().find_map(value_after);
     Some(Event::SstTlsFiles {

@@ -96,8 +96,7 @@ impl<'a> ClusterModel<'a> {
     fn data_nodes_after_departure(&self, node: &NodeHistory<'_>) -> Option<usize> {
         let has_departed = |state| matches!(state, OperationalState::Disconnected | OperationalState::Unreachable);
         let last = node.intervals.iter().rfind(|interval| interval.basis != Basis::Live)?;
-        let log =
-            Some(&self.logs[last.start.log]).filter(|_| last.basis == Basis::PeerLog && has_departed(last.state))?;
+        let log = (last.basis == Basis::PeerLog && has_departed(last.state)).then_some(&self.logs[last.start.log])?;
         let view = log.membership.view_at(last.start.position).filter(|view| view.is_primary)?;
         Some(view.members.iter().filter(|id| !self.is_arbitrator(log.cluster, self.member_name(log, id))).count())
     }

@@ -160,7 +160,7 @@ impl<'a> ClusterModel<'a> {
 
     /// Returns how a peer has lost the node, if `interval` begins with the view that shows it.
     pub(super) fn departure_kind(&self, node: &NodeHistory<'_>, interval: &StateInterval) -> Option<DepartureKind> {
-        let log = Some(&self.logs[interval.start.log]).filter(|_| interval.basis == Basis::PeerLog)?;
+        let log = (interval.basis == Basis::PeerLog).then_some(&self.logs[interval.start.log])?;
         let mut departures = log.membership.view_at(interval.start.position)?.departures.iter();
         Some(departures.find(|departure| self.name_of_id(log, &departure.id) == Some(node.name))?.kind)
     }

@@ -159,7 +159,7 @@ pub(crate) fn record_last_output(log: &mut Log, file: usize, text: &[u8], inner:
     /// Limits the backward search, which has to skip the script and host lines between two server runs.
     const MAX_LINES_BACK: usize = 200;
 
-    let lines = text.strip_suffix(b"\n").unwrap_or(text).rsplit(|byte| *byte == b'\n');
+    let lines = text.trim_suffix(b"\n").rsplit(|byte| *byte == b'\n');
     if lines.clone().next().and_then(parse_line_prefix).is_some_and(|last| last.producer == Producer::Safe) {
         log.facts.set(LogFact::StartScriptLines, "yes");
     }

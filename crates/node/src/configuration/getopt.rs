@@ -188,7 +188,7 @@ pub fn parse_number(text: &str) -> Option<i128> {
 /// treats missing digits as 0, and ignores everything after the first letter of the suffix.
 fn split_number(text: &str) -> Option<(i128, u32)> {
     let signed = text.trim_ascii_start();
-    let digits = signed.strip_prefix(['+', '-']).unwrap_or(signed);
+    let digits = signed.trim_prefix(['+', '-']);
     let rest = digits.trim_start_matches(|c: char| c.is_ascii_digit());
     let (number, rest) = match signed[..signed.len() - rest.len()].parse::<i128>() {
         Ok(number) => (number, rest),

@@ -50,7 +50,7 @@ pub fn without_secrets(words: &[&str]) -> Vec<String> {
 fn summarize_script(script: &str) -> String {
     let script = script.replace('_', "-");
     let is_conditional = script.split_whitespace().any(|word| ["if", "case", "&&", "||"].contains(&word));
-    let flag = Some(BOOTSTRAP_FLAG).filter(|_| !is_conditional);
+    let flag = (!is_conditional).then_some(BOOTSTRAP_FLAG);
     let found = RECOVERY_WORDS.into_iter().chain(PORT_TEST_WORDS).chain(flag).filter(|word| script.contains(word));
     Vec::from_iter([MASK].into_iter().chain(found)).join(" ")
 }

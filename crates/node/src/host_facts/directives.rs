@@ -108,7 +108,7 @@ fn directives(drop_ins: &str, files: &str) -> Option<Rows> {
 fn join_continued_lines<'a>(lines: impl Iterator<Item = &'a str>) -> Vec<(u64, String)> {
     let (mut joined, mut is_continued) = (Vec::<(u64, String)>::new(), false);
     for (number, line) in (1..).zip(lines.map(str::trim)).filter(|(_, line)| !line.starts_with(['#', ';'])) {
-        let text = line.strip_suffix('\\').unwrap_or(line).trim_end();
+        let text = line.trim_suffix('\\').trim_end();
         match joined.last_mut().filter(|_| is_continued) {
             Some((_, earlier)) => *earlier += &format!(" {text}"),
             None => joined.push((number, text.to_owned())),

@@ -2,7 +2,7 @@
 
 use galera_rca_document::Diagnosis;
 use galera_rca_rules::schema::Risk;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::anchors::Anchors;
 use super::evidence::render_evidence;
@@ -32,7 +32,7 @@ pub(super) struct HtmlWriter<'a> {
 
 impl HtmlWriter<'_> {
     /// Renders a section with its heading.
-    pub(super) fn section(&self, section: &Section<'_>) -> Markup {
+    pub(super) fn section(&self, section: &Section<'_>) -> Html {
         let id = match section.kind {
             SectionKind::Diagnosis(diagnosis, label) => return self.diagnosis(diagnosis, label, &section.blocks),
             SectionKind::Appendix => {
@@ -49,7 +49,7 @@ impl HtmlWriter<'_> {
     }
 
     /// Renders the settings that differ, which are the first `differing_rows` of their table, and folds the others.
-    fn settings(&self, section: &Section<'_>, differing_rows: usize) -> Markup {
+    fn settings(&self, section: &Section<'_>, differing_rows: usize) -> Html {
         let [Block::Table(table), notes @ ..] = &section.blocks[..] else { return self.blocks(&section.blocks) };
         let (differing, equal) = table.rows.split_at(differing_rows);
         let with_rows = |rows: &[Vec<Cell<'_>>]| {
@@ -66,7 +66,7 @@ impl HtmlWriter<'_> {
     }
 
     /// Renders a diagnosis as a collapsible section. Only the top-ranked one starts expanded.
-    fn diagnosis(&self, diagnosis: &Diagnosis, label: DiagnosisLabel, blocks: &[Block<'_>]) -> Markup {
+    fn diagnosis(&self, diagnosis: &Diagnosis, label: DiagnosisLabel, blocks: &[Block<'_>]) -> Html {
         let is_full = diagnosis.rank <= MAX_FULL_DIAGNOSES / self.shrink;
         let is_shown = |block: &&Block<'_>| {
             is_full || matches!(block, Block::Field(label, _) if ESSENTIAL_FIELDS.contains(&label.as_str()))
@@ -99,13 +99,13 @@ impl HtmlWriter<'_> {
     }
 
     /// Renders the blocks of a section, as many as fit.
-    pub(super) fn blocks(&self, blocks: &[Block<'_>]) -> Markup {
+    pub(super) fn blocks(&self, blocks: &[Block<'_>]) -> Html {
         let (blocks, omitted_note) = limit_list(blocks, MAX_TABLE_ROWS, self.shrink, "items");
         html! { @for block in blocks { (self.block(block)) } (omitted_note) }
     }
 
     /// Renders one block. A field has the class `field-cause` for the label `CAUSE`, and so on.
-    pub(super) fn block(&self, block: &Block<'_>) -> Markup {
+    pub(super) fn block(&self, block: &Block<'_>) -> Html {
         html! {
             @match block {
                 Block::Headline(label, text) => p { b { (label.as_str()) ": " } (limit_text(text, self.shrink)) },
@@ -124,7 +124,7 @@ impl HtmlWriter<'_> {
         }
     }
 
-    fn items(&self, items: &[Item<'_>]) -> Markup {
+    fn items(&self, items: &[Item<'_>]) -> Html {
         let (items, omitted_note) = limit_list(items, MAX_TABLE_ROWS, self.shrink, "items");
         html! {
             @for item in items {
@@ -144,7 +144,7 @@ impl HtmlWriter<'_> {
     }
 
     /// Renders a table. `max_rows` is the base limit for its rows.
-    pub(super) fn table(&self, table: &Table<'_>, max_rows: usize) -> Markup {
+    pub(super) fn table(&self, table: &Table<'_>, max_rows: usize) -> Html {
         let (rows, omitted) = table.limited_rows(effective_limit(max_rows, self.shrink));
         let is_count = |column: usize| rows.first().is_some_and(|row| matches!(row[column].1, CellKind::Count));
         html! {
@@ -158,7 +158,7 @@ impl HtmlWriter<'_> {
         }
     }
 
-    fn cell(&self, Cell(text, kind): &Cell<'_>) -> Markup {
+    fn cell(&self, Cell(text, kind): &Cell<'_>) -> Html {
         let text = limit_text(text, self.shrink);
         html! {
             @match *kind {
@@ -176,7 +176,7 @@ impl HtmlWriter<'_> {
 }
 
 /// Renders numbered steps, grouped by stage.
-fn render_steps(list: &StepList<'_>) -> Markup {
+fn render_steps(list: &StepList<'_>) -> Html {
     let numbered: Vec<(usize, &ListedStep<'_>)> = (1..).zip(&list.steps).collect();
     html! {
         @for steps in numbered.chunk_by(|(_, left), (_, right)| left.stage == right.stage) {
@@ -191,7 +191,7 @@ fn render_steps(list: &StepList<'_>) -> Markup {
     }
 }
 
-fn render_step(step: &ListedStep<'_>) -> Markup {
+fn render_step(step: &ListedStep<'_>) -> Html {
     let wrapped = |command: &str| command_block(&wrap_command(command, DOCUMENT_WIDTH).join("\n"));
     html! {
         @if !step.on.is_empty() { "On " b { (step.on) } ": " }
@@ -208,7 +208,7 @@ fn render_step(step: &ListedStep<'_>) -> Markup {
     }
 }
 
-fn render_branch(branch: &ListedBranch<'_>) -> Markup {
+fn render_branch(branch: &ListedBranch<'_>) -> Html {
     html! {
         p { (branch.text) }
         @if !branch.steps.is_empty() { ul { @for step in &branch.steps { li { (render_step(step)) } } } }
@@ -216,11 +216,11 @@ fn render_branch(branch: &ListedBranch<'_>) -> Markup {
 }
 
 /// Renders a command. The page's script adds a copy button next to it.
-pub(crate) fn command_block(run: &str) -> Markup {
+pub(crate) fn command_block(run: &str) -> Html {
     html! { pre.command { code { (run) } } }
 }
 
 /// Renders the warning badge for a risky step, or nothing for a safe one.
-pub(crate) fn risk_badge(level: Risk) -> Markup {
+pub(crate) fn risk_badge(level: Risk) -> Html {
     html! { @if let Some((class, words)) = risk_class_and_label(level) { " " span.risk.(class) { (words) } } }
 }

@@ -2,7 +2,7 @@
 
 use galera_rca_document::printable::truncate_chars;
 use galera_rca_document::{Diagnosis, Evidence, EvidenceRole};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::anchors::Anchors;
 use super::labels::{count_with_noun, evidence_label, highlight_range};
@@ -14,7 +14,7 @@ const MAX_CITATION_CHARS: usize = 400;
 
 /// Renders the evidence of a diagnosis. Each excerpt appears once, under the first diagnosis that cites it. Other
 /// diagnoses quote the single line and link to the excerpt.
-pub(super) fn render_evidence(diagnosis: &Diagnosis, anchors: &Anchors<'_>, shrink: usize) -> Markup {
+pub(super) fn render_evidence(diagnosis: &Diagnosis, anchors: &Anchors<'_>, shrink: usize) -> Html {
     let excerpts = anchors.excerpts_for(diagnosis.rank);
     let is_in_excerpt = |evidence: &Evidence| excerpts.iter().any(|excerpt| contains_evidence(excerpt, evidence));
     let cited: Vec<&Evidence> = diagnosis.evidence.iter().filter(|evidence| !is_in_excerpt(evidence)).collect();
@@ -47,7 +47,7 @@ fn has_decisive_line(log: &[&Excerpt], diagnosis: &Diagnosis) -> bool {
 }
 
 /// Renders a single line as a list item, with a link to its excerpt if the page has one.
-fn render_citation(evidence: &Evidence, anchors: &Anchors<'_>) -> Markup {
+fn render_citation(evidence: &Evidence, anchors: &Anchors<'_>) -> Html {
     let source = format!("{}:{}", evidence.input, evidence.line);
     html! {
         li data-node=(evidence.node) data-input=(evidence.input) data-line=(evidence.line) {
@@ -62,7 +62,7 @@ fn render_citation(evidence: &Evidence, anchors: &Anchors<'_>) -> Markup {
 }
 
 /// Renders a log line and highlights the part that makes it evidence.
-fn render_highlighted(text: &str, evidence: Option<&Evidence>) -> Markup {
+fn render_highlighted(text: &str, evidence: Option<&Evidence>) -> Html {
     let range = evidence.map_or(0..0, |evidence| highlight_range(text, evidence));
     html! { code { (text[..range.start]) @if !range.is_empty() { mark { (text[range.clone()]) } } (text[range.end..]) } }
 }
@@ -72,7 +72,7 @@ fn contains_evidence(excerpt: &Excerpt, evidence: &Evidence) -> bool {
 }
 
 /// Renders excerpts that all come from the same log.
-fn render_excerpts(log: &[&Excerpt], diagnosis: &Diagnosis, anchors: &Anchors<'_>) -> Markup {
+fn render_excerpts(log: &[&Excerpt], diagnosis: &Diagnosis, anchors: &Anchors<'_>) -> Html {
     html! {
         figure.excerpt data-input=[log.first().map(|first| &first.input)] {
             @if let Some(first) = log.first() { figcaption { b { (first.node) } " " (first.input) } }
@@ -98,7 +98,7 @@ fn render_line_roles(
     line: &ExcerptLine,
     diagnosis: &Diagnosis,
     anchors: &Anchors<'_>,
-) -> Markup {
+) -> Html {
     html! {
         @if !line.proves.is_empty() {
             span.role {

@@ -1,7 +1,7 @@
 //! Renders the explanation of log messages as an HTML fragment.
 
 use galera_rca_rules::tables::Normality;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::blocks::{command_block, risk_badge};
 use crate::explain::print::describe_normality;
@@ -9,7 +9,7 @@ use crate::explain::{ExplainedCheck, ExplainedMessage, Explanation, MessageMeani
 use crate::labels::severity_name;
 
 /// Renders the glossary entry, the reference entries and the explained messages under `h3` headings.
-pub fn render_explanation(explanation: &Explanation) -> Markup {
+pub fn render_explanation(explanation: &Explanation) -> Html {
     html! {
         @if let Some(concept) = explanation.concept {
             div.message {
@@ -26,7 +26,7 @@ pub fn render_explanation(explanation: &Explanation) -> Markup {
     }
 }
 
-fn render_entry(entry: &ReferenceEntry) -> Markup {
+fn render_entry(entry: &ReferenceEntry) -> Html {
     html! {
         h3 { span.rank.info { (entry.kind.label()) } " " (entry.title) }
         @if !entry.value.is_empty() { p { code { (entry.value) } " " (entry.value_meaning) } }
@@ -48,7 +48,7 @@ fn render_entry(entry: &ReferenceEntry) -> Markup {
     }
 }
 
-fn render_related_rules(rules: &[RelatedMessage]) -> Markup {
+fn render_related_rules(rules: &[RelatedMessage]) -> Html {
     html! {
         @if !rules.is_empty() {
             p.source { "Related rules:" @for related in rules { " " code { (related.rule) } } }
@@ -56,7 +56,7 @@ fn render_related_rules(rules: &[RelatedMessage]) -> Markup {
     }
 }
 
-fn render_message(message: &ExplainedMessage) -> Markup {
+fn render_message(message: &ExplainedMessage) -> Html {
     let (standalone, conditional): (Vec<_>, Vec<_>) =
         message.meanings.iter().partition(|meaning| !meaning.needs_more || message.text.is_empty());
     html! {
@@ -78,12 +78,14 @@ fn render_message(message: &ExplainedMessage) -> Markup {
     }
 }
 
-fn render_meaning(meaning: &MessageMeaning) -> Markup {
+fn render_meaning(meaning: &MessageMeaning) -> Html {
     let (class, label) = match meaning.severity.map(severity_name) {
         Some(_) if meaning.normal == Normality::Yes => ("harmless", "harmless"),
         Some(name) => (name, name),
         None => ("info", "event"),
     };
+    let has_related = !meaning.before.is_empty() || !meaning.after.is_empty();
+    let has_advice = !meaning.verify.is_empty() || !meaning.alternatives.is_empty() || !meaning.remedy.is_empty();
     let details = html! {
         (render_related("Related messages before it", &meaning.before)) (render_related("Related messages after it", &meaning.after))
         (render_commands("Checks", &meaning.verify)) (render_commands("Other possible causes", &meaning.alternatives))
@@ -95,22 +97,22 @@ fn render_meaning(meaning: &MessageMeaning) -> Markup {
     html! {
         h3 { span.rank.(class) { (label) } " " (meaning.title) }
         p { (meaning.description) } (labeled_paragraph("Requires", &meaning.needs.join("; "))) (labeled_paragraph("Explanation", &meaning.why)) (labeled_paragraph("Impact", &meaning.impact))
-        @if !details.0.is_empty() { details { summary { "Checks and fixes" } (details) } }
+        @if has_related || has_advice { details { summary { "Checks and fixes" } (details) } }
         @if let Some(rule) = &meaning.rule { p.source { "Rule " code { (rule) } } }
         @if let Some(event) = &meaning.event { p.source { "Event " code { (event) } } }
     }
 }
 
 /// Renders a paragraph with a bold label, or nothing if `text` is empty.
-fn labeled_paragraph(label: &str, text: &str) -> Markup {
+fn labeled_paragraph(label: &str, text: &str) -> Html {
     html! { @if !text.is_empty() { p { b { (label) ". " } (text) } } }
 }
 
-fn render_related(heading: &str, messages: &[RelatedMessage]) -> Markup {
+fn render_related(heading: &str, messages: &[RelatedMessage]) -> Html {
     html! { @if !messages.is_empty() { h4 { (heading) } ul { @for message in messages { li { (message.title) } } } } }
 }
 
-fn render_commands(heading: &str, checks: &[ExplainedCheck]) -> Markup {
+fn render_commands(heading: &str, checks: &[ExplainedCheck]) -> Html {
     html! {
         @if !checks.is_empty() { h4 { (heading) } }
         @for check in checks {

@@ -1,7 +1,7 @@
 //! Renders the top of the HTML report: the verdict, the summary section and the navigation links.
 
 use galera_rca_document::printable::truncate_chars;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::blocks::HtmlWriter;
 use super::limits::limit_text;
@@ -10,7 +10,7 @@ use crate::sections::{Block, Section, SectionKind};
 use crate::ticket::{RedactionSummary, Ticket};
 
 /// Renders the summary, which is the first of `sections`, with links to the most important other ones.
-pub(super) fn render_header(writer: &HtmlWriter<'_>, sections: &[Section<'_>]) -> Markup {
+pub(super) fn render_header(writer: &HtmlWriter<'_>, sections: &[Section<'_>]) -> Html {
     let document = &writer.ticket.document;
     // The first block is the headline, which is the heading of the page.
     let blocks = sections.iter().take(1).flat_map(|summary| &summary.blocks).skip(1);
@@ -42,7 +42,7 @@ pub(super) fn render_header(writer: &HtmlWriter<'_>, sections: &[Section<'_>]) -
 }
 
 /// Renders the links to the most important sections.
-fn render_navigation(sections: &[Section<'_>]) -> Markup {
+fn render_navigation(sections: &[Section<'_>]) -> Html {
     html! {
         nav.parts aria-label="Report sections" {
             @if sections.iter().any(|section| matches!(section.kind, SectionKind::Incidents)) {
@@ -64,7 +64,7 @@ fn render_navigation(sections: &[Section<'_>]) -> Markup {
 }
 
 /// Renders only the truncated headline and cause. This is the fallback when no fuller page fits the size limit.
-pub(super) fn render_minimal_page(ticket: &Ticket) -> Markup {
+pub(super) fn render_minimal_page(ticket: &Ticket) -> Html {
     let document = &ticket.document;
     html! {
         header.first.(verdict_name(document.verdict)) {
@@ -83,7 +83,7 @@ pub(crate) fn describe_replacements(redaction: &RedactionSummary) -> String {
     counts.join(", ")
 }
 
-fn redaction_badge(redaction: &RedactionSummary) -> Markup {
+fn redaction_badge(redaction: &RedactionSummary) -> Html {
     html! {
         @if redaction.done {
             span.redaction.done title=(describe_replacements(redaction)) { "Redacted: names and addresses are replaced" }

@@ -1,7 +1,7 @@
 //! Renders the incidents of the HTML report: the totals, the chart, the table and each write-up.
 
 use galera_rca_document::incident::{Incident, IncidentKind};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::blocks::HtmlWriter;
 use super::limits::{MAX_INCIDENT_ROWS, effective_limit, limit_text};
@@ -20,7 +20,7 @@ pub(super) fn with_write_up<'a>(writer: &HtmlWriter<'a>) -> &'a [Incident] {
 
 /// Renders `list`, which is the section with the totals and the table, and the write-ups that its rows link to. A report
 /// on one incident has no list.
-pub(super) fn render(writer: &HtmlWriter<'_>, list: Option<&Section<'_>>) -> Markup {
+pub(super) fn render(writer: &HtmlWriter<'_>, list: Option<&Section<'_>>) -> Html {
     let document = &writer.ticket.document;
     let shown = with_write_up(writer);
     let chart = if writer.shrink < MAX_SHRINK {
@@ -51,7 +51,7 @@ pub(super) fn render(writer: &HtmlWriter<'_>, list: Option<&Section<'_>>) -> Mar
 }
 
 /// Renders the write-up of one incident, with a link to the diagnosis of its root cause.
-fn render_write_up(writer: &HtmlWriter<'_>, incident: &Incident) -> Markup {
+fn render_write_up(writer: &HtmlWriter<'_>, incident: &Incident) -> Html {
     let section = incidents::write_up(&writer.ticket.document, incident);
     html! {
         section.write-up #(format!("incident-{}", incident.number)) {

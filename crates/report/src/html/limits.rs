@@ -3,7 +3,7 @@
 //! Each limit is divided by a `shrink` factor. With a factor of 1, no limit applies.
 
 use galera_rca_document::printable::truncate_chars;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// Base limit for the number of diagnoses on the page.
 pub(crate) const MAX_DIAGNOSES: usize = 480;
@@ -31,7 +31,7 @@ pub(crate) fn effective_limit(limit: usize, shrink: usize) -> usize {
 
 /// Returns the leading items that fit, and a note that counts the omitted ones (empty if there are none). `noun` names
 /// the items in the plural.
-pub(crate) fn limit_list<'a, T>(items: &'a [T], limit: usize, shrink: usize, noun: &str) -> (&'a [T], Markup) {
+pub(crate) fn limit_list<'a, T>(items: &'a [T], limit: usize, shrink: usize, noun: &str) -> (&'a [T], Html) {
     let (shown, rest) = items.split_at(effective_limit(limit, shrink).min(items.len()));
     let note = html! {
         @if !rest.is_empty() {

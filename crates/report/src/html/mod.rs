@@ -17,7 +17,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use blocks::HtmlWriter;
 use galera_rca_document::printable::truncate_chars;
-use maud::{DOCTYPE, Markup, PreEscaped, html};
+use maud::{DOCTYPE, Html, html};
 use sha2::{Digest, Sha256};
 
 use crate::sections::{self, Detail, Section, SectionKind};
@@ -49,16 +49,16 @@ pub fn write(out: &mut dyn Write, ticket: &Ticket) -> io::Result<()> {
         for max_write_ups in limits::WRITE_UP_LIMITS {
             let write_ups = limits::effective_limit(max_write_ups, shrink).min(ticket.document.incidents.len());
             let max_bytes = MAX_PAGE_BYTES + write_ups.saturating_sub(INCLUDED_WRITE_UPS) * BYTES_PER_WRITE_UP;
-            let page = render_page(ticket, &render_body(ticket, &sections, shrink, max_write_ups));
-            if page.0.len() <= max_bytes {
-                return out.write_all(page.0.as_bytes());
+            let page = render_page(ticket, &render_body(ticket, &sections, shrink, max_write_ups)).into_string();
+            if page.len() <= max_bytes {
+                return out.write_all(page.as_bytes());
             }
         }
     }
-    out.write_all(render_page(ticket, &header::render_minimal_page(ticket)).0.as_bytes())
+    out.write_all(render_page(ticket, &header::render_minimal_page(ticket)).into_string().as_bytes())
 }
 
-fn render_page(ticket: &Ticket, content: &Markup) -> Markup {
+fn render_page(ticket: &Ticket, content: &Html) -> Html {
     html! {
         (DOCTYPE)
         html lang="en" {
@@ -68,11 +68,11 @@ fn render_page(ticket: &Ticket, content: &Markup) -> Markup {
                 meta name="viewport" content="width=device-width, initial-scale=1";
                 meta name="referrer" content="no-referrer";
                 title { (truncate_chars(&ticket.document.headline.text, 400)) " - Galera diagnosis" }
-                style { (PreEscaped(STYLE)) }
+                style { (Html::from_already_escaped_const(STYLE)) }
             }
             body {
                 (content)
-                script { (PreEscaped(SCRIPT)) }
+                script { (Html::from_already_escaped_const(SCRIPT)) }
             }
         }
     }
@@ -84,7 +84,7 @@ fn render_page(ticket: &Ticket, content: &Markup) -> Markup {
 /// (cluster time in milliseconds).
 ///
 /// All list limits and the resolution of the chart are divided by `shrink`.
-pub fn render_content(ticket: &Ticket, shrink: usize) -> Markup {
+pub fn render_content(ticket: &Ticket, shrink: usize) -> Html {
     render_body(
         ticket,
         &sections::build(&ticket.document, Detail::Standalone(ticket)),
@@ -93,7 +93,7 @@ pub fn render_content(ticket: &Ticket, shrink: usize) -> Markup {
     )
 }
 
-fn render_body(ticket: &Ticket, sections: &[Section<'_>], shrink: usize, max_write_ups: usize) -> Markup {
+fn render_body(ticket: &Ticket, sections: &[Section<'_>], shrink: usize, max_write_ups: usize) -> Html {
     let document = &ticket.document;
     let writer = HtmlWriter { ticket, anchors: Anchors::new(ticket, shrink), shrink, max_write_ups };
     html! {
@@ -107,7 +107,7 @@ fn render_body(ticket: &Ticket, sections: &[Section<'_>], shrink: usize, max_wri
 }
 
 /// Renders the settings, the incidents and the timeline, which give an overview, and then the other sections.
-fn render_sections(writer: &HtmlWriter<'_>, sections: &[Section<'_>]) -> Markup {
+fn render_sections(writer: &HtmlWriter<'_>, sections: &[Section<'_>]) -> Html {
     let (document, shrink) = (&writer.ticket.document, writer.shrink);
     let events = sections.iter().find(|section| matches!(section.kind, SectionKind::Timeline));
     let (diagnoses, omitted_note) = limits::limit_list(&document.diagnoses, limits::MAX_DIAGNOSES, shrink, "diagnoses");

@@ -313,7 +313,7 @@ fn details_section<'a>(document: &'a Document, detail: Detail<'a>) -> Section<'a
         Some(first) => {
             blocks.push(text_field("TIME", Some(diagnosis::describe_occurrences(first))));
             let is_told = document.causes.iter().any(|cause| cause.statement.contains(&first.cause));
-            blocks.push(text_field("CAUSE", Some(&first.cause).filter(|_| !is_told)));
+            blocks.push(text_field("CAUSE", (!is_told).then_some(&first.cause)));
             blocks.extend(diagnosis::details(document, first, detail));
         }
         None => {

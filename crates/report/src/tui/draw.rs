@@ -136,7 +136,7 @@ impl Viewer<'_> {
         };
 
         let (above, page) = self.draw_log(buffer, main, self.cursor.log, hidden_peers);
-        (self.cursor.rows_above, self.page_height) = (Some(above).filter(|_| self.log_has_focus), page);
+        (self.cursor.rows_above, self.page_height) = (self.log_has_focus.then_some(above), page);
         for log in peers {
             self.draw_log(buffer, take_top(&mut area, peer_height), log, 0);
         }

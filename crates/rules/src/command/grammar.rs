@@ -227,9 +227,9 @@ fn check_special_values(program: &str, parsed: &ParsedArguments<'_>) -> Result<(
 /// Returns the port in the address of a half-open test, or `None` for any other address.
 fn socat_port(address: &str) -> Option<u16> {
     const OPTIONS: &str = ",connect-timeout=3,defer-accept,linger=0,close";
-    let (host, port) = address.strip_prefix("TCP:")?.strip_suffix(OPTIONS)?.rsplit_once(':')?;
+    let (host, port) = address.strip_circumfix("TCP:", OPTIONS)?.rsplit_once(':')?;
     let is_name = host.chars().all(|letter| letter.is_ascii_alphanumeric() || "-_.".contains(letter));
-    let ipv6 = host.strip_prefix('[').and_then(|host| host.strip_suffix(']'));
+    let ipv6 = host.strip_circumfix('[', ']');
     let is_address = ipv6.is_some_and(|address| address.parse::<core::net::Ipv6Addr>().is_ok());
     port.parse().ok().filter(|_| is_name || is_address)
 }

@@ -156,7 +156,7 @@ fn tokenize(text: &str) -> Result<Vec<String>, SqlError> {
 fn normalize_word(token: &str) -> Result<String, SqlError> {
     let is_number = token.chars().all(|c| c.is_ascii_digit() || c == '.');
     let is_plain = |part: &str| {
-        let name = part.strip_prefix('`').and_then(|name| name.strip_suffix('`'));
+        let name = part.strip_circumfix('`', '`');
         name.map_or(!part.is_empty() && !part.contains(['`', '@']), |name| !name.contains('`'))
     };
     let is_name = !token.starts_with(char::is_numeric) && token.trim_start_matches('@').split('.').all(is_plain);

@@ -92,7 +92,7 @@ fn check_match(context: &mut RuleLintContext<'_>, index: usize, entry: &Match) {
     if regex.trim_start_matches('^').starts_with(".*") {
         context.report(&key_path, ".*", "a match is found anywhere in the line, so a leading .* only costs time");
     }
-    let body = regex.strip_suffix('$').unwrap_or(regex);
+    let body = regex.trim_suffix('$');
     if body.ends_with(".*") && !body.ends_with("\\.*") {
         context.report(&key_path, "", "a match may end anywhere in the line, so a trailing .* only costs time");
     }

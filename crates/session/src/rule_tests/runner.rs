@@ -122,7 +122,7 @@ impl ExampleOutcome {
 fn split_logs(text: &str) -> Vec<(&str, String)> {
     let mut parts = vec![("node", String::new())];
     for line in text.lines() {
-        if let Some(name) = line.strip_prefix("==> ").and_then(|rest| rest.strip_suffix(" <==")) {
+        if let Some(name) = line.strip_circumfix("==> ", " <==") {
             parts.push((name, String::new()));
         } else if let Some((_, part)) = parts.last_mut() {
             part.push_str(line);

@@ -98,9 +98,9 @@ impl ColumnParser {
     }
 
     /// Splits `line` into its columns, including the message. Returns `None` if it does not have the shape.
-    fn split_values<'a>(&mut self, line: &'a [u8]) -> Option<SmallVec<[&'a [u8]; 8]>> {
+    fn split_values<'a>(&mut self, line: &'a [u8]) -> Option<SmallVec<&'a [u8], 8>> {
         let ColumnShape { separator, before, after, time_column } = self.shape;
-        let (mut values, mut rest, mut from_last_column) = (SmallVec::<[&[u8]; 8]>::new(), line, line);
+        let (mut values, mut rest, mut from_last_column) = (SmallVec::<&[u8], 8>::new(), line, line);
         for _ in 0..before {
             let (value, more) = split_column(rest, separator)?;
             values.push(value);
@@ -109,7 +109,7 @@ impl ColumnParser {
         if time_column.map_or(before > 0 && values[0].is_empty(), |index| parse_timestamp(values[index]).is_none()) {
             return None;
         }
-        let mut trailing: SmallVec<[&[u8]; 4]> = rest.rsplitn(after + 1, |byte| *byte == separator).collect();
+        let mut trailing: SmallVec<&[u8], 4> = rest.rsplitn(after + 1, |byte| *byte == separator).collect();
         let text = self.strip_padding(trailing.pop()?, line.len() - rest.len());
         let text = if after > 0 { text.trim_ascii_end() } else { text };
         values.push(if before > 1 && starts_with_other_program(from_last_column) { from_last_column } else { text });

@@ -58,7 +58,7 @@ fn may_be_export(head: &[u8], grouping: &GroupingFields) -> bool {
 }
 
 fn strip_bom(head: &[u8]) -> &[u8] {
-    head.strip_prefix(BYTE_ORDER_MARK).unwrap_or(head)
+    head.trim_prefix(BYTE_ORDER_MARK)
 }
 
 /// An incremental reader for one export. Its memory use does not grow with the size of the export.

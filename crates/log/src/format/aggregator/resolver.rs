@@ -125,7 +125,7 @@ impl ServerResolver {
         let count = self.server_labels.len();
         let has_capacity =
             || count < MAX_UNCHECKED_SOURCES || (count < MAX_EXPORT_SERVERS && contains_server_line(entry.text()));
-        let mut key_values: SmallVec<[(FieldId, LabelValueId); 4]> = SmallVec::new();
+        let mut key_values: SmallVec<(FieldId, LabelValueId), 4> = SmallVec::new();
         for &KeyLabel { field, .. } in &self.key {
             let Some(value) = entry.get(field) else { continue };
             let label = &mut self.labels[field];

@@ -272,7 +272,7 @@ impl RowBuilder {
     /// such as `{pod="db-0", container="mariadb"}`.
     fn add_braced(&mut self, field: FieldId, value: &[u8]) {
         // A value from `tag: [time, {…}]` still has the closing bracket.
-        let value = value.strip_suffix(b"]").unwrap_or(value);
+        let value = value.trim_suffix(b"]");
         let Some(inner) = value[1..].trim_ascii().strip_suffix(b"}").filter(|_| value.len() < 4 * BATCH_BYTES) else {
             return;
         };

@@ -92,7 +92,7 @@ pub(super) fn logfmt_pairs(mut rest: &[u8]) -> impl Iterator<Item = (&[u8], Cow<
             parse_json_string(after).ok()?
         } else {
             let word = after.split(|byte| *byte == b' ').next()?;
-            (Cow::Borrowed(word.strip_suffix(b",").unwrap_or(word)), word.len())
+            (Cow::Borrowed(word.trim_suffix(b",")), word.len())
         };
         rest = &after[length..];
         Some((name, value))

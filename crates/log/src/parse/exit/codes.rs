@@ -47,7 +47,7 @@ pub(super) fn find_by_number(program_namespace: &str, number: i32) -> Option<&'s
 /// Returns the exit code for the symbol or signal description at the start of `text`, such as `SIGKILL` or `Killed`.
 /// The row with the longest description wins.
 pub(super) fn parse_symbol_or_text(text: &str) -> Option<i32> {
-    let text = text.strip_prefix("SIG").unwrap_or(text);
+    let text = text.trim_prefix("SIG");
     let starts_with_word =
         |words: &str| text.strip_prefix(words).is_some_and(|rest| !rest.starts_with(char::is_alphanumeric));
     let candidates = CODES

@@ -135,7 +135,7 @@ fn split_bracketed_fields(text: &[u8]) -> (Option<&[u8]>, Option<&[u8]>, &[u8]) 
                 break;
             }
             subsystem = Some(word);
-            rest = if is_entrypoint { after.strip_prefix(b":").unwrap_or(after) } else { after };
+            rest = if is_entrypoint { after.trim_prefix(b":") } else { after };
             rest = rest.trim_ascii_start();
             continue;
         }

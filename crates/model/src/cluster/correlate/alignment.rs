@@ -75,7 +75,7 @@ impl AnchorOverlap {
 
         let mut partners = vec![Vec::new(); logs.len()];
         // For each anchor: the first logs that contain it, and the total number of logs that do.
-        let mut holders: Vec<(SmallVec<[u32; 4]>, usize)> = vec![Default::default(); distinct_anchors];
+        let mut holders: Vec<(SmallVec<u32, 4>, usize)> = vec![Default::default(); distinct_anchors];
         let mut counts = vec![0; logs.len()];
         for (log, indexes) in anchor_indexes.iter().enumerate() {
             let mut new_partners = Vec::new();

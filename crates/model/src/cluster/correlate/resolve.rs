@@ -63,7 +63,7 @@ struct PeerSightings {
 
 /// A multimap keyed by a cluster index and the hash of a string.
 #[derive(Debug)]
-struct ClusterMultiMap<T>(HashMap<(ClusterId, u64), SmallVec<[T; 4]>>);
+struct ClusterMultiMap<T>(HashMap<(ClusterId, u64), SmallVec<T, 4>>);
 
 impl<T> Default for ClusterMultiMap<T> {
     fn default() -> Self {

@@ -1,7 +1,7 @@
 //! The time axis of the chart. It is linear, so every length is proportional to its duration.
 
 use galera_rca_document::Document;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::layout::{LEFT, LabelLayout, RIGHT, px};
 use super::time::{from_millis, to_millis};
@@ -61,7 +61,7 @@ impl TimeAxis {
     }
 
     /// Draws the ticks down to `bottom`. The first tick of each day has the date.
-    pub(super) fn draw(self, labels: &mut LabelLayout, bottom: f64) -> Markup {
+    pub(super) fn draw(self, labels: &mut LabelLayout, bottom: f64) -> Html {
         let seconds = (self.to - self.from) / 1000;
         let fitting = TICK_STEPS.into_iter().find(|step| seconds / step < MAX_TICKS);
         let step = 1000 * fitting.unwrap_or((seconds / MAX_TICKS / 86_400 + 1) * 86_400);

@@ -6,7 +6,7 @@ use std::fmt::Write as _;
 use galera_rca_document::Document;
 use galera_rca_document::history::{ComponentEntry, NodeHistory};
 use galera_rca_model::state::OperationalState;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::axis::TimeAxis;
 use super::layout::{BAND_HEIGHT, LABEL_FONT_SIZE, LabelLayout, RIGHT, px, text_width};
@@ -90,7 +90,7 @@ pub(super) fn draw(
     top: f64,
     column_width: f64,
     labels: &mut LabelLayout,
-) -> Markup {
+) -> Html {
     let lane = Lane { axis, top, column_width };
     let background = lane.background_path(bands);
     let paths = lane.column_paths(bands);
@@ -117,7 +117,7 @@ impl Lane {
     }
 
     /// Draws a band of the node `name` as a rectangle with a tooltip, and with a label if there is room.
-    fn draw_wide_band(self, name: &str, band: &Band, labels: &mut LabelLayout) -> Markup {
+    fn draw_wide_band(self, name: &str, band: &Band, labels: &mut LabelLayout) -> Html {
         let Self { axis, top, .. } = self;
         let left = axis.x(band.from);
         let width = axis.x(band.to) - left;
@@ -189,7 +189,7 @@ impl Lane {
 }
 
 /// Draws the lane of the cluster, which has a band for each period in which no node served clients.
-pub(super) fn draw_cluster_outages(document: &Document, axis: TimeAxis, top: f64) -> Markup {
+pub(super) fn draw_cluster_outages(document: &Document, axis: TimeAxis, top: f64) -> Html {
     let mut periods = Vec::new();
     for outage in document.incidents.iter().flat_map(|incident| &incident.cluster_outages) {
         let from = to_millis(Some(outage.from)).unwrap_or(axis.from).max(axis.from);

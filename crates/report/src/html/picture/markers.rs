@@ -10,7 +10,7 @@ use galera_rca_document::history::Transfer;
 use galera_rca_document::incident::{EventKind, Incident, IncidentKind, KeyEvent};
 use galera_rca_document::node_id::NodeId;
 use galera_rca_log::parse::vocabulary::{TransferKind, TransferOutcome};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::axis::TimeAxis;
 use super::layout::{BoundingBox, INCIDENT_ROW_TOP, LABEL_FONT_SIZE, LabelLayout, RIGHT, px, text_width};
@@ -21,7 +21,7 @@ use crate::html::blocks::HtmlWriter;
 const LABEL_ROWS: [f64; 2] = [3.0, 16.0];
 
 /// Draws a bar for the duration of each incident, and its number as a link to its write-up.
-pub(super) fn draw_incidents(writer: &HtmlWriter<'_>, axis: TimeAxis, labels: &mut LabelLayout) -> Markup {
+pub(super) fn draw_incidents(writer: &HtmlWriter<'_>, axis: TimeAxis, labels: &mut LabelLayout) -> Html {
     let incidents = &writer.ticket.document.incidents;
     let bars = duration_bars(incidents, axis);
 
@@ -57,12 +57,12 @@ fn duration_bars(incidents: &[Incident], axis: TimeAxis) -> String {
 }
 
 /// Draws the number of an incident that begins at `left`, or nothing if there is no room.
-fn draw_incident_number(writer: &HtmlWriter<'_>, incident: &Incident, left: f64, labels: &mut LabelLayout) -> Markup {
+fn draw_incident_number(writer: &HtmlWriter<'_>, incident: &Incident, left: f64, labels: &mut LabelLayout) -> Html {
     let width = (text_width(&incident.number.to_string(), 11.0) + 6.0).max(16.0);
     let left = left.min(RIGHT - width);
     let area = BoundingBox { left, right: left + width, top: INCIDENT_ROW_TOP, bottom: INCIDENT_ROW_TOP + 16.0 };
     if !labels.try_reserve(area) {
-        return Markup::default();
+        return Html::default();
     }
 
     let class = match incident.kind {
@@ -100,7 +100,7 @@ pub(super) fn draw_lane(
     axis: TimeAxis,
     top: f64,
     labels: &mut LabelLayout,
-) -> Markup {
+) -> Html {
     let events = document.incidents.iter().flat_map(|incident| &incident.events);
     let mut markers = Vec::from_iter(events.filter(|event| event.nodes.contains(node)).filter_map(event_marker));
     markers.sort_by_key(|marker| marker.class != "danger");

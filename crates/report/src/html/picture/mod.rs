@@ -14,7 +14,7 @@ use layout::{
     BAND_HEIGHT, BAND_OFFSET, FIRST_LANE_TOP, INCIDENT_ROW_TOP, LANE_HEIGHT, LEFT, LabelLayout, NAMES_WIDTH, RIGHT,
     WIDTH, px, text_width, truncate_start,
 };
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::blocks::HtmlWriter;
 
@@ -25,7 +25,7 @@ const MAX_LANES: usize = 40;
 const NAME_FONT_SIZE: f64 = 12.0;
 
 /// Renders the chart with its legend, or returns `None` if no state has a timestamp.
-pub(super) fn render(writer: &HtmlWriter<'_>) -> Option<Markup> {
+pub(super) fn render(writer: &HtmlWriter<'_>) -> Option<Html> {
     let document = &writer.ticket.document;
     let axis = TimeAxis::of(document)?;
 
@@ -70,7 +70,7 @@ fn band_top(lane: usize) -> f64 {
 }
 
 /// Draws the column with the names of the lanes. `cluster_top` is the upper edge of the cluster's lane.
-fn draw_names(document: &Document, nodes: &[NodeHistory], cluster_top: f64, height: f64) -> Markup {
+fn draw_names(document: &Document, nodes: &[NodeHistory], cluster_top: f64, height: f64) -> Html {
     let max_columns = (NAMES_WIDTH / text_width("n", NAME_FONT_SIZE)) as usize;
     let view_box = format!("0 0 {NAMES_WIDTH} {height}");
 
@@ -96,7 +96,7 @@ fn draw_node(
     axis: TimeAxis,
     top: f64,
     column_width: f64,
-) -> Markup {
+) -> Html {
     let mut labels = LabelLayout::default();
     let middle = px(top + BAND_HEIGHT / 2.0);
     html! {
@@ -109,7 +109,7 @@ fn draw_node(
 }
 
 /// Renders the meaning of the colors.
-fn render_legend() -> Markup {
+fn render_legend() -> Html {
     html! {
         ul.legend {
             li { i.synced {} "in the primary component" }

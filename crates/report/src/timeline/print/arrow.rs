@@ -67,7 +67,7 @@ pub(crate) fn draw_arrow(row: &TimelineRow, text: &str, grid: &ColumnGrid) -> Op
 /// Returns a row's text without the node names, which the ends of the arrow already show.
 fn arrow_label(row: &TimelineRow, text: &str) -> String {
     let names = format!("{} <= {} ", row.to.as_deref().unwrap_or_default(), row.from.as_deref().unwrap_or_default());
-    text.strip_prefix(&names).unwrap_or(text).replace(" as donor", "")
+    text.trim_prefix(&names).replace(" as donor", "")
 }
 
 /// Writes the label, or only its first clause, onto the arrow next to the donor. Returns the full label if it did not
