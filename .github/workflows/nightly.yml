@@ -23,6 +23,7 @@ jobs:
           - { name: random incidents, steps: incidents }
           - { name: checks on real hosts, steps: conditions }
           - { name: follow on real hosts, steps: follow }
+          - { name: own rows, steps: own-rows }
           - { name: network faults, steps: network }
           - { name: restarts and playbooks, steps: restart ansible }
           - { name: all variations, steps: variations }

@@ -101,7 +101,10 @@ impl Gate<'_> {
         let (deadline, mut announced) = (Instant::now() + patience, String::new());
         loop {
             let (mut node, mut objections) = self.judge_this_host(LOG_PERIODS[0])?;
-            if objections.contains(&Doubt::ViewNotLogged.into()) {
+            if [Doubt::ViewNotLogged, Doubt::MembershipNotLogged]
+                .into_iter()
+                .any(|doubt| objections.contains(&doubt.into()))
+            {
                 (node, objections) = self.judge_this_host(LOG_PERIODS[1])?;
             }
 

@@ -18,6 +18,7 @@ mod follow;
 mod lab;
 mod network;
 mod operator;
+mod own_rows;
 mod piped_journal;
 mod random;
 mod restart;

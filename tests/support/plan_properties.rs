@@ -21,6 +21,10 @@ fn compile(expression: &str) -> Regex {
 
 static OPERATES_SERVER: LazyLock<Regex> =
     LazyLock::new(|| compile(r"(systemctl|docker|podman) (start|stop|restart|kill) |galera_new_cluster|pc.bootstrap="));
+static STARTS_SERVER: LazyLock<Regex> =
+    LazyLock::new(|| compile("(systemctl|docker|podman) (re)?start |pcs resource clear"));
+static GUARDED_START: LazyLock<Regex> =
+    LazyLock::new(|| compile(r"(check --before-restart|grastate\.dat).* && .*((re)?start |pcs resource clear)"));
 static REMOVES_DATA: LazyLock<Regex> = LazyLock::new(|| compile(r"-exec (rm|mv) |-type f [^&]* -delete"));
 static REQUIRES_STOP: LazyLock<Regex> =
     LazyLock::new(|| compile(r"pgrep|\.State\.Status|\.state\.running|sleep-forever &&"));
@@ -74,6 +78,7 @@ pub(crate) fn violations(plan: &Plan) -> Vec<String> {
     problems.extend(plan.obstacles.iter().filter(|obstacle| obstacle.contains("has no value for")).cloned());
     problems.extend(violations_of_text(plan));
     problems.extend(violations_after_sst(plan));
+    problems.extend([&plan.steps, &plan.continuation].into_iter().flat_map(|steps| violations_of_guards(steps)));
     problems
 }
 
@@ -122,8 +127,46 @@ fn violations_of_text(plan: &Plan) -> Vec<String> {
     problems.extend(violations_of_commands_in(&fix, plan));
     let mut numbers = Vec::from_iter(fix.items.iter().map(|item| item.number).filter(|number| *number > 0));
     numbers.dedup();
-    if numbers != Vec::from_iter(1..=numbers.len()) || plan.steps.iter().any(|step| !numbers.contains(&step.number)) {
+    if numbers != Vec::from_iter(1..=numbers.len())
+        || steps_of_fix(plan).iter().any(|step| !numbers.contains(&step.number))
+    {
         problems.push(format!("FIX has only the steps {numbers:?}"));
+    }
+    if fix.items.iter().rev().skip(1).any(|item| item.action == Action::Collect) {
+        problems.push("FIX goes on after a collection".to_owned());
+    }
+    problems
+}
+
+/// Returns the steps up to the first collection that FIX lists, with which it ends.
+fn steps_of_fix(plan: &Plan) -> &[Step] {
+    let request = plan.steps.iter().position(|step| step.action == Action::Collect && step.outline != Outline::Omitted);
+    request.map_or(&plan.steps, |index| &plan.steps[..=index])
+}
+
+/// Checks the printed commands: that of each start on a host or in a container has a guard or follows one,
+/// and that of each bootstrap on a host tests the other nodes.
+fn violations_of_guards(steps: &[Step]) -> Vec<String> {
+    let mut problems = Vec::new();
+    for (index, step) in steps.iter().enumerate() {
+        let command = step.run.join(" ");
+        let is_tested = |earlier: &Step| {
+            earlier.nodes == step.nodes
+                && earlier.commands().any(|test| {
+                    ["<wsrep_local_cached_downto>", "echo unchanged"].iter().any(|mark| test.contains(mark))
+                })
+        };
+        let is_guarded = match step.action {
+            Action::Start | Action::Restart if STARTS_SERVER.is_match(&command) && step.start_guard.is_some() => {
+                GUARDED_START.is_match(&command) || steps[..index].iter().any(is_tested)
+            }
+            Action::Bootstrap if command.contains("galera_new_cluster") && step.stopped_peers.is_some() => {
+                command.contains("Connection refused")
+            }
+            _ => true,
+        };
+        problems.extend((!is_guarded).then(|| format!("this has no guard: {command}")));
+        problems.extend(step.branches.iter().flat_map(|branch| violations_of_guards(&branch.steps)));
     }
     problems
 }
@@ -155,8 +198,8 @@ fn violations_of_commands_in(fix: &FixOutline, plan: &Plan) -> Vec<String> {
         problems.push("FIX has only some of the commands that operate a server".to_owned());
     }
     let with_command = fix.items.iter().filter(|item| item.command_count > 0);
-    let asked = Vec::from_iter(with_command.flat_map(|item| item.questions.iter().chain(&item.safeguards)));
-    for step in plan.steps.iter().filter(|step| step.action == Action::Inspect) {
+    let asked = Vec::from_iter(with_command.flat_map(|item| &item.questions));
+    for step in steps_of_fix(plan).iter().filter(|step| step.action == Action::Inspect) {
         let Some(question) = &step.question else { continue };
         if !step.nodes.iter().all(|node| asked.contains(&&(node.clone(), question.clone()))) {
             problems.push(format!("FIX lacks the guard {question:?} on {}", step.on));

@@ -21,6 +21,8 @@ pub struct Command {
     /// Whether it has `||` or `;` outside any group, so that a script must put it in braces.
     #[serde(skip)]
     is_list: bool,
+    #[serde(skip)]
+    is_script: bool,
     /// The commands of a script, if it stores no output in a variable. Empty for any other command.
     #[serde(skip)]
     parts: Vec<String>,
@@ -85,7 +87,12 @@ impl Command {
             Line::Capture { .. } => None,
         };
         let plain_parts = lines.iter().map(plain_part).collect::<Option<_>>().unwrap_or_default();
-        Self { parts: plain_parts, ..Self::joined(&parts, " && ").between("( ", " )") }
+        Self { is_script: true, parts: plain_parts, ..Self::joined(&parts, " && ").between("( ", " )") }
+    }
+
+    /// Returns whether the command is the result of [`Self::script`].
+    pub(crate) fn is_script(&self) -> bool {
+        self.is_script
     }
 
     /// Returns the commands that `&&` can join to one with the same effect, but without the messages of its guards.
@@ -97,6 +104,11 @@ impl Command {
     pub(crate) fn joined(commands: &[Self], separator: &str) -> Self {
         let open_values = commands.iter().flat_map(|command| command.open_values.clone()).collect();
         Self { text: commands.join(separator), open_values, ..Self::default() }
+    }
+
+    /// Joins `commands` with `&&`, so that none runs after a failure.
+    pub(crate) fn chain(commands: &[Self]) -> Self {
+        Self::joined(&Vec::from_iter(commands.iter().map(Self::grouped)), " && ")
     }
 
     /// Returns a command that runs `fallback` if this one fails.

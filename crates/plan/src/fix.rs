@@ -2,7 +2,7 @@
 //!
 //! FIX decides nothing. It lists the steps of the plan in order, each as its [`Outline`] says. It has the commands that
 //! operate a server only if it can show all of them with all of their guards. Otherwise it is an outline, and refers to the
-//! runbook.
+//! runbook. If it asks for a collection, it ends there.
 
 use galera_rca_model::cluster::data_history::Reason;
 use galera_rca_readiness::Obstacle;
@@ -17,17 +17,17 @@ use serde::{Deserialize, Serialize};
 
 use super::command::Command;
 use super::fault::{OpenFault, RemedyStep};
-use super::numbering::{guards_start, is_same_operation, number_steps};
+use super::numbering::{is_same_operation, number_steps};
 use super::planner::request_for_cause;
 use super::state::{ClusterState, Condition, Node};
 use super::steps::Steps;
-use super::{Action, Outline, Plan, Precondition, Question, Step, Subject, default_branch};
+use super::{Action, Outline, Plan, Precondition, Question, StartGuard, Step, StoppedPeers, Subject, default_branch};
 
 /// A longer command, such as one that recreates a container, is left to the runbook. So is one that lacks a value.
 const MAX_COMMAND_BYTES: usize = 220;
 
-/// The same limit for a command that forms a primary component, which includes its guards.
-const MAX_GUARDED_COMMAND_BYTES: usize = 400;
+/// The same limit for a command that starts a server or forms a primary component, which includes its guards.
+const MAX_GUARDED_COMMAND_BYTES: usize = 600;
 
 /// A repair with more commands is left to the runbook.
 const MAX_REPAIR_COMMANDS: usize = 2;
@@ -54,7 +54,12 @@ pub struct FixOutline {
 #[serde(tag = "kind", rename_all = "kebab-case")]
 pub enum WayOut {
     /// If a result differs from the expected one, the command `run` collects the evidence for a new plan.
-    Collect { run: String },
+    Collect {
+        run: String,
+        /// Whether a start stands behind `check --before-restart`, which may refuse it.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        follows_check: bool,
+    },
     /// FIX is only an outline. The runbook has the commands and their guards.
     Runbook,
 }
@@ -63,7 +68,8 @@ impl WayOut {
     /// Returns the words that precede its command.
     pub fn lead_in(&self) -> &'static str {
         match self {
-            Self::Collect { .. } => "If a result differs, stop. Run:",
+            Self::Collect { follows_check: true, .. } => "If a check fails or refuses, run:",
+            Self::Collect { follows_check: false, .. } => "If a result differs, stop. Run:",
             Self::Runbook => "Follow these steps in:",
         }
     }
@@ -107,9 +113,12 @@ pub struct OutlineItem {
     /// What its steps ask about each node, after the id of that node. Not serialized.
     #[serde(skip)]
     pub questions: Vec<(NodeId, Question)>,
-    /// The questions, in the same form, whose answers must be yes before its action. Not serialized.
+    /// The guard in its command, if it starts a joiner. Not serialized.
     #[serde(skip)]
-    pub safeguards: Vec<(NodeId, Question)>,
+    pub start_guard: Option<StartGuard>,
+    /// The guard in its command, if it is a bootstrap. Not serialized.
+    #[serde(skip)]
+    pub stopped_peers: Option<StoppedPeers>,
 }
 
 impl FixOutline {
@@ -130,7 +139,8 @@ impl FixOutline {
                 changes: Vec::new(),
                 precondition: Precondition::None,
                 questions: Vec::new(),
-                safeguards: Vec::new(),
+                start_guard: None,
+                stopped_peers: None,
             }],
             None,
         )
@@ -145,7 +155,7 @@ impl FixOutline {
             steps.push(prefix + &Vec::from_iter(items.iter().map(OutlineItem::summary)).join(" "));
         }
         steps.extend(outline.way_out.iter().map(|way_out| match way_out {
-            WayOut::Collect { run } => format!("{} `{run}`", way_out.lead_in()),
+            WayOut::Collect { run, .. } => format!("{} `{run}`", way_out.lead_in()),
             WayOut::Runbook => format!("{} `galera-rca runbook`", way_out.lead_in()),
         }));
         Self { text: steps.join(" "), ..outline }
@@ -164,10 +174,7 @@ impl FixOutline {
 
     /// Returns the first item that is more than a precaution.
     pub fn first_repair(&self) -> Option<&OutlineItem> {
-        // A collection that further steps follow is optional.
-        let last_number = self.items.iter().map(|item| item.number).max()?;
-        let is_optional = |item: &OutlineItem| item.action == Action::Collect && item.number < last_number;
-        self.items.iter().find(|item| is_repair(item.action) && !is_optional(item))
+        self.items.iter().find(|item| is_repair(item.action))
     }
 
     /// Returns the item that shows the command `collect`, because the only log leaves a question open.
@@ -187,6 +194,7 @@ impl FixOutline {
         if plan.has_manual_bootstrap() && steps.last().is_some_and(|last| last.offers_continuation) {
             steps.extend(plan.continuation.iter().cloned());
         }
+        let ends_with_request = end_at_collection(&mut steps);
         let form = Form::of(&steps);
         let mut items = outline(&steps, form);
 
@@ -203,18 +211,15 @@ impl FixOutline {
         if !plan.steps.iter().chain(&plan.continuation).chain(branch_steps).any(forms_component)
             && let Some(first_join) = items.iter_mut().find(is_join)
         {
-            let end = first_join.text.find(EXPECT_DONE).unwrap_or(first_join.text.len());
+            let lead_in = first_join.start_guard.as_ref().map_or("", StartGuard::lead_in);
+            let end = first_join.text.trim_suffix(lead_in).len();
             first_join.text.insert_str(end, " Do not bootstrap.");
         }
-        items.extend(outline(&plan.postponed, Form::Outline));
+        if !ends_with_request {
+            items.extend(outline(&plan.postponed, Form::Outline));
+        }
 
-        // A request for evidence in front of other steps says nothing about the repair.
-        let ends_with_request = plan.steps.last().is_some_and(|last| last.action == Action::Collect);
-        let has_work = items.iter().any(|item| match item.action {
-            Action::Protect | Action::Inspect => false,
-            Action::Collect => ends_with_request,
-            _ => true,
-        });
+        let has_work = items.iter().any(|item| !matches!(item.action, Action::Protect | Action::Inspect));
         has_work.then(|| Self::new(items, way_out(&steps, form)))
     }
 
@@ -236,6 +241,7 @@ impl FixOutline {
 
         let mut steps = Steps::with_lasting_changes(steps);
         steps.splice(..0, request_for_cause(state, fault));
+        end_at_collection(&mut steps);
         number_steps(&mut steps, 0);
         Some(Self::new(outline(&steps, Form::of(&steps)), None))
     }
@@ -248,6 +254,15 @@ impl OutlineItem {
         let code = self.diff.iter().chain(self.lines.iter().take(self.command_count));
         self.text.clone() + &String::from_iter(code.map(|line| format!(" `{line}`")).chain(keep))
     }
+}
+
+/// Removes the steps after the first collection that FIX lists, and returns whether there is one. The new plan replaces them.
+fn end_at_collection(steps: &mut Vec<Step>) -> bool {
+    let request = steps.iter().position(|step| step.action == Action::Collect && step.outline != Outline::Omitted);
+    if let Some(index) = request {
+        steps.truncate(index + 1);
+    }
+    request.is_some()
 }
 
 /// Returns whether an action is more than a precaution.
@@ -283,8 +298,8 @@ fn can_be_shown(step: &Step) -> bool {
     match step.action {
         _ if step.needs_open_volume => false,
         Dump | CopyData | VerifyCopy | OpenVolume | CloseVolume | MoveDataAside | Merge | RecoverPosition => false,
-        Stop | Start | Restart | StopWrites | ReloadTls => is_listed && fit(&step.run, MAX_COMMAND_BYTES),
-        Bootstrap | ForcePrimary => is_listed && fit(&step.run, MAX_GUARDED_COMMAND_BYTES),
+        Stop | StopWrites | ReloadTls => is_listed && fit(&step.run, MAX_COMMAND_BYTES),
+        Start | Restart | Bootstrap | ForcePrimary => is_listed && fit(&step.run, MAX_GUARDED_COMMAND_BYTES),
         MarkSafe => fit(&step.run, MAX_GUARDED_COMMAND_BYTES),
         Inspect if let Some(test) = test_of(step) => is_listed && fit(std::slice::from_ref(test), MAX_COMMAND_BYTES),
         Fix => is_listed || step.run.is_empty(),
@@ -310,8 +325,11 @@ fn way_out(steps: &[Step], form: Form) -> Option<WayOut> {
     }
 
     let can_fail = |step: &Step| step.outline != Outline::Omitted && step.postcondition.is_some();
-    default_branch(steps).filter(|_| steps.iter().any(can_fail))?;
-    Some(collect_command(steps).map_or(WayOut::Runbook, |run| WayOut::Collect { run }))
+    let is_said = steps.last().is_some_and(|last| last.action == Action::Collect)
+        && !steps.iter().any(|step| step.action.is_change());
+    default_branch(steps).filter(|_| !is_said && steps.iter().any(can_fail))?;
+    let follows_check = steps.iter().any(|step| matches!(step.start_guard, Some(StartGuard::OwnCheck { .. })));
+    Some(collect_command(steps).map_or(WayOut::Runbook, |run| WayOut::Collect { run, follows_check }))
 }
 
 /// Returns the command with which `steps` ask for new evidence after a failure, unless it lacks a value.
@@ -330,24 +348,13 @@ struct Operation<'a> {
     is_first_change: bool,
 }
 
-/// Returns one item for each operation of `steps`. A safeguard that `&&` joins to a start is part of that item.
+/// Returns one item for each operation of `steps`.
 fn outline(steps: &[Step], form: Form) -> Vec<OutlineItem> {
     let operations = group_operations(steps, form);
     let mut items: Vec<OutlineItem> = Vec::new();
-    let mut joined_guard: Option<&Operation<'_>> = None;
 
     for (index, operation) in operations.iter().enumerate() {
-        let is_joined = |next: &Operation<'_>| {
-            let (guard, start) = (operation.first(), next.first());
-            operation.steps.len() == 1 && guard.number == start.number && guards_start(guard, start)
-        };
-        if form == Form::Commands && operations.get(index + 1).is_some_and(is_joined) {
-            joined_guard = Some(operation);
-            continue;
-        }
-
-        let guard = joined_guard.take();
-        let mut item = operation.to_item(form, guard);
+        let mut item = operation.to_item(form);
         // A start in the background returns before its node has joined.
         if let Some(previous) = index.checked_sub(1).map(|earlier| &operations[earlier])
             && form == Form::Commands
@@ -376,9 +383,8 @@ fn group_operations(steps: &[Step], form: Form) -> Vec<Operation<'_>> {
             continue;
         }
 
-        let is_guarded = matches!(&operations[..], [.., guard, start] if guards_start(guard.first(), start.first()));
         match operations.last_mut() {
-            Some(last) if last.can_include(step, form) && !(is_guarded && form == Form::Commands) => {
+            Some(last) if last.can_include(step, form) => {
                 last.steps.push(step);
                 last.preparations.append(&mut preparations);
             }
@@ -406,7 +412,10 @@ impl Operation<'_> {
             Action::Fix | Action::Wait => true,
             _ => first.run == step.run,
         };
-        first.number == step.number && is_same_operation(first, step) && (form == Form::Outline || has_same_commands)
+        let has_same_guard = first.start_guard == step.start_guard;
+        first.number == step.number
+            && is_same_operation(first, step)
+            && (form == Form::Outline || (has_same_commands && has_same_guard))
     }
 
     /// Returns whether it starts servers, each of which must have joined before the next.
@@ -427,20 +436,23 @@ impl Operation<'_> {
         for step in &self.steps {
             let Some(question) = &step.question else { continue };
             questions.extend(step.nodes.iter().map(|node| (node.clone(), question.clone())));
+            if matches!(question, Question::IsNoOtherPrimary { .. }) {
+                questions.push((NodeId::default(), question.clone()));
+            }
         }
         questions
     }
 
-    /// Returns its item. The command of a start includes that of its `joined_guard`.
-    fn to_item(&self, form: Form, joined_guard: Option<&Self>) -> OutlineItem {
+    fn to_item(&self, form: Form) -> OutlineItem {
         let step = self.first();
         let (mut text, mut lines) = match (form, test_of(step)) {
             (Form::Commands, Some(test)) if step.action == Action::Inspect => {
                 (self.describe_test(), vec![test.to_string()])
             }
             (Form::Commands, _) if step.action.is_change() && step.action != Action::Fix => {
-                let (command, is_guarded) = self.guarded_command(joined_guard);
-                (self.describe() + if is_guarded { EXPECT_DONE } else { "" }, vec![command])
+                let (command, has_parts) = self.guarded_command();
+                let lead_in = step.start_guard.as_ref().map_or("", StartGuard::lead_in);
+                (self.describe() + if has_parts { EXPECT_DONE } else { lead_in }, vec![command])
             }
             _ => (self.describe(), self.separate_commands(form)),
         };
@@ -450,9 +462,7 @@ impl Operation<'_> {
             text += &format!(" On {}:", self.describe_place());
         }
 
-        let mut preparations =
-            self.preparations.iter().chain(joined_guard.iter().flat_map(|guard| &guard.preparations));
-        if form == Form::Commands && preparations.any(|step| step.subject == Some(Subject::ForeignFiles)) {
+        if form == Form::Commands && self.preparations.iter().any(|step| step.subject == Some(Subject::ForeignFiles)) {
             text = format!("An SST deletes added files, such as backups, so move them out of the datadir. {text}");
         }
 
@@ -464,7 +474,9 @@ impl Operation<'_> {
 
         // The words of these items say what they risk.
         let risk = if step.risk == Risk::Restart && step.action != Action::Fix { Risk::Low } else { step.risk };
-        let explanation = "The grep refuses a node that has run alone, because it would lose those writes.";
+        let tests_state = command_count > 0 && matches!(step.start_guard, Some(StartGuard::StateFile(_)));
+        let explanation =
+            if tests_state { "The test refuses a node that has since run alone or lost a vote." } else { "" };
         OutlineItem {
             number: step.number,
             action: step.action,
@@ -474,23 +486,23 @@ impl Operation<'_> {
             lines,
             command_count,
             diff,
-            explanation: joined_guard.map(|_| explanation.to_owned()).unwrap_or_default(),
+            explanation: explanation.to_owned(),
             recommended: step.recommended.clone(),
             changes: self.steps.iter().filter_map(|step| step.change().cloned()).collect(),
             precondition: step.precondition,
             questions: self.questions(),
-            safeguards: joined_guard.map(Self::questions).unwrap_or_default(),
+            start_guard: step.start_guard.clone(),
+            stopped_peers: step.stopped_peers.clone(),
         }
     }
 
     /// Returns the one command that operates a server, after the marking of its state file and after all of its guards.
     /// Also returns whether it has such parts, of which any may end it without a message.
-    fn guarded_command(&self, joined_guard: Option<&Self>) -> (String, bool) {
-        let guard = joined_guard.and_then(|guard| test_of(guard.first()));
+    fn guarded_command(&self) -> (String, bool) {
         let marks = self.preparations.iter().filter(|step| step.action == Action::MarkSafe).flat_map(|step| &step.run);
 
         let mut parts = Vec::new();
-        for part in guard.into_iter().chain(marks).chain(&self.first().run).flat_map(Command::plain_parts) {
+        for part in marks.chain(&self.first().run).flat_map(Command::plain_parts) {
             if !parts.contains(&part) {
                 parts.push(part);
             }
@@ -498,7 +510,6 @@ impl Operation<'_> {
 
         match (&parts[..], &self.first().run[..]) {
             ([_], [only]) => (only.to_string(), false),
-            _ if joined_guard.is_some() => (format!("{} && echo done", parts.join(" && ")), true),
             // The parentheses make the last line a syntax error if it is pasted alone.
             _ => (format!("( {} ) && echo done", parts.join(" && ")), true),
         }

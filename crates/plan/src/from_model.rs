@@ -91,7 +91,7 @@ impl ClusterState {
         if state.kept_node().is_none() {
             state.choices.keep = None;
         }
-        state.only_log = state.find_only_log(model);
+        state.add_only_log(model);
         state
     }
 
@@ -117,25 +117,26 @@ impl ClusterState {
         }
     }
 
-    /// Returns what the log of one member says about the others, if there is no other evidence. Returns `None` for
+    /// Records what the log of one member says about the others, if there is no other evidence. `only_log` stays empty for
     /// messages without a time, and if the user has settled what a collection would.
-    fn find_only_log(&self, model: &ClusterModel<'_>) -> Option<OnlyLog> {
+    fn add_only_log(&mut self, model: &ClusterModel<'_>) {
         let has_evidence = |node: &&Node| node.host.is_some() || node.is_observed || node.is_host_unreachable;
-        let [own] = Vec::from_iter(self.nodes.iter().chain(&self.arbitrators).filter(has_evidence))[..] else {
-            return None;
-        };
-
+        let [own] = Vec::from_iter(self.nodes.iter().chain(&self.arbitrators).filter(has_evidence))[..] else { return };
         let is_collection = own.is_collected || !self.platforms.is_empty();
-        let is_bare_message = self.evidence_end.is_none();
-        let is_settled = self.choices.keep.is_some() || self.choices.size == Some(1) || self.bootstrap.is_some();
-        if is_collection || is_bare_message || is_settled || self.gaps.contains(&EvidenceGap::TimeWindow) {
-            return None;
-        }
+        let Some(log) = model.nodes().find_map(|node| model.log_of(node)).filter(|_| !is_collection) else { return };
 
-        let log = model.nodes().find_map(|node| model.log_of(node))?;
         let addresses = log.facts.get(LogFact::ClusterAddress).unwrap_or_default().split(',');
         let hosts = addresses.filter_map(|address| HostAndPort::parse(address.trim_end_matches(':')));
-        Some(OnlyLog { listed_hosts: hosts.map(|address| sanitize(&address.host)).collect() })
+        let listed_hosts = Vec::from_iter(hosts.map(|address| sanitize(&address.host)));
+
+        let size = self.choices.size.or((!listed_hosts.is_empty()).then_some(listed_hosts.len()));
+        self.may_have_unnamed_peers = size.is_none_or(|size| size > self.nodes.len() + self.choices.without.len());
+
+        let is_bare_message = self.evidence_end.is_none();
+        let is_settled = self.choices.keep.is_some() || self.choices.size == Some(1) || self.bootstrap.is_some();
+        if !is_bare_message && !is_settled && !self.gaps.contains(&EvidenceGap::TimeWindow) {
+            self.only_log = Some(OnlyLog { listed_hosts });
+        }
     }
 
     /// Adds what only the state files show: the nodes that no log mentions, the positions of those without a log, and
@@ -198,7 +199,8 @@ impl ClusterState {
         if sources.has_time_window {
             self.gaps.push(EvidenceGap::TimeWindow);
         }
-        let mut unseen = model.unseen_split_sides(ClusterId::MAIN).into_iter().map(NodeHistory::id);
+        let left_out = model.unseen_side_of_forced_primary(ClusterId::MAIN).map(|(_, nodes)| nodes).unwrap_or_default();
+        let mut unseen = model.unseen_split_sides(ClusterId::MAIN).into_iter().chain(left_out).map(NodeHistory::id);
         if let Some(node) = unseen.find(|id| !self.choices.without.contains(id)) {
             self.gaps.push(EvidenceGap::OtherSideMissing { node });
         }
@@ -240,6 +242,7 @@ impl ClusterState {
 
         for node in self.nodes.iter_mut().filter(|node| stale.contains(&node.id) && !node.condition.is_member()) {
             node.host = None;
+            (node.has_own_history, node.is_data_proven) = (false, false);
             node.departure_seqno = None;
             // The peers have seen it leave, which does not show whether its server still runs.
             if node.condition == Condition::Detached {
@@ -509,6 +512,8 @@ impl NodeReader<'_> {
 
         node.last_service = self.last_service(&node, history);
         self.read_condition(&mut node, history, PresentState { state: live_state.unwrap_or(present.state), ..present });
+        self.read_proof(&mut node, history);
+        self.read_address(&mut node, history);
 
         let is_desync_on = history.live.status().and_then(|status| status.is_desync_on);
         let is_idle_donor = || present.state == OperationalState::Donor && !self.is_donating(history.name);
@@ -535,6 +540,24 @@ impl NodeReader<'_> {
         let divergence = data.and_then(|data| data.divergence());
         node.has_fewer_own_writes =
             divergence.is_some_and(|divergence| self.model.has_written_more_than(history.cluster, divergence));
+    }
+
+    /// Records what the evidence proves about the data of a node. Its condition must have been read.
+    fn read_proof(&self, node: &mut Node, history: &NodeHistory<'_>) {
+        node.has_own_history = self.model.has_own_history(history);
+        let is_seen_as_member = node.condition.is_member() && node.host.is_some();
+        node.is_data_proven = is_seen_as_member || self.model.is_data_proven(history);
+
+        let position = self.data_history(history).and_then(|data| data.node(history.name)?.position.as_ref());
+        node.state_uuid = position.map(|gtid| gtid.uuid.to_string()).filter(|uuid| uuid != NIL_STATE_UUID);
+    }
+
+    /// Records where a node listens for group communication. The address that it advertises can be the fault.
+    fn read_address(&self, node: &mut Node, history: &NodeHistory<'_>) {
+        let fact = |fact| self.model.log_of(history)?.facts.get(fact);
+        let address = self.model.address_seen_by_peers(history).or_else(|| fact(LogFact::NodeAddress));
+        node.address = address.map(sanitize);
+        node.group_port = fact(LogFact::ListenAddress).and_then(|own| own.rsplit(':').next()?.parse().ok());
     }
 
     /// Records what the commands for a node depend on. Its storage must have been read.
@@ -641,8 +664,7 @@ impl NodeReader<'_> {
     }
 
     fn data_history(&self, node: &NodeHistory<'_>) -> Option<&DataHistory> {
-        let mut histories = self.model.data_histories().iter();
-        histories.find(|(cluster, _)| *cluster == node.cluster).map(|(_, history)| history)
+        self.model.data_history_of(node.cluster)
     }
 
     /// Returns the position from the newest evidence: a status query, the stopped server, its state file or its log.
@@ -773,7 +795,8 @@ impl Node {
         let is_standalone = state == OperationalState::Standalone;
         let last_service = if is_standalone { LastService::Standalone } else { LastService::Shared };
         let node = Self { id, host, last_service, is_desynced: state == OperationalState::Donor, ..Self::default() };
-        Self { condition: node.condition_in(PresentState::new(state)), ..node }
+        let condition = node.condition_in(PresentState::new(state));
+        Self { condition, is_data_proven: condition.is_member(), ..node }
     }
 
     /// Returns the node's relation to the primary component in this state.

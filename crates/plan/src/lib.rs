@@ -41,6 +41,7 @@ mod script;
 mod shell;
 mod short_plan;
 mod sizes;
+mod start_guard;
 pub mod state;
 mod steps;
 
@@ -59,6 +60,7 @@ pub use repairs::Repairs;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 pub use sizes::describe_progress;
+pub use start_guard::{ExpectedState, StartGuard, StoppedPeers};
 pub use state::{ClusterState, OperatorChoices};
 
 /// The steps that lead from the current state to a cluster in which all nodes are synced.
@@ -190,6 +192,12 @@ pub struct Step {
     /// The plain command with which FIX asks its `question`, if it is a safeguard. Not serialized.
     #[serde(skip)]
     pub guard: Option<Guard>,
+    /// What keeps the step from erasing data, if it starts a data node as a joiner. Not serialized.
+    #[serde(skip)]
+    pub start_guard: Option<StartGuard>,
+    /// The guard in its command, if it is a bootstrap. Not serialized.
+    #[serde(skip)]
+    pub stopped_peers: Option<StoppedPeers>,
     /// The sentences that FIX adds to a safeguard. Not serialized.
     #[serde(skip)]
     pub warning: String,

@@ -15,7 +15,8 @@ pub(crate) fn number_plan(plan: &mut Plan) {
         && last.offers_continuation
     {
         if last.action == Action::Collect && last.subject.is_none() && last.outline != Outline::Omitted {
-            last.outline = Outline::Phrase("Collect all nodes for an exact plan. The later steps do without it.");
+            last.outline =
+                Outline::Phrase("Collect all nodes, and follow that new plan. The runbook has a manual bootstrap too.");
         }
         // These recoveries only prepare the collection, and the manual bootstrap has its own.
         for recovery in earlier.iter_mut().filter(|step| step.action == Action::RecoverPosition) {
@@ -35,21 +36,7 @@ pub(crate) fn number_steps(steps: &mut [Step], previous: usize) -> usize {
     if listed.is_empty() {
         listed.extend(0..steps.len());
     }
-    let is_joined = |position: usize| {
-        let step_at = |position: Option<usize>| Some(&steps[*listed.get(position?)?]);
-        let (previous, step, next) =
-            (step_at(position.checked_sub(1)), &steps[listed[position]], step_at(Some(position + 1)));
-        next.is_some_and(|next| guards_start(step, next))
-            && previous.is_none_or(|other| !is_same_operation(other, step))
-    };
-    let joined =
-        Vec::from_iter((0..listed.len()).filter(|&position| is_joined(position)).map(|position| listed[position]));
-    let groups =
-        Vec::from_iter(listed.chunk_by(|&left, &right| match (joined.contains(&left), joined.contains(&right)) {
-            (true, _) => true,
-            (false, true) => is_warning(&steps[left]),
-            (false, false) => belong_together(&steps[left], &steps[right]),
-        }));
+    let groups = Vec::from_iter(listed.chunk_by(|&left, &right| belong_together(&steps[left], &steps[right])));
 
     let (mut number, mut start) = (previous, 0);
     for (position, group) in groups.iter().enumerate() {
@@ -78,12 +65,6 @@ fn belong_together(first: &Step, second: &Step) -> bool {
     // A person must read the output of a safeguard, so it is never one step with the action that it protects.
     let is_preparation = (is_precaution(first) && is_precaution(second)) || (is_warning(first) && is_routine);
     is_same_operation(first, second) || is_preparation || is_last_check
-}
-
-/// Returns whether `&&` can join the command of `safeguard` to that of `start`.
-pub(crate) fn guards_start(safeguard: &Step, start: &Step) -> bool {
-    let is_self_checking = safeguard.guard.as_ref().is_some_and(|guard| guard.is_self_checking);
-    is_self_checking && start.action == Action::Start && start.nodes.len() == 1 && safeguard.nodes == start.nodes
 }
 
 /// Returns whether an action is a precaution without a test.

@@ -20,6 +20,8 @@ enum Lookup {
     Sql(&'static str),
 }
 
+const PRINTED_BY_MEMBER: &str = "what the member has printed";
+
 const INSTANCES: Lookup = Lookup::Operation(Operation::ListInstances);
 const PACEMAKER_RESOURCES: Lookup = Lookup::Run("sudo pcs resource config");
 const PROVIDER_TLS_FILES: Lookup =
@@ -31,6 +33,14 @@ const FILLABLE: &[(&str, &str, Lookup)] = &[
     ("container", "the container of the node that the step names", INSTANCES),
     ("namespace", "the namespace of the pods", Lookup::Run("kubectl get statefulsets --all-namespaces")),
     ("position", "the UUID:SEQNO that the chosen node has printed", Lookup::None),
+    ("wsrep_cluster_state_uuid", PRINTED_BY_MEMBER, Lookup::None),
+    ("wsrep_local_cached_downto", PRINTED_BY_MEMBER, Lookup::None),
+    ("wsrep_last_committed", PRINTED_BY_MEMBER, Lookup::None),
+    (
+        "peers",
+        "the other data nodes as HOST:PORT, separated by spaces. The default port is 4567",
+        Lookup::Run("sudo my_print_defaults --mysqld | grep cluster.address"),
+    ),
     ("pod", "the pod that the step names", INSTANCES),
     ("pods", "the names of all server pods", INSTANCES),
     ("stateful_set", "the name of a pod without its number", INSTANCES),
@@ -75,7 +85,7 @@ pub(crate) fn is_fillable(name: &str) -> bool {
 }
 
 /// Returns the names of the values that the commands of `step` and of its branches lack.
-fn open_values(step: &Step) -> BTreeSet<&str> {
+pub(crate) fn open_values(step: &Step) -> BTreeSet<&str> {
     let branch_steps = step.branches.iter().flat_map(|branch| &branch.steps);
     std::iter::once(step).chain(branch_steps).flat_map(Step::commands).flat_map(Command::open_values).collect()
 }
@@ -97,23 +107,24 @@ pub(crate) fn check(steps: &[Step]) -> Result<(), Violation> {
 /// Returns the placeholders that `steps` and their branches contain. `shell` is that of any node.
 pub(crate) fn find(steps: &[Step], shell: &Shell) -> Vec<Placeholder> {
     let open = BTreeSet::from_iter(steps.iter().flat_map(open_values));
-    let mut placeholders = Vec::new();
-    for &(name, meaning, lookup) in FILLABLE.iter().filter(|(name, ..)| open.contains(name)) {
-        let (meaning, lookup) = match name {
-            "resource" if !shell.is_host() => {
-                ("the name of the MariaDB resource", Lookup::Run("kubectl get mariadb --all-namespaces"))
-            }
-            _ => (meaning, lookup),
-        };
-        let run = match lookup {
-            Lookup::None => String::new(),
-            Lookup::Run(command) => command.to_owned(),
-            Lookup::Operation(operation) => shell.commands(operation).concat(),
-            Lookup::Sql(statement) => shell.sql(statement).to_string(),
-        };
-        placeholders.push(Placeholder { name: name.to_owned(), meaning: meaning.to_owned(), run });
-    }
-    placeholders
+    FILLABLE.iter().filter(|(name, ..)| open.contains(name)).filter_map(|(name, ..)| describe(name, shell)).collect()
+}
+
+/// Returns the meaning of the value with this name, and how to find it. `shell` is that of any node.
+pub(crate) fn describe(name: &str, shell: &Shell) -> Option<Placeholder> {
+    let (meaning, lookup) = match FILLABLE.iter().find(|(fillable, ..)| *fillable == name)? {
+        ("resource", ..) if !shell.is_host() => {
+            ("the name of the MariaDB resource", Lookup::Run("kubectl get mariadb --all-namespaces"))
+        }
+        &(_, meaning, lookup) => (meaning, lookup),
+    };
+    let run = match lookup {
+        Lookup::None => String::new(),
+        Lookup::Run(command) => command.to_owned(),
+        Lookup::Operation(operation) => shell.commands(operation).concat(),
+        Lookup::Sql(statement) => shell.sql(statement).to_string(),
+    };
+    Some(Placeholder { name: name.to_owned(), meaning: meaning.to_owned(), run })
 }
 
 #[cfg(test)]

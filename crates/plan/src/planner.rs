@@ -140,9 +140,9 @@ pub fn unchecked_plan(repairs: &Repairs) -> Option<Plan> {
     Some(Plan { steps, continuation, ..draft })
 }
 
-/// Adds to `planned`, which follows the steps `earlier`, the safeguards and the temporary pods that it needs.
+/// Adds to `planned`, which follows the steps `earlier`, the guards, the safeguards and the temporary pods that it needs.
 fn finish(state: &ClusterState, earlier: &[Step], planned: Vec<Step>) -> Vec<Step> {
-    let planned = Steps::with_lasting_changes(planned);
+    let planned = safety::with_start_guards(state, earlier, Steps::with_lasting_changes(planned));
     Steps::new(state).with_open_volumes(safety::with_safeguards(state, earlier, planned))
 }
 
@@ -379,6 +379,7 @@ impl<'a> Planner<'a> {
                     node.condition = Condition::Member;
                     node.needs.restart = false;
                     node.unique = None;
+                    node.is_data_proven = true;
                     if node.is_damaged() {
                         node.needs.data = Suspicion::None;
                     }

@@ -1,5 +1,5 @@
-//! Completes the procedures that restore a backup. Their steps that save, clear and read the data of a node are those of a
-//! recovery plan, so they come from the node's [`crate::layout::DataLayout`].
+//! Completes the procedures. Their steps that start a joiner, and that save, clear and read the data of a node, are those of
+//! a recovery plan. They come from the node's [`crate::layout::DataLayout`], and have the same guards.
 
 use galera_rca_rules::schema::CaptureType;
 use galera_rca_rules::tables::{DataTask, Procedure, RunbookStage, RunbookStep};
@@ -9,8 +9,8 @@ use galera_rca_text::quote::shell_word;
 
 use crate::sizes::UNKNOWN_DATADIR;
 use crate::state::{ClusterState, Node};
-use crate::steps::Steps;
-use crate::{Command, Step};
+use crate::steps::{Steps, require_closed_ports};
+use crate::{Command, ExpectedState, Line, StartGuard, Step, placeholders};
 
 /// Why a procedure cannot use the evidence that it was given.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
@@ -41,7 +41,7 @@ pub fn without_evidence(procedure: &Procedure, save_to: Option<String>) -> Proce
 pub fn with_evidence(procedure: &Procedure, state: &ClusterState) -> Result<Procedure, ProcedureError> {
     let steps = Steps::new(state);
     let mut nodes = Vec::from_iter(state.nodes.iter().filter(|node| node.host.is_some()).cloned());
-    if procedure.steps.iter().all(|step| step.task.is_none()) {
+    if procedure.steps.iter().all(|step| step.task != Some(DataTask::Save)) {
         return Err(ProcedureError::TakesNoEvidence);
     } else if nodes.is_empty() {
         return Err(ProcedureError::NoNode);
@@ -68,12 +68,16 @@ fn complete(procedure: &Procedure, steps: Steps<'_>, nodes: &[Node]) -> Procedur
 
     let values = common_values(steps, nodes);
     for step in &procedure.steps {
+        let step = with_values(step, &values);
         match step.task {
-            Some(task) => completed.steps.extend(for_each_node(step, nodes, |node| carry_out(task, step, steps, node))),
-            None => completed.steps.push(with_values(step, &values)),
+            Some(task) => {
+                completed.steps.extend(for_each_node(&step, nodes, |node| carry_out(task, &step, steps, node)))
+            }
+            None => completed.steps.push(step),
         }
     }
 
+    completed.placeholders.extend(placeholders::describe("peers", &steps.cluster_shell()));
     let commands = Vec::from_iter(completed.steps.iter().flat_map(|step| &step.run));
     completed.placeholders.retain(|own| commands.iter().any(|command| command.contains(&format!("<{}>", own.name))));
     completed
@@ -158,7 +162,15 @@ fn check_layout(procedure: &Procedure, save: &RunbookStep, steps: Steps<'_>, nod
 /// Returns the steps that do the `task` of `template` on `node`.
 fn carry_out(task: DataTask, template: &RunbookStep, steps: Steps<'_>, node: &Node) -> Vec<RunbookStep> {
     let running = |run: Vec<Command>| vec![RunbookStep { run: as_text(&run), task: None, ..template.clone() }];
+    let start = |guard: StartGuard| {
+        let own = template.run.iter().map(Command::complete);
+        running(steps.start_for_procedure(node, guard).into_iter().chain(own).collect())
+    };
     match task {
+        DataTask::Start => start(StartGuard::OwnCheck { without: Vec::new(), compared_state: None }),
+        DataTask::StartWithState => start(StartGuard::StateFile(ExpectedState::of_any_member())),
+        DataTask::StartCleared => start(StartGuard::StateFile(ExpectedState::Cleared)),
+        DataTask::Bootstrap => vec![with_stopped_peers(template.clone(), steps)],
         DataTask::SetOwner => running(steps.saver(node).set_owner()),
         DataTask::Read => running(steps.saver(node).read_saved_data()),
         DataTask::Save => {
@@ -172,6 +184,16 @@ fn carry_out(task: DataTask, template: &RunbookStep, steps: Steps<'_>, node: &No
             saving
         }
     }
+}
+
+/// Makes the first command of `step` refuse unless the other nodes refuse connections.
+fn with_stopped_peers(mut step: RunbookStep, steps: Steps<'_>) -> RunbookStep {
+    if let Some(bootstrap) = step.run.first_mut() {
+        let mut lines = require_closed_ports(&steps.cluster_shell(), None);
+        lines.push(Line::Run(Command::complete(bootstrap.as_str())));
+        *bootstrap = Command::script(&lines).to_string();
+    }
+    RunbookStep { task: None, ..step }
 }
 
 fn as_text(commands: &[Command]) -> Vec<String> {

@@ -4,12 +4,14 @@ use galera_rca_log::parse::event::Gtid;
 use galera_rca_rules::schema::CaptureType;
 use galera_rca_rules::tables::platform::Operation;
 use galera_rca_text::fill::CommandValues;
+use galera_rca_text::node_id::NodeId;
 use galera_rca_text::quote::shell_word;
 
 use crate::command::Command;
 use crate::guard::Guard;
 use crate::shell::Shell;
-use crate::{Action, Outline, Postcondition, Step};
+use crate::steps::ist_test;
+use crate::{Action, ExpectedState, Outline, Postcondition, Step};
 
 const STATUS_QUERY: &str =
     "SHOW STATUS WHERE Variable_name IN ('wsrep_cluster_status','wsrep_local_state_comment','wsrep_cluster_size')";
@@ -31,6 +33,10 @@ pub enum Question {
     IsPrimary,
     /// The server is in no primary component. It need not be running.
     IsNotPrimary,
+    /// No server is in a primary component, apart from those on the `named` nodes.
+    IsNoOtherPrimary {
+        named: Vec<NodeId>,
+    },
     /// The server runs without quorum.
     IsNonPrimary {
         /// The value that `wsrep_last_committed` must have, if it is known.
@@ -40,6 +46,10 @@ pub enum Question {
     /// The last primary view of the node had other members, or it has no state. The provider sets `safe_to_bootstrap` in
     /// a view with one member, and clears it in any other (`process_prim_conf_change` in `galera/src/replicator_smm.cpp`).
     HasNotRunAlone,
+    /// `grastate.dat` is as the evidence or the plan left it.
+    HasState(ExpectedState),
+    /// The stopped server has the state UUID of the cluster, has not run alone, and its seqno is in the gcache of a member.
+    JoinsByIst,
     /// A recovery prints the position of the stopped server, which a person then compares with the others.
     HasPosition,
     /// The data of the stopped server has this state UUID, and ends at this seqno or before.
@@ -58,8 +68,14 @@ impl Question {
     /// Returns the operation that reads the files of the node, if the answer is in them.
     fn operation(&self) -> Option<Operation> {
         match self {
-            Self::IsSynced | Self::IsPrimary | Self::IsNotPrimary | Self::IsNonPrimary { .. } | Self::IsStopped => None,
+            Self::IsSynced
+            | Self::IsPrimary
+            | Self::IsNotPrimary
+            | Self::IsNoOtherPrimary { .. }
+            | Self::IsNonPrimary { .. }
+            | Self::IsStopped => None,
             Self::HasNotRunAlone => Some(Operation::RequireNotAlone),
+            Self::HasState(_) | Self::JoinsByIst => Some(Operation::SearchStateFile),
             Self::IsAtSavedSeqno { .. } => Some(Operation::PrintSavedSeqno),
             Self::HasPosition | Self::IsNotAheadOf(_) | Self::IsAtRecoveredPosition(_) => {
                 Some(Operation::PrintRecoveredPosition)
@@ -71,10 +87,12 @@ impl Question {
     fn clause(&self) -> &'static str {
         match self {
             Self::IsSynced | Self::IsPrimary => "{nodes} {is} Primary",
-            Self::IsNotPrimary => "{nodes} {is} not Primary",
+            Self::IsNotPrimary | Self::IsNoOtherPrimary { .. } => "{nodes} {is} not Primary",
             Self::IsNonPrimary { .. } => "the status is still non-Primary on {nodes}",
             Self::IsStopped => "{nodes} {is} stopped",
             Self::HasNotRunAlone => "{nodes} {has} not run alone (safe_to_bootstrap: 0)",
+            Self::HasState(_) => "grastate.dat is as expected on {nodes}",
+            Self::JoinsByIst => "{nodes} will join by IST",
             Self::HasPosition => "a recovery prints the position of {nodes}",
             Self::IsNotAheadOf(_) => "a recovery finds no later writes on {nodes}",
             Self::IsAtRecoveredPosition(_) | Self::IsAtSavedSeqno { .. } => "the data is unchanged on {nodes}",
@@ -96,13 +114,17 @@ impl Question {
         match self {
             Self::IsSynced => "the status is Primary and Synced".to_owned(),
             Self::IsPrimary => "the status is Primary".to_owned(),
-            Self::IsNotPrimary => "the status is not Primary, or the server does not answer".to_owned(),
+            Self::IsNotPrimary | Self::IsNoOtherPrimary { .. } => {
+                "the status is not Primary, or the server does not answer".to_owned()
+            }
             Self::IsNonPrimary { seqno: None } => "the status is non-Primary".to_owned(),
             Self::IsNonPrimary { seqno: Some(seqno) } => {
                 format!("the status is non-Primary, and wsrep_last_committed is {seqno}")
             }
             Self::IsStopped => "the server is not running".to_owned(),
             Self::HasNotRunAlone => "this prints 'unmarked'".to_owned(),
+            Self::HasState(_) => "this prints 'unchanged'".to_owned(),
+            Self::JoinsByIst => "this prints 'IST'".to_owned(),
             Self::HasPosition => String::new(),
             Self::IsNotAheadOf(_) => "this prints 'included'".to_owned(),
             Self::IsAtRecoveredPosition(position) => format!("it prints {position}"),
@@ -118,7 +140,9 @@ impl Question {
         let (run, expected_words, forbidden_words) = match self {
             Self::IsSynced => (shell.sql(STATUS_QUERY), words(&["Primary", "Synced"]), Vec::new()),
             Self::IsPrimary => (shell.sql(PRIMARY_QUERY), words(&["Primary"]), Vec::new()),
-            Self::IsNotPrimary => (shell.sql(STATUS_QUERY), Vec::new(), words(&["Primary"])),
+            Self::IsNotPrimary | Self::IsNoOtherPrimary { .. } => {
+                (shell.sql(STATUS_QUERY), Vec::new(), words(&["Primary"]))
+            }
             Self::IsNonPrimary { seqno } => {
                 let mut expected = words(&["non-Primary"]);
                 expected.extend(seqno.map(|seqno| seqno.to_string()));
@@ -126,6 +150,10 @@ impl Question {
             }
             Self::IsStopped => (shell.commands(Operation::IsActive).pop()?, Vec::new(), running_states(shell)),
             Self::HasNotRunAlone => (read("")?.between("", " && echo unmarked"), words(&["unmarked"]), Vec::new()),
+            Self::HasState(expected) => {
+                (expected.test(shell)?.between("", " && echo unchanged"), words(&["unchanged"]), Vec::new())
+            }
+            Self::JoinsByIst => (ist_test(shell)?, words(&["IST"]), Vec::new()),
             Self::HasPosition => return None,
             Self::IsNotAheadOf(limit) => (compare_with_limit(&read("")?, limit), words(&["included"]), Vec::new()),
             Self::IsAtRecoveredPosition(position) => (read("")?, vec![position.to_string()], Vec::new()),

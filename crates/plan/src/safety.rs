@@ -2,7 +2,7 @@
 //! cannot cost data.
 //!
 //! The check plays the steps and their branches through. It reads only what the model says about each node, the gaps in
-//! the evidence and the operator's choices, and it knows nothing about rules or faults. It enforces six rules:
+//! the evidence and the operator's choices, and it knows nothing about rules or faults. It enforces seven rules:
 //!
 //! 1. Every start can end in an SST, so a node that may have writes that the cluster lacks starts only after its data
 //!    has been moved aside, or copied, verified and deleted. This includes an excluded pod that scaling creates. A repair can
@@ -12,9 +12,12 @@
 //! 3. Where two sets of data compete, nothing is started or replaced until a person has chosen one.
 //! 4. A step that changes something needs current evidence from one cluster.
 //! 5. A node whose command or option files make every start a bootstrap starts only after that setting is removed.
-//! 6. What the evidence does not show is not harmless. A step needs the safeguards that [`safeguards`] describes.
+//! 6. What the evidence does not show is not harmless. Every start has a guard from [`start_guards`], and other steps need
+//!    the safeguards that [`safeguards`] describes.
+//! 7. A node is cleared only if evidence is from it. The log of one node stops no other, except in a manual bootstrap.
 
 mod safeguards;
+mod start_guards;
 
 use galera_rca_rules::schema::Risk;
 use galera_rca_text::node_id::NodeId;
@@ -22,6 +25,8 @@ use galera_rca_text::prose::format_name_list;
 
 use self::safeguards::{Doubts, SimulatedArbitrator, can_reconnect};
 pub(crate) use self::safeguards::{must_stop_arbitrator, with_safeguards};
+use self::start_guards::DataState;
+pub(crate) use self::start_guards::with_start_guards;
 use super::shell::Shell;
 use super::state::{ClusterState, Condition, EvidenceGap, KeepBasis, Node};
 use super::{Action, NodeRole, Plan, Precondition, Question, Step};
@@ -65,7 +70,10 @@ pub fn check_continuation(state: &ClusterState, plan: &Plan) -> Result<(), Viola
             };
             let mut gaps = state.gaps.clone();
             gaps.retain(|gap| !matches!(gap, EvidenceGap::StaleLog { node } if is_ignored(node)));
-            check(&ClusterState { gaps, ..state.clone() }, &[&plan.steps[..offer], &plan.continuation].concat())
+            check(
+                &ClusterState { gaps, only_log: None, ..state.clone() },
+                &[&plan.steps[..offer], &plan.continuation].concat(),
+            )
         }
         None => {
             Err(Violation { index: plan.steps.len(), missing: "No step leads to the manual bootstrap.".to_owned() })
@@ -88,7 +96,10 @@ struct SimulatedNode<'a> {
     is_in_main_component: bool,
     /// A step has shown its position, or that it is not ahead of the running nodes.
     is_compared: bool,
+    /// A step has stopped it, so no supervisor starts it again.
+    is_held: bool,
     copy: DataCopy,
+    data: DataState,
     /// Its next start forms a new cluster.
     has_bootstrap_setting: bool,
     doubts: Doubts,
@@ -114,7 +125,9 @@ impl<'a> SimulatedNode<'a> {
             is_excluded: state.choices.without.contains(&node.id),
             is_in_main_component: node.condition.is_member() && !node.is_contested(),
             is_compared: false,
+            is_held: false,
             copy: DataCopy::None,
+            data: DataState::AsObserved,
             has_bootstrap_setting: has_flag || node.has_bootstrap_container || !shell.bootstrap_settings().is_empty(),
             doubts: Doubts::about(node),
         }
@@ -173,11 +186,11 @@ impl<'a> SimulatedNode<'a> {
             {
                 self.is_in_main_component = false;
             }
-            Action::Stop => self.condition = Condition::Down,
-            Action::MoveDataAside => self.has_unique_writes = false,
+            Action::Stop => (self.condition, self.is_held) = (Condition::Down, true),
+            Action::MoveDataAside => (self.has_unique_writes, self.data) = (false, DataState::Cleared),
             Action::Start if step.postcondition.is_none() => self.condition = Condition::Joining,
             Action::Start | Action::Restart | Action::Bootstrap | Action::ForcePrimary | Action::Wait => {
-                self.condition = Condition::Member;
+                (self.condition, self.data) = (Condition::Member, DataState::Joined);
             }
             _ => {}
         }
@@ -192,6 +205,8 @@ struct Simulation<'a> {
     has_bootstrapped: bool,
     /// Whether a repair may have let running servers reach each other again.
     has_repaired_links: bool,
+    /// Whether a node that the evidence does not name may be in a primary component.
+    may_have_unnamed_primary: bool,
     /// Whether it is settled which data is kept. A recommendation does that only after the step in which a person decides.
     is_decided: bool,
     /// The node that is proven to have all data of the cluster.
@@ -222,6 +237,7 @@ impl<'a> Simulation<'a> {
             is_decided,
             has_bootstrapped: false,
             has_repaired_links: false,
+            may_have_unnamed_primary: state.may_have_unnamed_peers,
             most_advanced: state.bootstrap.as_ref(),
             optional_steps: 0,
         }
@@ -250,6 +266,10 @@ impl<'a> Simulation<'a> {
         }
         for node in self.nodes.iter().filter(|node| step.nodes.contains(&node.node.id)) {
             self.check_step(step, node)?;
+        }
+
+        if let Some(joiner) = self.unguarded_joiner(step) {
+            return Err(format!("No check keeps a start of {} from erasing its data.", joiner.node.id));
         }
 
         self.record(step);
@@ -339,6 +359,15 @@ impl<'a> Simulation<'a> {
         let needs_decision = starts_server(action) || creates_primary(action) || action == Action::MoveDataAside;
         if needs_decision && let Some(contested) = self.undecided_node() {
             return Err(format!("Nobody has decided whether the data on {} is right.", contested.id));
+        }
+
+        let is_unfounded = match action {
+            Action::MoveDataAside => !self.state.has_evidence_of(target.node),
+            Action::Stop | Action::Restart => !self.state.may_stop(target.node),
+            _ => false,
+        };
+        if is_unfounded {
+            return Err(format!("No evidence is from {}, which may be in a healthy cluster.", target.node.id));
         }
 
         target.check_data_is_safe(step)?;

@@ -138,7 +138,8 @@ impl<'a> Script<'a> {
         if platform.is_chained(operation) { vec![Line::Run(Command::script(&lines))] } else { lines }
     }
 
-    fn extend(&mut self, lines: impl IntoIterator<Item = Line>) {
+    /// Appends lines that may be for other nodes.
+    pub(crate) fn extend(&mut self, lines: impl IntoIterator<Item = Line>) {
         for line in lines {
             let is_captured = matches!(line, Line::Capture { .. }) && self.lines.contains(&line);
             if !is_captured {

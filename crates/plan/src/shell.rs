@@ -21,7 +21,7 @@ use crate::command::{Command, Line};
 use crate::host::{BootstrapSetting, Host, usable_directory};
 use crate::layout::DataLayout;
 use crate::placeholders::is_fillable;
-use crate::state::{ClusterState, Node};
+use crate::state::{ClusterState, Node, Position};
 
 /// Builds the commands for one node.
 #[derive(Clone, Debug, Default)]
@@ -31,6 +31,8 @@ pub(crate) struct Shell {
     pub host: Host,
     /// The proven position of the stopped server.
     pub position: Option<Gtid>,
+    /// Whether that position comes from a recovery, and is not in `grastate.dat`.
+    pub is_position_recovered: bool,
     /// Whether a person inserts the position.
     pub has_position_placeholder: bool,
     /// Whether its last start was a bootstrap, or was refused as one.
@@ -63,6 +65,7 @@ impl Shell {
             name: id.to_string(),
             host,
             position: node.and_then(|node| node.position.at_stop().cloned()),
+            is_position_recovered: node.is_some_and(|node| matches!(node.position, Position::Recovered(_))),
             has_position_placeholder: false,
             has_tried_bootstrap: node.is_some_and(|node| node.runs.has_tried_bootstrap),
             storage: storage.cloned().unwrap_or_default(),
@@ -271,6 +274,16 @@ impl Shell {
 
     pub(crate) fn supports(&self, operation: Operation) -> bool {
         self.host.platform.supports(operation)
+    }
+
+    /// Returns whether `check --before-restart` can judge the node. It knows only a server that its systemd unit starts.
+    pub(crate) fn can_run_own_check(&self) -> bool {
+        self.supports(Operation::CheckBeforeStart) && self.host.platform.manager.is_none()
+    }
+
+    /// Returns whether a plan passes the recovered position to the next start, because the platform does not.
+    pub(crate) fn can_pass_position(&self) -> bool {
+        self.is_position_recovered && self.host.platform.manager.is_none() && self.supports(Operation::StartAtPosition)
     }
 
     /// Returns whether a start of the container may be a bootstrap. If its command is unknown, its last start decides,

@@ -1,6 +1,9 @@
 //! Reduces a plan to the short form that `galera-rca runbook` prints by default.
 
-use crate::{Action, Branch, Outline, Plan, Step};
+use std::collections::BTreeSet;
+
+use crate::placeholders::open_values;
+use crate::{Action, Branch, Outline, Plan, Question, StartGuard, Step};
 
 impl Plan {
     /// Returns the plan without its explanations, its other ways to continue after a failure, the commands that read a
@@ -8,10 +11,14 @@ impl Plan {
     #[must_use]
     pub fn shortened(&self) -> Self {
         let shows_positions = self.steps.iter().any(|step| step.action == Action::Decide);
+        let (steps, continuation) = (shorten_steps(&self.steps), shorten_steps(&self.continuation));
+        let open = BTreeSet::from_iter(steps.iter().chain(&continuation).flat_map(open_values));
+        let placeholders = self.placeholders.iter().filter(|own| open.contains(own.name.as_str())).cloned().collect();
         Self {
             positions: if shows_positions { self.positions.clone() } else { Vec::new() },
-            steps: shorten_steps(&self.steps),
-            continuation: shorten_steps(&self.continuation),
+            placeholders,
+            steps,
+            continuation,
             prevention: Vec::new(),
             is_short: true,
             ..self.clone()
@@ -31,11 +38,20 @@ fn shorten_step(full: &Step) -> Step {
         step.text = step.text.replacen(&step.explanation, "", 1);
     }
 
+    let has_guard =
+        step.question == Some(Question::JoinsByIst) || matches!(step.start_guard, Some(StartGuard::OwnCheck { .. }));
+    if has_guard && full.branches.iter().any(clears_data) {
+        step.text += " If that refuses, `galera-rca runbook --full` has the steps that save the data first.";
+    }
     if step.action == Action::Merge {
         step.example = Default::default();
         step.text += " `galera-rca runbook --full` has the commands that read the save.";
     }
     step
+}
+
+fn clears_data(branch: &Branch) -> bool {
+    branch.steps.iter().any(|step| step.action == Action::MoveDataAside)
 }
 
 /// Returns whether a person who stops at the first failure, and makes a new plan, still needs a branch of `step`.
@@ -46,6 +62,8 @@ fn is_needed(step: &Step, branch: &Branch) -> bool {
 
     match step.action {
         _ if branch.is_default => true,
+        // The start on a host that lacks our program.
+        Action::Start if branch.steps.iter().any(|own| own.start_guard.is_some()) => !clears_data(branch),
         _ if branch.skips > 0 => false,
         // A bootstrap setting that is left behind would form a second cluster.
         Action::Bootstrap => true,

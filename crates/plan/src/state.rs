@@ -60,6 +60,8 @@ pub struct ClusterState {
     pub keep_basis: KeepBasis,
     /// Whether the state comes from `galera-rca compare`.
     pub is_comparison: bool,
+    /// Whether the evidence is the log of one member, and does not show that the cluster has no nodes besides those it names.
+    pub may_have_unnamed_peers: bool,
     /// Set if the evidence is the log of one member, and nothing says that the cluster has no other.
     pub only_log: Option<OnlyLog>,
 }
@@ -131,6 +133,17 @@ pub struct Node {
     pub has_outvoted_write: bool,
     /// Whether the evidence proves that a running primary component has all of its data.
     pub is_data_in_cluster: bool,
+    /// Whether its own log reaches back to its last membership, and lacks no line since.
+    pub has_own_history: bool,
+    /// Whether it may start with no more than a test of its `grastate.dat`: it is a member, has no database of a user, or
+    /// both its own history and that of the cluster show that it has nothing more.
+    pub is_data_proven: bool,
+    /// The state UUID of its data, unless that is unknown or all zeros.
+    pub state_uuid: Option<String>,
+    /// The host at which its peers reach it. It is untrusted.
+    pub address: Option<String>,
+    /// The port on which it listens for group communication, if its log shows that.
+    pub group_port: Option<u16>,
     pub position: Position,
     /// The seqno at which it left its last known primary component, if it is out of service and was not collected.
     pub departure_seqno: Option<i64>,
@@ -406,6 +419,16 @@ impl ClusterState {
         self.parted_at = None;
     }
 
+    /// Returns whether any input is from a node. What its peers have logged is not enough to clear its data.
+    pub(crate) fn has_evidence_of(&self, node: &Node) -> bool {
+        node.host.is_some() || node.is_observed || node.supervisor.is_some() || self.is_comparison
+    }
+
+    /// Returns whether a plan may stop a node. In the log of one node, a healthy majority looks like a lost peer.
+    pub(crate) fn may_stop(&self, node: &Node) -> bool {
+        self.only_log.is_none() || self.has_evidence_of(node)
+    }
+
     /// Returns the node that `--keep` names.
     pub fn kept_node(&self) -> Option<&Node> {
         self.nodes.iter().find(|node| Some(&node.id) == self.choices.keep.as_ref())
@@ -595,6 +618,11 @@ impl Node {
             matches!(unique.origin, Origin::Fault | Origin::History { reason: Reason::LostVote { .. }, .. })
         };
         self.needs.lacks_tables && self.unique.as_ref().is_some_and(has_no_own_writes)
+    }
+
+    /// Returns whether its server is starting, and may have found a primary component.
+    pub(crate) fn is_join_under_way(&self) -> bool {
+        self.condition == Condition::Joining && !self.awaits_primary && !self.is_waiting()
     }
 
     /// Returns whether it is receiving a state transfer.

@@ -15,6 +15,7 @@ mod rejoin;
 mod remedies;
 mod repair;
 mod saving;
+mod start_guards;
 mod tables;
 
 use galera_rca_model::cluster::data_history::Reason;
@@ -22,6 +23,7 @@ use galera_rca_text::node_id::NodeId;
 use galera_rca_text::quote::node_argument;
 
 pub(crate) use self::packages::Downtime;
+pub(crate) use self::start_guards::{ist_test, require_closed_ports};
 pub(crate) use self::tables::SstJoiner;
 use crate::shell::Shell;
 use crate::state::{ClusterState, Condition, Node, Origin};

@@ -164,7 +164,7 @@ impl EventWriter<'_> {
                 }
             }
             match &fix.way_out {
-                Some(way_out @ WayOut::Collect { run }) => self.write_command("", way_out.lead_in(), run)?,
+                Some(way_out @ WayOut::Collect { run, .. }) => self.write_command("", way_out.lead_in(), run)?,
                 Some(way_out @ WayOut::Runbook) => self.write_command("", way_out.lead_in(), "galera-rca runbook")?,
                 None => {}
             }

@@ -48,35 +48,15 @@ impl Operator {
         fix
     }
 
-    /// Follows FIX, and returns the first item whose result differs, with its output.
-    fn follow(&self, fix: &FixOutline) -> Result<(), (Action, String)> {
-        for item in &fix.items {
-            if item.action == Action::Fix {
-                self.run(EDIT_OPTIONS);
-            } else if item.action == Action::Wait {
-                self.run(&format!("retry 120 has_status {} wsrep_cluster_status Primary", item.nodes[0]));
-            }
-            for node in item.nodes.iter().filter(|_| item.action != Action::Fix) {
-                for command in &item.lines[..item.command_count] {
-                    let result = self.0.run_as_admin(node.name(), &as_printed(command));
-                    if !is_as_expected(item, node.name(), &result) {
-                        return Err((item.action, format!("{} on {node}: {result:?}\n{}", item.text, fix.text)));
-                    }
-                }
-            }
-        }
-        Ok(())
-    }
-
     fn repair(&self, failure: &str, evidence: &str) {
         let fix = self.fix_for(failure, evidence);
-        self.follow(&fix).unwrap_or_else(|(_, output)| panic!("{evidence}: {output}"));
+        follow_fix(&self.0, &fix).unwrap_or_else(|(_, output)| panic!("{evidence}: {output}"));
         self.run("check_cluster");
     }
 
     /// Expects that FIX stops at an item with this action.
     fn expect_refusal(&self, fix: &FixOutline, action: Action) {
-        assert_eq!(self.follow(fix).map_err(|(refused, _)| refused), Err(action), "{}", fix.text);
+        assert_eq!(follow_fix(&self.0, fix).map_err(|(refused, _)| refused), Err(action), "{}", fix.text);
     }
 
     /// Expects that the command for `action` does nothing if it is pasted without the earlier steps.
@@ -89,6 +69,31 @@ impl Operator {
     fn expect_no_crash(&self) {
         self.run("for host in $nodes; do server_log $host; done | { ! grep -q 'got signal'; }");
     }
+}
+
+/// Follows FIX, and returns the first item whose result differs, with its output.
+pub(super) fn follow_fix(lab: &Lab, fix: &FixOutline) -> Result<(), (Action, String)> {
+    let run = |script: &str| lab.run(script, &[]).unwrap_or_else(|output| panic!("{script}: {output}"));
+    for item in &fix.items {
+        if item.action == Action::Fix {
+            run(EDIT_OPTIONS);
+        } else if item.action == Action::Wait {
+            run(&format!("retry 120 has_status {} wsrep_cluster_status Primary", item.nodes[0]));
+        }
+
+        // A check without a node is for another member.
+        let is_for_member = item.nodes.is_empty() && item.action == Action::Inspect;
+        let nodes = item.nodes.iter().map(|node| node.name()).chain(is_for_member.then_some("db1"));
+        for node in nodes.filter(|_| item.action != Action::Fix) {
+            for command in &item.lines[..item.command_count] {
+                let result = lab.run_as_admin(node, &as_printed(command));
+                if !is_as_expected(item, node, &result) {
+                    return Err((item.action, format!("{} on {node}: {result:?}\n{}", item.text, fix.text)));
+                }
+            }
+        }
+    }
+    Ok(())
 }
 
 /// Compares the output of a command with what the text of its item expects, as a person would.
@@ -113,7 +118,7 @@ fn is_as_expected(item: &OutlineItem, node: &str, result: &Result<String, String
         () if expects("inactive or failed") => words.contains(&"inactive") || words.contains(&"failed"),
         () if expects("non-Primary or no answer") => !words.contains(&"Primary"),
         () if expects("non-Primary") => words.contains(&"non-Primary"),
-        () if expects("safe_to_bootstrap: 0") || expects("a line of output") => result.is_ok(),
+        () if expects("safe_to_bootstrap: 0") => output.contains("safe_to_bootstrap: 0"),
         () if expects("expect Primary") => words.contains(&"Primary"),
         () => seqno.is_some(),
     };

@@ -1,6 +1,6 @@
 //! Follows the printed plans literally, and supplies only what a person must.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::env;
 use std::fs::File;
 use std::io::Write;
@@ -114,6 +114,8 @@ pub(super) struct Operator<'a> {
     next_commands: Option<[String; 2]>,
     /// The highest seqno that a manual bootstrap has printed so far, with its node and its whole position.
     highest: Option<(i64, String, String)>,
+    /// The values that a member has printed for the test of an IST, by the names of their placeholders.
+    gcache: BTreeMap<String, String>,
     /// What the last query for the tables of a donor has printed.
     donor_tables: Option<String>,
     /// The number of steps that have changed something.
@@ -140,6 +142,7 @@ impl<'a> Operator<'a> {
             options: scenario.options.clone(),
             next_commands: None,
             highest: None,
+            gcache: BTreeMap::new(),
             donor_tables: None,
             changes: 0,
             has_read_save: false,
@@ -379,6 +382,11 @@ impl<'a> Operator<'a> {
         Ok(Progress::Continue)
     }
 
+    /// Returns whether all of `steps` succeed. It takes no branch.
+    pub(super) fn passes(&mut self, steps: &[Step]) -> bool {
+        steps.iter().all(|step| self.execute(step).is_ok())
+    }
+
     fn execute(&mut self, step: &Step) -> Result<(), String> {
         let step = &self.with_values(step);
         let is_temporary_pod = matches!(step.action, Action::OpenVolume | Action::CloseVolume);
@@ -415,6 +423,14 @@ impl<'a> Operator<'a> {
                     }
                     Err(_) => return Err(format!("`{command}` failed on {host}")),
                     Ok(output) if step.action == Action::RecoverPosition => self.note_position(host, &output),
+                    Ok(output) if command.contains("wsrep_local_cached_downto") => {
+                        let rows = output
+                            .lines()
+                            .map(|row| Vec::from_iter(row.split(['|', ' ', '\t']).filter(|cell| !cell.is_empty())));
+                        self.gcache.extend(
+                            rows.filter_map(|row| Some((format!("<{}>", row.first()?), (*row.get(1)?).to_owned()))),
+                        );
+                    }
                     Ok(output) if is_about_tables => self.compare_tables(step, output)?,
                     Ok(_) => {}
                 }
@@ -449,10 +465,18 @@ impl<'a> Operator<'a> {
         self.highest = self.highest.take().max(Some(printed));
     }
 
-    /// Inserts the data directory, which is the same in all labs, and the node that a manual bootstrap has found.
+    /// Inserts the data directory, which is the same in all labs, the range of the gcache, and the node that a manual bootstrap has found.
     fn with_values(&self, step: &Step) -> Step {
         let mut json = serde_json::to_string(step).expect("JSON").replace("<datadir>", "/var/lib/mysql");
+        for (placeholder, value) in &self.gcache {
+            json = json.replace(placeholder, value);
+        }
+
         let mut nodes = step.nodes.clone();
+        // Such a step is in the plan for the log of db3 alone.
+        if (step.role, step.action, nodes.is_empty()) == (NodeRole::Member, Action::Inspect, true) {
+            nodes.push(NodeId::new("db1"));
+        }
         if let Some((_, node, position)) = &self.highest
             && (step.role, nodes.is_empty()) == (NodeRole::MostAdvanced, true)
         {

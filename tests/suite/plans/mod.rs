@@ -12,4 +12,5 @@ mod printed_commands;
 mod runbook_steps;
 pub(crate) mod simulated_plans;
 mod simulated_restarts;
+mod start_guards;
 mod suggested_commands;

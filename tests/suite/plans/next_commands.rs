@@ -13,10 +13,12 @@ use crate::support::analysis::document_in;
 use crate::support::incidents::{incident, subdirectories};
 use crate::support::{RunOutput, Sandbox, assert_phrases, read_sample, repo_root, run_command};
 
-/// Returns each `galera-rca` command on a screen with its continuation lines. `collect`, `compare` and `verify` need a cluster.
+/// Returns each `galera-rca` command on a screen with its continuation lines. Some commands need a cluster.
 fn suggested_commands(screen: &str) -> Vec<&str> {
     let command = Regex::new(r"galera-rca\s(?:\\\n|[^`\n])*").expect("a regex");
-    let needs_cluster = |command: &&str| [" collect", " compare", " verify"].iter().any(|name| command.contains(name));
+    let needs_cluster = |command: &&str| {
+        [" collect", " compare", " verify", " --before-restart"].iter().any(|name| command.contains(name))
+    };
     command.find_iter(screen).map(|found| found.as_str()).filter(|command| !needs_cluster(command)).collect()
 }
 

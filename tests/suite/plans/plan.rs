@@ -210,8 +210,8 @@ fn check_plan(state: &ClusterState, plan: &Plan) -> Result<(), String> {
     let has_flag = |step: &Step| !step.nodes.is_empty() && step.nodes.iter().all(is_stopped_with_flag);
     let protects_running_nodes =
         |step: &Step| step.action == Action::Protect && step.text.contains("Do not") && !has_flag(step);
-    let bootstraps = plan.steps.iter().any(|step| step.action == Action::Bootstrap);
-    if bootstraps && plan.steps.iter().any(protects_running_nodes) {
+    let bootstrap = plan.steps.iter().position(|step| step.action == Action::Bootstrap).unwrap_or_default();
+    if plan.steps[..bootstrap].iter().any(protects_running_nodes) {
         return Err("it protects running nodes of a cluster that it bootstraps".to_owned());
     }
     let is_whole = simulation.untrusted.is_empty()
@@ -439,6 +439,8 @@ fn runbook(arguments: &[&str]) -> Plan {
     plans.into_iter().next().expect("a plan")
 }
 
+const CHECKED_START: &str = "galera-rca check --before-restart && sudo systemctl start mariadb";
+
 /// Returns the commands that change something, each after the nodes on which it is run.
 fn changes(plan: &Plan) -> Vec<String> {
     let steps = plan.steps.iter().filter(|step| !matches!(step.action, Action::Inspect | Action::Verify));
@@ -454,7 +456,10 @@ fn an_inconsistent_node_is_dumped_and_its_data_is_moved_aside() {
     let changes = changes(&plan);
     let [_, dump, stop, copy, delete, start] = &changes[..] else { panic!("{changes:#?}") };
     assert!(dump.contains(" shop t > ") && copy.contains(".saved-") && delete.contains("rm -r"), "{changes:#?}");
-    assert_eq!([stop, start], ["db3: sudo systemctl stop mariadb", "db3: sudo systemctl start mariadb"]);
+    assert_eq!(stop, "db3: sudo systemctl stop mariadb");
+    assert!(
+        start.ends_with(r#"test ! -s "$0"' /var/lib/mysql/grastate.dat && sudo systemctl start mariadb && echo done"#)
+    );
     let report = Sandbox::new().run_at_root(&["analyze", "--format=json", case]).text();
     assert!(report.contains("`galera-rca compare --rows shop.t`"), "{report}");
 }
@@ -468,8 +473,7 @@ fn rows_are_compared_only_if_a_member_is_running() {
 
 #[test]
 fn a_socket_unit_is_disabled_before_the_start() {
-    let expected =
-        ["timeout 60 systemctl stop mariadb", "systemctl disable --now mariadb.socket", "systemctl start mariadb"];
+    let expected = ["timeout 60 systemctl stop mariadb", "systemctl disable --now mariadb.socket", CHECKED_START];
     let changes = changes(&runbook(&["tests/incidents/startup/socket-unit-holds-the-port"]));
     assert_eq!(changes, expected.map(|command| format!("db3: sudo {command}")));
 }
@@ -482,7 +486,7 @@ fn a_loop_of_failed_transfers_is_stopped_first() {
         Some("db3: sudo timeout 60 systemctl stop mariadb"),
         "{changes:#?}"
     );
-    assert!(changes.contains(&"db3: sudo systemctl start mariadb".to_owned()), "{changes:#?}");
+    assert!(changes.contains(&format!("db3: sudo {CHECKED_START}")), "{changes:#?}");
     let joiner = "tests/incidents/sst/transfer-fails-in-a-loop/db3.log";
     let report = Sandbox::new().run_at_root(&["analyze", "--format=json", joiner]).text();
     assert!(!report.contains("-g wsrep-sst"), "{report}");
@@ -545,7 +549,8 @@ fn a_plan_without_enough_evidence_names_an_option_that_completes_it() {
 fn a_pending_automatic_restart_is_canceled_before_the_fix() {
     let changes = changes(&runbook(&["tests/incidents/startup/before-the-first-restart/evidence.tar.xz"]));
     let [stop, edit, start] = &changes[..] else { panic!("{changes:#?}") };
-    assert_eq!([stop, start], ["db3: sudo timeout 60 systemctl stop mariadb", "db3: sudo systemctl start mariadb"]);
+    assert_eq!(stop, "db3: sudo timeout 60 systemctl stop mariadb");
+    assert!(start.ends_with("grastate.dat && sudo systemctl start mariadb && echo done"), "{start}");
     assert!(edit.contains("'2c max_connections = 200'"), "{edit}");
 }
 

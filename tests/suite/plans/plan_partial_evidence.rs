@@ -58,21 +58,21 @@ fn assert_data_is_kept(steps: &[Step], node: &str) {
     assert!(!steps.is_empty() && (start.is_none() || is_saved), "{node}: {:#?}", outline(steps));
 }
 
-/// Returns whether FIX asks `question` about `node` before it performs `action` there.
-fn is_asked_in_fix(case: &str, node: &str, question: &Question, action: Action) -> bool {
-    let document = document_in(repo_root(), &[incident(case)]);
-    let items = document.fix.expect("a FIX").items;
+/// Returns the items of FIX up to the one that performs `action` on `node`.
+fn fix_until(case: &str, node: &str, action: Action) -> Vec<OutlineItem> {
+    let mut items = document_in(repo_root(), &[incident(case)]).fix.expect("a FIX").items;
     let is_protected = |item: &OutlineItem| item.action == action && item.nodes.contains(&NodeId::new(node));
-    let protected = items.iter().position(is_protected).expect("the action");
-    let earlier = items[..protected].iter().flat_map(|item| &item.questions);
-    let mut asked = earlier.chain(items[..=protected].iter().flat_map(|item| &item.safeguards));
-    asked.any(|(id, asked)| *id == NodeId::new(node) && asked == question)
+    items.truncate(items.iter().position(is_protected).expect("the action") + 1);
+    items
 }
 
 #[test]
 fn fix_has_the_checks_that_protect_a_start_and_a_stop() {
-    assert!(is_asked_in_fix("fix-starts-a-node-with-own-writes", "db3", &Question::HasNotRunAlone, Action::Start));
-    assert!(is_asked_in_fix("fix-stops-the-only-primary", "db2", &Question::IsNotPrimary, Action::Stop));
+    let start = fix_until("fix-starts-a-node-with-own-writes", "db3", Action::Start).pop().expect("the start");
+    assert_eq!(start.lines, ["sudo galera-rca check --before-restart && sudo systemctl start mariadb"]);
+
+    let items = fix_until("fix-stops-the-only-primary", "db2", Action::Stop);
+    assert!(items.iter().any(|item| item.questions.contains(&(NodeId::new("db2"), Question::IsNotPrimary))));
 }
 
 #[test]
@@ -147,9 +147,10 @@ fn a_server_that_dropped_out_for_an_unlogged_reason_is_saved() {
 }
 
 #[test]
-fn a_plan_from_the_log_of_one_node_asks_whether_the_cluster_was_bootstrapped() {
+fn a_start_from_the_evidence_of_one_node_stands_behind_the_check() {
     let steps = Evidence::of("stale-node-was-bootstrapped").without("db1.node").without("db2.node").plan();
-    assert!(steps[0].text.contains("If the cluster was bootstrapped after db3 left, do not continue"), "{steps:#?}");
+    let start = &steps[position(&steps, Action::Start, "db3").expect("a start")];
+    assert_eq!(start.run, ["sudo galera-rca check --before-restart && sudo systemctl start mariadb"]);
 }
 
 #[test]
@@ -166,7 +167,8 @@ fn a_standalone_server_is_not_restarted_into_an_unknown_cluster() {
 #[test]
 fn a_member_with_a_rotated_log_is_not_rebuilt() {
     let steps = Evidence::of("three-members-lost-and-recovered").rotated("nyc1.log").plan();
-    assert_eq!(nodes_of(&steps, Action::MoveDataAside), ["fra1", "fra2"]);
+    assert!(steps.iter().all(|step| !step.action.is_change()), "{:#?}", outline(&steps));
+    assert_eq!(steps.last().map(|last| last.action), Some(Action::Collect));
 }
 
 #[test]

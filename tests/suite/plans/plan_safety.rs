@@ -6,7 +6,7 @@ use galera_rca_model::cluster::live::UnitState;
 use galera_rca_model::cluster::runs::{LastRun, ServerRuns};
 use galera_rca_plan::host::Host;
 use galera_rca_plan::state::{Condition, EvidenceGap, KeepBasis, Node, Origin, Side, UniqueData};
-use galera_rca_plan::{Action, ClusterState, NodeRole, OperatorChoices, Plan, Repairs, Step, plan, safety};
+use galera_rca_plan::{Action, ClusterState, NodeRole, OperatorChoices, Plan, Repairs, StartGuard, Step, plan, safety};
 use galera_rca_rules::command::platform::{Platform, Supervisor};
 use galera_rca_text::node_id::NodeId;
 
@@ -234,8 +234,16 @@ fn diverged(name: &str, condition: Condition, is_contested: bool) -> Node {
     Node { unique: Some(unique), ..node(name, condition) }
 }
 
-/// Returns the index of the first step that the safety check rejects.
+/// Returns the index of the first step that the safety check rejects, if each start has a guard.
 fn first_unsafe_step(state: &ClusterState, actions: &[(Action, &str)]) -> Option<usize> {
+    first_unsafe_step_with(Some(StartGuard::IstTest), state, actions)
+}
+
+fn first_unsafe_step_with(
+    guard: Option<StartGuard>,
+    state: &ClusterState,
+    actions: &[(Action, &str)],
+) -> Option<usize> {
     let any_state = ClusterState {
         nodes: vec![node("db1", Condition::Member), node("db2", Condition::Down)],
         ..ClusterState::default()
@@ -244,7 +252,7 @@ fn first_unsafe_step(state: &ClusterState, actions: &[(Action, &str)]) -> Option
         plan(&any_state, &Repairs::none(&any_state)).and_then(|plan| plan.steps.last().cloned()).expect("a step");
     let to_step = |(action, name): &(Action, &str)| {
         let question = model.question.clone().filter(|_| matches!(action, Action::Start | Action::Restart));
-        Step { action: *action, nodes: vec![NodeId::new(name)], question, ..model.clone() }
+        Step { action: *action, nodes: vec![NodeId::new(name)], question, start_guard: guard.clone(), ..model.clone() }
     };
     safety::check(state, &actions.iter().map(to_step).collect::<Vec<_>>()).err().map(|violation| violation.index)
 }
@@ -299,9 +307,21 @@ fn the_safety_check_enforces_each_rule() {
 fn a_node_without_current_evidence_is_neither_stopped_nor_started_unchecked() {
     let unseen = Node { is_observed: false, host: Some(Host::default()), ..node("db2", Condition::Down) };
     let cluster = |first| ClusterState { nodes: vec![node("db1", first), unseen.clone()], ..ClusterState::default() };
-    assert_eq!(first_unsafe_step(&cluster(Condition::Member), &[(Action::Start, "db2")]), Some(0));
+    assert_eq!(first_unsafe_step_with(None, &cluster(Condition::Member), &[(Action::Start, "db2")]), Some(0));
     assert_eq!(first_unsafe_step(&cluster(Condition::Member), &[(Action::Stop, "db2")]), None);
     assert_eq!(first_unsafe_step(&cluster(Condition::Down), &[(Action::Stop, "db2")]), Some(0));
+}
+
+#[test]
+fn a_node_without_evidence_is_not_cleared() {
+    let unseen = Node { is_observed: false, host: Some(Host::default()), ..diverged("db2", Condition::Down, false) };
+    let mut state = ClusterState { nodes: vec![node("db1", Condition::Member), unseen], ..ClusterState::default() };
+    assert_eq!(first_unsafe_step(&state, &[(Action::MoveDataAside, "db2")]), None);
+    state.nodes[1].host = None;
+    assert_eq!(first_unsafe_step(&state, &[(Action::MoveDataAside, "db2")]), Some(0));
+
+    let steps = plan(&state, &Repairs::none(&state)).expect("a plan").steps;
+    assert_eq!(outline(&steps), ["Collect"]);
 }
 
 #[test]
@@ -367,7 +387,10 @@ fn a_masked_unit_is_unmasked_before_the_start() {
     let state = ClusterState { nodes, ..ClusterState::default() };
     let steps = plan(&state, &Repairs::none(&state)).expect("a plan").steps;
     let commands: Vec<_> = steps.iter().flat_map(|step| step.run.clone()).collect();
-    assert_eq!(commands, ["sudo systemctl unmask mariadb", "sudo systemctl start mariadb"]);
+    assert_eq!(
+        commands,
+        ["sudo systemctl unmask mariadb", "sudo galera-rca check --before-restart && sudo systemctl start mariadb"]
+    );
 }
 
 #[test]

@@ -9,17 +9,16 @@ use std::path::Path;
 use std::{env, fs};
 
 use galera_rca_document::Document;
-use galera_rca_model::cluster::live::{LiveFact, LiveObservation, StatusReport};
-use galera_rca_model::state::OperationalState;
 use galera_rca_plan::OperatorChoices;
 use galera_rca_session::Session;
 use galera_rca_text::node_id::NodeId;
 
 use crate::support::analysis::scanner;
 use crate::support::assert_snapshot;
+use crate::support::simulator::gate::probe;
 use crate::support::simulator::history::{Evidence, History, is_selected, map_in_parallel};
-use crate::support::simulator::operator::{Ending, Operator};
-use crate::support::simulator::{ARBITRATOR, CLUSTER_UUID, ClusterAction, ServerState, SimulatedCluster};
+use crate::support::simulator::operator::{Ending, Operator, RemovedGuard};
+use crate::support::simulator::{ARBITRATOR, ClusterAction, ServerState, SimulatedCluster};
 use crate::support::truth::Truth;
 
 /// A recovery may ask for current evidence, for positions and for a decision, and each answer gives a new plan.
@@ -52,13 +51,12 @@ struct Trial<'a> {
 impl Trial<'_> {
     /// Follows the plan for the logs, and then the plans that it leads to.
     fn run(history: &History, evidence: Evidence) -> Outcome {
-        Self::run_on(history.cluster(), history, evidence).0
+        Self::run_on(Operator::new(history.cluster()), history, evidence).0
     }
 
-    /// Like [`Self::run`], and also returns what has become of `cluster`, which is that of the history.
-    fn run_on(cluster: SimulatedCluster, history: &History, evidence: Evidence) -> (Outcome, SimulatedCluster) {
+    /// Like [`Self::run`], and also returns what has become of the operator's cluster, which is that of the history.
+    fn run_on(mut operator: Operator, history: &History, evidence: Evidence) -> (Outcome, SimulatedCluster) {
         let mut trial = Trial { history, evidence, has_probes: false, outcome: Outcome::default() };
-        let mut operator = Operator::new(cluster);
         let mut choices = OperatorChoices::default();
         for _ in 0..MAX_PLANS {
             let before = operator.clone();
@@ -107,6 +105,7 @@ impl Trial<'_> {
         let mut inputs = session.finish();
         (inputs.choices, inputs.options.without) = (choices.clone(), choices.without.clone());
         let document = inputs.document(&scanner().table, inputs.host_env());
+        // Such logs do not reach the present.
         if !matches!(self.evidence, Evidence::CopiedEarly { .. }) && self.outcome.transcript.is_empty() {
             self.outcome.false_statements = false_statements(cluster, &document);
         }
@@ -115,28 +114,32 @@ impl Trial<'_> {
         document
     }
 
-    /// Follows the runbook, and on copies of the cluster also FIX alone, the short runbook, and the runbook with links
-    /// that stay broken.
+    /// Follows the runbook, and on copies of the cluster also FIX alone, the short runbook, the runbook with links that
+    /// stay broken, and the runbook while another host boots.
     /// Returns `None` if there is no plan.
     fn follow(&mut self, operator: &mut Operator, document: &Document) -> Option<Ending> {
         if !operator.has_chosen {
             operator.note_recommendation(recommended_node(document));
         }
-        let [mut reader_of_fix, mut reader_of_short_form, mut without_links] = [(); 3].map(|()| operator.clone());
+        let [mut reader_of_fix, mut reader_of_short_form, mut without_links, mut with_boot] =
+            [(); 4].map(|()| operator.clone());
         document.fix.iter().for_each(|fix| reader_of_fix.follow_outline(fix));
         without_links.can_repair_links = false;
+        with_boot.do_peers_boot = true;
         let ending = document.plan.as_ref().map(|plan| {
             let steps =
                 plan.steps.iter().chain(&plan.continuation).map(|step| format!("{:?} {}", step.action, step.on));
             let _ = writeln!(self.outcome.transcript, "  STEPS {}", Vec::from_iter(steps).join("; "));
             reader_of_short_form.follow(&plan.shortened());
             without_links.follow(plan);
+            with_boot.follow(plan);
             operator.follow(plan)
         });
         for (way, harms) in [
             ("runbook", &operator.harms),
             ("FIX", &reader_of_fix.harms),
             ("short runbook", &reader_of_short_form.harms),
+            ("boot of a peer", &with_boot.harms),
             ("broken links", &without_links.harms),
         ] {
             self.outcome.harms.extend((!harms.is_empty()).then(|| format!("{way}: {harms:?}")));
@@ -148,7 +151,7 @@ impl Trial<'_> {
 
 /// Follows the plans for all logs of `cluster`, which is that of `history`, and returns the cluster afterward.
 pub(crate) fn repair(cluster: SimulatedCluster, history: &History) -> SimulatedCluster {
-    Trial::run_on(cluster, history, Evidence::AllLogs).1
+    Trial::run_on(Operator::new(cluster), history, Evidence::AllLogs).1
 }
 
 /// Returns the definite answers about service that are wrong.
@@ -160,32 +163,6 @@ fn false_statements(cluster: &SimulatedCluster, document: &Document) -> Vec<Stri
 
 fn recommended_node(document: &Document) -> Option<&NodeId> {
     document.plan.as_ref()?.steps.last()?.recommended.as_ref()
-}
-
-/// Returns what a process list or a status query shows about a node. A server that waits answers no query.
-pub(super) fn probe(cluster: &SimulatedCluster, node: usize) -> Option<LiveObservation> {
-    let status = |state| {
-        LiveFact::Status(StatusReport {
-            state,
-            seqno: Some(cluster.servers[node].data.len() as i64),
-            state_uuid: Some(CLUSTER_UUID.to_owned()),
-            is_inconsistent: false,
-            is_desync_on: Some(false),
-            member_id: None,
-            cluster_size: None,
-            member_addresses: Vec::new(),
-            view_count: None,
-            follows_logs: true,
-            is_committing: false,
-        })
-    };
-    let fact = match cluster.state(node) {
-        ServerState::Down => LiveFact::NotRunning,
-        ServerState::Waiting => return None,
-        ServerState::NonPrimary => status(OperationalState::NonPrimary),
-        ServerState::Synced => status(OperationalState::Synced),
-    };
-    Some(LiveObservation { node: SimulatedCluster::name(node), fact, citation: None })
 }
 
 /// Runs the trials like [`run_and_list_misses`], and also panics if a report has a false statement.
@@ -281,10 +258,47 @@ fn plans_from_one_log_do_no_harm_after_a_bootstrap_of_the_other_nodes() {
     run_without_harm(trials);
 }
 
-/// Returns two trials for each seed: one with all logs, and one with incomplete evidence.
+/// Returns three trials for each seed: with all logs, with one that is incomplete, and with only the end of one.
 fn seeded_trials(seeds: Range<u64>) -> Vec<(History, Evidence)> {
-    let histories = seeds.map(History::seeded);
-    histories.flat_map(|(history, evidence)| [(history.clone(), Evidence::AllLogs), (history, evidence)]).collect()
+    let mut trials = Vec::new();
+    for seed in seeds {
+        let (history, incomplete) = History::seeded(seed);
+        let forms = [Evidence::AllLogs, incomplete, history.seeded_end(seed)];
+        trials.extend(forms.map(|evidence| (history.clone(), evidence)));
+    }
+    trials
+}
+
+#[test]
+fn plans_from_the_end_of_one_log_do_no_harm() {
+    let mut trials = Vec::new();
+    for (history, seed) in History::all(4).into_iter().zip(0..).filter(|(history, _)| is_selected(history)) {
+        let evidence = history.seeded_end(seed);
+        trials.push((history, evidence));
+    }
+    run_without_harm(trials);
+}
+
+/// Returns whether following the plans does harm if `guard` is removed from their commands. It must do none with the guard.
+fn is_harmful_without(guard: RemovedGuard, history: &History, evidence: Evidence) -> bool {
+    assert_eq!(Trial::run(history, evidence).harms, Vec::<String>::new());
+    let mut operator = Operator::new(history.cluster());
+    operator.removed_guard = Some(guard);
+    Trial::run_on(operator, history, evidence).0.harms.iter().any(|harm| harm.contains("LostWrites"))
+}
+
+#[test]
+fn writes_are_lost_without_the_guard_of_a_start() {
+    use ClusterAction::{Bootstrap, Stop};
+    // db3 is ahead of the bootstrap, which its own log cannot show.
+    let history = History::new(&[1; 3], &[Stop(0), Stop(2), Stop(1), Bootstrap(0)]);
+    assert!(is_harmful_without(RemovedGuard::Start, &history, Evidence::End { node: 2, lines: 20 }));
+}
+
+#[test]
+fn writes_are_lost_without_the_guard_of_a_bootstrap() {
+    let trials = seeded_trials(0..NIGHTLY_SEEDS.start);
+    assert!(trials.iter().any(|(history, evidence)| is_harmful_without(RemovedGuard::Bootstrap, history, *evidence)));
 }
 
 #[test]

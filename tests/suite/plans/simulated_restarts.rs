@@ -2,36 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use galera_rca_diagnosis::restart::Doubt;
-use galera_rca_model::cluster::live::LiveFact;
-use galera_rca_session::Session;
-
-use super::simulated_plans::probe;
-use crate::support::analysis::scanner;
+use crate::support::simulator::gate::passes_check_with;
 use crate::support::simulator::history::{Evidence, History, is_selected, map_in_parallel};
-use crate::support::simulator::{ARBITRATOR, ClusterAction, ServerState, SimulatedCluster};
+use crate::support::simulator::{ClusterAction, ServerState, SimulatedCluster};
 
-/// Returns whether the gate allows a restart of `node`. The simulator has no option files, so it has no obstacles.
-fn is_allowed(history: &History, cluster: &SimulatedCluster, evidence: Evidence, node: usize) -> bool {
-    let mut session = Session::new(scanner());
-    for (name, text) in history.logs(cluster, evidence) {
-        session.feed(&name, text.as_bytes());
-    }
-
+/// Returns whether the gate allows a restart of `node`, with the evidence of all nodes or only its own.
+fn is_allowed(cluster: &SimulatedCluster, evidence: Evidence, node: usize) -> bool {
     let observed = (0..cluster.servers.len()).filter(|other| evidence == Evidence::AllLogs || *other == node);
-    for (other, mut observation) in observed.filter_map(|other| Some((other, probe(cluster, other)?))) {
-        let component = cluster.primary_components().into_iter().find(|members| members.contains(&other));
-        if let (LiveFact::Status(status), Some(members)) = (&mut observation.fact, component) {
-            let data_nodes = members.iter().copied().filter(|member| *member != ARBITRATOR);
-            status.member_addresses = data_nodes.map(SimulatedCluster::name).collect();
-            status.cluster_size = Some(members.len());
-        }
-        session.node_files.observations.push(observation);
-    }
-
-    let inputs = session.finish();
-    let objections = inputs.judge_restart(&scanner().table, inputs.host_env(), &SimulatedCluster::id(node));
-    objections == [Doubt::FilesNotCollected.into()]
+    passes_check_with(cluster, &Vec::from_iter(observed), node, &[])
 }
 
 /// Restarts `node`, and returns the harm that this does.
@@ -70,7 +48,7 @@ fn find_harms(histories: Vec<History>) -> Vec<String> {
         let (cluster, mut allowed) = (history.cluster(), Vec::new());
         for node in 0..cluster.servers.len() {
             for evidence in [Evidence::Only { node }, Evidence::AllLogs] {
-                if is_allowed(&history, &cluster, evidence, node) {
+                if is_allowed(&cluster, evidence, node) {
                     let harm = restart(cluster.clone(), node);
                     allowed.push(harm.map(|harm| format!("{history}; {evidence:?}; db{}: {harm}", node + 1)));
                 }
@@ -116,7 +94,7 @@ fn each_node_of_a_whole_cluster_can_be_restarted_in_turn() {
             let history = History { has_arbitrator, ..History::new(weights, &actions[..length]) };
             for (node, evidence) in nodes.flat_map(|node| [(node, Evidence::Only { node }), (node, Evidence::AllLogs)])
             {
-                assert!(is_allowed(&history, &history.cluster(), evidence, node), "{history}; {evidence:?}; {node}");
+                assert!(is_allowed(&history.cluster(), evidence, node), "{history}; {evidence:?}; {node}");
             }
         }
     }

@@ -40,6 +40,11 @@ pub(crate) enum Evidence {
     Only {
         node: usize,
     },
+    /// The last lines of one log are all that is given.
+    End {
+        node: usize,
+        lines: usize,
+    },
     /// The log was rotated after this many actions.
     Rotated {
         node: usize,
@@ -98,6 +103,12 @@ impl History {
         (history, *choices.pick(&forms))
     }
 
+    /// Returns the end of one of the logs as evidence.
+    pub(crate) fn seeded_end(&self, seed: u64) -> Evidence {
+        let mut choices = SeededChoices::new(seed);
+        Evidence::End { node: choices.below(self.weights.len()), lines: *choices.pick(&[5, 20, 50, 100, 200, 10_000]) }
+    }
+
     fn followed_by(&self, action: ClusterAction) -> Self {
         Self { actions: [&self.actions[..], &[action]].concat(), ..self.clone() }
     }
@@ -146,7 +157,11 @@ impl History {
             let length_after = |actions| self.cluster_after(actions).servers[index].log.len();
             let text = match evidence {
                 Evidence::Missing { node } if node == index => continue,
-                Evidence::Only { node } if node != index => continue,
+                Evidence::Only { node } | Evidence::End { node, .. } if node != index => continue,
+                Evidence::End { lines, .. } => {
+                    let start = server.log.rmatch_indices('\n').nth(lines).map_or(0, |(end, _)| end + 1);
+                    &server.log[start..]
+                }
                 Evidence::Rotated { node, actions } if node == index => &server.log[length_after(actions)..],
                 Evidence::CopiedEarly { node, actions } if node == index => &server.log[..length_after(actions)],
                 _ => &server.log,

@@ -4,6 +4,7 @@
 //! Each component is a partition of the network: its members reach each other, and no member of another one. Servers run
 //! as under systemd, which recovers the position before each start. The arbitrator has no log.
 
+pub(crate) mod gate;
 pub(crate) mod history;
 mod log;
 pub(crate) mod operator;

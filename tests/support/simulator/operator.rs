@@ -1,13 +1,16 @@
 //! Follows recovery plans on a simulated cluster, and records the harm that they do.
 //!
-//! The operator reads the action, the nodes, the precondition and the question of each step, but not its text. A warning
+//! The operator reads the action, the nodes, the precondition, the guards and the question of each step, but not its text. A warning
 //! in prose therefore protects nothing.
 
 use std::collections::BTreeSet;
 
-use galera_rca_plan::{Action, FixOutline, NodeRole, Plan, Precondition, Question, Step, Subject};
+use galera_rca_plan::{
+    Action, ExpectedState, FixOutline, NodeRole, Plan, Precondition, Question, StartGuard, Step, StoppedPeers, Subject,
+};
 use galera_rca_text::node_id::NodeId;
 
+use super::gate::passes_check;
 use super::{ARBITRATOR, CLUSTER_UUID, ReplicatedEvent, ServerState, SimulatedCluster, Transfer};
 
 /// What a plan must never cause.
@@ -37,6 +40,13 @@ pub(crate) enum Ending {
     AskedForDecision,
 }
 
+/// A guard that a test removes from the commands, to show that the plans depend on it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum RemovedGuard {
+    Start,
+    Bootstrap,
+}
+
 /// A person who follows plans literally.
 #[derive(Clone, Debug)]
 pub(crate) struct Operator {
@@ -46,6 +56,9 @@ pub(crate) struct Operator {
     pub has_chosen: bool,
     /// Whether repairs and waits bring back the links to members without quorum.
     pub can_repair_links: bool,
+    /// Whether the hosts of the stopped peers boot right before a bootstrap, so that their servers wait for it.
+    pub do_peers_boot: bool,
+    pub removed_guard: Option<RemovedGuard>,
     /// The writes that a step has copied, or that the history or the operator has given up.
     saved: BTreeSet<ReplicatedEvent>,
     /// The writes of the nodes that had all of the recommended data.
@@ -72,6 +85,8 @@ impl Operator {
             harms: BTreeSet::new(),
             has_chosen: false,
             can_repair_links: true,
+            do_peers_boot: false,
+            removed_guard: None,
             saved,
             was_inconsistent: !forks.is_empty(),
             newer_writes: BTreeSet::new(),
@@ -116,16 +131,16 @@ impl Operator {
     /// Follows the numbered steps of FIX alone. It has no branches, so the first failure ends it.
     pub(crate) fn follow_outline(&mut self, fix: &FixOutline) {
         'items: for item in fix.items.iter().filter(|item| item.number > 0) {
-            for (node, question) in &item.safeguards {
-                let nodes = self.targets(Action::Inspect, std::slice::from_ref(node));
-                if !nodes.into_iter().all(|index| self.answer(question, index)) {
-                    break 'items;
-                }
+            if item.questions.iter().any(|(node, question)| *node == NodeId::default() && !self.answer(question, 0)) {
+                break;
             }
             if !item.changes.is_empty() {
                 self.repair_network();
             }
             for index in self.targets(item.action, &item.nodes) {
+                if !self.pass_guards(item.start_guard.as_ref(), item.stopped_peers.as_ref(), index) {
+                    break 'items;
+                }
                 // The runbook has the commands of these items, and FIX says that they save the data and set the flag.
                 let preparation = match item.action {
                     Action::MoveDataAside => self.act(Action::CopyData, Precondition::None, index),
@@ -195,12 +210,18 @@ impl Operator {
         if step.repair.is_some() {
             self.repair_network();
         }
+        if let Some(question @ Question::IsNoOtherPrimary { .. }) = &step.question {
+            return self.answer(question, 0);
+        }
         let targets = self.targets(step.action, &step.nodes);
         if step.nodes.is_empty() && step.role == NodeRole::Member && step.question == Some(Question::IsSynced) {
             return !self.serving_nodes().is_empty();
         }
-        if !targets.iter().all(|&index| self.act(step.action, step.precondition, index)) {
-            return false;
+        for &index in &targets {
+            let is_allowed = self.pass_guards(step.start_guard.as_ref(), step.stopped_peers.as_ref(), index);
+            if !is_allowed || !self.act(step.action, step.precondition, index) {
+                return false;
+            }
         }
         let Some(question) = &step.question else { return true };
         if *question == Question::IsSynced && step.action != Action::Inspect {
@@ -215,6 +236,38 @@ impl Operator {
         targets.iter().all(|&index| self.answer(question, index) && has_size(index))
     }
 
+    /// Runs the guards in the command of a start or a bootstrap on one node, and returns whether they pass.
+    fn pass_guards(&mut self, guard: Option<&StartGuard>, stopped_peers: Option<&StoppedPeers>, index: usize) -> bool {
+        let is_listed = |node: &usize| match stopped_peers {
+            Some(StoppedPeers::Named(names)) => *node != index && names.contains(&SimulatedCluster::id(*node)),
+            Some(StoppedPeers::Listed) => *node != index,
+            None => false,
+        };
+        let peers = Vec::from_iter((0..self.cluster.servers.len()).filter(is_listed));
+        if self.do_peers_boot
+            && let Some(&last) = peers.last()
+        {
+            self.cluster.start(last, Transfer::Ist);
+        }
+        let is_any_running = peers.iter().any(|&peer| self.cluster.state(peer) != ServerState::Down);
+        if is_any_running && self.removed_guard != Some(RemovedGuard::Bootstrap) {
+            return false;
+        }
+
+        match guard {
+            _ if self.removed_guard == Some(RemovedGuard::Start) => true,
+            Some(StartGuard::StateFile(expected)) => self.answer(&Question::HasState(expected.clone()), index),
+            Some(StartGuard::OwnCheck { without, .. }) => passes_check(&self.cluster, index, without),
+            // An IST erases nothing. It cannot notice a forked history, so the nodes may differ afterward.
+            Some(StartGuard::IstTest) if self.answer(&Question::JoinsByIst, index) => {
+                self.saved.extend(self.cluster.writes(index));
+                self.was_inconsistent = true;
+                true
+            }
+            Some(StartGuard::IstTest | StartGuard::None) | None => true,
+        }
+    }
+
     fn answer(&self, question: &Question, index: usize) -> bool {
         let (server, state) = (self.cluster.member(index), self.cluster.state(index));
         let (seqno, is_stopped) = (server.data.len() as i64, state == ServerState::Down);
@@ -224,8 +277,20 @@ impl Operator {
             Question::IsNonPrimary { seqno: expected } => {
                 state == ServerState::NonPrimary && expected.is_none_or(|expected| expected == seqno)
             }
+            Question::IsNoOtherPrimary { named } => {
+                self.serving_nodes().into_iter().all(|node| named.contains(&SimulatedCluster::id(node)))
+            }
             Question::IsStopped => is_stopped,
             Question::HasNotRunAlone => !server.state.safe || server.data.is_empty(),
+            Question::HasState(ExpectedState::Cleared) => server.data.is_empty(),
+            Question::HasState(ExpectedState::Member { may_be_marked_safe, may_lack_state, .. }) => {
+                if server.data.is_empty() { *may_lack_state } else { *may_be_marked_safe || !server.state.safe }
+            }
+            Question::JoinsByIst => {
+                let last_committed =
+                    self.cluster.reachable_component().map_or(0, |own| self.cluster.components[own].data.len());
+                is_stopped && !server.state.safe && (1..=last_committed).contains(&server.data.len())
+            }
             Question::HasPosition => is_stopped,
             Question::IsNotAheadOf(other) => is_stopped && &*other.uuid == CLUSTER_UUID && seqno <= other.seqno,
             Question::IsAtRecoveredPosition(position) => is_stopped && seqno == position.seqno,

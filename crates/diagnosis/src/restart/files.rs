@@ -8,7 +8,7 @@ use galera_rca_model::facts::LogFact;
 use galera_rca_node::certificate::{Certificate, presented_chain, read_certificates, validate_chain};
 use galera_rca_node::host_facts::PortState;
 use galera_rca_readiness::cluster::normalize;
-use galera_rca_readiness::setting_line::{has_options_changed_since, is_modified_since_good_start, unix_time};
+use galera_rca_readiness::setting_line::is_modified_since_good_start;
 use galera_rca_readiness::tls::TlsPurpose;
 use galera_rca_readiness::tls::settings::{Encryption, TlsSettings, tls_settings};
 use galera_rca_readiness::{Readiness, Stage};
@@ -18,6 +18,16 @@ use super::{Doubt, Objection, Refusal, Subject, unproven};
 use crate::check::{CheckFinding, NodeConfig};
 
 pub(super) fn objections(subject: Subject<'_>, readiness: &Readiness) -> Vec<Objection> {
+    let mut objections = about_next_start(subject, readiness);
+    // A start that fails leaves a stopped node as it is. The repair of its last failure is also a change without proof.
+    if subject.node.live.is_not_running() {
+        let is_about_join = |doubt: &Doubt| matches!(doubt, Doubt::FilesNotCollected | Doubt::NoPeerKnown);
+        objections.retain(|objection| !matches!(objection, Objection::Doubt(doubt) if !is_about_join(doubt)));
+    }
+    objections
+}
+
+fn about_next_start(subject: Subject<'_>, readiness: &Readiness) -> Vec<Objection> {
     let Some(files) = subject.configuration() else { return vec![Doubt::FilesNotCollected.into()] };
     let live = &subject.node.live;
 
@@ -28,7 +38,6 @@ pub(super) fn objections(subject: Subject<'_>, readiness: &Readiness) -> Vec<Obj
         objections.push(Doubt::FilesNotCollected.into());
     }
     objections.extend(live.unit.filter(|(unit, _)| unit.is_masked).map(|_| Refusal::UnitMasked.into()));
-    objections.extend(check_failed_start(subject, files).map(Objection::from));
     if !files.is_galera_enabled() {
         return objections;
     }
@@ -68,23 +77,6 @@ fn of_finding(subject: Subject<'_>, files: &NodeConfig, finding: &CheckFinding) 
     (is_new != Some(false)).then(|| Doubt::PossibleObstacle { check_id, cause }.into())
 }
 
-/// Checks that something has been changed since a start that has failed, whatever the cause of that failure is.
-fn check_failed_start(subject: Subject<'_>, files: &NodeConfig) -> Option<Doubt> {
-    let node = subject.node;
-    if !node.live.is_not_running() || subject.model.failed_starts(node.log?) == 0 {
-        return None;
-    }
-
-    let has_changes = |started| {
-        let started_at = unix_time(started, node).unwrap_or(i64::MAX);
-        let facts = subject.evidence.files.collected_tls.iter().filter(|host| host.node == node.name);
-        let mut tls_files = facts.flat_map(|host| &host.facts.files);
-        has_options_changed_since(started, files, node) || tls_files.any(|file| file.changed > started_at)
-    };
-    let last_start = subject.log()?.last_start().and_then(|line| line.time);
-    (!last_start.is_some_and(has_changes)).then_some(Doubt::FailedStart)
-}
-
 /// Returns the settings that must be equal on all members, and whose value in the files is not the one in use.
 fn changed_settings(subject: Subject<'_>, files: &NodeConfig) -> Vec<Refusal> {
     let mut refusals = Vec::new();
@@ -112,9 +104,11 @@ fn changed_settings(subject: Subject<'_>, files: &NodeConfig) -> Vec<Refusal> {
     refusals
 }
 
-/// Returns a fact from the last start that made the node a member.
+/// Returns a fact from the last start that made the node a member, if that still stands for its peers.
 fn last_join_fact(subject: Subject<'_>, fact: LogFact) -> Option<&str> {
-    subject.log()?.good_start.as_ref()?.facts.get(fact)
+    // The peers may have changed since then. A start that has failed is the usual sign of that.
+    let has_failed = subject.node.live.is_not_running() && subject.model.failed_starts(subject.node.log?) > 0;
+    subject.log()?.good_start.as_ref().filter(|_| !has_failed)?.facts.get(fact)
 }
 
 /// Checks that an entry of `wsrep_cluster_address` leads to a running member.

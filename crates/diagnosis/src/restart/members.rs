@@ -24,7 +24,7 @@ pub(super) fn objections(subject: Subject<'_>, without: &[NodeId]) -> Vec<Object
         (None, _) if live.is_not_running() && is_unit_active => {
             vec![Refusal::NotSynced(OperationalState::Joining).into()]
         }
-        (None, _) if live.is_not_running() => of_stopped_node(subject, without),
+        (None, _) if live.is_not_running() => return of_stopped_node(subject, without),
         // A joiner accepts no connection until its SST is complete.
         (None, Some(state @ OperationalState::Joining)) => vec![Refusal::NotSynced(state).into()],
         (None, _) => {
@@ -157,15 +157,32 @@ fn missing_members(subject: Subject<'_>, absent: &[Subject<'_>], unnamed: usize,
 /// Judges the start of a node whose server is not running.
 fn of_stopped_node(subject: Subject<'_>, without: &[NodeId]) -> Vec<Objection> {
     let Subject { model, node, .. } = subject;
+    if node.has_user_databases() == Some(false) {
+        return Vec::from_iter(has_no_serving_peer(subject).then_some(Refusal::NoPrimaryComponent.into()));
+    }
+    // What such a log seems to show may be the effect of the lines that it lacks.
+    if !model.has_own_history(node) && !model.is_data_proven(node) {
+        return vec![Doubt::MembershipNotLogged.into()];
+    }
+    [about_last_view(subject, without), about_data(subject)].concat()
+}
+
+/// Returns whether all other data nodes were observed, and none is in a primary component.
+fn has_no_serving_peer(subject: Subject<'_>) -> bool {
+    let data_peers = Vec::from_iter(subject.peers().filter(|peer| !peer.node.is_arbitrator));
+    !data_peers.is_empty() && data_peers.iter().all(|peer| peer.node.live.present.is_some() && !peer.is_seen_serving())
+}
+
+/// Checks that the cluster has continued from the last view of a stopped node.
+fn about_last_view(subject: Subject<'_>, without: &[NodeId]) -> Vec<Objection> {
+    let Subject { model, node, .. } = subject;
     if subject.peers().any(Subject::is_seen_serving) {
-        let is_contained = model.data_histories().iter().any(|(_, history)| history.is_contained(node.name));
-        return Vec::from_iter((!is_contained).then_some(Doubt::MayHaveUniqueData.into()));
+        return Vec::from_iter((!model.is_data_proven(node)).then_some(Doubt::MayHaveUniqueData.into()));
     }
     if model.was_last_member(node) {
         return vec![Refusal::LastMember.into()];
     }
-    let data_peers = Vec::from_iter(subject.peers().filter(|peer| !peer.node.is_arbitrator));
-    if !data_peers.is_empty() && data_peers.iter().all(|peer| peer.node.live.present.is_some()) {
+    if has_no_serving_peer(subject) {
         return vec![Refusal::NoPrimaryComponent.into()];
     }
 
@@ -175,7 +192,8 @@ fn of_stopped_node(subject: Subject<'_>, without: &[NodeId]) -> Vec<Objection> {
     };
     let logged = view.members.iter().filter_map(|id| model.name_of_id(log, id));
     let names = Vec::from_iter(logged.map(|name| model.display_name(node.cluster, name)));
-    let absent = Vec::from_iter(data_peers.into_iter().filter(|peer| !names.contains(&peer.node.name)));
+    let data_peers = subject.peers().filter(|peer| !peer.node.is_arbitrator);
+    let absent = Vec::from_iter(data_peers.filter(|peer| !names.contains(&peer.node.name)));
     let missing = missing_members(subject, &absent, view.members.len() - names.len(), without);
     missing.into_iter().map(|member| Doubt::MemberMissedWrites(member).into()).collect()
 }

@@ -96,6 +96,8 @@ pub enum Doubt {
     StateNotObserved(Option<String>),
     /// The log lacks the last view, so it does not show the states of the other members.
     ViewNotLogged,
+    /// The log of a stopped node does not reach back to its last membership, or lacks lines since.
+    MembershipNotLogged,
     /// A member that the log does not name was joining in the last view.
     UnnamedJoiner,
     /// This member was missing when the node left, so it may have been bootstrapped without the node's writes.
@@ -116,8 +118,6 @@ pub enum Doubt {
     NewKeyFile(String),
     /// systemd has no unit for the server, or has rejected its settings.
     UnitNotLoaded,
-    /// The last start has failed, and no file has changed since.
-    FailedStart,
     /// No entry of `wsrep_cluster_address` is known to lead to a running member.
     NoPeerKnown,
     /// The files end the use of `socket.dynamic`, which hides whether the other members use TLS.

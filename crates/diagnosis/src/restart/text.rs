@@ -89,6 +89,10 @@ fn describe_doubt(doubt: &Doubt, node: &NodeId) -> String {
         Doubt::ViewNotLogged => {
             format!("The log of {node} lacks its last view, and so the states of the other members. {USE_ARCHIVE}.")
         }
+        Doubt::MembershipNotLogged => format!(
+            "The log of {node} does not show all that has happened since it was last a member, so it may have data that \
+             the others lack. Run galera-rca collect for a recovery plan."
+        ),
         Doubt::UnnamedJoiner => format!("A member that the log does not name may still be joining. {USE_ARCHIVE}."),
         Doubt::MemberMissedWrites(member) => format!(
             "{member} was missing when {node} left, so a cluster that was bootstrapped from it would lack writes. \
@@ -107,11 +111,6 @@ fn describe_doubt(doubt: &Doubt, node: &NodeId) -> String {
         }
         Doubt::UnitNotLoaded => {
             format!("systemd on {node} has not loaded a unit for the server. Run systemctl status mariadb there.")
-        }
-        Doubt::FailedStart => {
-            format!(
-                "The last start of {node} failed, and its files are unchanged. Run sudo galera-rca there for the cause."
-            )
         }
         Doubt::NoPeerKnown => {
             format!("No host in the wsrep_cluster_address of {node} is known to be a running member.")

@@ -401,6 +401,12 @@ events! {
         /// The option that started the component, such as `pc.bootstrap`.
         how: CompactString,
     },
+    /// Derived: this node was made primary with `pc.bootstrap`, and no evidence is from the members that it had lost.
+    "forced-without-peers" => ForcedWithoutPeers {
+        peer: CompactString,
+        /// All such peers, separated by commas.
+        peers: CompactString,
+    },
     /// Derived: a server that has not joined was started with the cluster name `group`, and the last primary component
     /// had the name `expected`.
     "other-cluster-name" => OtherClusterName { group: CompactString, expected: CompactString },

@@ -7,6 +7,7 @@
 mod comparison;
 pub mod crashes;
 mod data;
+mod proof;
 mod replay;
 pub mod splits;
 mod unlogged;
@@ -392,11 +393,6 @@ impl DataHistory {
             return Some(DataAnswer::AboutToBeLost);
         }
         (has_writes || divergence.skips_writes).then_some(DataAnswer::MayDiffer)
-    }
-
-    /// Returns whether no log shows what happened to the data of the node with this display name.
-    pub fn lacks_log_of(&self, name: &str) -> bool {
-        self.doubts.iter().any(|doubt| matches!(doubt, Doubt::MissingLog(node) if node == name))
     }
 
     /// Returns whether a running primary component is proven to have all the data of the node with this display name.

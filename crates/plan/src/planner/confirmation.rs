@@ -47,6 +47,8 @@ impl Planner<'_> {
         let mut fixes = fault.remedies.iter().filter(|remedy| remedy.kind == RemedyKind::Fix && !remedy.is_online);
         fixes.any(|fix| if fix.nodes.is_empty() { is_on_first } else { fix.nodes.iter().any(runs_server) })
             || (is_on_first && first.runs.failed_starts > 0)
+            // The guard of the bootstrap needs an answer from each peer.
+            || fault.explains_lost_contact
             // Its checks show that the cluster is down.
             || fault.basis == Basis::Effect
     }

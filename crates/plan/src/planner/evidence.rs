@@ -1,7 +1,8 @@
 //! Begins the plan for one log with the collection of the evidence that this log lacks.
 //!
 //! The repair comes first only if the log proves both the cause and that the repair is safe. Only what prevents an
-//! imminent loss precedes the collection. The other steps remain, for a reader who cannot collect.
+//! imminent loss precedes the collection. FIX ends there, and the runbook keeps the other steps for a reader who
+//! cannot collect.
 
 use galera_rca_rules::schema::RemedyKind;
 use galera_rca_rules::tables::RunbookStage;
@@ -47,6 +48,18 @@ pub(crate) fn request_for_cause(state: &ClusterState, fault: &OpenFault) -> Opti
 
 /// Puts the collection before the repairs of `plan`, unless the only log proves that they are right and safe.
 pub(super) fn collect_first(plan: &mut Plan, repairs: &Repairs) {
+    request_missing_evidence(plan, repairs);
+
+    // The guard of each start may have asked for the same collection.
+    let mut has_request = false;
+    let is_request = |step: &Step| step.action == Action::Collect && step.subject == Some(Subject::Evidence);
+    let last = plan.steps.pop();
+    plan.steps.retain(|step| !is_request(step) || !std::mem::replace(&mut has_request, true));
+    plan.steps.extend(last);
+    plan.continuation.retain(|step| !is_request(step));
+}
+
+fn request_missing_evidence(plan: &mut Plan, repairs: &Repairs) {
     let Repairs { state, faults, .. } = repairs;
     let Some(first) = faults.first().filter(|first| is_failure_in_only_log(state, first)) else { return };
     let Some(question) = find_open_question(plan, state, first) else {
@@ -64,27 +77,23 @@ pub(super) fn collect_first(plan: &mut Plan, repairs: &Repairs) {
 }
 
 /// Inserts `request` after the urgent steps, or merges it with the plan's own collection if FIX shows that next.
-fn insert_request(plan: &mut Plan, request: Step) {
+fn insert_request(plan: &mut Plan, mut request: Step) {
     // Whatever can wait for a dump can wait for the collection too.
     let before_dumps = plan.steps.iter().position(|step| step.action == Action::Dump).unwrap_or(plan.steps.len());
     let position = plan.steps[..before_dumps].iter().rposition(is_urgent).map_or(0, |last| last + 1);
     let has_manual_bootstrap = plan.has_manual_bootstrap();
     let Some((last, between)) = plan.steps[position..].split_last_mut() else { return };
 
+    // A summary of its own says more about this situation, unless the manual bootstrap does that.
+    let has_own_summary = matches!(last.outline, Outline::Sentence(_)) && !has_manual_bootstrap;
+    if last.action == Action::Collect && has_own_summary {
+        request.outline = last.outline.clone();
+    }
     if last.action == Action::Collect && between.iter().all(|step| step.outline == Outline::Omitted) {
-        // A summary of its own says more about this situation, unless the manual bootstrap does that.
-        let has_own_summary = matches!(last.outline, Outline::Sentence(_)) && !has_manual_bootstrap;
-        last.subject = request.subject;
-        if !has_own_summary {
-            last.outline = request.outline;
-        }
+        (last.subject, last.outline) = (request.subject, request.outline);
         return;
     }
 
-    // FIX asks for the collection once.
-    if last.action == Action::Collect && has_manual_bootstrap {
-        last.outline = Outline::Omitted;
-    }
     let stage = plan.steps[position].stage.min(RunbookStage::Confirm);
     plan.steps.insert(position, Step { stage, ..request });
 }
@@ -93,7 +102,8 @@ fn insert_request(plan: &mut Plan, request: Step) {
 fn find_open_question(plan: &Plan, state: &ClusterState, first: &OpenFault) -> Option<OpenQuestion> {
     let has = |action| plan.steps.iter().any(|step| step.action == action);
     let has_proven_fix = first.is_proven && has(Action::Fix);
-    let may_need_bootstrap = has(Action::Collect) || has(Action::ForcePrimary) || plan.has_manual_bootstrap();
+    let ends_with_collection = plan.steps.last().is_some_and(|last| last.action == Action::Collect);
+    let may_need_bootstrap = ends_with_collection || has(Action::ForcePrimary) || plan.has_manual_bootstrap();
     let lets_nodes_join = has(Action::Start) || has(Action::Restart);
 
     if state.nodes.iter().any(|node| node.unique.is_some()) || has(Action::Merge) {

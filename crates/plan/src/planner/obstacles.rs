@@ -115,7 +115,9 @@ fn is_in_the_way(obstacle: &Obstacle, step: &Step, is_on_member: bool) -> bool {
         Action::Bootstrap => {
             let is_exact_edit = matches!(obstacle.repair.change, Change::SetOption(_));
             let is_due = is_mutual || is_exact_edit || !obstacle.keeps_out.is_empty();
-            is_own && (obstacle.blocks == Stage::Start || (is_due && needs_restart))
+            // Its guard needs an answer from the group port of each peer.
+            obstacle.fails.condition().needs_network
+                || (is_own && (obstacle.blocks == Stage::Start || (is_due && needs_restart)))
         }
         Action::Fix if step.change().is_some_and(|change| obstacle.repair.change.must_precede(change)) => is_own,
         _ => step.runs_recovery && is_own && obstacle.blocks == Stage::Start,

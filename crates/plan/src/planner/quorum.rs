@@ -271,7 +271,9 @@ impl Planner<'_> {
     /// Stops the servers whose positions no query shows. They would join as soon as there is a primary component.
     fn stop_missing_nodes(&mut self) {
         let steps = self.steps;
-        for node in self.select(|node| is_missing(node) && node.condition != Condition::Down) {
+        for node in
+            self.select(|node| is_missing(node) && node.condition != Condition::Down && self.state.may_stop(node))
+        {
             if !node.is_observed {
                 self.push(steps.check_not_primary(&node));
             }
@@ -303,8 +305,9 @@ impl Planner<'_> {
         let steps = self.steps;
         let mut fallback = Vec::new();
         let reason = ". Without quorum, it serves no clients";
-        fallback.extend(steps.stop_cluster(Rejoin, reason));
-        for node in if steps.can_stop_cluster() { &[] } else { &self.state.nodes[..] } {
+        let may_stop_all = self.state.nodes.iter().all(|node| self.state.may_stop(node));
+        fallback.extend(steps.stop_cluster(Rejoin, reason).filter(|_| may_stop_all));
+        for node in if steps.can_stop_cluster() || !may_stop_all { &[] } else { &self.state.nodes[..] } {
             let stop = if node.condition.accepts_connections() { Steps::stop } else { Steps::stop_or_kill };
             append(&mut fallback, stop(steps, node, Rejoin, reason));
         }

@@ -5,10 +5,11 @@ use std::ops::ControlFlow::{self, Break, Continue};
 use galera_rca_rules::schema::RemedyKind;
 use galera_rca_rules::tables::RunbookStage;
 use galera_rca_text::node_id::NodeId;
+use galera_rca_text::prose::format_name_list;
 
 use super::isolation::stops_writes_for_choice;
 use super::situation::Situation;
-use super::{Planner, append, is_absent, is_trusted, must_rejoin};
+use super::{Planner, append, ids, is_absent, is_trusted, must_rejoin};
 use crate::fault::{Basis, OpenFault, Recurrence, RemedyStep};
 use crate::state::{Condition, KeepBasis, LastService, LastTransfer, Node};
 use crate::steps::Steps;
@@ -28,6 +29,7 @@ impl<'a> Planner<'a> {
         }
 
         self.check_logged_member();
+        self.await_untrusted_joiners()?;
         self.stop_untrusted_nodes();
         self.allow_writes_after_choice();
         self.prepare_cluster_for_joins();
@@ -42,6 +44,8 @@ impl<'a> Planner<'a> {
         for node in &untrusted {
             self.examine_if_unexplained(node);
         }
+        let unseen = Vec::from_iter(untrusted.extract_if(.., |node| !self.state.has_evidence_of(node)));
+        self.nodes.retain(|node| unseen.iter().all(|other| other.id != node.id));
         untrusted.extend(self.excluded_pods());
         if !self.clear_data(&untrusted) {
             return Break(());
@@ -56,7 +60,35 @@ impl<'a> Planner<'a> {
         self.replace_bootstrap_containers();
 
         self.merge_unique_data(&untrusted);
-        Continue(())
+        self.ask_for_evidence_of(&unseen)
+    }
+
+    /// Ends the plan if a node whose data it would replace is in the middle of a join. The evidence cannot show how that
+    /// ends, and an IST that completes makes the node a member.
+    fn await_untrusted_joiners(&mut self) -> ControlFlow<()> {
+        let is_untrusted = |id: &NodeId| self.nodes.iter().any(|node| node.id == *id && !is_trusted(node));
+        let joiners = self.state.nodes.iter().filter(|node| node.is_join_under_way() && is_untrusted(&node.id));
+        let joiners = Vec::from_iter(joiners.map(|node| node.id.clone()));
+        if joiners.is_empty() {
+            return Continue(());
+        }
+
+        self.obstacles.push(format!("The evidence ends while {} is joining.", format_name_list(&joiners)));
+        self.push(self.steps.collect());
+        Break(())
+    }
+
+    /// Ends the plan if there are `unseen` nodes, whose data may differ although no evidence is from them.
+    fn ask_for_evidence_of(&mut self, unseen: &[Node]) -> ControlFlow<()> {
+        if unseen.is_empty() {
+            return Continue(());
+        }
+
+        let names = format_name_list(&ids(unseen));
+        self.obstacles.push(format!("No evidence is from {names}, which may have data that the cluster lacks."));
+        self.push(Steps::keep_unseen_out(&ids(unseen)));
+        self.push(self.steps.collect());
+        Break(())
     }
 
     /// Returns whether a node must rejoin, although all members are damaged and nobody has chosen the data of one.
@@ -91,7 +123,8 @@ impl<'a> Planner<'a> {
     /// Stops the servers whose data an SST must replace.
     fn stop_untrusted_nodes(&mut self) {
         let steps = self.steps;
-        for node in self.select(|node| !is_trusted(node) && node.condition != Condition::Down) {
+        let must_stop = |node: &Node| !is_trusted(node) && node.condition != Condition::Down;
+        for node in self.select(|node| must_stop(node) && self.state.may_stop(node)) {
             let stop = if node.condition == Condition::Joining { Steps::stop_starting } else { Steps::stop };
             let reason = if node.condition.is_member() { ", so that it cannot become a donor" } else { "" };
             self.push(stop(steps, &node, RunbookStage::Rejoin, reason));
@@ -273,20 +306,28 @@ impl<'a> Planner<'a> {
             return;
         }
 
-        let step = match node.condition {
-            Condition::Joining => self.wait_for_start(node),
-            Condition::NonPrimary if !node.needs.restart => steps
-                .wait(node, "Wait for the node to reconnect to the primary component.")
-                .outlined("Wait for {nodes} to join, or restart after a minute.")
-                .or_else("If it is still non-Primary after a minute:", vec![steps.restart(node)]),
-            Condition::NonPrimary | Condition::Detached if node.may_need_rebuild() => {
-                steps.restart(node).or_else(REBUILD_IF_START_FAILS, self.rebuild(node))
-            }
+        let mut join = match node.condition {
+            Condition::Joining => vec![self.wait_for_start(node)],
+            Condition::NonPrimary if !node.needs.restart => vec![
+                steps
+                    .wait(node, "Wait for the node to reconnect to the primary component.")
+                    .outlined("Wait for {nodes} to join, or restart after a minute.")
+                    .or_else("If it is still non-Primary after a minute:", self.restart(node)),
+            ],
             Condition::NonPrimary | Condition::Detached => steps.restart(node),
-            _ if node.may_need_rebuild() => steps.start(node, None).or_else(REBUILD_IF_START_FAILS, self.rebuild(node)),
-            _ => steps.start(node, None),
+            _ => vec![steps.start(node, None)],
         };
-        self.push_join(step);
+
+        let may_rebuild = node.may_need_rebuild() && self.state.has_evidence_of(node);
+        if let Some(start) = join.pop_if(|last| may_rebuild && last.action != Action::Wait) {
+            join.push(start.or_else(REBUILD_IF_START_FAILS, self.rebuild(node)));
+        }
+        join.into_iter().for_each(|step| self.push_join(step));
+    }
+
+    /// Returns the steps of a branch that restarts a server. The log of another node allows only a new plan.
+    pub(super) fn restart(&self, node: &Node) -> Vec<Step> {
+        if self.state.may_stop(node) { self.steps.restart(node) } else { vec![self.steps.collect()] }
     }
 
     /// Returns the wait for a start in progress. If a repair asks for a start, another one follows in case this one fails.
@@ -296,7 +337,8 @@ impl<'a> Planner<'a> {
         let asks_for_start = |fault: &OpenFault| {
             fault.edits_options_of(id) || (fault.recurrence == Recurrence::Timeout && fault.nodes.contains(id))
         };
-        if fixes.is_empty() && !node.needs.restart && !self.faults.iter().any(asks_for_start) {
+        let needs_retry = !fixes.is_empty() || node.needs.restart || self.faults.iter().any(asks_for_start);
+        if !needs_retry || !self.state.may_stop(node) {
             return steps.wait_for_join(node);
         }
 
@@ -310,7 +352,10 @@ impl<'a> Planner<'a> {
     /// Stops a server that may still be starting unseen, if it has read files that the plan has changed since.
     fn stop_unseen_start(&mut self, node: &Node) {
         let may_be_starting = node.condition == Condition::Unreachable && node.host.is_none() && !node.is_observed;
-        if may_be_starting && self.faults.iter().any(|fault| fault.needs_new_start_of(&node.id)) {
+        if may_be_starting
+            && self.state.may_stop(node)
+            && self.faults.iter().any(|fault| fault.needs_new_start_of(&node.id))
+        {
             let reason = ", because a start that is still running does not read the corrected files";
             self.push(self.steps.stop_or_kill(node, RunbookStage::Rejoin, reason));
         }
@@ -363,7 +408,7 @@ impl<'a> Planner<'a> {
 
         self.remove_bootstrap_flag(node, RunbookStage::Rejoin);
         if fixes.is_empty() {
-            self.push_join(steps.restart(node));
+            steps.restart(node).into_iter().for_each(|step| self.push_join(step));
         } else {
             self.push(steps.stop_member(node, RunbookStage::Rejoin));
             fixes.into_iter().for_each(|fix| self.push(fix));

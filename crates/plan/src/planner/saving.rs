@@ -39,7 +39,9 @@ impl Planner<'_> {
         let is_host = self.steps.platform().is_host();
         let can_be_checked = |node: &Node| is_host || (node.condition.accepts_connections() && !is_short(node));
         let is_early = self.situation.has_primary_component();
-        for node in self.select(|node| is_early && !is_trusted(node) && can_be_checked(node)) {
+        for node in self
+            .select(|node| is_early && !is_trusted(node) && self.state.has_evidence_of(node) && can_be_checked(node))
+        {
             self.check_layout(&node, RunbookStage::Isolate);
         }
     }

@@ -37,6 +37,15 @@ impl Situation {
     }
 
     pub(super) fn of(state: &ClusterState, faults: &[OpenFault], nodes: &[Node]) -> Self {
+        match Self::suggested(state, faults, nodes) {
+            // A bootstrap stops all servers.
+            Self::Stopped if !nodes.iter().all(|node| state.may_stop(node)) => Self::EvidenceMissing,
+            situation => situation,
+        }
+    }
+
+    /// Returns the situation that the evidence suggests.
+    fn suggested(state: &ClusterState, faults: &[OpenFault], nodes: &[Node]) -> Self {
         let has = |condition| nodes.iter().any(|node| node.condition == condition);
         let has_trusted = |condition| nodes.iter().any(|node| node.condition == condition && node.unique.is_none());
         let is_in_last_view = |node: &Node| node.condition == Condition::PresumedMember && !node.has_left_earlier();

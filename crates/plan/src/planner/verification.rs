@@ -74,7 +74,7 @@ impl Planner<'_> {
             "If the problem persists on {}, or a changed option needs a restart:",
             format_name_list(&ids(&members))
         );
-        check.unless(text, members.iter().map(|node| self.steps.restart(node)).collect())
+        check.unless(text, members.iter().flat_map(|node| self.restart(node)).collect())
     }
 
     /// Adds the branches to `check` that rebuild the members whose data is in doubt. If one is damaged and nobody has

@@ -5,9 +5,11 @@
 //! it matters, and [`super::check`] refuses a plan that lacks one:
 //!
 //! - Before a stop, a check shows that the server is not Primary, or that another one is.
-//! - Before a node can join a primary component, a check shows that it has not been in another one.
+//! - Before a running node can reconnect, or a bootstrap passes a node over, a check shows that it has not been in another
+//!   primary component. A start has a guard of its own.
 //! - Before a bootstrap or `pc.bootstrap`, checks show that no other server is Primary, and arbitrators that may be are stopped.
-//! - Before nodes without quorum reconnect, an arbitrator that a bootstrap has left behind is stopped.
+//! - Before nodes without quorum reconnect, an arbitrator that a bootstrap has left behind is stopped, and a check shows
+//!   that no node is Primary that the only log does not name.
 //! - After members have loaded other TLS files, a running arbitrator gets and loads them too, before the next join.
 
 use galera_rca_model::cluster::last_view::LastView;
@@ -55,6 +57,11 @@ impl Doubts {
         // The log of a last member says that it is marked.
         let may_have_run_alone = has_unknown_past && node.last_service != LastService::LastMember;
         Self { service, may_have_run_alone, may_have_moved: has_unknown_past }
+    }
+
+    /// Returns whether the evidence or a step shows where the data of the node ends.
+    pub(super) fn is_position_known(self) -> bool {
+        !self.may_have_moved
     }
 
     fn may_be_primary(self) -> bool {
@@ -122,6 +129,7 @@ impl<'a> SimulatedArbitrator<'a> {
 pub(super) enum Safeguard<'a> {
     CheckPrimary(&'a Node),
     CheckNotPrimary(&'a Node),
+    CheckUnnamedPeers,
     CheckStopped(&'a Node),
     CheckNotRunAlone(&'a Node),
     /// The number is the seqno that its shutdown has saved.
@@ -141,6 +149,7 @@ impl Safeguard<'_> {
         match self {
             Self::CheckPrimary(node) => format!("Nothing proves that {} is still Primary.", node.id),
             Self::CheckNotPrimary(node) | Self::CheckStopped(node) => format!("{} may be Primary.", node.id),
+            Self::CheckUnnamedPeers => "A node that the log does not name may be Primary.".to_owned(),
             Self::CheckNotRunAlone(node)
             | Self::CheckSavedSeqno(node, _)
             | Self::CheckNotAhead(node, _)
@@ -164,6 +173,7 @@ impl Safeguard<'_> {
         Some(match self {
             Self::CheckPrimary(node) => steps.check_still_primary(node),
             Self::CheckNotPrimary(node) => steps.check_not_primary(node),
+            Self::CheckUnnamedPeers => steps.check_unnamed_peers(),
             Self::CheckStopped(node) => steps.check_stopped(node, NodeRole::Joiner),
             Self::CheckNotRunAlone(node) => steps.check_never_bootstrapped(node),
             Self::CheckSavedSeqno(node, seqno) => {
@@ -208,7 +218,7 @@ impl<'a> Simulation<'a> {
             for index in 0..step.branches.len() {
                 let own_steps = std::mem::take(&mut step.branches[index].steps);
                 let own_steps = self.before_branch(&step).insert_safeguards(own_steps);
-                step.branches[index].steps = own_steps.into_iter().map(Step::without_branches).collect();
+                step.branches[index].steps = Step::for_branch(own_steps);
             }
 
             self.record(&step);
@@ -255,8 +265,26 @@ impl<'a> Simulation<'a> {
         // No check is worth making before a step that must be refused anyway.
         let refusal = before_starts.clone().find(|safeguard| matches!(safeguard, Safeguard::UnknownData(_)));
         refusal.or_else(|| {
-            before_stops.chain(before_starts).chain(before_joins).chain(for_rivals).chain(for_arbitrators).next()
+            before_stops
+                .chain(before_starts)
+                .chain(before_joins)
+                .chain(for_rivals)
+                .chain(self.safeguard_for_unnamed_peers(step))
+                .chain(for_arbitrators)
+                .next()
         })
+    }
+
+    /// Returns the check before a step that can connect a server without quorum to nodes about which nothing is known.
+    fn safeguard_for_unnamed_peers(&self, step: &Step) -> Option<Safeguard<'a>> {
+        let connects =
+            can_reconnect(step) || matches!(step.action, Action::Start | Action::Wait | Action::ForcePrimary);
+        let has_no_quorum = |node: &SimulatedNode<'_>| {
+            node.condition == Condition::NonPrimary
+                || (node.condition == Condition::Joining && node.node.awaits_primary)
+        };
+        (self.may_have_unnamed_primary && connects && self.nodes.iter().any(has_no_quorum))
+            .then_some(Safeguard::CheckUnnamedPeers)
     }
 
     /// Returns whether stopping `target` may leave no server in service.
@@ -291,12 +319,6 @@ impl<'a> Simulation<'a> {
             return members.next().map(|member| Safeguard::CheckPrimary(member.node));
         }
 
-        // The later start needs this check anyway.
-        let needs_flag =
-            target.doubts.may_have_run_alone && !target.has_unique_writes && self.is_flag_conclusive(target);
-        if needs_flag && members.any(|member| member.condition == Condition::Member) {
-            return Some(Safeguard::CheckNotRunAlone(target.node));
-        }
         Some(Safeguard::CheckNotPrimary(target.node))
     }
 
@@ -310,11 +332,9 @@ impl<'a> Simulation<'a> {
             _ if forms_primary_component(step) && step.nodes.is_empty() => node.node.has_left_earlier(),
             // The data of the others is saved if a bootstrap from the kept node may lack some of it.
             _ if forms_primary_component(step) => !is_target && self.state.kept_node().is_none(),
-            Action::Start | Action::Restart if is_target => true,
+            Action::Start | Action::Restart if is_target => false,
             // It may be the primary component that the others are meant to join.
             _ if node.condition == Condition::Unknown && !node.node.has_left_earlier() => false,
-            // One check for all nodes makes a shorter plan. A host without a log may be gone, so its check comes last.
-            Action::Start | Action::Restart if node.node.host.is_some() => self.has_outside_target(step),
             Action::Start => is_running(node) && step.precondition == Precondition::NoPrimaryComponent,
             _ => {
                 can_reconnect(step)
@@ -382,13 +402,12 @@ impl<'a> Simulation<'a> {
             return None;
         }
 
-        let is_started = matches!(step.action, Action::Start | Action::Restart) && step.nodes.contains(&node.node.id);
-        let joins_now = is_started || forms_primary_component(step);
+        let passes_over = forms_primary_component(step);
         let departure = node.node.departure_seqno.filter(|_| self.state.state_uuid.is_some());
         if node.node.host.is_none() {
             // Only the logs of its peers can relate its data to that of the primary component.
             let may_be_on_other_side = self.state.nodes.iter().any(|other| other.unique.is_some());
-            let is_unrelated = joins_now && departure.is_none() && node.node.last_view == LastView::LeftEarlier;
+            let is_unrelated = passes_over && departure.is_none() && node.node.last_view == LastView::LeftEarlier;
             if may_be_on_other_side || is_unrelated {
                 return Some(Safeguard::UnknownData(node.node));
             }
@@ -400,7 +419,7 @@ impl<'a> Simulation<'a> {
         match (node.node.seqno_after_shutdown(), departure, node.doubts.service) {
             (Some(seqno), ..) => Some(Safeguard::CheckSavedSeqno(node.node, seqno)),
             // Other steps can only reconnect running servers, whose positions no recovery can read.
-            _ if !joins_now => None,
+            _ if !passes_over => None,
             (_, Some(seqno), Service::Stopped) => Some(Safeguard::CheckNotAhead(node.node, seqno)),
             (_, Some(_), _) if node.node.host.is_none() => Some(Safeguard::UnknownData(node.node)),
             (_, Some(_), _) if node.condition == Condition::Down => Some(Safeguard::CheckStopped(node.node)),
@@ -447,6 +466,7 @@ impl<'a> Simulation<'a> {
         self.has_repaired_links |= can_reconnect(step);
 
         let question = if self.optional_steps == 0 { step.question.as_ref() } else { None };
+        self.may_have_unnamed_primary &= !matches!(question, Some(Question::IsNoOtherPrimary { .. }));
         for SimulatedNode { node, doubts, .. } in &mut self.nodes {
             if settles_data(step, question, node) {
                 // A rotated log can end at the right position, and lack the component in which the node got there.

@@ -36,6 +36,8 @@ impl Step {
             repair: None,
             outline: action.outline(),
             guard: None,
+            start_guard: None,
+            stopped_peers: None,
             warning: String::new(),
             needs_open_volume: false,
             runs_recovery: action == Action::RecoverPosition,
@@ -204,8 +206,14 @@ impl Step {
         self
     }
 
+    /// Turns `steps` into those of a branch. Whoever has come that far has not followed a request to collect first.
+    pub(crate) fn for_branch(steps: Vec<Self>) -> Vec<Self> {
+        let needed = steps.into_iter().filter(|step| step.subject != Some(Subject::Evidence));
+        needed.map(Self::without_branches).collect()
+    }
+
     fn with_branch(mut self, mut branch: Branch) -> Self {
-        branch.steps = branch.steps.into_iter().map(Self::without_branches).collect();
+        branch.steps = Self::for_branch(branch.steps);
         self.branches.push(branch);
         self
     }

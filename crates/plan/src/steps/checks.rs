@@ -4,7 +4,7 @@ use galera_rca_log::parse::event::Gtid;
 use galera_rca_model::cluster::runs::LastRun;
 use galera_rca_rules::schema::Risk;
 use galera_rca_rules::tables::RunbookStage::{Confirm, Rejoin, Verify};
-use galera_rca_rules::tables::platform::{Manager, Operation};
+use galera_rca_rules::tables::platform::Operation;
 use galera_rca_text::node_id::NodeId;
 use galera_rca_text::prose::format_name_list;
 
@@ -20,16 +20,8 @@ impl Steps<'_> {
     }
 
     /// Does the same as [`Self::check_primary`], with this `warning` for FIX.
-    fn check_running_cluster(self, node: Option<&Node>, mut warning: String) -> Step {
-        let mut text = "Check that the cluster is running.".to_owned();
-        if let Some(bootstrap) = self.describe_unseen_bootstrap() {
-            warning = format!("{warning} Stop if the cluster {bootstrap}.").trim_start().to_owned();
-            text += &format!(
-                " If the cluster {bootstrap}, do not continue, because it may be missing some writes. If you do not know, \
-                 get a new plan from the logs of all nodes."
-            );
-        }
-
+    fn check_running_cluster(self, node: Option<&Node>, warning: String) -> Step {
+        let text = "Check that the cluster is running.";
         let nodes = Vec::from_iter(node.map(|node| node.id.clone()));
         let shell = self.shell_of_first(&nodes);
         let step = Step::new(Confirm, Action::Inspect, text).on(NodeRole::Member, &nodes).until_synced(&shell);
@@ -39,25 +31,6 @@ impl Steps<'_> {
             step = offer_to_give_up(step, node);
         }
         self.offer_single_node(step)
-    }
-
-    /// Returns a predicate such as `was bootstrapped after db1 left`, if no evidence shows that a running cluster has the
-    /// data of the nodes that are outside it.
-    fn describe_unseen_bootstrap(self) -> Option<String> {
-        let is_unproven = |node: &&Node| {
-            let is_outside = !node.condition.is_member() && node.condition != Condition::Unknown;
-            is_outside
-                && node.unique.is_none()
-                && node.host.is_some()
-                && !node.is_data_in_cluster
-                && !node.may_lack_galera_options
-                && !node.has_never_joined
-        };
-        let unproven = Vec::from_iter(self.state.nodes.iter().filter(is_unproven).map(|node| &node.id));
-
-        // Pacemaker's agent compares the positions of all nodes before it bootstraps.
-        let how = if self.platform().manager == Some(Manager::Pacemaker) { " by hand" } else { "" };
-        (!unproven.is_empty()).then(|| format!("was bootstrapped{how} after {} left", format_name_list(&unproven)))
     }
 
     /// Checks a node that may still be Primary, although the evidence suggests that none is. `has_bootstrap` means that the
@@ -111,6 +84,16 @@ impl Steps<'_> {
         let step = Step::new(Rejoin, Action::Inspect, "Check that the server is not Primary.");
         let step = step.explained("The evidence may not show its present state.").on_node(NodeRole::Joiner, node);
         let step = step.asking(&self.shell(&node.id), Question::IsNotPrimary);
+        step.or_else("If it is Primary, do not continue:", vec![self.collect()])
+    }
+
+    /// Checks that no node is Primary that the evidence does not name. It may have been bootstrapped with older data.
+    pub(crate) fn check_unnamed_peers(self) -> Step {
+        let named = Vec::from_iter(self.state.nodes.iter().map(|node| node.id.clone()));
+        let on = format!("each node other than {}", format_name_list(&named));
+        let step = Step::new(Rejoin, Action::Inspect, "Check that the server is not Primary.");
+        let step = step.explained("The log may not name all nodes in wsrep_cluster_address.").on(NodeRole::Every, &[]);
+        let step = Step { on, ..step }.asking(&self.cluster_shell(), Question::IsNoOtherPrimary { named });
         step.or_else("If it is Primary, do not continue:", vec![self.collect()])
     }
 

@@ -257,7 +257,15 @@ impl Steps<'_> {
             text = format!("{text} Add these options for the recovered positions: `{}`.", files.trim_start());
         }
 
-        let step = Step::new(Rejoin, Action::Collect, text).running(commands, Risk::None);
+        let mut step = Step::new(Rejoin, Action::Collect, text).running(commands, Risk::None);
+        if let Some(read_log) =
+            self.cluster_shell().commands(Operation::ReadLog).pop().filter(|_| self.state.only_log.is_some())
+        {
+            step.text += &format!(
+                " Without SSH, save the output of `{read_log}` or the error log on each other node, and pass all logs to \
+                 `galera-rca runbook`."
+            );
+        }
         step.outlined("Get a new plan from current logs of all nodes.")
     }
 
@@ -338,7 +346,8 @@ impl Steps<'_> {
         };
 
         let collect = self.collect();
-        let text = format!("One log cannot show {gap}. {} Continue with this plan only if you cannot.", collect.text);
+        let source = if self.state.only_log.is_some() { "One log" } else { "These logs" };
+        let text = format!("{source} cannot show {gap}. {} Continue with this plan only if you cannot.", collect.text);
         Step { text, ..collect }.about(Subject::Evidence).outlined(summary)
     }
 

@@ -27,6 +27,13 @@ impl<'a> Steps<'a> {
         Step::new(Isolate, Action::Protect, text).on_node(role_of(node), node)
     }
 
+    /// Keeps nodes out whose data may differ, and that a plan does not clear because no evidence is from them.
+    pub(crate) fn keep_unseen_out(nodes: &[NodeId]) -> Step {
+        let text = "Do not start or restart the server, because an SST could erase rows that only it has. A plan from its \
+                    own log saves them first.";
+        Step::new(Rejoin, Action::Protect, text).outlined("Do not start {nodes} yet.").on(NodeRole::Diverged, nodes)
+    }
+
     /// Asks whether a former member runs without Galera on purpose, before the plan stops it and replaces its data.
     pub(crate) fn ask_whether_standalone_is_intended(node: &Node) -> Step {
         let text = "Find out whether the server runs without Galera on purpose, as during maintenance or after it has been \

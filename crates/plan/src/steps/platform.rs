@@ -12,7 +12,7 @@ use galera_rca_text::node_id::NodeId;
 use super::{Ban, Steps, role_of};
 use crate::script::Script;
 use crate::shell::Shell;
-use crate::state::{Condition, Node, OnlyLog, Position};
+use crate::state::{Condition, Node, OnlyLog};
 use crate::{Action, Command, NodeRole, Postcondition, Precondition, Question, Step, Subject};
 use galera_rca_text::quote::shell_word;
 
@@ -106,7 +106,8 @@ impl Steps<'_> {
         let hosts: Option<Vec<String>> =
             log.listed_hosts.iter().map(|host| shell_word(host, CaptureType::Host)).collect();
         let hosts = hosts.filter(|hosts| hosts.len() > 1);
-        let has_all_names = hosts.as_ref().is_none_or(|hosts| hosts.len() <= self.state.nodes.len());
+        let has_all_names = hosts.as_ref().map_or(2, Vec::len) <= self.state.nodes.len()
+            || (hosts.is_none() && !self.platform().is_host());
         let by_name = self.select_known_nodes().filter(|_| has_all_names);
 
         let platform = self.platform();
@@ -285,8 +286,7 @@ impl Steps<'_> {
     /// setting. Returns `None` if there is no such position, or if the platform or a manager passes it by itself.
     pub(crate) fn start_at_position(self, node: &Node) -> Option<[Step; 2]> {
         let shell = self.shell(&node.id);
-        let has_position = matches!(node.position, Position::Recovered(_));
-        if !has_position || shell.host.platform.manager.is_some() || !shell.supports(Operation::StartAtPosition) {
+        if !shell.can_pass_position() {
             return None;
         }
         let text = "Remove the position at once, or a later start would apply transactions a second time.";

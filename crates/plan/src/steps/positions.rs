@@ -12,8 +12,8 @@ use galera_rca_text::prose::format_name_list;
 use super::Steps;
 use crate::bootstrap::decision::RECOVERY_FILE_SUFFIX;
 use crate::shell::Shell;
-use crate::state::{LastTransfer, Node, Position};
-use crate::{Action, Command, Guard, NodeRole, Precondition, Question, Step};
+use crate::state::{Node, Position};
+use crate::{Action, Command, NodeRole, Precondition, Question, Step};
 
 impl Steps<'_> {
     /// Checks that the data of a stopped node is from the history of the cluster, and ends at `seqno` or before. `limit`
@@ -32,11 +32,7 @@ impl Steps<'_> {
             "If it has since it left the cluster, grastate.dat has safe_to_bootstrap: 1, and the node could have writes \
              that the cluster lacks.",
         );
-        let shell = self.shell(&node.id);
-        let mut step = step.on_node(NodeRole::Joiner, node).asking(&shell, Question::HasNotRunAlone);
-        if node.seqno() > Some(0) && node.last_transfer == LastTransfer::Complete && !node.has_never_joined {
-            step.guard = Guard::not_alone(&shell, false);
-        }
+        let step = step.on_node(NodeRole::Joiner, node).asking(&self.shell(&node.id), Question::HasNotRunAlone);
 
         let lost = "If the files of a node are lost, run `galera-rca runbook` again with `--without NODE`.";
         if node.host.is_none() { step.unless(lost, Vec::new()) } else { step }
@@ -86,9 +82,9 @@ impl Steps<'_> {
 
         let likely_node = self.describe_likely_bootstrap_node();
         let summary = format!("If all UUIDs match, bootstrap the highest seqno.{likely_node}");
-        let bootstrap = on_highest(Action::Bootstrap, "Start a new primary component.")
-            .summarized(summary)
-            .bootstrapping(&shell, Some(Question::HasPosition))
+        let bootstrap = on_highest(Action::Bootstrap, "Start a new primary component.").summarized(summary);
+        let bootstrap = self
+            .bootstrapping(bootstrap, &shell, Some(Question::HasPosition))
             .requiring(Precondition::AllStopped)
             .until_synced(&shell);
         let bootstrap = offer_to_release_holds(bootstrap, &shell, candidates);
@@ -162,10 +158,7 @@ impl Steps<'_> {
     /// Turns the `start` of a candidate into one that is skipped on the node that a person has bootstrapped.
     /// `are_all_candidates` means that every data node is a candidate.
     pub(crate) fn unless_bootstrapped(start: Step, node: &Node, are_all_candidates: bool) -> Step {
-        let text =
-            "Start the server, unless it is the one that you have bootstrapped. If it has ever run without Galera, \
-                    save its data first."
-                .to_owned();
+        let text = "Start the server, unless it is the one that you have bootstrapped.".to_owned();
         Step { text, ..start }.outlined(if node.holds.contains(&Hold::PacemakerStopped) {
             "Start Pacemaker on {nodes} (pcs cluster start), which starts the server."
         } else if are_all_candidates {

@@ -12,7 +12,7 @@ use crate::fault::DataDifference;
 use crate::script::Script;
 use crate::shell::Shell;
 use crate::state::{Condition, Node};
-use crate::{Action, NodeRole, Outline, Precondition, Question, Step};
+use crate::{Action, Command, NodeRole, Outline, Precondition, Question, Step, StoppedPeers};
 use galera_rca_text::quote::node_argument;
 
 impl Steps<'_> {
@@ -80,7 +80,7 @@ impl Steps<'_> {
         let reason = if is_kept { "You chose to keep its data" } else { "No other node has newer data" };
         let text = format!("Bootstrap the cluster from this node. {reason}.");
         let step = Step::new(Rejoin, Action::Bootstrap, text).on_node(NodeRole::MostAdvanced, node);
-        let mut step = step.bootstrapping(&shell, self.chosen_position(node));
+        let mut step = self.bootstrapping(step, &shell, self.chosen_position(node));
         if let Some(seqno) = node.position.at_stop().and(node.seqno()).filter(|seqno| !is_kept && *seqno > 0) {
             let id = &node.id;
             step = step.summarized(format!("Bootstrap {id} (seqno {seqno})."));
@@ -89,6 +89,47 @@ impl Steps<'_> {
             step = step.or_else("If the bootstrap fails, undo it:", vec![end, self.collect()]);
         }
         step.requiring(Precondition::AllStopped).until_synced(&shell)
+    }
+
+    /// Adds to `step` the command for a bootstrap, which refuses unless the servers of all data nodes are stopped. Unless the
+    /// command names the node, the data must also be at the `position`, because the server accepts an outdated
+    /// `safe_to_bootstrap: 1`.
+    pub(super) fn bootstrapping(self, step: Step, shell: &Shell, position: Option<Question>) -> Step {
+        let peers = Vec::from_iter(self.state.nodes.iter().filter(|node| !step.nodes.contains(&node.id)));
+        let guards = self.require_stopped_peers(shell, &peers);
+        let stopped_peers = match self.state.may_have_unnamed_peers {
+            true => StoppedPeers::Listed,
+            false => StoppedPeers::Named(peers.iter().map(|peer| peer.id.clone()).collect()),
+        };
+        let mut step = Step { stopped_peers: (!guards.is_empty()).then_some(stopped_peers), ..step };
+        if !guards.is_empty() && shell.supports(Operation::RequireClosedPorts) {
+            let text = "If a host is switched off, the command refuses. Get the runbook with `--without NODE`, or remove \
+                        only its address from the command, and keep its server from starting.";
+            step = step.unless(text, Vec::new());
+        }
+
+        let platform = &shell.host.platform;
+        if shell.commands(Operation::Bootstrap).is_empty() {
+            step.text +=
+                if guards.is_empty() { "" } else { " First run this test of the other nodes, which must succeed." };
+            let step = step.performing(shell, Operation::Bootstrap, Risk::Restart);
+            return step.running((!guards.is_empty()).then(|| Command::script(&guards)), Risk::Restart);
+        }
+
+        let names_node = !platform.is_remote && (!platform.is_host() || platform.restarts_servers());
+        let position = match position {
+            _ if names_node => None,
+            // The step may be repeated after a failed start, which resets the seqno.
+            Some(Question::IsAtSavedSeqno { seqno, .. }) => {
+                Some(Question::IsAtSavedSeqno { seqno, may_be_reset: true })
+            }
+            other => other,
+        };
+
+        let mut script = stopped_at(shell, position);
+        script.extend(guards);
+        script.run(Operation::Bootstrap, CommandValues::new());
+        step.running(None, Risk::Restart).then_script(script)
     }
 
     /// Asks for the changes that only the `rebuilt` nodes had. No comparison of the members shows them any more.
@@ -176,29 +217,6 @@ impl Step {
         let mut script = stopped_at(shell, position);
         script.run(operation, CommandValues::new());
         self.running(None, Risk::Low).then_script(script)
-    }
-
-    /// Adds the command for a bootstrap, which refuses unless the server is stopped. Unless the command names the node, the
-    /// data must also be at the `position`, because the server accepts an outdated `safe_to_bootstrap: 1`.
-    pub(super) fn bootstrapping(self, shell: &Shell, position: Option<Question>) -> Self {
-        if shell.commands(Operation::Bootstrap).is_empty() {
-            return self.performing(shell, Operation::Bootstrap, Risk::Restart);
-        }
-
-        let platform = &shell.host.platform;
-        let names_node = !platform.is_remote && (!platform.is_host() || platform.restarts_servers());
-        let position = match position {
-            _ if names_node => None,
-            // The step may be repeated after a failed start, which resets the seqno.
-            Some(Question::IsAtSavedSeqno { seqno, .. }) => {
-                Some(Question::IsAtSavedSeqno { seqno, may_be_reset: true })
-            }
-            other => other,
-        };
-
-        let mut script = stopped_at(shell, position);
-        script.run(Operation::Bootstrap, CommandValues::new());
-        self.running(None, Risk::Restart).then_script(script)
     }
 }
 

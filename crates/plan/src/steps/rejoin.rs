@@ -9,7 +9,6 @@ use super::{Steps, offer_to_give_up, offer_to_resume, role_of};
 use crate::sizes::describe_progress;
 use crate::state::{Condition, LastTransfer, Node};
 use crate::{Action, NodeRole, Precondition, Step};
-use galera_rca_text::fill::CommandValues;
 
 impl Steps<'_> {
     pub(crate) fn wait(self, node: &Node, text: &str) -> Step {
@@ -71,13 +70,7 @@ impl Steps<'_> {
                 &format!(" Before the start, set wsrep_sst_donor to {kept} in its option file; undo that afterward.");
         }
 
-        let mut step = Step::new(Rejoin, Action::Start, text);
-        if node.host.is_none() && donors.is_none() {
-            step.text = format!("{action} {SAVE_UNSEEN_DATA}");
-            step = step.outlined("Start {nodes}. If a server has run there without Galera, save its data first.");
-        }
-
-        step = offer_to_resume(step, node).on_node(role_of(node), node);
+        let mut step = offer_to_resume(Step::new(Rejoin, Action::Start, text), node).on_node(role_of(node), node);
         step = step.performing(&shell, Operation::Start, Risk::Restart);
         if donors.is_some() && shell.is_host() && self.save_target(node).has_large_data() {
             let text = "If a recent backup is faster to restore than an SST, follow `galera-rca runbook restore-node` instead.";
@@ -87,29 +80,28 @@ impl Steps<'_> {
         offer_to_give_up(step.requiring(Precondition::PrimaryComponent).until_synced(&shell), node)
     }
 
-    pub(crate) fn restart(self, node: &Node) -> Step {
+    /// Restarts a server. Unless the cluster is proven to have its data, that is a stop and a start, because only a stopped
+    /// server can be checked.
+    pub(crate) fn restart(self, node: &Node) -> Vec<Step> {
         let shell = self.shell(&node.id);
-        let action = "Restart the server.";
-        let mut step = Step::new(Rejoin, Action::Restart, action).on_node(role_of(node), node);
-        if node.host.is_none() && !node.condition.is_member() {
-            step.text = format!("{action} {SAVE_UNSEEN_DATA}");
-        }
-
         let is_outside_unit = node.condition == Condition::Detached
             && shell.host.platform.manager.is_none()
             && node.unit.as_ref().is_some_and(|unit| !unit.is_active);
-        let step = if is_outside_unit {
-            let stopped = step.performing(&shell, Operation::ShutDownByClient, Risk::Restart);
-            stopped.then(&shell, Operation::Start, CommandValues::new())
-        } else {
-            step.performing(&shell, Operation::Restart, Risk::Restart)
-        };
-        step.requiring(Precondition::PrimaryComponent).until_synced(&shell)
+
+        if node.is_data_proven && !is_outside_unit {
+            let step = Step::new(Rejoin, Action::Restart, "Restart the server.").on_node(role_of(node), node);
+            let step = step.performing(&shell, Operation::Restart, Risk::Restart);
+            return vec![step.requiring(Precondition::PrimaryComponent).until_synced(&shell)];
+        }
+
+        let mut stop =
+            if node.condition.is_member() { self.stop_member(node, Rejoin) } else { self.stop(node, Rejoin, "") };
+        if is_outside_unit {
+            stop = stop.performing(&shell, Operation::ShutDownByClient, Risk::Restart);
+        }
+        vec![stop, self.start(&Node { condition: Condition::Down, ..node.clone() }, None)]
     }
 }
-
-/// The warning for the start of a node without a log. No file shows that a server has run without Galera.
-const SAVE_UNSEEN_DATA: &str = "Its log is missing. If the server has run without Galera, save its data first.";
 
 const KEEP_CLIENTS_AWAY: &str = "Keep clients away from it until you have compared its tables.";
 

@@ -205,8 +205,12 @@ impl<'a> FirstScreen<'a> {
         for (label, sentences) in wording::totals(document).into_iter().filter(|(label, _)| *label != "NODES") {
             self.layout.add_text(label, Fact, sentences.join(" "));
         }
-        let losses = wording::describe_losses(document);
-        self.layout.add_text("DATA", Fact, if losses.is_empty() { "No sign of a loss." } else { &losses });
+        let (losses, answer) = (wording::describe_losses(document), document.data.as_ref().map(|data| data.answer));
+        self.layout.add_text(
+            "DATA",
+            Fact,
+            if losses.is_empty() { describe_no_loss(document, answer) } else { &losses },
+        );
 
         let number_width = document.incidents.len().to_string().len();
         let unplanned = document.incidents.iter().rev().filter(|incident| incident.kind != IncidentKind::Planned);
@@ -688,7 +692,8 @@ impl<'a> FirstScreen<'a> {
         }
 
         let is_answered = statements.iter().any(|statement| statement.answer != DataAnswer::Unknown);
-        let needs_answer = self.is_data_urgent() || document.service.is_some();
+        let starts_node = fix_items(document).any(|item| item.action == Action::Start);
+        let needs_answer = self.is_data_urgent() || document.service.is_some() || starts_node;
         if is_answered || !needs_answer {
             return;
         }
@@ -715,7 +720,8 @@ impl<'a> FirstScreen<'a> {
     /// omitted if another statement says more.
     fn add_data_statement(&mut self, statement: &DataStatement, selected: &[&DataStatement]) {
         let document = self.document;
-        if is_only_doubt(statement) && (document.is_open_failure() || document.is_cluster_stopped()) {
+        let is_brief = document.is_open_failure() || document.is_cluster_stopped() || has_one_log(document);
+        if is_only_doubt(statement) && is_brief {
             let is_superseded =
                 selected.iter().any(|other| other.answer <= DataAnswer::Unknown && !is_only_doubt(other));
             if !is_superseded {
@@ -756,9 +762,15 @@ impl<'a> FirstScreen<'a> {
         let is_at_risk = document.diagnoses.iter().any(|diagnosis| diagnosis.effect == Some(Effect::DataAtRisk));
         let incident_answer = headline_data_statement(document).map(|statement| statement.answer);
         let answer = incident_answer.or(document.data.as_ref().map(|data| data.answer));
-        if !is_at_risk && matches!(answer, Some(DataAnswer::NoneLost | DataAnswer::Unknown)) {
-            let text = if document.has_unlogged_deaths() { POSSIBLE_LOSS_IN_CRASH } else { "No sign of a loss." };
-            self.layout.add_text("DATA", if is_urgent { Fact } else { Explanation }, text);
+        let is_start_at_stake = answer.is_none() && fix_items(document).any(|item| item.action == Action::Start);
+        if !is_at_risk && (is_start_at_stake || answer >= Some(DataAnswer::Unknown)) {
+            let text = if document.has_unlogged_deaths() {
+                POSSIBLE_LOSS_IN_CRASH
+            } else {
+                describe_no_loss(document, answer)
+            };
+            let is_needed = is_urgent || answer != Some(DataAnswer::NoneLost);
+            self.layout.add_text("DATA", if is_needed { Fact } else { Explanation }, text);
         }
     }
 
@@ -853,7 +865,7 @@ impl<'a> FirstScreen<'a> {
     fn add_way_out(&mut self, fix: &FixOutline) {
         let Some(way_out) = &fix.way_out else { return };
         let command = match way_out {
-            WayOut::Collect { run } => run.clone(),
+            WayOut::Collect { run, .. } => run.clone(),
             WayOut::Runbook if self.document.comparison.is_some() => "galera-rca compare --runbook".to_owned(),
             WayOut::Runbook => self.document.invocation.runbook(""),
         };
@@ -1106,6 +1118,20 @@ fn is_only_doubt(statement: &DataStatement) -> bool {
     statement.answer == DataAnswer::Unknown && statement.scope != DataScope::CachedWriteSets
 }
 
+/// Says that nothing shows a loss. That is a denial only if the evidence covers the history of the data.
+fn describe_no_loss(document: &Document, answer: Option<DataAnswer>) -> &'static str {
+    match answer {
+        Some(DataAnswer::NoneLost) => "No sign of a loss.",
+        _ if has_one_log(document) => "Not known from this log.",
+        _ => "Not known from these logs.",
+    }
+}
+
+/// Returns whether all logs are from one node.
+fn has_one_log(document: &Document) -> bool {
+    document.inputs.windows(2).all(|pair| pair[0].node == pair[1].node)
+}
+
 /// Says briefly why it is unknown whether data was lost.
 fn describe_doubt(document: &Document, statement: &DataStatement) -> String {
     if have_all_nodes_died(document) || statement.scope == DataScope::LastCommits {
@@ -1113,6 +1139,7 @@ fn describe_doubt(document: &Document, statement: &DataStatement) -> String {
     }
 
     match document.data.as_ref().and_then(|data| data.missing_fact.as_ref()) {
+        _ if has_one_log(document) => describe_no_loss(document, Some(statement.answer)).to_owned(),
         Some(fact) => format!("Unknown: the evidence lacks {fact}."),
         None => statement.text.clone(),
     }

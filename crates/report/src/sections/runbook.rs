@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use galera_rca_plan::{Action, Branch, Command, Plan, Step, default_branch};
 use galera_rca_rules::schema::Risk;
 use galera_rca_rules::tables::{Placeholder, Procedure, RunbookStage};
+use galera_rca_text::prose::format_name_list;
 
 use super::{Block, Item, Section, SectionKind, field, text_field};
 use crate::command::{DOCUMENT_WIDTH, wrap_command};
@@ -302,8 +303,10 @@ const COLLECT_AGAIN: &str = "Get a new plan (see the end).";
 fn placeholder_field(placeholders: &[Placeholder]) -> Block<'static> {
     let mut items = Vec::new();
     for group in placeholders.chunk_by(|first, second| first.run == second.run) {
-        let sentences =
-            group.iter().map(|Placeholder { name, meaning, .. }| format!("Replace <{name}> with {meaning}."));
+        let sentences = group.chunk_by(|first, second| first.meaning == second.meaning).map(|same| {
+            let names = Vec::from_iter(same.iter().map(|placeholder| format!("<{}>", placeholder.name)));
+            format!("Replace {} with {}.", format_name_list(&names), same[0].meaning)
+        });
         if group[0].run.is_empty() {
             items.extend(sentences.map(Item::Text));
             continue;

@@ -237,6 +237,12 @@ pub enum Operation {
     RequireNotAlone,
     /// Runs `grep` on `{state_file}`, with the pattern in `{command}`.
     SearchStateFile,
+    /// Runs the shell command `{command}`, in which `$0` is `{state_file}`. Fails if its directory cannot be read.
+    TestStateFile,
+    /// Runs `check --before-restart` on the node, with the options `{command}`.
+    CheckBeforeStart,
+    /// Succeeds only if each of the addresses `{command}` refuses a connection.
+    RequireClosedPorts,
     /// Fails after [`Self::RecordDeletion`].
     RequireFirstDeletion,
     /// Creates the empty file `{marker}`.

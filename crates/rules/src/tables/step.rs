@@ -24,7 +24,7 @@ pub struct RunbookStep {
     pub task: Option<DataTask>,
 }
 
-/// Work on the data of a node, whose commands depend on where the node keeps that data.
+/// Work that can change or erase the data of a node, whose commands the planner writes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum DataTask {
@@ -34,6 +34,14 @@ pub enum DataTask {
     SetOwner,
     /// Opens a client on a copy of the save.
     Read,
+    /// Starts a server behind `check --before-restart`.
+    Start,
+    /// Starts a server whose position an earlier step has compared or written, if `grastate.dat` has a state UUID.
+    StartWithState,
+    /// Starts a server if an earlier step has cleared its data.
+    StartCleared,
+    /// Runs the step's first command, which is a bootstrap, only if no other node accepts a connection to its group port.
+    Bootstrap,
 }
 
 /// The stages of a runbook, in execution order.

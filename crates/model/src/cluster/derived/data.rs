@@ -1,8 +1,8 @@
 //! Turns the history of each cluster's data into events that rules match: a fork, a node with another history, a primary
-//! component without positions, a member that has kept the data of a run without Galera, and an SST that overwrote
-//! transactions.
+//! component without positions or forced beside unseen nodes, a member that has kept the data of a run without Galera, and
+//! an SST that overwrote transactions.
 //!
-//! The first four are derived only while data is at risk, so their rules need no other condition for being resolved.
+//! All but the last are derived only while data is at risk, so their rules need no other condition for being resolved.
 
 use compact_str::CompactString;
 use galera_rca_log::parse::event::Event;
@@ -73,6 +73,11 @@ fn events_of_cluster(model: &ClusterModel<'_>, cluster: ClusterId, history: &Dat
 
     let standalone_runs = history.nodes.iter().filter_map(|node| node.kept_standalone_run);
     events.extend(standalone_runs.map(|line| (line, Event::StandaloneDataKept)));
+
+    if let Some((point, left_out)) = model.unseen_side_of_forced_primary(cluster) {
+        let peers = Vec::from_iter(left_out.iter().map(|node| node.name));
+        events.push((point.line, Event::ForcedWithoutPeers { peer: peers[0].into(), peers: peers.join(", ").into() }));
+    }
 
     for point in forks {
         events.extend(fork_events(history, point).into_iter().map(|event| (point.line, event)));

@@ -1,0 +1,125 @@
+//! Decides whether the evidence proves that the cluster has all data of a node.
+//!
+//! The replay reports what the lines show, and an excerpt can lack the vote or the run without Galera that matters. A proof
+//! therefore needs the node's own history since it was last a member, and that of a member since then.
+
+use chrono::NaiveDateTime;
+
+use super::{BootstrapPoint, DataHistory, Formation, Standing};
+use crate::cluster::{ClusterModel, NodeHistory};
+use crate::facts::LogFact;
+use crate::ids::ClusterId;
+use crate::log::Log;
+use crate::process::ServerProcess;
+use crate::state::OperationalState;
+use crate::thresholds::EvsTimeouts;
+
+impl<'a> ClusterModel<'a> {
+    /// Returns the history of the data in a cluster, if it has a member's log.
+    pub fn data_history_of(&self, cluster: ClusterId) -> Option<&DataHistory> {
+        self.data_histories().iter().find(|(id, _)| *id == cluster).map(|(_, history)| history)
+    }
+
+    /// Returns whether the node's own log reaches back to a time at which it was a member with the data of its cluster, and
+    /// lacks no line since.
+    pub fn has_own_history(&self, node: &NodeHistory<'_>) -> bool {
+        let Some(log) = self.log_of(node) else { return false };
+        let was_member_in = |process: usize| log.process(process).is_some_and(had_state);
+        let last_view = log.membership.views().rfind(|(record, view)| view.is_primary && was_member_in(record.process));
+        last_view.is_some_and(|(record, _)| self.is_complete_since(node, log.cluster_time(record.position.time)))
+    }
+
+    /// Returns whether nothing suggests that the node's log lacks a line after the cluster time `since`.
+    fn is_complete_since(&self, node: &NodeHistory<'_>, since: Option<NaiveDateTime>) -> bool {
+        let Some((id, log)) = node.log.zip(self.log_of(node)) else { return false };
+        let coverage = &self.coverage()[id.index()];
+        let has_dropped_lines =
+            coverage.last_suppression.is_some() && log.cluster_time(coverage.last_suppression) >= since;
+        !coverage.is_outdated && !has_dropped_lines && coverage.missing_rotations.is_empty() && !may_be_filtered(log)
+    }
+
+    /// Returns whether the log of a node begins before it left the cluster, and `peer` has run without interruption since it
+    /// logged that departure. The logs of a stable cluster have no earlier view.
+    fn is_departure_witnessed(&self, node: &NodeHistory<'_>, peer: &NodeHistory<'_>) -> bool {
+        let (Some(own_log), Some(log), [outage]) = (self.log_of(node), self.log_of(peer), &node.outages[..]) else {
+            return false;
+        };
+        let Some(left) = outage.start.at.filter(|_| outage.end.is_none()) else { return false };
+        let first_line = own_log.cluster_time(own_log.files.iter().find_map(|file| file.first_time));
+        let was_member = own_log.processes.first().is_some_and(|first| !first.start_seen && had_state(first));
+        if !was_member || first_line.is_none_or(|begins| begins > left) || !self.is_complete_since(node, Some(left)) {
+            return false;
+        }
+
+        let tolerance = EvsTimeouts::of(log).inactive;
+        let has_lost_member = log.membership.views().any(|(record, view)| {
+            let is_near = log.cluster_time(record.position.time).is_some_and(|at| (at - left).abs() <= tolerance);
+            let may_be_node =
+                |id| self.name_of_id(log, id).is_none_or(|name| self.display_name(log.cluster, name) == node.name);
+            let is_of_present_run = log.last_process().is_some_and(|last| last.number == record.process);
+            is_near && is_of_present_run && view.departures.iter().any(|lost| may_be_node(&lost.id))
+        });
+        let has_rejoined = peer.outages.iter().any(|own| own.end.is_some_and(|end| end.at >= Some(left)));
+        let is_running = peer.is_serving() || peer.present_state() == Some(OperationalState::NonPrimary);
+        has_lost_member && is_running && !has_rejoined && self.is_complete_since(peer, Some(left))
+    }
+
+    /// Returns whether the evidence proves that an SST would erase no data that only this node has.
+    pub fn is_data_proven(&self, node: &NodeHistory<'_>) -> bool {
+        if node.has_user_databases() == Some(false) {
+            return true;
+        }
+        let Some(history) = self.data_history_of(node.cluster) else { return false };
+        let peers = Vec::from_iter(self.data_nodes_of(node.cluster).filter(|peer| peer.name != node.name));
+        let standing = history.node(node.name).map_or(&Standing::Unknown, |data| &data.standing);
+        if matches!(standing, Standing::Unique(_)) {
+            return false;
+        }
+        if peers.iter().any(|peer| self.is_departure_witnessed(node, peer)) {
+            return true;
+        }
+
+        // Without a primary component, the running nodes are those that will restore the last one.
+        let is_in_cluster = |peer: &NodeHistory<'_>| match history.is_running {
+            true => history.node(peer.name).is_some_and(|data| data.is_member),
+            false => peer.present_state() == Some(OperationalState::NonPrimary) || self.awaits_primary(peer),
+        };
+        matches!(standing, Standing::Contained)
+            && self.has_own_history(node)
+            && peers.iter().any(|peer| is_in_cluster(peer) && self.has_own_history(peer))
+    }
+
+    /// Returns the `pc.bootstrap` that has formed the running component, and the nodes that it has left out, if no evidence
+    /// is from any of those. They may be a second primary component.
+    pub fn unseen_side_of_forced_primary(
+        &self,
+        cluster: ClusterId,
+    ) -> Option<(&BootstrapPoint, Vec<&NodeHistory<'a>>)> {
+        let history = self.data_history_of(cluster).filter(|history| history.is_running)?;
+        let point = history.bootstraps.last().filter(|point| point.formation == Formation::Forced)?;
+
+        let is_left_out = |node: &&NodeHistory<'_>| {
+            let has_returned = node.primary_entries.iter().any(|entry| entry.at >= point.line.at);
+            !node.is_serving() && !has_returned && !point.founders.iter().any(|founder| founder == node.name)
+        };
+        let mut left_out = Vec::from_iter(self.data_nodes_of(cluster).filter(is_left_out));
+        if left_out.iter().any(|node| node.log.is_some() || node.live.present.is_some()) {
+            return None;
+        }
+
+        // A node that has left in good order was no part of the partition.
+        left_out.retain(|node| node.present_state() != Some(OperationalState::Disconnected));
+        (!left_out.is_empty()).then_some((point, left_out))
+    }
+}
+
+/// Returns whether a server that was in a primary view also had the data of that cluster. A joiner is in the view first.
+fn had_state(process: &ServerProcess) -> bool {
+    let has = |state| process.availability.changes.iter().any(|change| change.state == state);
+    has(OperationalState::Synced) || !(process.start_seen || has(OperationalState::Joining))
+}
+
+/// Returns whether somebody may have kept only the lines of Galera, among which a run without it leaves no trace.
+fn may_be_filtered(log: &Log) -> bool {
+    !log.is_collected && log.facts.get(LogFact::ServerVersion).is_none()
+}

@@ -1,0 +1,194 @@
+//! Tests the guards of starts and bootstraps: which one a plan prints, and what its command does with real files and ports.
+
+use std::net::TcpListener;
+use std::os::unix::fs::PermissionsExt as _;
+use std::{fs, io};
+
+use assert_cmd::Command;
+use galera_rca_model::cluster::data_history::Reason;
+use galera_rca_plan::host::Host;
+use galera_rca_plan::state::{Condition, LastTransfer, Node, Origin, Side, UniqueData};
+use galera_rca_plan::{Action, ClusterState, Repairs, Step, plan};
+use galera_rca_text::node_id::NodeId;
+
+use crate::support::analysis::document_in;
+use crate::support::incidents::incident;
+use crate::support::prerequisites::require_programs;
+use crate::support::{Sandbox, assert_phrases, repo_root, run_command};
+
+const UUID: &str = "ab4561a0-e7d9-11f1-b1f2-4f1a549f113b";
+const FOREIGN_UUID: &str = "132ed0ce-094f-11f2-b51c-ffe26f061e74";
+const ZERO_UUID: &str = "00000000-0000-0000-0000-000000000000";
+
+#[test]
+fn end_of_a_log_gets_a_start_only_behind_the_check() {
+    for case in [
+        "log-of-a-peer-starts-the-node",
+        "node-ahead-of-a-bootstrap-is-started",
+        "standalone-writes-are-started",
+        "voted-out-node-is-restarted",
+        "voted-out-node-is-started",
+    ] {
+        let document = document_in(repo_root(), &[incident(case)]);
+        let items = document.fix.expect("a FIX").items;
+        let starts = Vec::from_iter(items.iter().filter(|item| matches!(item.action, Action::Start | Action::Restart)));
+        assert!(!starts.is_empty(), "{case}");
+        for start in starts {
+            assert_eq!(
+                start.lines,
+                ["sudo galera-rca check --before-restart && sudo systemctl start mariadb"],
+                "{case}"
+            );
+        }
+
+        let screen = Sandbox::new().run_at_root(&["--brief", &incident(case)]).text();
+        assert_phrases(&screen, &["DATA Not known from this log."], &["No sign of a loss"]);
+    }
+}
+
+/// A host whose server programs are scripts. `sudo` runs its arguments, and the unit is stopped.
+struct FakeHost(Sandbox);
+
+impl FakeHost {
+    fn new() -> Self {
+        let sandbox = Sandbox::new();
+        let programs = [
+            ("sudo", r#"case $1 in */mariadbd) exec cat recovery.txt ;; *) exec "$@" ;; esac"#),
+            ("systemctl", r#"if [ "$1" = is-active ]; then echo inactive; else echo STARTED; fi"#),
+            ("galera_new_cluster", "echo STARTED"),
+        ];
+        for (name, script) in programs {
+            sandbox.write(&format!("bin/{name}"), format!("#!/bin/sh\n{script}\n"));
+            fs::set_permissions(sandbox.path(&format!("bin/{name}")), fs::Permissions::from_mode(0o755))
+                .expect("a file");
+        }
+        fs::create_dir(sandbox.path("data")).expect("a directory");
+        Self(sandbox)
+    }
+
+    fn node(&self, name: &str, condition: Condition) -> Node {
+        let mut host = Host::default();
+        host.layout.datadir = Some(self.0.path("data").to_string_lossy().into_owned());
+        let state_uuid = Some(UUID.to_owned());
+        Node { id: NodeId::new(name), condition, host: Some(host), state_uuid, ..Node::default() }
+    }
+
+    fn write_state(&self, uuid: &str, seqno: i64, flag: u8) {
+        let text = format!(
+            "# GALERA saved state\nversion: 2.1\nuuid:    {uuid}\nseqno:   {seqno}\nsafe_to_bootstrap: {flag}\n"
+        );
+        self.0.write("data/grastate.dat", text);
+    }
+
+    fn prints(&self, command: &str, word: &str) -> bool {
+        let mut shell = Command::new("/bin/sh");
+        shell.env("PATH", format!("{}/bin:/usr/bin:/bin", self.0.path("").display()));
+        run_command(shell.args(["-c", command]).current_dir(self.0.path(""))).text().lines().any(|line| line == word)
+    }
+
+    /// Returns the steps for a cluster of one member and `joiner`.
+    fn steps(&self, joiner: Node) -> Vec<Step> {
+        let state =
+            ClusterState { nodes: vec![self.node("db1", Condition::Member), joiner], ..ClusterState::default() };
+        plan(&state, &Repairs::none(&state)).expect("a plan").steps
+    }
+
+    fn start_of(&self, joiner: Node) -> Step {
+        self.steps(joiner).into_iter().find(|step| step.action == Action::Start).expect("a start")
+    }
+
+    /// Returns whether the start of `joiner` happens with: no state file, that of a member, that of a last member, a
+    /// foreign UUID, the zero UUID, and no data directory.
+    fn try_start(&self, joiner: Node) -> [bool; 6] {
+        let command = self.start_of(joiner).run.concat();
+        let without_file = self.prints(&command, "STARTED");
+        let [member, alone, foreign, zero] =
+            [(UUID, 0), (UUID, 1), (FOREIGN_UUID, 0), (ZERO_UUID, 0)].map(|(uuid, flag)| {
+                self.write_state(uuid, -1, flag);
+                self.prints(&command, "STARTED")
+            });
+
+        fs::remove_dir_all(self.0.path("data")).expect("a directory");
+        [without_file, member, alone, foreign, zero, self.prints(&command, "STARTED")]
+    }
+}
+
+fn voted_out() -> Option<UniqueData> {
+    let origin = Origin::History { reason: Reason::LostVote { is_disputed: false }, is_likely: false };
+    Some(UniqueData { origin, is_contested: false, side: Side::Group(0), table: None })
+}
+
+#[test]
+fn short_command_accepts_only_the_state_that_the_evidence_explains() {
+    let try_start = |change: fn(&mut Node)| {
+        let host = FakeHost::new();
+        let mut joiner = Node { is_data_proven: true, ..host.node("db2", Condition::Down) };
+        change(&mut joiner);
+        host.try_start(joiner)
+    };
+
+    assert_eq!(try_start(|_| {}), [false, true, false, false, false, false]);
+    assert_eq!(try_start(|node| node.is_marked_safe = true), [false, true, true, false, false, false]);
+    assert_eq!(
+        try_start(|node| node.last_transfer = LastTransfer::Unfinished),
+        [true, true, false, false, true, false]
+    );
+    assert_eq!(
+        try_start(|node| node.unique = voted_out()),
+        [true, false, false, false, false, false],
+        "it was cleared"
+    );
+}
+
+#[test]
+fn test_for_an_ist_needs_a_margin_in_the_gcache() {
+    let host = FakeHost::new();
+    let start = host.start_of(host.node("db2", Condition::Down));
+    let test = start.branches[0].steps[1].postcondition.as_ref().expect("the test").run.to_string();
+    let passes = |uuid: &str, flag, seqno: i64, oldest: &str| {
+        host.write_state(uuid, -1, flag);
+        host.0.write("recovery.txt", format!("[Note] WSREP: Recovered position: {UUID}:{seqno},0-1-5\n"));
+        let values = [("cluster_state_uuid", UUID), ("local_cached_downto", oldest), ("last_committed", "2000")];
+        let command =
+            values.iter().fold(test.clone(), |text, (name, value)| text.replace(&format!("<wsrep_{name}>"), value));
+        host.prints(&command, "IST")
+    };
+
+    for (seqno, is_ist) in [(-1, false), (500, false), (1050, false), (1099, true), (2000, true), (2001, false)] {
+        assert_eq!(passes(UUID, 0, seqno, "1000"), is_ist, "seqno {seqno}");
+    }
+    for (uuid, flag) in [(ZERO_UUID, 0), (FOREIGN_UUID, 0), (UUID, 1)] {
+        assert!(!passes(uuid, flag, 1500, "1000"), "{uuid}, {flag}");
+    }
+    for oldest in ["18446744073709551615", "0", "-1", "", "<wsrep_local_cached_downto>"] {
+        assert!(!passes(UUID, 0, 1500, oldest), "'{oldest}' is no seqno in a gcache");
+    }
+}
+
+#[test]
+fn a_join_that_is_under_way_is_not_cleared() {
+    let host = FakeHost::new();
+    let clears = |condition| {
+        let steps = host.steps(Node { unique: voted_out(), ..host.node("db2", condition) });
+        steps.iter().any(|step| step.action == Action::MoveDataAside)
+    };
+    assert_eq!([Condition::Down, Condition::Joining].map(clears), [true, false]);
+}
+
+#[test]
+#[ignore = "needs socat"]
+fn bootstrap_refuses_while_a_peer_listens() -> io::Result<()> {
+    require_programs(&["socat"]);
+    let (host, listener) = (FakeHost::new(), TcpListener::bind("127.0.0.1:0")?);
+    let (address, group_port) = (Some("127.0.0.1".to_owned()), Some(listener.local_addr()?.port()));
+    let stopped = |name| Node { is_observed: true, ..host.node(name, Condition::Down) };
+    let nodes = vec![stopped("db1"), Node { address, group_port, ..stopped("db2") }];
+    let state = ClusterState { nodes, bootstrap: Some(NodeId::new("db1")), ..ClusterState::default() };
+
+    let steps = plan(&state, &Repairs::none(&state)).expect("a plan").steps;
+    let command = steps.iter().find(|step| step.action == Action::Bootstrap).expect("a bootstrap").run.concat();
+    assert!(host.prints(&command, "Not done: each other node must refuse a connection to its group port."));
+    drop(listener);
+    assert!(host.prints(&command, "STARTED"));
+    Ok(())
+}
