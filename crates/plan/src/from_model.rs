@@ -200,7 +200,8 @@ impl ClusterState {
             self.gaps.push(EvidenceGap::TimeWindow);
         }
         let left_out = model.unseen_side_of_forced_primary(ClusterId::MAIN).map(|(_, nodes)| nodes).unwrap_or_default();
-        let mut unseen = model.unseen_split_sides(ClusterId::MAIN).into_iter().chain(left_out).map(NodeHistory::id);
+        let split_sides = model.unseen_split_sides(ClusterId::MAIN).into_iter().map(NodeHistory::id);
+        let mut unseen = split_sides.chain(left_out.iter().map(|name| NodeId::new(name)));
         if let Some(node) = unseen.find(|id| !self.choices.without.contains(id)) {
             self.gaps.push(EvidenceGap::OtherSideMissing { node });
         }

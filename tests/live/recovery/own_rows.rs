@@ -183,7 +183,10 @@ fn try_states(sst_method: &'static str, is_wanted: fn(&str) -> bool) -> Vec<Stri
         }
     }
     for &(name, script, join) in STATES_WITH_OWN_ROWS.iter().filter(|(name, ..)| is_wanted(name)) {
-        hosts.run(script);
+        if let Err(output) = hosts.lab.run(script, &[]) {
+            faults.push(format!("{name}, {sst_method}: the state was not reached: {output}"));
+            break;
+        }
         faults.extend(hosts.try_own_rows(name, join).err().map(|fault| format!("{name}, {sst_method}: {fault}")));
         hosts.run("reset_db3");
     }

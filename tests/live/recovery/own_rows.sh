@@ -8,14 +8,20 @@ count_own_rows='SELECT COUNT(*) FROM shop.orders WHERE version = 77'
 isolate() { firewall db3 'tcp sport 4567 drop'; firewall db3 'tcp dport 4567 drop'; }
 start_until_synced() { on "$1" 'systemctl start mariadb'; retry 120 has_status "$1" wsrep_local_state_comment Synced; }
 
+value_of() { sql db1 "SHOW STATUS LIKE '$1'" | cut -f 2; }
+
 # Lets the cluster pass the seqno of db3, which stays in the gcache.
 pass_seqno() { for _ in $(seq 12); do write db1; done; }
 
 # Writes more than the gcache holds, so that db3 can join only by SST.
 overrun_gcache() {
-    sql db1 "CREATE TABLE shop.filler (id INT PRIMARY KEY, text LONGTEXT);
-        $(for id in $(seq 24); do echo "INSERT INTO shop.filler VALUES ($id, REPEAT('x', 1000000));"; done)
-        DROP TABLE shop.filler"
+    local seqno
+    seqno=$(value_of wsrep_last_committed)
+    until [ "$(value_of wsrep_local_cached_downto)" -gt $((seqno + 1)) ]; do
+        sql db1 "CREATE TABLE shop.filler (id INT PRIMARY KEY, text LONGTEXT);
+            $(for id in $(seq 16); do echo "INSERT INTO shop.filler VALUES ($id, REPEAT('x', 1000000));"; done)
+            DROP TABLE shop.filler"
+    done
 }
 
 lose_vote() {
@@ -64,7 +70,7 @@ bootstrap_stale_node() {
     stop "$1"
     stop "$2"
     force_bootstrap db1
-    rm $lab/db2/data/grastate.dat
+    find $lab/db2/data/ -mindepth 1 -delete
     start_until_synced db2
 }
 

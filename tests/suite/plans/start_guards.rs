@@ -46,6 +46,23 @@ fn end_of_a_log_gets_a_start_only_behind_the_check() {
     }
 }
 
+#[test]
+fn forced_primary_is_named_from_the_end_of_its_log() {
+    let log = fs::read_to_string(repo_root().join("tests/incidents/data-loss/forced-primary-on-the-minority/db1.log"));
+    let lines = Vec::from_iter(log.as_deref().expect("a log").split_inclusive('\n'));
+    // The shorter ends do not have the names of all peers.
+    for count in [150, 200, 300, lines.len()] {
+        let sandbox = Sandbox::new();
+        let path = sandbox.write("db1.log", lines[lines.len() - count..].concat());
+        let document = document_in(repo_root(), &[path.display().to_string()]);
+        assert!(document.headline.text.contains("Possible split brain"), "{count}: {}", document.headline.text);
+
+        let steps = document.plan.expect("a plan").steps;
+        let is_change = |step: &&Step| matches!(step.action, Action::Stop | Action::Start | Action::MoveDataAside);
+        assert_eq!(steps.iter().filter(is_change).count(), 0, "{count}");
+    }
+}
+
 /// A host whose server programs are scripts. `sudo` runs its arguments, and the unit is stopped.
 struct FakeHost(Sandbox);
 

@@ -3,6 +3,8 @@
 //! The replay reports what the lines show, and an excerpt can lack the vote or the run without Galera that matters. A proof
 //! therefore needs the node's own history since it was last a member, and that of a member since then.
 
+use std::collections::BTreeSet;
+
 use chrono::NaiveDateTime;
 
 use super::{BootstrapPoint, DataHistory, Formation, Standing};
@@ -10,6 +12,7 @@ use crate::cluster::{ClusterModel, NodeHistory};
 use crate::facts::LogFact;
 use crate::ids::ClusterId;
 use crate::log::Log;
+use crate::membership::{DepartureKind, MembershipRecord, View};
 use crate::process::ServerProcess;
 use crate::state::OperationalState;
 use crate::thresholds::EvsTimeouts;
@@ -89,18 +92,20 @@ impl<'a> ClusterModel<'a> {
             && peers.iter().any(|peer| is_in_cluster(peer) && self.has_own_history(peer))
     }
 
-    /// Returns the `pc.bootstrap` that has formed the running component, and the nodes that it has left out, if no evidence
-    /// is from any of those. They may be a second primary component.
-    pub fn unseen_side_of_forced_primary(
-        &self,
-        cluster: ClusterId,
-    ) -> Option<(&BootstrapPoint, Vec<&NodeHistory<'a>>)> {
+    /// Returns the `pc.bootstrap` that has formed the running component, and the names or IDs of the nodes that it has left
+    /// out, if no evidence is from any of those. They may be a second primary component.
+    pub fn unseen_side_of_forced_primary(&self, cluster: ClusterId) -> Option<(&BootstrapPoint, Vec<String>)> {
         let history = self.data_history_of(cluster).filter(|history| history.is_running)?;
-        let point = history.bootstraps.last().filter(|point| point.formation == Formation::Forced)?;
+        let point = history.formations.last().filter(|point| point.formation == Formation::Forced)?;
 
+        // The last state of a node that was lost can still be that of a member, so only the views count.
+        let log = &self.logs()[point.line.log];
+        let (_, last_view) = log.membership.views().rfind(|(_, view)| view.is_primary)?;
+        let members = Vec::from_iter(last_view.members.iter().filter_map(|id| self.name_of_id(log, id)));
         let is_left_out = |node: &&NodeHistory<'_>| {
             let has_returned = node.primary_entries.iter().any(|entry| entry.at >= point.line.at);
-            !node.is_serving() && !has_returned && !point.founders.iter().any(|founder| founder == node.name)
+            let is_member = members.iter().any(|name| self.display_name(cluster, name) == node.name);
+            !is_member && !has_returned && !point.founders.iter().any(|founder| founder == node.name)
         };
         let mut left_out = Vec::from_iter(self.data_nodes_of(cluster).filter(is_left_out));
         if left_out.iter().any(|node| node.log.is_some() || node.live.present.is_some()) {
@@ -109,7 +114,30 @@ impl<'a> ClusterModel<'a> {
 
         // A node that has left in good order was no part of the partition.
         left_out.retain(|node| node.present_state() != Some(OperationalState::Disconnected));
-        (!left_out.is_empty()).then_some((point, left_out))
+        let mut names = Vec::from_iter(left_out.iter().map(|node| node.name.to_owned()));
+        if names.is_empty() {
+            names = self.unnamed_members_before(point, last_view);
+        }
+        (!names.is_empty()).then_some((point, names))
+    }
+
+    /// Returns the IDs of the members that `point` has left out and that no line names, unless the `last` view is as
+    /// large again.
+    fn unnamed_members_before(&self, point: &BootstrapPoint, last: &View) -> Vec<String> {
+        let log = &self.logs()[point.line.log];
+        let is_earlier = |record: &MembershipRecord| record.position.time < point.line.position.time;
+        let views = Vec::from_iter(log.membership.views());
+        let forced = views.iter().position(|(record, view)| view.is_primary && !is_earlier(record));
+        let (earlier, later) = views.split_at(forced.unwrap_or(0));
+
+        let mut lost = BTreeSet::new();
+        for (_, view) in earlier.iter().rev().take_while(|(_, view)| !view.is_primary) {
+            let partitioned = view.departures.iter().filter(|departure| departure.kind != DepartureKind::Graceful);
+            lost.extend(partitioned.map(|departure| departure.id.to_string()));
+        }
+        let size_before = later.first().map_or(0, |(_, view)| view.members.len()) + lost.len();
+        lost.retain(|id| last.members.len() < size_before && self.name_of_id(log, id).is_none());
+        lost.into_iter().filter(|id| last.members.iter().all(|member| **member != **id)).collect()
     }
 }
 

@@ -74,9 +74,9 @@ fn events_of_cluster(model: &ClusterModel<'_>, cluster: ClusterId, history: &Dat
     let standalone_runs = history.nodes.iter().filter_map(|node| node.kept_standalone_run);
     events.extend(standalone_runs.map(|line| (line, Event::StandaloneDataKept)));
 
-    if let Some((point, left_out)) = model.unseen_side_of_forced_primary(cluster) {
-        let peers = Vec::from_iter(left_out.iter().map(|node| node.name));
-        events.push((point.line, Event::ForcedWithoutPeers { peer: peers[0].into(), peers: peers.join(", ").into() }));
+    if let Some((point, peers)) = model.unseen_side_of_forced_primary(cluster) {
+        let (peer, peers) = (peers[0].as_str().into(), peers.join(", ").into());
+        events.push((point.line, Event::ForcedWithoutPeers { peer, peers }));
     }
 
     for point in forks {
