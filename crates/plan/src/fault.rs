@@ -31,6 +31,8 @@ pub struct OpenFault {
     pub is_inconsistency: bool,
     /// Whether its nodes lack space, inodes, file descriptors or memory.
     pub is_shortage: bool,
+    /// Whether it is the sudden end of a server's process.
+    pub is_death: bool,
     /// Its lines only report that an earlier step has failed.
     pub follows_error: bool,
     /// It is why its own nodes have lost contact with their peers, as after a stall.

@@ -16,8 +16,14 @@ use super::operator::{Operator, Scenario};
 use crate::support::prerequisites::require_root;
 use crate::support::repo_root;
 
-/// The last 20 lines of the journal of db3, and all of it.
-const EXCERPTS: [&str; 2] = ["tail -n 20", "cat"];
+/// Commands that pipe in the last 20 lines of the journal of db3, and all of it. `{}` is the subcommand.
+const EXCERPTS: [&str; 2] = [
+    "sudo journalctl -u mariadb | tail -n 20 | galera-rca {} --json -",
+    "sudo journalctl -u mariadb | galera-rca {} --json -",
+];
+
+/// A power cut leaves no line in the journal of the unit, so only the host shows that the server has ended.
+const ON_HOST: &str = "sudo galera-rca {} --json --local";
 
 /// What the test for an IST must say about a node with own rows.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -50,11 +56,11 @@ const STATES_WITH_OWN_ROWS: &[(&str, &str, Join)] = &[
     ("last-member-ahead-of-a-bootstrap", "bootstrap_stale_node db2 db3; overrun_gcache", Join::Refused),
 ];
 
-const STATES_WITHOUT_OWN_ROWS: &[(&str, &str)] = &[
-    ("clean-stop", "stop db3"),
-    ("kill", "kill_server db3"),
-    ("power-cut", "power_cut db3; boot db3"),
-    ("misspelled-option", "misspell_option"),
+const STATES_WITHOUT_OWN_ROWS: &[(&str, &str, &[&str])] = &[
+    ("clean-stop", "stop db3", &EXCERPTS),
+    ("kill", "kill_server db3", &EXCERPTS),
+    ("power-cut", "power_cut db3; boot db3", &[ON_HOST]),
+    ("misspelled-option", "misspell_option", &EXCERPTS),
 ];
 
 /// A cluster with one SST method.
@@ -84,10 +90,9 @@ impl Hosts {
         self.lab.run(script, &[]).unwrap_or_else(|output| panic!("{script}: {output}"))
     }
 
-    /// Pipes an excerpt of the journal into the program on db3, and returns the JSON that `command` prints.
+    /// Runs one of the commands above on db3, and returns the JSON that the subcommand `command` prints.
     fn ask(&self, excerpt: &str, command: &str) -> Value {
-        let pipe =
-            format!("sudo journalctl --sync; sudo journalctl -u mariadb | {excerpt} | galera-rca {command} --json -");
+        let pipe = format!("sudo journalctl --sync; {}", excerpt.replace("{}", command));
         let output = self.lab.run_as_admin("db3", &format!("{pipe} 2>/dev/null || true")).expect("an answer");
         // A short excerpt may not have the name of its node.
         serde_json::from_str(&output.replace("\"stdin\"", "\"db3\""))
@@ -173,8 +178,8 @@ fn try_states(sst_method: &'static str, is_wanted: fn(&str) -> bool) -> Vec<Stri
     let hosts = Hosts::new(sst_method);
     let mut faults = Vec::new();
 
-    for &(name, script) in STATES_WITHOUT_OWN_ROWS.iter().filter(|(name, _)| is_wanted(name)) {
-        for excerpt in EXCERPTS {
+    for &(name, script, excerpts) in STATES_WITHOUT_OWN_ROWS.iter().filter(|(name, ..)| is_wanted(name)) {
+        for excerpt in excerpts {
             hosts.run(&format!("{script}; retry 120 has_status db1 wsrep_cluster_size 2; write db1"));
             faults.extend(
                 hosts.try_rejoin(excerpt).err().map(|fault| format!("{name}, {sst_method}, {excerpt}: {fault}")),

@@ -95,7 +95,7 @@ check_own_rows() {
 # Rebuilds db3 from the cluster, and leaves only its new run in the journal.
 reset_db3() {
     stop db3
-    on db3 'rm -rf /srv/copy /var/lib/mysql.* /var/lib/*.sql /var/lib/mysql/grastate.dat'
+    on db3 'rm -rf /srv/copy /var/lib/mysql.* /var/lib/*.sql; find /var/lib/mysql/ -mindepth 1 -delete'
     sleep 1
     on db3 'journalctl --rotate; journalctl -q --vacuum-time=1s'
     sql db1 'DELETE FROM shop.orders WHERE id <= 5'

@@ -213,5 +213,8 @@ fn a_full_disk_is_repaired_even_if_the_plan_needs_the_logs_of_the_other_nodes() 
     let document = analyze(&sandbox, "db3.log");
 
     assert_eq!(document.diagnoses[0].rule, "disk-full");
-    assert!(fix_text(&document).contains("Free disk space or inodes"), "{}", fix_text(&document));
+    // FIX ends with the collection. The runbook has the repair for a reader who cannot collect.
+    assert!(fix_text(&document).starts_with("Collect all nodes"), "{}", fix_text(&document));
+    let steps = document.plan.expect("a plan").steps;
+    assert!(steps.iter().any(|step| step.text.contains("Free disk space or inodes")), "{steps:?}");
 }

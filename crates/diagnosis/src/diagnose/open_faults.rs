@@ -175,6 +175,7 @@ fn complete_from_diagnosis(fault: &mut OpenFault, written: &Diagnosis) {
     fault.is_missing_bootstrap = written.tags.contains(&Tag::MissingBootstrap);
     fault.is_inconsistency = written.tags.contains(&Tag::Inconsistency);
     fault.is_shortage = written.tags.contains(&Tag::Shortage);
+    fault.is_death = written.tags.contains(&Tag::ServerDeath);
     fault.explains_lost_contact = written.kind == FaultKind::Cause
         && written.tags.contains(&Tag::Departure)
         && !written.tags.contains(&Tag::QuorumLost);

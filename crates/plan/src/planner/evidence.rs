@@ -105,10 +105,16 @@ fn find_open_question(plan: &Plan, state: &ClusterState, first: &OpenFault) -> O
     let ends_with_collection = plan.steps.last().is_some_and(|last| last.action == Action::Collect);
     let may_need_bootstrap = ends_with_collection || has(Action::ForcePrimary) || plan.has_manual_bootstrap();
     let lets_nodes_join = has(Action::Start) || has(Action::Restart);
+    // Whatever has ended the process, the repair is the same guarded start, until that has failed.
+    let needs_only_start = first.is_death
+        && has(Action::Start)
+        && !has(Action::Fix)
+        && !may_need_bootstrap
+        && state.nodes.iter().all(|node| node.runs.failed_starts == 0);
 
     if state.nodes.iter().any(|node| node.unique.is_some()) || has(Action::Merge) {
         Some(OpenQuestion::Data)
-    } else if !first.is_proven && (lets_nodes_join || !may_need_bootstrap) {
+    } else if !first.is_proven && !needs_only_start && (lets_nodes_join || !may_need_bootstrap) {
         Some(OpenQuestion::Cause)
     } else if may_need_bootstrap && !has_proven_fix {
         Some(OpenQuestion::PrimaryComponent)

@@ -13,7 +13,7 @@ use crate::guard::abbreviate_uuid;
 use crate::planner::OpenQuestion;
 use crate::shell::Shell;
 use crate::state::{Condition, Node, Origin, Side, UniqueData};
-use crate::{Action, ExpectedState, NodeRole, Outline, Precondition, Question, StartGuard, Step};
+use crate::{Action, ExpectedState, NodeRole, Precondition, Question, StartGuard, Step};
 
 const CACHE_QUERY: &str = "SHOW STATUS WHERE Variable_name IN \
                            ('wsrep_cluster_state_uuid','wsrep_local_cached_downto','wsrep_last_committed')";
@@ -106,12 +106,11 @@ impl Steps<'_> {
         if is_on_volume && (node.has_current_evidence() || expected == ExpectedState::Cleared) {
             return vec![start];
         }
-        let mut test = Step::new(start.stage, Action::Inspect, "Check that grastate.dat is as expected.");
         // FIX refers to the runbook for a clearing, and so for its test.
-        if expected == ExpectedState::Cleared {
-            test.outline = Outline::Omitted;
-        }
-        vec![test.on_node(role_of(node), node).asking(shell, Question::HasState(expected)), start]
+        let is_listed = expected != ExpectedState::Cleared;
+        let test = Step::new(start.stage, Action::Inspect, "Check that grastate.dat is as expected.");
+        let test = test.on_node(role_of(node), node).asking(shell, Question::HasState(expected));
+        vec![if is_listed { test } else { test.omitted_from_outline() }, start]
     }
 
     /// Adds to the `checked` start the ways to do the `plain` one without our program.

@@ -1021,7 +1021,8 @@ impl<'a> FirstScreen<'a> {
 
         // Next to a failure, the caveat would only distract from the fix.
         if let Some(note) = summary::liveness_note(document).filter(|_| document.verdict != Verdict::Failure) {
-            self.layout.add_text("NOTE", Explanation, note);
+            // Without a diagnosis, it is the reason for the verdict.
+            self.layout.add_text("NOTE", if has_headline { Explanation } else { Fact }, note);
             let nodes = document.nodes_with_unproven_liveness();
             if let Some(node) = nodes.first().filter(|node| !has_headline && !node.run.is_empty()) {
                 let lead_in = format!("To check, run this on {}:", node.node);
