@@ -4,15 +4,17 @@
 //! only the parts that the analysis uses are written.
 
 use std::collections::BTreeSet;
-use std::io::{self, Write};
+use std::io::Write;
 use std::path::{Component, Path, PathBuf};
 
 use anyhow::{Context, Result, bail};
 use galera_rca_bundle::redact::Redactor;
+use galera_rca_bundle::redact::lines::RawLineReader;
+use galera_rca_bundle::redact::normalize::NormalizingReader;
 use galera_rca_bundle::redact::programs::ProgramFilter;
 use galera_rca_input::{DiscoveredInputs, LogSource, MergeSource, NodeDir, discover_all, open, read_small_file};
 use galera_rca_log::decode::first_timestamp_millis;
-use galera_rca_log::parse::sensitive::NameKind;
+use galera_rca_log::parse::sensitive::{NameKind, PasswordMask};
 use galera_rca_node::activity::{contains_sessions, parse_maxscale_report};
 use galera_rca_node::certificate::description::Describer;
 use galera_rca_node::configuration::load::redact_secrets;
@@ -135,9 +137,7 @@ impl NodeFile {
             }
             Content::Snapshot(text) => redactor.redact_snapshot(&text),
             Content::Container(container) => SavedContainer::new(redactor.redact_container(&container)).to_json(),
-            Content::Text(text) if self.kind == FileKind::OptionFile => {
-                text.lines().map(|line| redactor.redact(line) + "\n").collect()
-            }
+            Content::Text(text) if self.kind == FileKind::OptionFile => redactor.redact_option_file(&text),
             Content::Text(text) if self.kind == FileKind::HostFacts => redactor.redact_host_facts(&text),
             Content::Text(text) => redactor.redact(&text),
         };
@@ -145,7 +145,7 @@ impl NodeFile {
     }
 
     /// Writes the file as a bundle has it, and returns the number of records of unrelated programs that are left out.
-    /// Without a `redactor`, names and statements remain. Option files and containers have lost their passwords anyway.
+    /// Without a `redactor`, names and statements remain, and only passwords are masked.
     pub(crate) fn write_shared(
         self,
         redactor: Option<&Redactor>,
@@ -163,9 +163,10 @@ impl NodeFile {
             (Content::LogPath(path), None) => return copy_shared_records(&path, progress, out),
             (Content::ScannedLog(log), None) => return copy_shared_records(log.path(), progress, out),
             (Content::SstAccount(account), None) => out.write_all(account.to_json().as_bytes())?,
-            (Content::Snapshot(text) | Content::Text(text) | Content::Tls(text), None) => {
-                out.write_all(text.as_bytes())?
+            (Content::Snapshot(text) | Content::Text(text), None) => {
+                out.write_all(PasswordMask::apply_to_text(&text).as_bytes())?
             }
+            (Content::Tls(text), None) => out.write_all(text.as_bytes())?,
             (Content::Container(container), None) => {
                 out.write_all(SavedContainer::new(*container).to_json().as_bytes())?
             }
@@ -174,10 +175,18 @@ impl NodeFile {
     }
 }
 
-/// Copies a log without the records of unrelated programs, and returns their number.
+/// Copies a log without its passwords and the records of unrelated programs, and returns the number of those records.
 fn copy_shared_records(path: &Path, progress: Progress, out: &mut dyn Write) -> Result<u64> {
-    let mut filter = ProgramFilter::new(progress.track(open(path)?.reader, None));
-    io::copy(&mut filter, out)?;
+    // The words of an exported or wrapped log can be masked only in their decoded form.
+    let decode_options = ExportSplitArgs::default().decode_options(None);
+    let mut filter =
+        ProgramFilter::new(NormalizingReader::new(progress.track(open(path)?.reader, None), &decode_options));
+    let (mut lines, mut mask) = (RawLineReader::new(&mut filter), PasswordMask::default());
+    while let Some(block) = lines.read_block() {
+        out.write_all(&block.mask_passwords(&mut mask))?;
+    }
+    lines.take_error().map_or(Ok(()), Err)?;
+    drop(lines);
     Ok(filter.removed_records)
 }
 

@@ -17,11 +17,13 @@ use clap::{Args, ValueEnum};
 use galera_rca_bundle::gather;
 use galera_rca_bundle::redact::lines::{LineBlock, RawLineReader};
 use galera_rca_bundle::redact::normalize::NormalizingReader;
+use galera_rca_bundle::redact::programs::ProgramFilter;
 use galera_rca_bundle::redact::scan::ScanState;
 use galera_rca_bundle::redact::{OpenStatement, Redactor};
 use galera_rca_document::Document;
 use galera_rca_input::{InputProblem, is_stream, open};
 use galera_rca_log::decode::DecodeOptions;
+use galera_rca_report::screen;
 use galera_rca_session::SessionProblem;
 pub(crate) use map::{LockedMap, read_pseudonym_map};
 use serde_json::Value;
@@ -143,7 +145,8 @@ impl RedactableLog {
 /// # Errors
 /// The document cannot be converted for redaction.
 pub(crate) fn redact_document(redactor: &mut Redactor, original: &Document) -> Result<Document> {
-    redactor.redact_serializable(original).context("cannot redact the report")
+    let redacted = redactor.redact_serializable(original).context("cannot redact the report")?;
+    Ok(Document { original_screen: Some(screen::selection(original)), ..redacted })
 }
 
 /// Builds a redactor that knows the secrets in the inputs of these analyses. `output` has all the data that will be
@@ -250,7 +253,7 @@ fn learn_secrets(lines: &mut RawLineReader<impl Read>, redactor: &mut Redactor) 
     Ok(())
 }
 
-/// Redacts a log into `out`. With `is_terminal`, control characters are escaped.
+/// Redacts a log into `out`, without the records of unrelated programs. With `is_terminal`, control characters are escaped.
 ///
 /// # Errors
 /// The log has changed since it was scanned, or reading or writing fails.
@@ -262,7 +265,7 @@ pub(crate) fn write_redacted_log(
 ) -> Result<()> {
     let path = log.path().to_path_buf();
     let progress = Progress::new("redacting").hidden_if(is_terminal);
-    write_redacted_lines(log.read_again(progress)?, &path, redactor, is_terminal, out)
+    write_redacted_lines(ProgramFilter::new(log.read_again(progress)?), &path, redactor, is_terminal, out)
 }
 
 /// Redacts the scanned lines of the log at `path` into `out`.

@@ -24,9 +24,9 @@ use galera_rca_text::node_id::NodeId;
 use serde_json::{Value, json};
 
 use super::archive::{ArchiveFormat, Content, Entry};
-use super::{ensure_is_new, ensure_no_leaks};
+use super::{ensure_is_new, ensure_no_leaks, visibility_of};
 use crate::logs::{Analysis, AnalysisArgs, InputArgs};
-use crate::output::{FileVisibility, OutputFile};
+use crate::output::OutputFile;
 use crate::progress::Progress;
 use crate::redaction::collection::{NodeFile, NodeFiles, assign_output_paths};
 
@@ -223,7 +223,7 @@ pub(super) fn write(
     entries.insert(0, manifest(ticket, &entries)?);
 
     ensure_is_new(path)?;
-    let mut out = BufWriter::new(OutputFile::new(path, FileVisibility::All)?);
+    let mut out = BufWriter::new(OutputFile::new(path, visibility_of(ticket))?);
     format.write(&entries, &mut out).context("cannot create the bundle")?;
     out.into_inner().map_err(|error| error.into_error())?.finish()?;
     Ok(node_files.problems.is_empty())

@@ -177,7 +177,7 @@ fn write_cluster(
             io::stdout().write_all(&rendered)?;
         } else {
             ensure_is_new(path)?;
-            write_atomically(path, &rendered, FileVisibility::All)?;
+            write_atomically(path, &rendered, visibility_of(&ticket))?;
         }
     }
     if redactor.is_some() && options.bundle.is_none() && ticket.document.selected_incident.is_some() {
@@ -207,6 +207,11 @@ fn write_cluster(
         }
     }
     Ok(status)
+}
+
+/// Returns who may read the files of a ticket. Without redaction, they have names, statements and row values.
+fn visibility_of(ticket: &Ticket) -> FileVisibility {
+    if ticket.redaction.done { FileVisibility::All } else { FileVisibility::Owner }
 }
 
 fn is_stdout(path: &Path) -> bool {

@@ -10,7 +10,7 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use galera_rca_rules::directory;
 use galera_rca_rules::error::RuleError;
@@ -40,7 +40,20 @@ pub fn install_tables() {
 /// # Errors
 /// Fails if a directory or file cannot be read, or if a rule is invalid.
 pub fn rule_table(directories: &[PathBuf]) -> Result<RuleTable, RuleError> {
-    if directories.is_empty() { embedded_table() } else { compile(rules(directories)?) }
+    if directories.is_empty() {
+        return embedded_table();
+    }
+    let rules = rules(directories)?;
+    let mut custom_wording = String::new();
+    for LoadedRule { rule, file, .. } in &rules {
+        if directories.iter().any(|directory| Path::new(file).starts_with(directory)) {
+            let texts = (&rule.id, &rule.title, &rule.matches, &rule.diagnosis, &rule.alternatives, &rule.verify);
+            custom_wording += &format!("{texts:?} {:?}\n", rule.remedy);
+        }
+    }
+    let mut table = compile(rules)?;
+    table.custom_wording = custom_wording;
+    Ok(table)
 }
 
 /// Compiles any rules into a table that has the gram counts of healthy logs, which make scanning faster.

@@ -175,6 +175,9 @@ pub struct Document {
     /// The inputs and options that suggested commands repeat. Not serialized, so a redacted copy names no input.
     #[serde(skip)]
     pub invocation: invocation::Invocation,
+    /// What the first screen of the original has, if this is a redacted copy. Not serialized.
+    #[serde(skip)]
+    pub original_screen: Option<ScreenSelection>,
     /// How complete the input was.
     #[serde(default)]
     pub coverage: InputCoverage,
@@ -197,6 +200,15 @@ pub struct Document {
     /// The command that will show that the fix has worked. Present only if no check of the cause is left to run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub success_check: Option<SuccessCheck>,
+}
+
+/// The choices that make the first screen fit a terminal. They depend on the lengths of names, which redaction changes.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ScreenSelection {
+    /// The rows that the proof of a fault may fill.
+    pub proof_rows: usize,
+    /// Whether each remark is shown, in the order of the screen.
+    pub shown_remarks: Vec<bool>,
 }
 
 /// The end of the requested time range, and the state of each node at that time.
@@ -837,6 +849,7 @@ impl Document {
             worst_severity: None,
             coverage: InputCoverage::default(),
             invocation: invocation::Invocation::default(),
+            original_screen: None,
             plan: None,
             fix: None,
             repairs: Repairs::default(),

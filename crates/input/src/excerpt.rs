@@ -27,8 +27,8 @@ pub struct Checksum {
     pub sha256: String,
 }
 
-/// Reads the lines whose numbers are in `ranges`, and truncates each to `max_line_bytes`. The ranges must be sorted and
-/// must not overlap. Reading stops after the last range.
+/// Reads the lines whose numbers are in `ranges`, and truncates each to `max_line_bytes`. The ranges must be sorted.
+/// Reading stops after the last range.
 ///
 /// # Errors
 /// Fails if the file can no longer be opened or read.

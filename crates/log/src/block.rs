@@ -6,6 +6,7 @@
 use std::ops::Range;
 
 use crate::format::{DecodedLines, LineOrigin, SourceServer};
+use crate::parse::sensitive::PasswordMask;
 
 /// The last record is held back in case more continuation lines follow, but only up to this size. A longer record is
 /// analyzed in parts.
@@ -93,6 +94,16 @@ impl Block {
             let end = if range.end == length { self.text.len() } else { range.end };
             self.text.drain(range.start..end);
         }
+    }
+
+    /// Returns the block without its passwords.
+    pub(super) fn masked(mut self, mask: &mut PasswordMask) -> Self {
+        if let Some(text) = mask.apply_to_lines(&self.text) {
+            self.text = text;
+            // Only a block without origins is taken to be a verbatim part of its file.
+            self.ensure_origins();
+        }
+        self
     }
 
     /// Removes the origin of each line whose byte offset `is_dropped` accepts.

@@ -1,10 +1,11 @@
 //! Decodes the bytes of one file into blocks of the servers' own lines, in chronological order. All commands read logs
 //! through [`LogDecoder`].
 //!
-//! The data passes through five steps. A reader removes the *envelopes* that syslog, a container runtime or a log
+//! The data passes through six steps. A reader removes the *envelopes* that syslog, a container runtime or a log
 //! aggregator puts around each line, which leaves the lines as the server wrote them. The reorderer then restores the
 //! chronological order. The joiner makes one line of a message that quotes a multi-line statement, and the replay filter
-//! removes lines that were sent twice. Finally, the splitter separates the logs of servers that were concatenated.
+//! removes lines that were sent twice. The mask replaces passwords and keys, so that no later stage sees one. Finally, the
+//! splitter separates the logs of servers that were concatenated.
 //!
 //! Input is fed in chunks, so a growing file is decoded exactly like a complete one. Decoding does not fail; problems
 //! are reported by [`LogDecoder::warnings`].
@@ -21,6 +22,7 @@ pub use crate::lines::MAX_LINE_BYTES;
 use crate::lines::{LineStreamDecoder, RecordChunker};
 use crate::order::BlockReorderer;
 use crate::parse::line_prefix::parse_line_prefix;
+use crate::parse::sensitive::PasswordMask;
 use crate::parse::timestamp::Timestamp;
 use crate::replay::ReplayFilter;
 use crate::spill::Spill;
@@ -62,7 +64,7 @@ pub struct LogDecoder {
     stage: DecodeStage,
     reorderer: BlockReorderer,
     /// The steps that keep state for each server, by server index.
-    filters: BTreeMap<usize, (StatementJoiner, ReplayFilter)>,
+    filters: BTreeMap<usize, (StatementJoiner, ReplayFilter, PasswordMask)>,
     splitter: ConcatSplitter,
 }
 
@@ -150,15 +152,15 @@ impl LogDecoder {
             if let Some(date) = last_stated_date(&block) {
                 self.options.calendar.observe(date);
             }
-            let (joiner, replay_filter) = self.filters.entry(block.server_index()).or_default();
+            let (joiner, replay_filter, mask) = self.filters.entry(block.server_index()).or_default();
             if let Some(block) = joiner.push(block).and_then(|block| replay_filter.push(block)) {
-                self.splitter.push(block);
+                self.splitter.push(block.masked(mask));
             }
         }
         if self.reorderer.has_ended {
-            for (joiner, mut replay_filter) in std::mem::take(&mut self.filters).into_values() {
+            for (joiner, mut replay_filter, mut mask) in std::mem::take(&mut self.filters).into_values() {
                 if let Some(block) = joiner.finish().and_then(|block| replay_filter.push(block)) {
-                    self.splitter.push(block);
+                    self.splitter.push(block.masked(&mut mask));
                 }
             }
             // The splitter holds back the last segment, and no further input will arrive to complete it.

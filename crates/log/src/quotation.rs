@@ -63,7 +63,7 @@ enum End {
 }
 
 /// The text that precedes each kind of quotation, and where that quotation ends.
-const MARKERS: [(&str, End); 17] = [
+const MARKERS: [(&str, End); 19] = [
     // Our own JSON output, which reaches the journal when `follow` runs as a service.
     ("\"schema\":\"galera-rca/", End::WholeLine),
     // The server passes its own arguments to the SST script (`sql/wsrep_sst.cc`).
@@ -76,9 +76,12 @@ const MARKERS: [(&str, End); 17] = [
     (" sql: ", End::Line),
     (" Statement: ", End::Line),
     ("Query (0x", End::Line),
-    // `wsrep_log_conflicts` prints the statement behind a tab or behind the seqno.
+    // `wsrep_log_conflicts` prints the statement behind an indent or behind the seqno.
+    ("  SQL: ", End::Line),
     ("\tSQL: ", End::Line),
     (", SQL: ", End::Line),
+    // An event can end with an error of its own wording.
+    ("Event Scheduler: [", End::Line),
     // Values that a client has sent.
     ("Duplicate entry '", End::Last("' for key ")),
     (" for user '", End::First("'@'")),

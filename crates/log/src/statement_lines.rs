@@ -1,8 +1,8 @@
 //! Joins the lines of a message that quotes a statement, so that no line of the statement is read as the server's own.
 //!
-//! An applier logs a failed statement verbatim, including its line breaks, and so does the crash handler. A client can
-//! therefore supply lines with a timestamp and a level. After the join, the message is one line, in which
-//! [`Quotations`] finds the statement.
+//! An applier logs a failed statement verbatim, including its line breaks, and so do the crash handler and the
+//! report of a conflict. An event logs the text of its error in the same way. A client can therefore supply lines with a
+//! timestamp and a level. After the join, the statement is one line, in which [`Quotations`] finds it.
 //!
 //! Lines are joined only if the end of the message is found. A quotation that never closes, as in the output of `grep`,
 //! hides nothing.
@@ -15,6 +15,7 @@ use regex::bytes::Regex;
 
 use crate::block::Block;
 use crate::parse::line_prefix::parse_line_prefix;
+use crate::parse::sensitive::statement::count_quoted_lines;
 use crate::quotation::{Quotations, error_code_start};
 
 /// The crash handler's label for the running statement (`sql/signal_handler.cc`).
@@ -23,6 +24,16 @@ const CRASH_QUERY: &str = "Query (0x";
 /// The first words of the messages that can quote several lines (`sql/rpl_reporting.cc`, `sql/wsrep_mysqld.cc`).
 const OPENINGS: [&str; 6] =
     ["Slave SQL: ", "Slave SQL for ", "Replica SQL: ", "Replica SQL for ", "Ignoring error '", CRASH_QUERY];
+
+/// What precedes a statement whose message has no ending: in a conflict, an aborted or failed statement, and an unsafe
+/// one (`sql/wsrep_mysqld.h`, `sql/sql_class.cc`).
+const STATEMENT_LABELS: [&str; 6] = ["  SQL: ", "\tSQL: ", ", SQL: ", " query: ", " QUERY: ", " Statement: "];
+
+/// The start of the messages about an event (`sql/event_scheduler.cc`).
+const EVENT_MESSAGE: &str = "Event Scheduler: [";
+
+/// The record that follows each statement of a conflict.
+const CONFLICT_CONTINUATIONS: [&str; 2] = ["] WSREP: Victim thread:", "] WSREP: context: "];
 
 /// Words that show a line to be a replication message, whose error code is its own.
 const REPLICATION_WORDS: [&str; 3] = ["Slave", "Replica", "Ignoring error '"];
@@ -77,8 +88,10 @@ impl StatementJoiner {
 /// returns its offset.
 fn join_messages(block: &mut Block, at_eof: bool) -> Option<usize> {
     // For these words, `regex` chooses a vectorized search, whereas `aho_corasick` would stop at two common letters.
-    static SEARCHER: LazyLock<Option<Regex>> =
-        LazyLock::new(|| Regex::new(&OPENINGS.map(regex::escape).join("|")).ok());
+    static SEARCHER: LazyLock<Option<Regex>> = LazyLock::new(|| {
+        let openings = OPENINGS.iter().chain(&STATEMENT_LABELS).chain([&EVENT_MESSAGE]);
+        Regex::new(&Vec::from_iter(openings.map(|opening| regex::escape(opening))).join("|")).ok()
+    });
     let text = &block.text;
     let (mut messages, mut undecided, mut position) = (Vec::new(), None, 0);
     while let Some(opening) = SEARCHER.as_ref()?.find_at(text, position) {
@@ -88,6 +101,10 @@ fn join_messages(block: &mut Block, at_eof: bool) -> Option<usize> {
         position = first_line.end;
         let end = if line.starts_with(CRASH_QUERY.as_bytes()) {
             crash_query_end(text, first_line)
+        } else if STATEMENT_LABELS.iter().any(|label| opening.as_bytes() == label.as_bytes()) {
+            unterminated_statement_end(text, first_line, opening.end())
+        } else if opening.as_bytes() == EVENT_MESSAGE.as_bytes() {
+            event_error_end(text, first_line, opening.start())
         } else if parse_line_prefix(line).is_some() && !Quotations::find(line).contains(opening.start() - start) {
             replication_error_end(text, first_line)
         } else {
@@ -164,6 +181,58 @@ fn crash_query_end(text: &[u8], first_line: Range<usize>) -> MessageEnd {
         }
     }
     MessageEnd { offset: first_line.end, is_final: false }
+}
+
+/// Finds the end of a message that ends with the statement at `statement_start`.
+///
+/// A line belongs to the statement if it begins inside a string literal or comment that is closed within the server's
+/// limit. If the server has cut the message inside one, that limit or the next record of the conflict shows the end.
+fn unterminated_statement_end(text: &[u8], first_line: Range<usize>, statement_start: usize) -> MessageEnd {
+    let limit = server_limit(text, first_line.start);
+    let lines = || lines_after(text, first_line.end).take_while(|line| line.end <= limit);
+    let quoted = count_quoted_lines(&text[statement_start..first_line.end], lines().map(|line| &text[line]));
+    let continues_conflict = |line: &Range<usize>| {
+        CONFLICT_CONTINUATIONS.iter().any(|words| memmem::find(&text[line.clone()], words.as_bytes()).is_some())
+    };
+
+    let last_line = lines().last().unwrap_or(first_line.clone());
+    let offset = match quoted {
+        Some(count) => lines().take(count).last().map_or(first_line.end, |line| line.end),
+        None if last_line.end == limit => limit,
+        None => {
+            let mut nearby = lines_after(text, first_line.end).take_while(|line| line.start <= limit + 1);
+            nearby.find(continues_conflict).map_or(first_line.end, |line| line.start - 1)
+        }
+    };
+    // Waiting for more text is needed only if the statement can still be open at the end of the block.
+    let has_later_record = lines_after(text, offset).take(1).any(|line| parse_line_prefix(&text[line]).is_some());
+    MessageEnd { offset, is_final: limit < text.len() || (quoted.is_some() && has_later_record) }
+}
+
+/// Finds the end of `[ERROR] Event Scheduler: [root@localhost][shop.audit] …`, which a note about the same event follows.
+fn event_error_end(text: &[u8], first_line: Range<usize>, opening: usize) -> MessageEnd {
+    let mut end = MessageEnd { offset: first_line.end, is_final: true };
+    if !text[first_line.start..opening].ends_with(b"[ERROR] ") {
+        return end;
+    }
+    let limit = server_limit(text, first_line.start);
+    let mut nearby = lines_after(text, first_line.end).take_while(|line| line.start <= limit + 1);
+    match nearby.find(|line| memmem::find(&text[line.clone()], EVENT_MESSAGE.as_bytes()).is_some()) {
+        Some(next) if memmem::find(&text[next.clone()], b"[Note] ").is_some() => end.offset = next.start - 1,
+        Some(_) => {}
+        None => end.is_final = limit < text.len(),
+    }
+    end
+}
+
+/// Returns the offset at which the server would cut the message that includes the line at `line_start`.
+fn server_limit(text: &[u8], line_start: usize) -> usize {
+    let earliest = line_start.saturating_sub(SERVER_MESSAGE_LIMIT_BYTES);
+    let earlier_starts = memchr::memrchr_iter(b'\n', &text[earliest..line_start]).map(|newline| earliest + newline + 1);
+    let mut lines = earlier_starts.chain([earliest]).map(|start| start..line_end(text, start));
+    let record = lines.find(|line| parse_line_prefix(&text[line.clone()]).is_some());
+    let level_end = record.and_then(|line| Some(line.start + memmem::find(&text[line], b"] ")? + 2));
+    level_end.unwrap_or(line_start) + SERVER_MESSAGE_LIMIT_BYTES
 }
 
 /// Returns the byte range of each line behind the one that ends at `end`, without its newline.

@@ -22,7 +22,7 @@ use galera_rca_rules::schema::Maturity;
 use galera_rca_rules::tables::node_conditions;
 use galera_rca_rules::tag::Tag;
 use galera_rca_text::prose::format_name_list;
-use galera_rca_text::quote::node_argument;
+use galera_rca_text::quote::{node_argument, single_quote};
 
 use crate::html::picture::time::format_duration;
 use crate::labels::describe_location;
@@ -58,6 +58,15 @@ pub(crate) fn describe_present_groups(document: &Document) -> Vec<String> {
     present_groups(document).into_iter().map(|group| group.text).collect()
 }
 
+/// Returns a node as an argument of a command. In a redacted copy, it is a placeholder, because a real node may have the
+/// name of another's pseudonym.
+pub(crate) fn node_in_command(document: &Document, name: &str) -> String {
+    match document.original_screen {
+        Some(_) => single_quote(&format!("<{name}>")),
+        None => node_argument(name),
+    }
+}
+
 /// Returns where and how to run `verify`, if that can decide a check whose command lacks the paths of the TLS files of a host.
 pub(crate) fn verify_in_place_of(document: &Document, check: &DiagnosisCheck) -> Option<(String, String)> {
     const CONTAINER_TOOLS: [&str; 3] = ["docker ", "podman ", "kubectl "];
@@ -68,8 +77,9 @@ pub(crate) fn verify_in_place_of(document: &Document, check: &DiagnosisCheck) ->
         return None;
     }
 
-    let hosts =
-        Vec::from_iter(document.now.iter().map(|status| format!("--ssh {}", node_argument(status.node.name()))));
+    let hosts = Vec::from_iter(
+        document.now.iter().map(|status| format!("--ssh {}", node_in_command(document, status.node.name()))),
+    );
     Some(match condition.is_mutual && hosts.len() > 1 {
         true => ("Over SSH:".to_owned(), format!("galera-rca verify {}", hosts.join(" "))),
         false => (format!("On {}:", describe_location(&check.on)), "sudo galera-rca verify".to_owned()),

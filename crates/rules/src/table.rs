@@ -79,6 +79,9 @@ pub struct RuleTable {
     /// rarest sequence, so the counts affect only the speed. They are all zero unless the table's creator sets them.
     #[serde(skip, default = "no_gram_counts")]
     pub gram_counts: &'static [u8],
+    /// The patterns and sentences of the user's own rules, whose words redaction keeps.
+    #[serde(skip)]
+    pub custom_wording: String,
 }
 
 fn no_gram_counts() -> &'static [u8] {
@@ -203,6 +206,7 @@ impl RuleTable {
             errnos: Vec::new(),
             literals: None,
             gram_counts: no_gram_counts(),
+            custom_wording: String::new(),
         };
         table.evaluation_order = table.dependency_order();
         let counting = table.rules.iter().flat_map(|rule| &rule.require).filter(|condition| condition.count > 1);

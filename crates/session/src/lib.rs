@@ -248,9 +248,9 @@ impl<'a> Session<'a> {
         for log in logs {
             summarizers.extend(log.finish(&mut problems));
         }
-        ScannedInputs::new(summarizers, settings.window, node_files, texts, problems, identified)
-            .with_discovered(discovered)
-            .with_platforms(&scanner.table)
+        let mut inputs = ScannedInputs::new(summarizers, settings.window, node_files, texts, problems, identified);
+        inputs.custom_wording.clone_from(&self.scanner.table.custom_wording);
+        inputs.with_discovered(discovered).with_platforms(&scanner.table)
     }
 
     fn log_mut(&mut self, source: &str) -> Option<&mut LogStream<'a>> {

@@ -128,6 +128,8 @@ pub struct ScannedInputs {
     pub short_text: Option<(String, Vec<u8>)>,
     /// The last lines of each input that is not a database log. They may have the error of a client.
     pub other_texts: Vec<Vec<u8>>,
+    /// The patterns and sentences of the user's own rules.
+    pub custom_wording: String,
     pub(super) texts: TextFiles,
     /// Whether all files lie outside the requested time range.
     pub is_outside_window: bool,

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use galera_rca_diagnosis::check::node_files::{HostEnv, NodeFiles, NodeOptionFiles, StatusInput};
+use galera_rca_log::parse::sensitive::PasswordMask;
 use galera_rca_node::certificate::description::{Origin, origin};
 use galera_rca_node::configuration::load::{Configuration, FileAccessError, OptionFileSource, find_copy, load};
 use galera_rca_node::kind::{InputKind, MAX_SMALL_FILE_BYTES, detect_kind};
@@ -93,9 +94,11 @@ impl TextFiles {
                         NodeOptionFiles { node, configuration, is_local: false, host: Default::default() },
                     ));
                 }
-                InputKind::Status => {
-                    node_files.statuses.push(StatusInput { node, input: source.clone(), text: text.into_owned() })
-                }
+                InputKind::Status => node_files.statuses.push(StatusInput {
+                    node,
+                    input: source.clone(),
+                    text: PasswordMask::apply_to_text(&text),
+                }),
                 InputKind::SavedState => match state_file::parse(&text) {
                     Some(StateFile::Saved(state)) => {
                         let name = node.unwrap_or_else(|| state_file::node_name_from_path(path));

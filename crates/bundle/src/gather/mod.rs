@@ -15,6 +15,8 @@ use galera_rca_input::{NumberedLine, checksum, is_stream, open, read_line_ranges
 use galera_rca_log::decode::decode_all;
 use galera_rca_log::format::HardWrap;
 use galera_rca_log::format::aggregator::EXPORT_SAMPLE_BYTES;
+use galera_rca_log::parse::sensitive::PasswordMask;
+use galera_rca_report::screen;
 use galera_rca_report::ticket::excerpt::Excerpt;
 use galera_rca_report::ticket::{RedactionSummary, StoredFile, Ticket};
 use galera_rca_session::{ScannedInputs, SessionSettings};
@@ -25,6 +27,9 @@ use crate::redact::programs::{ProgramFilter, remove_from_checks};
 
 /// Longer lines are truncated in an excerpt. An SQL statement can be megabytes long.
 const MAX_EXCERPT_LINE_BYTES: usize = 2_000;
+
+/// The number of lines before an excerpt in which a statement with a password may begin.
+const MAX_STATEMENT_LINES: u64 = 200;
 
 /// Logs up to this total size can be read a second time without a noticeable delay.
 const MAX_REREAD_BYTES: u64 = 32 << 20;
@@ -54,9 +59,19 @@ pub fn read_excerpts(document: &Document, inputs: &ScannedInputs, name: &str) ->
     build_excerpts(document, name, lines.into_iter().map(|line| (line.number, printable(&line.text))).collect())
 }
 
-/// Reads the lines in the sorted `ranges`, without those of unrelated programs. Returns `None` if the file cannot be read.
+/// Reads the lines in the sorted `ranges`, without their passwords and the lines of unrelated programs. Returns `None` if
+/// the file cannot be read.
 fn read_shared_lines(path: &Path, ranges: &[RangeInclusive<u64>], max_line_bytes: usize) -> Option<Vec<NumberedLine>> {
-    let mut lines = read_line_ranges(path, ranges, max_line_bytes).ok()?;
+    let with_lead_in = |range: &RangeInclusive<u64>| range.start().saturating_sub(MAX_STATEMENT_LINES)..=*range.end();
+    let mut lines = read_line_ranges(path, &Vec::from_iter(ranges.iter().map(with_lead_in)), max_line_bytes).ok()?;
+    let mut mask = PasswordMask::default();
+    for line in &mut lines {
+        if let Some(masked) = mask.apply(&line.text) {
+            line.text = masked;
+        }
+    }
+    lines.retain(|line| ranges.iter().any(|range| range.contains(&line.number)));
+
     let filter = ProgramFilter::new(open(path).ok()?.reader);
     if filter.is_system_log() {
         // The program of a line can depend on any earlier line.
@@ -121,7 +136,8 @@ pub fn redact_ticket(mut ticket: Ticket, redactor: &mut Redactor) -> serde_json:
         redactor.end_log();
     }
 
-    let redacted = redactor.redact_serializable(&ticket)?;
+    let mut redacted = redactor.redact_serializable(&ticket)?;
+    redacted.document.original_screen = Some(screen::selection(&ticket.document));
     Ok(Ticket { redaction: RedactionSummary { done: true, replaced: redactor.replacement_counts() }, ..redacted })
 }
 

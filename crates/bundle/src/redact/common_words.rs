@@ -4,6 +4,7 @@ use std::collections::HashSet;
 use std::ops::Range;
 use std::sync::LazyLock;
 
+use galera_rca_log::file_name;
 use galera_rca_node::configuration::table::option_tables;
 
 /// Common English words, the words of the server's routine messages, and those of the report templates, in lower case.
@@ -15,6 +16,11 @@ static COMMON_WORDS: LazyLock<HashSet<&str>> = LazyLock::new(|| include_str!("wo
 /// The names of the server's options in all known releases, in lower case and with underscores.
 static OPTION_NAMES: LazyLock<HashSet<&str>> =
     LazyLock::new(|| option_tables().iter().flat_map(|table| table.options()).map(|option| option.name).collect());
+
+/// Returns whether the server or one of its plugins has this option, whose name is in lower case and has underscores.
+pub(crate) fn is_server_option(name: &str) -> bool {
+    OPTION_NAMES.contains(name)
+}
 
 /// Extends `range` over the characters around it that the name of a server option can have.
 pub(crate) fn enclosing_word(text: &[u8], Range { start, end }: Range<usize>) -> Range<usize> {
@@ -34,7 +40,7 @@ pub(crate) fn is_within_option_name(text: &[u8], start: usize, end: usize) -> bo
     }
     let word = &text[enclosing_word(text, start..end)];
     let name = String::from_utf8_lossy(word).trim_start_matches('-').to_ascii_lowercase().replace('-', "_");
-    name.contains('_') && OPTION_NAMES.contains(name.as_str())
+    name.contains('_') && is_server_option(&name)
 }
 
 /// Returns the words of `text`, counting `_` and `-` as letters, followed by the parts of those compound words. Words
@@ -59,6 +65,14 @@ pub(crate) fn is_common_word(value: &str) -> bool {
 pub(crate) fn is_generic_name(name: &str) -> bool {
     let letters: String = name.chars().map(|c| if c.is_ascii_digit() { '-' } else { c }).collect();
     split_words(&letters).filter(|word| !word.contains(['_', '-'])).all(is_common_word)
+}
+
+/// Returns whether a node that is named after its file has no name of its own, as with `error.log` or standard input.
+pub(crate) fn is_kind_of_log(name: &str) -> bool {
+    const OTHER_WORDS: [&str; 10] =
+        ["daemon", "general", "input", "journal", "kern", "log", "server", "standard", "stderr", "stdin"];
+    let mut words = name.split(|character: char| !character.is_alphanumeric()).filter(|word| !word.is_empty());
+    words.all(|word| file_name::is_generic(word) || OTHER_WORDS.contains(&word) || word.parse::<u64>().is_ok())
 }
 
 #[cfg(test)]

@@ -4,8 +4,6 @@ use std::collections::BTreeSet;
 
 use galera_rca_document::id::short_hash;
 use galera_rca_document::timestamp::ReportTimestamp;
-use galera_rca_log::parse::sensitive;
-use galera_rca_log::parse::sensitive::NameKind;
 use galera_rca_node::configuration::option_file::without_comment;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -129,9 +127,12 @@ impl Redactor {
             Value::String(text) if ReportTimestamp::parse(text).is_some() => {}
             Value::String(text) if LOG_LINE_FIELDS.contains(&key) || key == FRAGMENT_FIELD => *text = self.redact(text),
             Value::String(text) if COMMAND_FIELDS.contains(&key) => {
-                *text = quote_placeholders(&self.redact_report_text(text, true))
+                *text = self.redact_own_text(text, TextOrigin::Command)
             }
-            Value::String(text) => *text = self.redact_report_text(text, SETTING_FIELDS.contains(&key)),
+            Value::String(text) if SETTING_FIELDS.contains(&key) => {
+                *text = self.redact_own_text(text, TextOrigin::Setting)
+            }
+            Value::String(text) => *text = self.redact_own_text(text, TextOrigin::Report),
             Value::Array(list) => list.iter_mut().for_each(|item| self.redact_json(key, item)),
             Value::Object(fields) => {
                 let layout = ObjectLayout::of(fields, &self.described_inputs);
@@ -152,14 +153,6 @@ impl Redactor {
             }
             _ => {}
         }
-    }
-
-    /// Redacts text that this program wrote. With `as_placeholders`, for commands and settings, pseudonyms are written
-    /// as `<ip-1>` for the user to fill in.
-    fn redact_report_text(&self, text: &str, as_placeholders: bool) -> String {
-        let origin = if as_placeholders { TextOrigin::Command } else { TextOrigin::Report };
-        let redacted = self.replace_secrets(text.as_bytes(), &sensitive::find_sensitive_spans(text.as_bytes()), origin);
-        String::from_utf8_lossy(&redacted).into_owned()
     }
 
     /// Adds to `remaining` the pseudonyms of the known secrets that still appear in the redacted `value`.
@@ -251,31 +244,6 @@ fn is_fixed_object(key: &str, value: &Value) -> bool {
     FIXED_FIELDS.contains(&key) && value.is_object()
 }
 
-/// Quotes the placeholders in a shell command, because an unquoted `<` would redirect input from a file.
-fn quote_placeholders(command: &str) -> String {
-    let mut out = String::with_capacity(command.len());
-    let mut quote = None;
-    let mut rest = command;
-    while let Some(character) = rest.chars().next() {
-        let placeholder = rest.strip_prefix('<').and_then(|text| text.split_once('>')).map(|(name, _)| name);
-        if let Some(placeholder) =
-            placeholder.filter(|name| quote.is_none() && NameKind::parse_pseudonym(name).is_some())
-        {
-            out.push_str(&format!("'<{placeholder}>'"));
-            rest = &rest[placeholder.len() + 2..];
-            continue;
-        }
-        quote = match quote {
-            None if matches!(character, '\'' | '"') => Some(character),
-            Some(open) if open == character => None,
-            other => other,
-        };
-        out.push(character);
-        rest = &rest[character.len_utf8()..];
-    }
-    out
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -287,12 +255,14 @@ mod tests {
             "run": ["ping -c5 10.0.0.7", "mariadb -e 'SELECT \"10.0.0.7\"'"],
             "paste": "wsrep_node_address = 10.0.0.7",
             "text": "at 10.0.0.7",
+            "title": "Run `galera-rca runbook --keep 10.0.0.7` for 10.0.0.7.",
             "alternatives": [{ "cause": "x", "check": "nc -z 10.0.0.7 4567" }],
         });
         let expected = serde_json::json!({
             "run": ["ping -c5 '<ip-1>'", "mariadb -e 'SELECT \"<ip-1>\"'"],
             "paste": "wsrep_node_address = <ip-1>",
             "text": "at ip-1",
+            "title": "Run `galera-rca runbook --keep '<ip-1>'` for ip-1.",
             "alternatives": [{ "cause": "x", "check": "nc -z '<ip-1>' 4567" }],
         });
         assert_eq!(secrets.redact_value(data), expected);

@@ -19,7 +19,7 @@ use galera_rca_node::tls_facts::TLS_FACTS_FILE;
 use galera_rca_readiness::tls::settings::tls_settings;
 use galera_rca_session::ScannedInputs;
 
-use super::common_words::is_generic_name;
+use super::common_words::is_kind_of_log;
 use super::pseudonym_map::normalize_secret;
 use super::scan::FoundSecrets;
 use super::{Redactor, SecretTextKind, normalize_host};
@@ -27,6 +27,10 @@ use super::{Redactor, SecretTextKind, normalize_host};
 impl Redactor {
     /// Learns from the files that were discovered next to the logs, and from the status snapshots.
     pub fn add_discovered_files(&mut self, inputs: &ScannedInputs) {
+        self.wording.keep_words_of(&inputs.custom_wording);
+        for option in inputs.node_files.configurations.iter().flat_map(|files| &files.configuration.options) {
+            self.learn_from_unknown_option(option);
+        }
         for discovered in &inputs.discovered {
             discovered.name.iter().for_each(|name| self.add_host(name));
             for (path, text) in discovered.files() {
@@ -108,7 +112,7 @@ impl Redactor {
         }
         let saved = inputs.node_files.state_files.iter().map(|state_file| (&state_file.path, &state_file.node_name));
         for (path, node) in document.inputs.iter().map(|input| (&input.name, &input.node)).chain(saved) {
-            if !is_generic_name(node) {
+            if !is_kind_of_log(node) {
                 self.add_node(node);
             }
             self.add_path(path);

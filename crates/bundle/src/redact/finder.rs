@@ -124,6 +124,8 @@ pub(crate) struct SecretFinder {
     addresses: HashMap<Box<[u8]>, usize, RandomState>,
     /// The index of each name that differs only in case from one in `names`.
     other_spellings: HashMap<Box<[u8]>, usize, RandomState>,
+    /// The names of nodes that are common words, each with its index.
+    common_node_names: Vec<(String, usize)>,
     pseudonyms: Vec<String>,
 }
 
@@ -146,7 +148,14 @@ impl SecretFinder {
             }
         }
 
+        let is_common_node = |(value, name): &(&str, KnownName)| {
+            name.is_common_word && name.kind == NameKind::Node && value.starts_with(char::is_alphabetic)
+        };
         Self {
+            common_node_names: known_names()
+                .filter(is_common_node)
+                .map(|(value, name)| (value.to_owned(), name.index))
+                .collect(),
             id: NEXT_ID.fetch_add(1, Ordering::Relaxed),
             names,
             max_name_bytes: map.values().map(|(value, _)| value.len()).max().unwrap_or(0),
@@ -196,6 +205,22 @@ impl SecretFinder {
         let mut spans = Vec::from_iter(dotted_quads(text).filter_map(|quad| self.match_address(text, quad)));
         self.match_names(text, 0..text.len(), &mut spans);
         self.match_other_values(text, texts, &mut spans);
+        spans
+    }
+
+    /// Returns a replacement for each whole word that is both a common word and the name of a node. In a sentence of this
+    /// program, its neighbors show which of the two it is.
+    pub(super) fn find_common_node_names(&self, text: &[u8]) -> Vec<Replacement<'_>> {
+        let mut spans = Vec::new();
+        for (name, index) in &self.common_node_names {
+            for start in 0..text.len() {
+                let range = start..start + name.len();
+                let is_name = text.get(range.clone()).is_some_and(|word| word.eq_ignore_ascii_case(name.as_bytes()));
+                if is_name && enclosing_word(text, range.clone()) == range {
+                    spans.push(self.replace_name(range, *index));
+                }
+            }
+        }
         spans
     }
 

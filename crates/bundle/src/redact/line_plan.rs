@@ -14,6 +14,7 @@ use galera_rca_log::parse::sensitive::{SensitiveSpan, SpanKind, find_sensitive_s
 
 use super::finder::{Replacement, SearchPlan, SecretFinder};
 use super::texts::SecretTexts;
+use super::wording::{Candidate, find_candidates};
 
 /// Longer lines have no plan. The provider options, the longest line that repeats, take about 3 KiB.
 const MAX_LINE_BYTES: usize = 8 << 10;
@@ -59,6 +60,9 @@ struct LinePlan {
     spans: Option<Box<[(ShapeRange, SpanKind)]>>,
     may_open_statement: bool,
     hinted_words: Box<[ShapeRange]>,
+    /// The result of [`find_candidates`], once it has been needed.
+    candidates: Option<Box<[(ShapeRange, Candidate)]>>,
+    may_have_learned_candidates: bool,
     /// The plan of the last finder that searched such a line.
     search: Option<SearchPlan>,
     is_used_again: bool,
@@ -127,6 +131,8 @@ impl LinePlan {
             may_open_statement: spans.as_ref().is_none_or(|spans| SqlContinuation::after_line(text, spans).is_some()),
             spans: spans.map(|spans| spans.iter().map(planned).collect()),
             hinted_words: heuristics::hinted_words(text, false).map(|word| shape.range(word)).collect(),
+            candidates: None,
+            may_have_learned_candidates: Candidate::may_be_learned_from(text),
             search: None,
             is_used_again: false,
         }
@@ -136,7 +142,8 @@ impl LinePlan {
     fn size(&self, shape: &[u8]) -> usize {
         let spans = self.spans.as_deref().map_or(0, size_of_val);
         let search = self.search.as_ref().map_or(0, SearchPlan::size);
-        ENTRY_BYTES + shape.len() + spans + search + size_of_val(&*self.hinted_words)
+        let candidates = self.candidates.as_deref().map_or(0, size_of_val);
+        ENTRY_BYTES + shape.len() + spans + candidates + search + size_of_val(&*self.hinted_words)
     }
 }
 
@@ -154,6 +161,28 @@ impl PlannedLine<'_> {
         };
         let words = plan.hinted_words.iter().map(|word| shape.in_line(*word));
         heuristics::find_spans_in_words(self.text, words, false, spans);
+    }
+
+    /// Returns the result of [`find_candidates`].
+    pub(super) fn candidates(&mut self) -> Vec<(Range<usize>, Candidate)> {
+        let Some((shape, plan)) = &mut self.plan else { return find_candidates(self.text) };
+        let in_shape = |(range, candidate)| (shape.range(range), candidate);
+        let planned =
+            plan.candidates.get_or_insert_with(|| find_candidates(shape.text()).into_iter().map(in_shape).collect());
+        planned.iter().map(|&(range, candidate)| (shape.in_line(range), candidate)).collect()
+    }
+
+    /// Returns the candidates that the first pass learns.
+    pub(super) fn learned_candidates(&mut self) -> Vec<(Range<usize>, Candidate)> {
+        if self.plan.as_ref().is_some_and(|(_, plan)| !plan.may_have_learned_candidates) {
+            return Vec::new();
+        }
+        let mut candidates = self.candidates();
+        candidates.retain(|(_, candidate)| matches!(candidate, Candidate::PathWord | Candidate::OptionName));
+        if let Some((_, plan)) = &mut self.plan {
+            plan.may_have_learned_candidates = !candidates.is_empty();
+        }
+        candidates
     }
 
     /// Finds the same values as [`SecretFinder::find`].

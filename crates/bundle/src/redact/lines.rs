@@ -6,6 +6,7 @@ use std::io::{self, BufRead, BufReader, Read};
 
 use galera_rca_document::printable::printable;
 use galera_rca_log::format::HardWrap;
+use galera_rca_log::parse::sensitive::PasswordMask;
 
 use super::scan::{FoundSecrets, ScanState};
 use super::{OpenStatement, Redactor};
@@ -60,6 +61,15 @@ impl LineBlock {
                 out.extend_from_slice(&redacted);
                 out.extend_from_slice(&line[text.len()..]);
             }
+        }
+        out
+    }
+
+    /// Returns the lines without their passwords. Pass the same `mask` for consecutive blocks of a log.
+    pub fn mask_passwords(&self, mask: &mut PasswordMask) -> Vec<u8> {
+        let mut out = Vec::with_capacity(self.text.len());
+        for line in self.lines() {
+            out.extend_from_slice(mask.apply(line).as_deref().unwrap_or(line));
         }
         out
     }

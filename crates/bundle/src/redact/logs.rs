@@ -11,7 +11,7 @@ use galera_rca_model::log::Log;
 use galera_rca_node::layout::{NODE_DIR_SUFFIX, is_generic_path};
 
 use super::Redactor;
-use super::common_words::is_generic_name;
+use super::common_words::{is_generic_name, is_kind_of_log};
 
 impl Redactor {
     /// Collects the node names, addresses and cluster names known from `logs`, and the sensitive values in their
@@ -57,7 +57,7 @@ impl Redactor {
 
     fn add_names(&mut self, log: &Log) {
         let name = log.identity.own_name().or(log.assigned_name.as_deref()).unwrap_or(&log.stem);
-        if !is_generic_name(name) || log.identity.own_name().is_some() {
+        if !is_kind_of_log(name) || log.identity.own_name().is_some() {
             self.add(NameKind::Node, name.as_bytes());
         }
         for name in [&log.assigned_name, &log.label].into_iter().flatten() {

@@ -1,10 +1,12 @@
-//! Removes names, addresses, SQL statements and similar data from logs and reports. Each name is replaced by the same
-//! pseudonym everywhere.
+//! Removes all but the known wording of the server from logs and reports. Each name is replaced by the same pseudonym
+//! everywhere.
 //!
 //! Redaction performs no IO of its own and has two phases. First, a [`Redactor`] learns the sensitive values from all
 //! inputs, using parsed facts and the positions at which the log parsers know names to appear. Then it replaces each
-//! known value wherever it occurs. [`Redactor::find_leaks`] checks the finished output once more.
+//! known value wherever it occurs, and all other text that `wording` does not know. [`Redactor::find_leaks`]
+//! checks the finished output once more.
 
+mod command_text;
 mod common_words;
 mod container;
 mod data;
@@ -20,6 +22,7 @@ pub mod map_file;
 mod networks;
 pub mod normalize;
 mod numbering;
+mod option_file;
 mod output_text;
 mod own_text;
 mod platform;
@@ -29,6 +32,7 @@ pub mod scan;
 mod statement;
 mod texts;
 mod tls;
+mod wording;
 
 use core::net::IpAddr;
 use std::borrow::Cow;
@@ -40,12 +44,11 @@ use common_words::is_generic_name;
 use finder::{MAX_NAME_BYTES, Replacement, SecretFinder, apply_replacements};
 use foldhash::fast::RandomState;
 use galera_rca_document::printable::printable_cow;
-use galera_rca_log::format::json_strings::{JsonStringValue, find_strings, rewrite};
+use galera_rca_log::format::json_strings::{FieldRole, JsonStringValue, find_strings, rewrite};
 use galera_rca_log::format::spans::{EnvelopeSpans, envelope_spans, starts_with_envelope};
 use galera_rca_log::parse::sensitive::NameKind;
 use galera_rca_log::parse::sensitive::allowlist::is_allowlisted;
 use galera_rca_log::parse::sensitive::{SensitiveSpan, SpanKind, heuristics};
-use galera_rca_log::parse::timestamp;
 use galera_rca_model::identity::id;
 use galera_rca_report::ticket::ReplacementCount;
 use line_plan::with_plan;
@@ -55,6 +58,7 @@ use pseudonym_map::PseudonymMap;
 use scan::{FoundSecrets, ScanState};
 pub use statement::OpenStatement;
 use texts::{SecretTextKind, SecretTexts};
+use wording::LearnedWording;
 
 /// The list of recently learned names is emptied when it has this many entries.
 const MAX_RECENT_NAMES: usize = 16 << 10;
@@ -71,6 +75,7 @@ pub struct Redactor {
     keeps_names: bool,
     map: PseudonymMap,
     texts: SecretTexts,
+    wording: LearnedWording,
     /// The addresses of the collected hosts and of the peers that they resolve.
     host_addresses: BTreeSet<IpAddr>,
     /// The TLS files whose names have been learned. Their evidence is a sentence of this program, and not a quoted line.
@@ -93,12 +98,14 @@ pub struct Redactor {
 enum TextOrigin {
     /// A log line, in which the position of a value can show that it is sensitive.
     Log,
-    /// Text that this program wrote, with values filled in. Only known values are replaced, and not where they are
+    /// Text that this program wrote, with values filled in. Known values are replaced, but not where they are
     /// words of the program's own text.
     Report,
-    /// Like `Report`, but for a command or setting that the user will type. Pseudonyms are written as placeholders,
-    /// such as `<ip-1>`.
+    /// Like `Report`, but for a command that the user will type. Pseudonyms are written as quoted placeholders, such as
+    /// `'<ip-1>'`.
     Command,
+    /// Like `Command`, but for a line of an option file, in which a placeholder needs no quotes.
+    Setting,
 }
 
 impl Redactor {
@@ -131,6 +138,7 @@ impl Redactor {
         self.learn_from_lines(line);
         self.end_log();
         self.learn_from_pod_events(line);
+        self.wording.learn_removed_numbers(line);
     }
 
     /// Like [`Self::learn_from_text`], but for raw bytes that need not be UTF-8.
@@ -169,6 +177,7 @@ impl Redactor {
 
     /// Learns the values that a scan has found. Their order determines the numbers of the pseudonyms.
     pub fn learn(&mut self, found: &FoundSecrets) {
+        found.option_names.iter().for_each(|name| self.wording.keep_words_of(name));
         for (kind, value) in found.values() {
             match kind {
                 SpanKind::Named(kind) => self.add(kind, value),
@@ -228,10 +237,19 @@ impl Redactor {
     /// Redacts one raw log line without its line ending. All other bytes are preserved exactly. Pass the same
     /// `statement` for consecutive lines of a log.
     pub fn redact_line<'a>(&self, line: &'a [u8], statement: &mut OpenStatement) -> Cow<'a, [u8]> {
+        if let Some(redacted) = self.redact_option_line(line, &mut statement.option_group) {
+            return Cow::Owned(redacted);
+        }
+
+        let dump_before = statement.dump;
         statement.begin_line(line);
         let redacted = self.redact_nested(line, statement, MAX_NESTING_DEPTH);
         statement.end_line(line);
-        redacted
+
+        // The further lines of a dump become empty, so that cited line numbers stay valid. In an exported journal, an empty
+        // line would end the entry.
+        let continues_dump = dump_before.is_some() && statement.dump > dump_before && !line.starts_with(b"MESSAGE=");
+        if continues_dump { Cow::Borrowed(b"") } else { redacted }
     }
 
     fn redact_nested<'a>(&self, line: &'a [u8], statement: &mut OpenStatement, depth: usize) -> Cow<'a, [u8]> {
@@ -243,6 +261,9 @@ impl Redactor {
         let placeholder = || Cow::Owned(SecretTextKind::Value.placeholder(inner).into_bytes());
         // What is nested too deeply to be examined is replaced as a whole.
         let inner = match find_strings(inner) {
+            None if FieldRole::of_envelope(envelope) == FieldRole::Position && is_position(inner) => {
+                Cow::Borrowed(inner)
+            }
             Some(_) if depth == 0 => placeholder(),
             Some(strings) => self.redact_strings(inner, &strings, statement, depth),
             None if envelope_len > 0 && starts_with_envelope(inner) => placeholder(),
@@ -252,7 +273,7 @@ impl Redactor {
         if envelope.is_empty() {
             return inner;
         }
-        Cow::Owned([self.replace_secrets(envelope, &parts, TextOrigin::Log), inner].concat())
+        Cow::Owned([self.redact_envelope(envelope, &parts), inner].concat())
     }
 
     /// Redacts the decoded contents of the quoted `strings` in `line`, and writes them back in place.
@@ -267,16 +288,16 @@ impl Redactor {
         let rewritten = rewrite(line, strings, |string| {
             if is_name(string) {
                 let host = SensitiveSpan { start: 0, end: string.text.len(), kind: SpanKind::Named(NameKind::Host) };
-                return self.replace_secrets(&string.text, &[host], TextOrigin::Log).into_owned();
+                return self.redact_envelope(&string.text, &[host]).into_owned();
             }
-            if is_time(string) {
+            if is_position_string(string) {
                 return string.text.clone();
             }
             let lines =
                 string.text.split(|byte| *byte == b'\n').map(|line| self.redact_nested(line, statement, depth - 1));
             lines.collect::<Vec<_>>().join(&b'\n')
         });
-        match self.replace_secrets(before, &[], TextOrigin::Log) {
+        match self.redact_envelope(before, &[]) {
             Cow::Borrowed(_) => rewritten,
             Cow::Owned(redacted) => Cow::Owned([&redacted, &rewritten[before.len()..]].concat()),
         }
@@ -296,43 +317,63 @@ impl Redactor {
             if let Some(open) = planned.opened_statement() {
                 statement.continuation = open;
             }
-            let known = planned.find_known_values(self.finder(), &self.texts);
-            self.replace_found(line, known, planned.spans, TextOrigin::Log)
+            let mut spans = planned.find_known_values(self.finder(), &self.texts);
+            self.add_parts(line, planned.spans, TextOrigin::Log, &mut spans);
+
+            let candidates = planned.candidates();
+            let dump = wording::find_dump(line, &candidates);
+            if !line.is_empty() {
+                statement.dump = dump.as_ref().map(|_| statement.dump.map_or(0, |lines| lines.wrapping_add(1)));
+            }
+            spans.retain(|span| dump.as_ref().is_none_or(|dump| span.end <= dump.start));
+            spans.extend(dump);
+            self.add_unknown_text(line, &candidates, TextOrigin::Log, &mut spans);
+            replaced(line, spans)
         })
     }
 
-    /// Replaces all known values in `text`, and the sensitive spans in `parts`.
-    fn replace_secrets<'a>(&self, text: &'a [u8], parts: &[SensitiveSpan], origin: TextOrigin) -> Cow<'a, [u8]> {
-        self.replace_found(text, self.finder().find(text, &self.texts), parts, origin)
+    /// Replaces the names and the unknown words in an envelope. Its numbers are those of the logging system.
+    fn redact_envelope<'a>(&self, envelope: &'a [u8], parts: &[SensitiveSpan]) -> Cow<'a, [u8]> {
+        let mut spans = self.finder().find(envelope, &self.texts);
+        self.add_parts(envelope, parts, TextOrigin::Log, &mut spans);
+        let mut candidates = with_plan(envelope, |planned| planned.candidates());
+        candidates.retain(|(_, candidate)| candidate.is_word());
+        self.add_unknown_text(envelope, &candidates, TextOrigin::Log, &mut spans);
+        replaced(envelope, spans)
     }
 
-    /// Applies `spans`, which are the replacements of the known values in `text`, and replaces the sensitive `parts`.
-    fn replace_found<'a, 'f>(
+    /// Redacts a sentence, a command or a setting that this program wrote.
+    fn redact_own_text(&self, text: &str, origin: TextOrigin) -> String {
+        let text = text.as_bytes();
+        let mut spans = self.finder().find(text, &self.texts);
+        spans.extend(self.finder().find_common_node_names(text));
+        let candidates = with_plan(text, |planned| {
+            self.add_parts(text, planned.spans, origin, &mut spans);
+            planned.candidates()
+        });
+        spans.retain(|span| !own_text::is_own_wording(text, span.start..span.end));
+        self.add_unknown_text(text, &candidates, origin, &mut spans);
+        command_text::mark_placeholders(text, origin, &mut spans);
+        String::from_utf8_lossy(&replaced(text, spans)).into_owned()
+    }
+
+    /// Adds the replacements for the sensitive `parts` of `text` to `spans`, which are those of its known values.
+    fn add_parts<'f>(
         &'f self,
-        text: &'a [u8],
-        mut spans: Vec<Replacement<'f>>,
+        text: &[u8],
         parts: &[SensitiveSpan],
         origin: TextOrigin,
-    ) -> Cow<'a, [u8]> {
+        spans: &mut Vec<Replacement<'f>>,
+    ) {
         // The search has usually found a name already, and its replacement would take precedence. A long line can have
         // thousands of names, so only the first are compared.
         let found_count = if origin == TextOrigin::Log { spans.len().min(MAX_COMPARED_NAMES) } else { 0 };
         for part in parts {
             let is_same_range = |found: &Replacement<'_>| (found.start, found.end) == (part.start, part.end);
             if !(matches!(part.kind, SpanKind::Named(_)) && spans[..found_count].iter().any(is_same_range)) {
-                self.add_replacements(text, *part, origin, &mut spans);
+                self.add_replacements(text, *part, origin, spans);
             }
         }
-        if origin != TextOrigin::Log {
-            spans.retain(|span| !own_text::is_own_wording(text, span.start..span.end));
-        }
-        if origin == TextOrigin::Command {
-            spans
-                .iter_mut()
-                .filter(|span| !span.text.starts_with('<'))
-                .for_each(|span| span.text = format!("<{}>", span.text).into());
-        }
-        if spans.is_empty() { Cow::Borrowed(text) } else { Cow::Owned(apply_replacements(text, spans)) }
     }
 
     /// Adds the replacements for a span that its position in the line shows to be sensitive. This also covers words
@@ -415,6 +456,10 @@ impl Redactor {
     }
 }
 
+fn replaced<'a>(text: &'a [u8], spans: Vec<Replacement<'_>>) -> Cow<'a, [u8]> {
+    if spans.is_empty() { Cow::Borrowed(text) } else { Cow::Owned(apply_replacements(text, spans)) }
+}
+
 /// Strips the scheme and port from a host. A node that a message names by its address is treated as a host, so that it
 /// does not count as an additional node.
 fn normalize_host(kind: NameKind, value: &str) -> (NameKind, &str) {
@@ -471,10 +516,16 @@ fn is_name(string: &JsonStringValue) -> bool {
     string.is_name && !string.text.iter().any(|byte| matches!(byte, b'/' | b' ' | b'\n'))
 }
 
-/// Returns whether a string is an ISO timestamp. The timestamp of an envelope must not be mistaken for the continuation
-/// of an SQL statement.
-fn is_time(string: &JsonStringValue) -> bool {
-    timestamp::parse_iso(&string.text).is_ok_and(|(rest, _)| rest.is_empty())
+/// Returns whether a string is a time or an identifier of the envelope, which must neither be replaced nor be mistaken
+/// for the continuation of an SQL statement.
+fn is_position_string(string: &JsonStringValue) -> bool {
+    string.role() == FieldRole::Position && is_position(&string.text)
+}
+
+/// Returns whether `text` has the syntax of a time, a number, a cursor of the journal or the name of a stream.
+fn is_position(text: &[u8]) -> bool {
+    matches!(text, b"stdout" | b"stderr")
+        || text.iter().all(|byte| byte.is_ascii_hexdigit() || b"TZimstx=;:.,+- ".contains(byte))
 }
 
 #[cfg(test)]

@@ -7,7 +7,13 @@ use galera_rca_log::parse::sensitive::{
 };
 
 use super::line_plan::with_plan;
-use super::{MAX_NESTING_DEPTH, OpenStatement, is_name, is_time, sensitive_envelope_spans, text_before_strings};
+use super::wording::Candidate;
+use super::{
+    MAX_NESTING_DEPTH, OpenStatement, is_name, is_position_string, sensitive_envelope_spans, text_before_strings,
+};
+
+/// Limits the work for a line with thousands of names.
+const MAX_COMPARED_SPANS: usize = 256;
 
 /// What the lines scanned so far imply for the next line.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -26,6 +32,8 @@ pub struct FoundSecrets {
     text: Vec<u8>,
     /// The kind of each value and its range in `text`.
     spans: Vec<SensitiveSpan>,
+    /// The names of the options that the server has rejected.
+    pub(super) option_names: Vec<String>,
     /// A buffer for the spans of one line.
     line_spans: Vec<SensitiveSpan>,
 }
@@ -33,7 +41,7 @@ pub struct FoundSecrets {
 impl FoundSecrets {
     /// Creates an empty list. With `includes_uuids`, UUIDs count as sensitive.
     pub(super) fn new(includes_uuids: bool) -> Self {
-        Self { includes_uuids, text: Vec::new(), spans: Vec::new(), line_spans: Vec::new() }
+        Self { includes_uuids, text: Vec::new(), spans: Vec::new(), option_names: Vec::new(), line_spans: Vec::new() }
     }
 
     /// Returns the kind and the text of each value.
@@ -67,7 +75,7 @@ impl FoundSecrets {
         for string in &strings {
             if is_name(string) {
                 self.add(SpanKind::Named(NameKind::Host), &string.text);
-            } else if !is_time(string) {
+            } else if !is_position_string(string) {
                 string.text.split(|byte| *byte == b'\n').for_each(|line| self.scan_nested(line, state, depth - 1));
             }
         }
@@ -82,13 +90,24 @@ impl FoundSecrets {
         let mut spans = std::mem::take(&mut self.line_spans);
         spans.clear();
         with_plan(line, |planned| {
-            if state.statement.continuation.consume_line(line) {
+            let is_statement = state.statement.continuation.consume_line(line);
+            if is_statement {
                 self.add(SpanKind::Sql, line);
             } else if let Some(open) = planned.opened_statement() {
                 state.statement.continuation = open;
             }
             self.add_spans(line, planned.spans);
             planned.find_by_syntax(self.includes_uuids, &mut spans);
+
+            let candidates = if is_statement { Vec::new() } else { planned.learned_candidates() };
+            for (range, candidate) in candidates {
+                let overlaps = |span: &SensitiveSpan| span.start < range.end && range.start < span.end;
+                match candidate {
+                    _ if planned.spans.iter().chain(&spans).take(MAX_COMPARED_SPANS).any(overlaps) => {}
+                    Candidate::OptionName => self.option_names.push(String::from_utf8_lossy(&line[range]).into_owned()),
+                    _ => self.add(SpanKind::Named(NameKind::Directory), &line[range]),
+                }
+            }
         });
         self.add_spans(line, &spans);
         self.line_spans = spans;

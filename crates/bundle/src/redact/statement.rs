@@ -3,6 +3,7 @@
 use galera_rca_log::format::sender::{Sender, SystemRecord};
 use galera_rca_log::parse::sensitive::statement::SqlContinuation;
 
+use super::option_file::OptionGroup;
 use super::programs::EXPORT_ENTRY_START;
 
 /// Limits the processes whose interrupted statements are remembered. The oldest is forgotten first.
@@ -11,7 +12,7 @@ const MAX_INTERRUPTED: usize = 64;
 /// `journalctl` indents the further lines of a message by the width of its header, which is at least this.
 const JOURNAL_INDENT: [u8; 20] = [b' '; 20];
 
-/// Tracks whether a multi-line SQL statement is in progress while the lines of one log are redacted in order.
+/// Tracks whether a multi-line SQL statement, a dump or a group of options is in progress while the lines of one log are redacted in order.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct OpenStatement {
     pub(super) continuation: SqlContinuation,
@@ -26,6 +27,10 @@ pub struct OpenStatement {
     interrupted: Vec<(Sender, SqlContinuation)>,
     /// The program of the current entry of `journalctl -o export`.
     exported_program: Option<Vec<u8>>,
+    /// The index of the last line within its dump, if it belongs to one.
+    pub(super) dump: Option<u64>,
+    /// The current group, if the text is an option file.
+    pub(super) option_group: Option<OptionGroup>,
 }
 
 impl OpenStatement {

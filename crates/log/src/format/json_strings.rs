@@ -7,6 +7,7 @@ use std::borrow::Cow;
 use std::ops::Range;
 
 use super::json::{CONTAINER_PATHS, HOST_PATHS, POD_PATHS};
+use crate::parse::timestamp;
 
 /// A key that contains one of these words holds the name of a host, a pod or their owner. This is in addition to the
 /// paths from which the decoder reads the host, pod and container.
@@ -29,11 +30,55 @@ const NAME_KEY_PARTS: &[&str] = &[
     "user",
 ];
 
+/// The fields in which the journal or a container runtime records when and where it has received a message.
+const POSITION_FIELDS: &[&str] = &[
+    "__CURSOR",
+    "__MONOTONIC_TIMESTAMP",
+    "__REALTIME_TIMESTAMP",
+    "__SEQNUM",
+    "_BOOT_ID",
+    "_PID",
+    "_SOURCE_MONOTONIC_TIMESTAMP",
+    "_SOURCE_REALTIME_TIMESTAMP",
+    "PRIORITY",
+    "SYSLOG_PID",
+    "stream",
+];
+
+/// What a field of a structured record holds.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum FieldRole {
+    /// A line of the log, or anything that may be one.
+    Message,
+    /// A time, a number or an identifier that the logging system has assigned.
+    Position,
+    /// Another property of the record, which continues no statement.
+    Property,
+}
+
+impl FieldRole {
+    /// Returns the role of the text after `envelope`, which may be the start of a field of `journalctl -o export`.
+    pub fn of_envelope(envelope: &[u8]) -> Self {
+        envelope.strip_suffix(b"=").and_then(|name| str::from_utf8(name).ok()).map_or(Self::Message, Self::of_field)
+    }
+
+    fn of_field(name: &str) -> Self {
+        let is_of_journal = (name.starts_with('_') || name.starts_with("SYSLOG_")) && name == name.to_ascii_uppercase();
+        match name {
+            _ if POSITION_FIELDS.contains(&name) => Self::Position,
+            _ if is_of_journal => Self::Property,
+            _ => Self::Message,
+        }
+    }
+}
+
 /// One string value in a line.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct JsonStringValue {
     /// The byte range in the line, including the quotes.
     range: Range<usize>,
+    /// The innermost key.
+    pub key: String,
     /// The unescaped value.
     pub text: Vec<u8>,
     /// Whether its keys indicate the name of a host, pod, owner or similar.
@@ -46,6 +91,16 @@ impl JsonStringValue {
     /// Returns the byte offset of the opening quote or bracket.
     pub fn start(&self) -> usize {
         self.range.start
+    }
+
+    /// Returns what the value holds, judging by its key and its syntax.
+    pub fn role(&self) -> FieldRole {
+        let is_time = timestamp::parse_iso(&self.text).is_ok_and(|(rest, _)| rest.is_empty());
+        match FieldRole::of_field(&self.key) {
+            _ if is_time => FieldRole::Position,
+            _ if self.is_name => FieldRole::Property,
+            role => role,
+        }
     }
 }
 
@@ -97,6 +152,7 @@ pub fn find_strings(line: &[u8]) -> Option<Vec<JsonStringValue>> {
                     let path: Vec<&str> = keys.iter().map(String::as_str).chain([key.as_str()]).collect();
                     values.push(JsonStringValue {
                         range: at..end,
+                        key: key.clone(),
                         text,
                         is_name: is_name_key(&path),
                         is_byte_array: false,
@@ -107,7 +163,13 @@ pub fn find_strings(line: &[u8]) -> Option<Vec<JsonStringValue>> {
             }
             b'[' => {
                 if let Some((end, text)) = parse_byte_array(line, at) {
-                    values.push(JsonStringValue { range: at..end, text, is_name: false, is_byte_array: true });
+                    values.push(JsonStringValue {
+                        range: at..end,
+                        key: key.clone(),
+                        text,
+                        is_name: false,
+                        is_byte_array: true,
+                    });
                     at = end;
                     continue;
                 }

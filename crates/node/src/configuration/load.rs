@@ -5,7 +5,7 @@
 
 use std::path::{Component, Path, PathBuf};
 
-use galera_rca_log::parse::sensitive::{SecretKind, first_password, secret_kind};
+use galera_rca_log::parse::sensitive::{PasswordMask, SecretKind, first_password, secret_kind};
 
 use super::header::find_generator;
 use super::option_file::{
@@ -196,8 +196,10 @@ impl<F: OptionFileSource> OptionFileLoader<'_, F> {
                 OptionFileLine::Setting { name, value } => {
                     let name = normalize_option_name(&name).to_lowercase();
                     let secret = secret_kind(&name);
-                    let value =
-                        if let Some(kind) = secret { value.map(|value| mask_value(&value, kind)) } else { value };
+                    let value = value.map(|value| match secret {
+                        Some(kind) => mask_value(&value, kind),
+                        None => mask_passwords_in_value(&name, value),
+                    });
                     if secret.is_some() {
                         position.text = format!("{name} = {}", value.as_deref().unwrap_or_default());
                     } else if let Some(kept) = before_secret(&position.text) {
@@ -320,7 +322,7 @@ pub fn redact_secrets(text: &str) -> String {
             }
             // Options of the SST scripts can contain whole command lines, including passwords.
             Some((name, value)) if is_secret_name(name) || before_secret(value).is_some() => format!("{name}= ***"),
-            _ => content,
+            _ => PasswordMask::apply_to_text(&content),
         }
     };
     let mut lines = Vec::from_iter(text.lines().map(|line| redact_line(line) + "\n"));
@@ -338,6 +340,7 @@ pub fn variables_without_secrets(text: &str) -> String {
         let (name, value) = row.split_once('\t').unwrap_or((row, ""));
         match before_secret(value) {
             _ if is_secret_name(name) => {}
+            _ if name == "wsrep_notify_cmd" => kept.push_str(&PasswordMask::apply_to_text(row)),
             Some(start) => kept.push_str(&format!("{name}\t{start}***\n")),
             None => kept.push_str(row),
         }
@@ -360,6 +363,12 @@ pub fn before_secret(text: &str) -> Option<&str> {
 
 fn is_secret_name(text: &str) -> bool {
     secret_kind(text).is_some()
+}
+
+/// Masks the passwords within the value of an option that is no secret itself, such as a command line.
+fn mask_passwords_in_value(name: &str, value: String) -> String {
+    let assignment = format!("{name}=");
+    PasswordMask::apply_to_text(&(assignment.clone() + &value)).strip_prefix(&assignment).map_or(value, str::to_owned)
 }
 
 /// Masks a secret value, but still shows whether it is empty and keeps the user of a `user:password` pair.

@@ -140,6 +140,10 @@ struct Block {
 }
 
 impl Block {
+    fn is_remark(&self) -> bool {
+        self.priority > Priority::Check
+    }
+
     fn height(&self) -> usize {
         let rows = self.paragraphs.iter().flat_map(|paragraph| paragraph.rows(REFERENCE));
         rows.map(|row| (LABEL_WIDTH + display_width(&row)).div_ceil(REFERENCE_WIDTH)).sum()
@@ -173,23 +177,31 @@ impl ScreenLayout {
 
     /// Returns whether the facts and the check fit the terminal.
     pub(super) fn has_room(&self) -> bool {
-        let needed = self.blocks.iter().filter(|block| block.priority <= Priority::Check);
+        let needed = self.blocks.iter().filter(|block| !block.is_remark());
         self.headline_rows(REFERENCE).len() + needed.map(Block::height).sum::<usize>() <= MAX_ROWS + 1
     }
 
-    /// Removes the remarks that do not fit.
-    pub(super) fn fit(&mut self) {
-        let mut by_priority = Vec::from_iter(self.blocks.iter().enumerate());
+    /// Returns whether each remark fits, in the order of the screen.
+    pub(super) fn select_remarks(&self) -> Vec<bool> {
+        let (remarks, needed): (Vec<_>, Vec<_>) = self.blocks.iter().partition(|block| block.is_remark());
+        let mut rows = self.headline_rows(REFERENCE).len() + needed.into_iter().map(Block::height).sum::<usize>();
+
+        let mut by_priority = Vec::from_iter(remarks.into_iter().enumerate());
         by_priority.sort_by_key(|(_, block)| block.priority);
-        let (mut rows, mut shown) = (self.headline_rows(REFERENCE).len(), Vec::new());
+        let mut shown = vec![false; by_priority.len()];
         for (index, block) in by_priority {
-            if block.priority <= Priority::Check || rows + block.height() <= MAX_ROWS {
+            if rows + block.height() <= MAX_ROWS {
                 rows += block.height();
-                shown.push(index);
+                shown[index] = true;
             }
         }
-        let mut indexes = 0..;
-        self.blocks.retain(|_| indexes.next().is_some_and(|index| shown.contains(&index)));
+        shown
+    }
+
+    /// Removes the remarks that a result of [`Self::select_remarks`] leaves out.
+    pub(super) fn retain_remarks(&mut self, shown: &[bool]) {
+        let mut shown = shown.iter();
+        self.blocks.retain(|block| !block.is_remark() || shown.next() != Some(&false));
     }
 
     /// Returns one field for each label. The headline is not among them.

@@ -9,6 +9,7 @@ mod repetition;
 use std::collections::BTreeSet;
 use std::io::{self, Write};
 
+use galera_rca_document::ScreenSelection;
 use galera_rca_document::cause::Cause;
 use galera_rca_document::data::{DataAnswer, DataPosition, DataReport, DataScope, DataStatement};
 use galera_rca_document::incident::{EventKind, Incident, IncidentKind, KeyEvent};
@@ -26,7 +27,6 @@ use galera_rca_plan::{Action, FixOutline, OutlineItem, WayOut};
 use galera_rca_rules::schema::{RemedyKind, Risk, RunOn, Severity};
 use galera_rca_rules::tag::Tag;
 use galera_rca_text::prose::format_name_list;
-use galera_rca_text::quote::node_argument;
 use layout::Priority::{Check, Explanation, Fact, Stock};
 pub(crate) use layout::REFERENCE_WIDTH;
 use layout::{Paragraph, ScreenLayout, TextKind, fits_one_row};
@@ -80,13 +80,27 @@ pub(crate) fn blocks(document: &Document) -> Vec<Block<'_>> {
     blocks
 }
 
+/// Returns the choices that make the first screen of `document` fit a terminal.
+pub fn selection(document: &Document) -> ScreenSelection {
+    select_content(document).1
+}
+
 fn lay_out(document: &Document) -> ScreenLayout {
-    let mut layout = gather_content(document, QUOTATION_ROWS);
-    if !layout.has_room() {
-        layout = gather_content(document, 1);
-    }
-    layout.fit();
+    let (mut layout, selection) = match &document.original_screen {
+        Some(original) => (gather_content(document, original.proof_rows), original.clone()),
+        None => select_content(document),
+    };
+    layout.retain_remarks(&selection.shown_remarks);
     layout
+}
+
+fn select_content(document: &Document) -> (ScreenLayout, ScreenSelection) {
+    let (mut layout, mut proof_rows) = (gather_content(document, QUOTATION_ROWS), QUOTATION_ROWS);
+    if !layout.has_room() {
+        (layout, proof_rows) = (gather_content(document, 1), 1);
+    }
+    let shown_remarks = layout.select_remarks();
+    (layout, ScreenSelection { proof_rows, shown_remarks })
 }
 
 fn gather_content(document: &Document, proof_rows: usize) -> ScreenLayout {
@@ -874,7 +888,10 @@ impl<'a> FirstScreen<'a> {
         self.layout.add("FIX", Fact, indent_lines(TextKind::Verbatim, margin, options));
 
         if has_runbook && let Some(node) = &item.recommended {
-            let command = self.document.invocation.runbook(&format!("--keep {}", node_argument(node.name())));
+            let command = self
+                .document
+                .invocation
+                .runbook(&format!("--keep {}", crate::summary::node_in_command(self.document, node.name())));
             self.layout.add("FIX", Fact, indent_lines(TextKind::Command, margin, &[command]));
         }
     }

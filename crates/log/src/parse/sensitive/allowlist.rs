@@ -9,6 +9,7 @@ const GENERIC_NAMES: &[&str] = &[
     "",
     "%",
     "*",
+    "***",
     "*any*",
     "-",
     "(null)",

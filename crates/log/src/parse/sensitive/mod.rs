@@ -1,23 +1,27 @@
 //! Locates names, SQL statements and passwords in the server's log lines. All redaction uses this module; values in the
 //! log format around those lines are located by `format::spans`.
 //!
-//! There are four detectors: known message formats (`patterns`), values after keys such as `password` (`secrets`), SQL
-//! syntax (`statement`), and values that are recognizable by themselves, such as IP addresses (`heuristics`). Each
-//! takes a line and returns byte ranges. For all of them, `secret_end` decides where a password ends.
+//! There are five detectors: known message formats (`patterns`), values after keys such as `password` (`secrets`), SQL
+//! syntax (`statement`), the texts of SQL errors (`sql_error`), and values that are recognizable by themselves, such as IP
+//! addresses (`heuristics`). Each takes a line and returns byte ranges. For all of them, `secret_end` decides where a
+//! password ends. Redaction also replaces all other text that is not known to be the server's wording.
 
 pub mod allowlist;
+mod credentials;
 pub mod heuristics;
 mod mask;
+mod mask_hints;
 mod patterns;
 mod pseudonym;
 mod secret_end;
 mod secrets;
 pub mod shape;
 mod span;
+mod sql_error;
 pub mod statement;
 mod variables;
 
-pub use mask::PasswordMask;
+pub use mask::{MASK, PasswordMask};
 pub use pseudonym::AddressClass;
 pub use secrets::{SecretKind, first_secret_keyword, secret_kind};
 pub use span::{NameKind, SensitiveSpan, SpanKind, name_kind_for_field};
@@ -79,6 +83,7 @@ pub fn find_sensitive_spans(line: &[u8]) -> Vec<SensitiveSpan> {
     for span in spans.iter_mut().filter(|span| span.kind == SpanKind::Sql) {
         span.end = statement::true_end(line, *span);
     }
+    spans.extend(sql_error::find_spans(line, &[&spans[..], &generic_spans].concat()));
     spans
 }
 

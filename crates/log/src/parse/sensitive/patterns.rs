@@ -74,6 +74,15 @@ const PATTERNS: &[(&str, &str)] = &[
     ("://", r#"://(?<user>[^\s:/@'"]+)@(?<host>[^\s:/@'"\[\]]+)"#),
     ("pcs|ipmitool|fence_", r#"\b(?:pcs|ipmitool|fence_\w+)\b[^|\n]* -[pP] ['"]?(?<password>\S)"#),
     ("admin", r#"(?:mysql|mariadb-)admin(?: [^|\n]*)? (?:old-)?password ['"]?(?<password>\S)"#),
+    // The site's own arguments of `wsrep_notify_cmd`, which precede those of the server (`sql/wsrep_notify.cc`).
+    (
+        " --status ",
+        r#"(?:with error: |to execute: |to read from: |command failed: [^"]*"|posix_spawnp\()\S+ +(?<password>\S.*) --status \w"#,
+    ),
+    (
+        "notify_cmd|notify-cmd",
+        r#"(?i)^[\s|#]*(?:loose[-_])?wsrep[-_]notify[-_]cmd(?:\s*=|\t| +\|)\s*['"]?[^\s'"|]+ +(?<password>[^\s|].*?)['"]?[\s|]*$"#,
+    ),
     // A parameter of a Pacemaker resource, as it is added to the CIB or changed in it.
     ("nvpair", r#"(?i)nvpair[^>]*(?:passw|secret|token)[^>]*?(?: value="(?<password>[^"]+)|@value=(?<password2>.+))"#),
     // The path of a webhook is its token. That of another URL can hold one too, unless it is as short as a probe's.
@@ -167,7 +176,6 @@ const PATTERNS: &[(&str, &str)] = &[
     ("crash using ", r"crash using (?:\S*/)?(?<host>[^/\s]+)-bin\b"),
     (" from ", r"(?:connect|access on module \S+|rsync to \S+) from (?<host>[^\s(]+) \("),
     // Rows, tables, statements
-    (" fields): {", r" fields\): \{(?<value>.*)"),
     (" entry '", r"' entry '(?<schema>[^'@ ]+) [^'@ ]*@"),
     (
         "duplicate entry '",
@@ -181,16 +189,8 @@ const PATTERNS: &[(&str, &str)] = &[
         " value: '| string: '",
         r"(?i)(?:incorrect|invalid) [^:']+ (?:value|string): '(?<value>.*?)(?:' for (?:column|function)\b|'' on query|'[,;.]? (?:error_code|internal \S+ error code|gtid )|'?$)",
     ),
-    // Errors 1367, 1690, 1761, 1916, 1918, 1291 and 1526
-    ("' value found", r"(?i)illegal [^']+ '(?<value>.*?)' value found during parsing"),
-    ("out of range in '", r"value is out of range in '(?<value>.*?)(?:'' on query|'?$)"),
-    (", record '", r", record '(?<value>.*?)' would lead to"),
-    ("converting ", r"(?:illegal value '(?<value>.*?)' when converting|when converting '(?<value2>.*?)' to [A-Z])"),
-    ("duplicated value '", r"duplicated value '(?<value>.*?)' in (?:ENUM|SET)"),
-    ("no partition for value ", r"no partition for value (?<value>[^\s',;]+)"),
     // A value that continues on the next line, or whose line was truncated
     ("duplicate entry '|to use near '", r"(?i)(?:duplicate entry|to use near) '(?<value>(?:[^']|'[^ ])+)$"),
-    ("; hex ", r"; hex (?<value>[0-9a-f]+); asc (?<value2>.*?)\s*;;?"),
     ("column '", r"(?i)column '(?<name>[^']+)'"),
     ("key '", r"(?i)(?:key|index|constraint|field) '(?<name>[^']+)'"),
     ("on table ", r"on table (?<schema>[^\s.;,'`]+)\.(?<table>[^\s;,'`]+?)(?:[.;,]?\s|[.;,]?$)"),

@@ -13,7 +13,7 @@ use super::span::{NameKind, SensitiveSpan, SpanKind};
 /// A name that contains one of these holds a secret. `_` also stands for `-`.
 ///
 /// The lists in this file are the only definition of which names are secret; see [`secret_kind`].
-const SECRET_KEYWORDS: &[&str] = &[
+pub(super) const SECRET_KEYWORDS: &[&str] = &[
     "passw",
     "passphrase",
     "pswd",
@@ -35,7 +35,7 @@ const SECRET_KEYWORDS: &[&str] = &[
 const SST_AUTH: &str = "sst_au";
 
 /// These mark a secret only as the last word of a name: `bind_root_pwd`, but not `default_authentication_plugin`.
-const LAST_WORDS: &[&str] = &["auth", "pass", "pwd"];
+pub(super) const LAST_WORDS: &[&str] = &["auth", "pass", "pwd"];
 
 /// A name with such an ending holds a location or a policy, not the secret itself.
 const HARMLESS_ENDINGS: &[&str] = &[

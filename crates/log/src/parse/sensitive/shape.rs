@@ -29,7 +29,7 @@ static DEPENDS_ON_DIGITS: LazyLock<Regex> = LazyLock::new(|| {
 });
 
 /// The shape of one line. Reuse the value, because it keeps its buffers.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct Shape {
     /// The line, followed by a word of spaces.
     padded_line: Vec<u8>,

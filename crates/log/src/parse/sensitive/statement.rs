@@ -10,6 +10,7 @@ use regex::bytes::Regex;
 use super::span::{SensitiveSpan, SpanKind};
 use crate::format::find_server_line_start;
 use crate::parse::line_prefix::parse_line_prefix;
+use crate::quotation::error_code_start;
 
 /// Matches the start of a statement: a verb followed by enough SQL syntax to rule out an English server message.
 static STATEMENT_START: LazyLock<Regex> = LazyLock::new(|| {
@@ -26,6 +27,8 @@ static STATEMENT_START: LazyLock<Regex> = LazyLock::new(|| {
         format!(r"alter\s+table\s+{NAME}\s+(?:add|modify|change|rename|drop\s+(?:column|index|key))\b"),
         r"grant\s+[\w\s,()]+\son\s+[\w`.*]+\s+to\s".to_owned(),
         r"change\s+master\s+(?:'[^']*'\s+)?to\s+\w+\s*=".to_owned(),
+        format!(r"(?:create|alter)\s+(?:or\s+replace\s+)?(?:user|server)\s+{NAME}\s+(?:identified|foreign|options)\b"),
+        r"(?:aes_|des_)(?:en|de)crypt\s*\(".to_owned(),
         r"set\s+password\s*(?:=|for\b)".to_owned(),
         format!(r"call\s+{NAME}\s*\("),
         r"load\s+data\s+(?:\w+\s+){0,2}infile\s".to_owned(),
@@ -33,9 +36,9 @@ static STATEMENT_START: LazyLock<Regex> = LazyLock::new(|| {
     Regex::new(&format!(r"(?i-u)(?:^|[^\w.-])(?P<sql>{})", shapes.join("|"))).expect("shapes are an expression")
 });
 
-const SQL_VERBS: [&str; 13] = [
+const SQL_VERBS: [&str; 15] = [
     "select", "insert", "replace", "update", "delete", "create", "alter", "drop", "grant", "change", "set", "call",
-    "load",
+    "load", "encrypt", "decrypt",
 ];
 
 /// Searches for the SQL verbs. Most lines contain none, which avoids running the slower regex.
@@ -123,9 +126,24 @@ fn has_error_code_ending(text: &[u8]) -> bool {
     ENDING.is_match(text)
 }
 
+/// Returns the offset of the closing quote and the error code with which `line` ends, if it ends a replication error.
+pub(super) fn error_ending_start(line: &[u8]) -> Option<usize> {
+    let code = error_code_start(line)?;
+    Some(memchr::memrchr(b'\'', &line[..code]).unwrap_or(code))
+}
+
+/// Returns whether a line is what follows a statement in a crash report, a process list or a list of transactions.
+pub(super) fn follows_statement(line: &[u8]) -> bool {
+    const LABELS: [&str; 6] = ["Connection ID (thread ID):", "Optimizer switch: ", "Progress: ", "| ", "+--", "*****"];
+    let text = line.trim_ascii();
+    let digits = text.iter().take_while(|byte| byte.is_ascii_digit()).count();
+    let is_process = digits > 0 && text[digits..].starts_with(b"\t");
+    is_process || LABELS.iter().any(|label| text.starts_with(label.as_bytes())) || is_monitor_row(text)
+}
+
 /// What a position in an SQL statement is inside of.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-enum SqlContext {
+pub(super) enum SqlContext {
     #[default]
     Code,
     /// A string or identifier that this quote character opened.
@@ -136,7 +154,7 @@ enum SqlContext {
 
 impl SqlContext {
     /// Returns the context at the end of one line of SQL that starts in this context.
-    fn after(mut self, mut text: &[u8]) -> Self {
+    pub(super) fn after(mut self, mut text: &[u8]) -> Self {
         loop {
             (self, text) = match (self, text) {
                 (_, []) | (Self::Code, [b'#', ..] | [b'-', b'-', b' ' | b'\t', ..]) => return self,
@@ -199,6 +217,16 @@ impl SqlContinuation {
         if spans.iter().any(is_open_value) {
             return Some(open(StatementLayout::Quoted));
         }
+        // The text of an error has no quotes after the name of an event or a table.
+        let is_open_error = |span: &SensitiveSpan| {
+            let before = &line[..span.start];
+            span.kind == SpanKind::Value
+                && span.end == line.len()
+                && (before.ends_with(b"] ") || before.ends_with(b"; "))
+        };
+        if spans.iter().any(is_open_error) {
+            return Some(open(StatementLayout::Unquoted));
+        }
         static THREAD_ROW: LazyLock<Finder<'_>> = LazyLock::new(|| Finder::new("OS thread handle"));
         let is_thread_row = THREAD_ROW.find(line).is_some() && memchr::memmem::find(line, b"query id ").is_some();
         is_thread_row.then(|| open(StatementLayout::Unquoted))
@@ -255,6 +283,21 @@ fn layout_of_first_line(line: &[u8]) -> StatementLayout {
     } else {
         StatementLayout::Unquoted
     }
+}
+
+/// Returns how many of `lines` continue a string literal or comment of the statement that begins with `first`. That is
+/// `None` if one is still open after the last line.
+pub(crate) fn count_quoted_lines<'a>(first: &[u8], lines: impl Iterator<Item = &'a [u8]>) -> Option<usize> {
+    let (mut context, mut count) = (SqlContext::Code.after(first), 0);
+    for (index, line) in lines.enumerate() {
+        if context != SqlContext::Code {
+            count = index + 1;
+        } else if parse_line_prefix(line).is_some() {
+            break;
+        }
+        context = context.after(line);
+    }
+    (context == SqlContext::Code).then_some(count)
 }
 
 /// Returns whether a line starts a log record. A record that is quoted in a string literal does not count.
