@@ -33,7 +33,7 @@ jobs:
           - { name: instruction counts, steps: instructions }
           - { name: packages, steps: packages reproducible smoke }
           - { name: browser and integrations, steps: page sinks assistants spark }
-          - { name: static checks, steps: purity docs fuzz deny }
+          - { name: static checks, steps: python purity docs fuzz deny }
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     # The steps install Debian packages, and create namespaces, mounts and firewall rules.

@@ -65,11 +65,11 @@ fn write_wording() -> Result<(), Box<dyn Error>> {
 
 /// Adds each run of letters in lower case, also without the letter of an escape sequence and split at its capitals.
 fn add_words(line: &str, words: &mut BTreeSet<String>) {
-    for run in line.split(|character: char| !character.is_ascii_alphabetic() && character != '\\') {
+    for run in line.split(|character: char| !character.is_alphabetic() && character != '\\') {
         for (index, word) in run.split('\\').enumerate().filter(|(_, word)| word.len() > 1) {
             words.insert(word.to_ascii_lowercase());
-            words.extend((index > 0).then(|| word[1..].to_ascii_lowercase()));
-            if word.bytes().skip(1).any(|byte| byte.is_ascii_uppercase()) {
+            words.extend(word.get(1..).filter(|_| index > 0).map(str::to_ascii_lowercase));
+            if word.is_ascii() && word.bytes().skip(1).any(|byte| byte.is_ascii_uppercase()) {
                 let parts = word.as_bytes().chunk_by(|_, next| next.is_ascii_lowercase());
                 words.extend(parts.map(|part| String::from_utf8_lossy(part).to_ascii_lowercase()));
             }

@@ -17,7 +17,7 @@ import tarfile
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "scripts/rules"))
-import rule_files  # noqa: E402
+import rule_files
 
 SERVER_PROGRAMS = ["usr/sbin/mariadbd", "usr/bin/mariadb-backup", "usr/lib/galera/libgalera_smm.so", "usr/bin/garbd"]
 OTHER_PROGRAMS = [
@@ -26,10 +26,10 @@ OTHER_PROGRAMS = [
     "usr/lib/*/libc.so.6", "usr/lib/*/systemd/libsystemd-core-*.so", "usr/lib/ocf/resource.d/heartbeat/galera",
 ]
 # The names that the tests and the examples give to their own nodes, accounts, schemas and tables.
-INVENTED = set("""
-acme alice alpha billing bob corp crm customer customers example invoices jane marker orders payroll people person prod shop
-stock zq
-""".split())
+INVENTED = {
+    "acme", "alice", "alpha", "billing", "bob", "corp", "crm", "customer", "customers", "example", "invoices", "jane",
+    "marker", "orders", "payroll", "people", "person", "prod", "shop", "stock", "zq",
+}
 ACCOUNT_VERBS = ["alter", "create", "drop", "rename"]
 # The server's own notes about an event, and the errors that are not in its file of messages.
 OTHER_OPENINGS = ["at line", "event execution failed", "handler error", *(f"operation {verb}" for verb in ACCOUNT_VERBS)]
@@ -38,10 +38,14 @@ MIN_RECORDINGS = 3
 # These precede the first word of any message, and so say nothing about a number.
 PREFIX_WORDS = {"^", "note", "warning", "error", "info", "wsrep", "innodb", "sst", "mariadbd", "mysqld", "galera"}
 # These precede a number in any sentence, and so count only after a known word.
-FUNCTION_WORDS = set("a and as at by for from id in is no number of on or than the to value was with".split())
+FUNCTION_WORDS = {
+    "a", "and", "as", "at", "by", "for", "from", "id", "in", "is", "no", "number", "of", "on", "or", "than", "the", "to",
+    "value", "was", "with",
+}
 
 CONVERSION = re.compile(r"%[-#0-9.*`'lzhj]*[a-zA-Z]")
 NUMERIC_CONVERSION = re.compile(r"%[-#0-9.*'lzhj]*([diu]|[xXp])")
+QUOTED_ERROR = re.compile(r"(?:SQL[^:]*: Error '|Ignoring error '|Scheduler: \[\S*\] |on table [^;]+; )(.*?)(?:' on |, Error_code|$)")
 TOKEN = re.compile(r"[A-Za-z0-9]+")
 HEXADECIMAL = re.compile(r"(0x)?[0-9a-fA-F]+")
 IDENTIFIER = re.compile(r"[0-9a-f]{8}-[0-9a-f]{4}(-[0-9a-f-]{22})?")
@@ -109,15 +113,17 @@ def is_specific(first, second):
     return second != "?"
 
 
-def error_openings(roots):
+def error_openings(roots, examples):
     """Returns the first three words of each error, with `*` for an argument that has a word of its own."""
     openings = set(OTHER_OPENINGS)
+    texts = [found[1] for line in examples for found in QUOTED_ERROR.finditer(line)]
     for path in (path for root in roots for path in root.glob("usr/share/m*/errmsg-utf8.txt")):
-        for text in re.findall(r'^\s*eng +"(.*)"', path.read_text(errors="replace"), re.MULTILINE):
-            text = re.sub(r"(?<![A-Za-z0-9])'[^']*'|`[^`]*`|%`[-.0-9]*s|%[-.0-9]*sQ", " ", text)
-            words = re.findall("[a-z]+|[*]", CONVERSION.sub(" * ", NUMERIC_CONVERSION.sub("0", text)).lower())[:3]
-            if len(words) - words.count("*") >= 2 and words[0] != "*":
-                openings.add(" ".join(words))
+        texts += re.findall(r'^\s*eng +"(.*)"', path.read_text(errors="replace"), re.MULTILINE)
+    for text in texts:
+        text = re.sub(r"(?<![A-Za-z0-9])'[^']*'|`[^`]*`|%`[-.0-9]*s|%[-.0-9]*sQ", " ", text)
+        words = re.findall("[a-z]+|[*]", CONVERSION.sub(" * ", NUMERIC_CONVERSION.sub("0", text)).lower())[:3]
+        if len(words) - words.count("*") >= 2 and words[0] != "*":
+            openings.add(" ".join(words))
     return openings
 
 
@@ -129,11 +135,11 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("roots", metavar="ROOT", nargs="+", type=pathlib.Path)
     roots = parser.parse_args().roots
-    write("crates/log/src/parse/sensitive/sql_errors.txt", error_openings(roots))
-
-    messages = program_strings(roots, SERVER_PROGRAMS)
     lines = {line for rule in rule_files.read_rules().values() for example in rule["example"]
              for line in IDENTIFIER.sub("0", example.get("log", "")).splitlines()}
+    write("crates/log/src/parse/sensitive/sql_errors.txt", error_openings(roots, lines))
+
+    messages = program_strings(roots, SERVER_PROGRAMS)
     words = words_in(CONVERSION.sub(" ", "\n".join(messages | program_strings(roots, OTHER_PROGRAMS)).replace("\\n", " ")))
     words |= words_in("\n".join(lines))
     counts: collections.Counter[str] = collections.Counter()

@@ -34,6 +34,9 @@ use crate::terminal;
 
 const MAXSCALE_REASON: &str = "MaxScale reports cannot be redacted";
 
+/// The files in which `collect` saves the load and the disk usage of a host.
+const MEASUREMENT_FILES: [&str; 2] = ["disk.txt", "host.txt"];
+
 /// A file that is copied to a node directory of the output.
 pub(crate) struct NodeFile {
     /// The number of its node directory, starting at 1, and the node's name if it is known.
@@ -128,6 +131,8 @@ impl NodeFile {
 
     /// Writes the redacted file. With `is_terminal`, control characters in a log are escaped.
     pub(crate) fn write_redacted(self, redactor: &Redactor, is_terminal: bool, mut out: &mut dyn Write) -> Result<()> {
+        let has_measurements =
+            matches!(self.kind, FileKind::Clock | FileKind::Unit) || MEASUREMENT_FILES.contains(&&*self.relative_path);
         let text = match self.content {
             Content::LogPath(path) => bail!("{} was not scanned for secrets", path.display()),
             Content::ScannedLog(log) => return write_redacted_log(log, redactor, is_terminal, &mut out),
@@ -139,6 +144,7 @@ impl NodeFile {
             Content::Container(container) => SavedContainer::new(redactor.redact_container(&container)).to_json(),
             Content::Text(text) if self.kind == FileKind::OptionFile => redactor.redact_option_file(&text),
             Content::Text(text) if self.kind == FileKind::HostFacts => redactor.redact_host_facts(&text),
+            Content::Text(text) if has_measurements => redactor.redact_measurements(&text),
             Content::Text(text) => redactor.redact(&text),
         };
         Ok(out.write_all(text.as_bytes())?)

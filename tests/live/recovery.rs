@@ -22,6 +22,7 @@ mod piped_journal;
 mod random;
 mod restart;
 mod restore;
+mod ticket;
 mod verify;
 
 use std::fs::{self, File};

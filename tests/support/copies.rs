@@ -4,6 +4,7 @@
 use std::io;
 use std::sync::LazyLock;
 
+use galera_rca_bundle::gather::redact_ticket;
 use galera_rca_bundle::redact::Redactor;
 use galera_rca_document::Document;
 use galera_rca_report::file_format::ReportFormat;
@@ -17,6 +18,11 @@ use super::join_names;
 
 /// No paragraph is wrapped at this width.
 const WIDE: TextOptions = TextOptions { width: 10_000, color: false };
+
+static UNKNOWN_WORD: LazyLock<Regex> = LazyLock::new(|| Regex::new(r".{0,40}\bxxx\b").expect("valid"));
+
+static UNMARKED_ARGUMENT: LazyLock<Regex> =
+    LazyLock::new(|| Regex::new(r"--(ssh|keep|without) (node|host)-[0-9]+").expect("valid"));
 
 /// Returns what differs between the reports of `document` and those of its copies. `redactor` knows its names.
 pub(crate) fn violations(document: &Document, redactor: &mut Redactor) -> Vec<String> {
@@ -32,12 +38,30 @@ pub(crate) fn violations(document: &Document, redactor: &mut Redactor) -> Vec<St
         }
     }
 
-    let redacted = redactor.redact_serializable(&ticket).expect("a redacted ticket");
+    let redacted = redact_ticket(ticket.clone(), redactor).expect("a redacted ticket");
+    if first_screen_labels(&ticket.document) != first_screen_labels(&redacted.document) {
+        problems.push("redaction changes which paragraphs the first screen has".to_owned());
+    }
+    let text = render(|out| text::write(out, &redacted.document, WIDE));
+    if let Some(word) = UNKNOWN_WORD.find(&serde_json::json!(statements(&redacted)).to_string()) {
+        problems.push(format!("redaction replaces a word of a statement: {}", word.as_str()));
+    }
+    if let Some(option) = UNMARKED_ARGUMENT.find(&text) {
+        problems.push(format!("a pseudonym in a command is no placeholder: {}", option.as_str()));
+    }
     let expected = redactor.redact_serializable(&statements(&ticket)).expect("redacted sentences");
     if let Some((before, after)) = first_difference(expected.iter(), statements(&redacted).iter()) {
         problems.push(format!("redaction changes {before:?} to {after:?}"));
     }
     problems
+}
+
+/// Returns the labels of the first screen, and the first word of the remark that the last spare node has failed.
+fn first_screen_labels(document: &Document) -> Vec<String> {
+    let screen = render(|out| screen::write(out, document, WIDE));
+    let paragraphs =
+        screen.lines().filter(|row| row.starts_with(char::is_uppercase) || row.contains("If one more node"));
+    paragraphs.map(|row| row.split_whitespace().next().unwrap_or_default().to_owned()).collect()
 }
 
 fn first_difference<T: PartialEq>(

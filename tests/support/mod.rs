@@ -17,6 +17,8 @@ pub(crate) mod episode;
 pub(crate) mod explanation_properties;
 pub(crate) mod follower;
 pub(crate) mod incidents;
+pub(crate) mod markers;
+pub(crate) mod mcp;
 pub(crate) mod network;
 pub(crate) mod option_files;
 pub(crate) mod pki;

@@ -13,8 +13,10 @@ use super::sections::runbook::{ListedStep, StepList};
 use super::sections::{self, Block, Detail, Item, Section, SectionKind, Table};
 
 /// Matches inline code that touches no other backtick and cannot end a table cell, so that every tracker shows it literally.
-static INLINE_CODE: LazyLock<Regex> =
-    LazyLock::new(|| Regex::new(r"(?:^|[ (])(`[^`|<>\\\r\n]+`)[.,;:)]*(?: |$)").expect("a valid expression"));
+/// Its only angle brackets are those of pseudonyms.
+static INLINE_CODE: LazyLock<Regex> = LazyLock::new(|| {
+    Regex::new(r"(?:^|[ (])(`(?:[^`|<>\\\r\n]|<[a-z0-9]+-[0-9]+>)+`)[.,;:)]*(?: |$)").expect("a valid expression")
+});
 
 /// Writes the complete Markdown report.
 ///

@@ -2,6 +2,7 @@
 //! `ssh` and `kubectl`. The simulated nodes share this machine's `/proc`, so the tests need Linux.
 #![cfg(target_os = "linux")]
 
+mod credentials;
 mod host_facts;
 mod passwords;
 mod waits;

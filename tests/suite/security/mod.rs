@@ -2,7 +2,10 @@
 
 mod injection;
 mod invisible_characters;
-mod redact;
+mod markers;
+mod node_names;
+mod quoted_text;
+pub(crate) mod redact;
 mod redact_large;
 mod redact_limits;
 pub(crate) mod ticket;

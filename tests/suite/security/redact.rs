@@ -318,9 +318,7 @@ fn redact_text(text: &[u8]) -> Vec<u8> {
 
 proptest! {
     #[test]
-    fn text_without_secrets_is_unchanged(words in prop::collection::vec("[a-z]{1,9}|[0-9]{1,9}|[0-9]{1,3}\\.[0-9]{1,3}|[ä-ü]{2}|\\[Note\\]|\n|\t|;", 0..40)) {
-        // The server introduces a statement with this word.
-        prop_assume!(!words.iter().any(|word| word == "sql"));
+    fn known_wording_is_unchanged(words in prop::collection::vec("(failed|donor|buffer|Shifting|gcache|[g-z])( [0-9]{1,6},)?|[0-9]{1,3}\\.[0-9]{1,3};|…|\\[Note\\] WSREP:|\n|\t|;", 0..40)) {
         let text = words.join(" ");
         prop_assert_eq!(String::from_utf8(redact_text(text.as_bytes())).expect("UTF-8"), text);
     }
@@ -439,7 +437,7 @@ fn with_sentinels(log: &str) -> (String, usize) {
 
 /// Wraps each line as the named log format (syslog, the journal, a container runtime or a log shipper) would, with a
 /// sentinel as the host name.
-fn wrap_log(log: &str, log_format: &str) -> String {
+pub(crate) fn wrap_log(log: &str, log_format: &str) -> String {
     const HOST: &str = "zqhost";
     let wrap_lines = |wrap: &dyn Fn(&str) -> String| log.lines().map(|line| wrap(line) + "\n").collect::<String>();
     let json_string = |line: &str| serde_json::to_string(line).expect("a text");

@@ -186,7 +186,7 @@ WSREP_SST: [INFO] encrypt='0' members(1) --role 'donor'
     let read = |name: &str| fs::read_to_string(directory.join(name)).expect("a file");
     let log = read("error.log");
     assert!(log.ends_with(own) && !log.contains("'pool'") && !log.contains("user '0'"), "{log}");
-    assert_eq!(read("status-1.txt"), status);
+    assert_eq!(read("status-1.txt"), status.replace("Quux", "xxx"));
 }
 
 #[test]

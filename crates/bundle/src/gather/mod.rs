@@ -64,10 +64,10 @@ pub fn read_excerpts(document: &Document, inputs: &ScannedInputs, name: &str) ->
 fn read_shared_lines(path: &Path, ranges: &[RangeInclusive<u64>], max_line_bytes: usize) -> Option<Vec<NumberedLine>> {
     let with_lead_in = |range: &RangeInclusive<u64>| range.start().saturating_sub(MAX_STATEMENT_LINES)..=*range.end();
     let mut lines = read_line_ranges(path, &Vec::from_iter(ranges.iter().map(with_lead_in)), max_line_bytes).ok()?;
-    let mut mask = PasswordMask::default();
-    for line in &mut lines {
-        if let Some(masked) = mask.apply(&line.text) {
-            line.text = masked;
+    let text = Vec::from_iter(lines.iter().map(|line| &line.text[..])).join(&b'\n');
+    if let Some(masked) = PasswordMask::default().apply_to_lines(&text) {
+        for (line, text) in lines.iter_mut().zip(masked.split(|byte| *byte == b'\n')) {
+            line.text = text.to_vec();
         }
     }
     lines.retain(|line| ranges.iter().any(|range| range.contains(&line.number)));

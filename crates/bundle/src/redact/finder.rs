@@ -367,7 +367,9 @@ fn is_used_as_name(text: &[u8], start: usize, end: usize, kind: NameKind) -> boo
     if text[start..end].iter().all(u8::is_ascii_digit) {
         return end - start == text.len() && kind == NameKind::Node;
     }
+    let names_file = [".err", ".log", ".node", ".txt"].iter().any(|suffix| text[end..].starts_with(suffix.as_bytes()));
     match &text[..start] {
+        [] | [.., b'/' | b' '] if kind == NameKind::Node && names_file => true,
         // The server prints only the names of machines in parentheses, and `pool(s)` has none.
         [before @ .., b'('] if kind > NameKind::Host || before.last().is_some_and(u8::is_ascii_alphanumeric) => false,
         // If a setting takes a name, its position has shown that. The others take keywords: `--role 'donor'`.

@@ -163,13 +163,21 @@ impl PlannedLine<'_> {
         heuristics::find_spans_in_words(self.text, words, false, spans);
     }
 
-    /// Returns the result of [`find_candidates`].
+    /// Returns the result of [`find_candidates`], but perhaps without those that are too short.
     pub(super) fn candidates(&mut self) -> Vec<(Range<usize>, Candidate)> {
         let Some((shape, plan)) = &mut self.plan else { return find_candidates(self.text) };
         let in_shape = |(range, candidate)| (shape.range(range), candidate);
         let planned =
             plan.candidates.get_or_insert_with(|| find_candidates(shape.text()).into_iter().map(in_shape).collect());
-        planned.iter().map(|&(range, candidate)| (shape.in_line(range), candidate)).collect()
+
+        let mut candidates = Vec::new();
+        for &(range, candidate) in &**planned {
+            let range = shape.in_line(range);
+            if !candidate.is_too_short(range.len()) {
+                candidates.push((range, candidate));
+            }
+        }
+        candidates
     }
 
     /// Returns the candidates that the first pass learns.

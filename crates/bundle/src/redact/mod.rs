@@ -229,7 +229,15 @@ impl Redactor {
 
     /// Returns `text` with all secrets replaced. All inputs must have been learned before the first call.
     pub fn redact(&self, text: &str) -> String {
-        let mut statement = OpenStatement::default();
+        self.redact_lines(text, OpenStatement::default())
+    }
+
+    /// Like [`Self::redact`], but keeps all numbers. This is for the times, sizes and counters that `collect` saves.
+    pub fn redact_measurements(&self, text: &str) -> String {
+        self.redact_lines(text, OpenStatement::of_measurements())
+    }
+
+    fn redact_lines(&self, text: &str, mut statement: OpenStatement) -> String {
         let lines: Vec<_> = text.split('\n').map(|line| self.redact_line(line.as_bytes(), &mut statement)).collect();
         String::from_utf8_lossy(&lines.join(&b'\n')).into_owned()
     }
@@ -320,7 +328,8 @@ impl Redactor {
             let mut spans = planned.find_known_values(self.finder(), &self.texts);
             self.add_parts(line, planned.spans, TextOrigin::Log, &mut spans);
 
-            let candidates = planned.candidates();
+            let mut candidates = planned.candidates();
+            candidates.retain(|(_, candidate)| !statement.has_only_measurements || candidate.is_word());
             let dump = wording::find_dump(line, &candidates);
             if !line.is_empty() {
                 statement.dump = dump.as_ref().map(|_| statement.dump.map_or(0, |lines| lines.wrapping_add(1)));

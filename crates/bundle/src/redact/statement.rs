@@ -29,11 +29,18 @@ pub struct OpenStatement {
     exported_program: Option<Vec<u8>>,
     /// The index of the last line within its dump, if it belongs to one.
     pub(super) dump: Option<u64>,
+    /// Whether the text is the output of a command that measures the host, whose numbers are all harmless.
+    pub(super) has_only_measurements: bool,
     /// The current group, if the text is an option file.
     pub(super) option_group: Option<OptionGroup>,
 }
 
 impl OpenStatement {
+    /// Returns the state at the start of the output of a command that measures the host.
+    pub(super) fn of_measurements() -> Self {
+        Self { has_only_measurements: true, ..Self::default() }
+    }
+
     fn is_open(&self) -> bool {
         self.continuation != SqlContinuation::default()
     }

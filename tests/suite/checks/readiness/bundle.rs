@@ -2,8 +2,6 @@
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::io::{BufRead, BufReader, Write};
-use std::process::{Command, Stdio};
 
 use galera_rca_bundle::redact::Redactor;
 use galera_rca_node::certificate::description::{self, Describer, FileDescription};
@@ -16,8 +14,8 @@ use serde_json::{Value, json};
 
 use super::Collection;
 use crate::suite::security::ticket::unpack;
+use crate::support::mcp::call_tool;
 use crate::support::pki::valid_tls_files;
-use crate::support::wait::{TIME_LIMIT, TimedChild as _, within};
 use crate::support::{Sandbox, assert_phrases, repo_root};
 
 /// Every planted value contains one of these. The last two are the serial number and the start of any PEM block.
@@ -150,27 +148,6 @@ fn with_counts(lines: &str) -> String {
     let rows = Vec::from_iter(lines.lines().map(|line| Vec::from_iter(line.split('\t').map(str::to_owned))));
     let facts = rows.chunk_by(|row, next| row[0] == next[0]);
     facts.map(|rows| format_fact(&rows[0][0], &Vec::from_iter(rows.iter().map(|row| row[1..].to_vec())))).collect()
-}
-
-/// Returns the response of `mcp` to one call. Its input stays open until then, because it would not wait for a slow call.
-fn call_tool(sandbox: &Sandbox, tool: &str, arguments: &Value) -> String {
-    let client = json!({ "name": "test", "version": "1" });
-    let hello = json!({ "protocolVersion": "2025-06-18", "capabilities": {}, "clientInfo": client });
-    let call = json!({ "name": tool, "arguments": arguments });
-    let requests = [
-        json!({ "jsonrpc": "2.0", "id": 1, "method": "initialize", "params": hello }),
-        json!({ "jsonrpc": "2.0", "method": "notifications/initialized" }),
-        json!({ "jsonrpc": "2.0", "id": 2, "method": "tools/call", "params": call }),
-    ];
-    let mut command = Command::new(env!("CARGO_BIN_EXE_galera-rca"));
-    command.env_clear().env("GALERA_RCA_CONFIG", "").args(["mcp", "--root"]).arg(sandbox.path(""));
-    let mut server = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().expect("a server");
-    let (mut input, output) = server.stdin.take().zip(server.stdout.take()).expect("pipes");
-    requests.iter().for_each(|request| writeln!(input, "{request}").expect("written"));
-    let response = within(TIME_LIMIT, || BufReader::new(output).lines().nth(1));
-    drop(input);
-    server.timed_wait().expect("the server exits");
-    response.expect("in time").expect("a response").expect("text")
 }
 
 #[track_caller]

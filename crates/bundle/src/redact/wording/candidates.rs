@@ -7,6 +7,7 @@ use std::sync::LazyLock;
 
 use regex::bytes::Regex;
 
+use super::numbers::MIN_DIGITS;
 use super::table;
 
 /// The words of the server, of the programs around it and of this program, and the labels of numbers; see `build.rs`.
@@ -24,12 +25,12 @@ static FRAMES: LazyLock<Regex> = LazyLock::new(|| {
         // Pages, records and memory
         r"(\blen [0-9]+; hex .*|\bTUPLE \(info_bits.*)".to_owned(),
         r"(?:^|InnoDB: |\] )\s*([0-9a-f][0-9a-f ]+|[0-9a-f]+: +[0-9a-f]+ [0-9a-f]+ .*)$".to_owned(),
-        // Assertions, stack frames, source locations and the identifier of the server
+        // Assertions, stack frames, source locations, the identifier of the server and the revision of the provider
         [
             format!(r"((?:{SOURCE_FILE}:[0-9]+: .*)?Assertion [`'].*' failed|Failing assertion: .*"),
             format!(r"(?:{SOURCE_FILE}:[0-9]+)?\([^\[]*\) ?\[0x[0-9a-f]+\]\s*$|\[0x[0-9a-f]+\]\s*$"),
             r"^\s*#[0-9]+ +0x[0-9a-f]+ (?:in )?[\w:~]+".to_owned(),
-            format!(r"{SOURCE_FILE}(?::\w+\(\))?(?::| line )[0-9]+|server_uid \S+)"),
+            format!(r"{SOURCE_FILE}(?::\w+\(\))?(?::| line )[0-9]+|server_uid \S+|[0-9]\(r[0-9a-zA-Z]+\))"),
         ]
         .join("|"),
     ];
@@ -65,6 +66,11 @@ impl Candidate {
         matches!(self, Self::Word | Self::PathWord)
     }
 
+    /// Returns whether a candidate of this `length` is too short to be replaced. Its line shows that, but not its shape.
+    pub(crate) fn is_too_short(self, length: usize) -> bool {
+        matches!(self, Self::Numbers | Self::Digits) && length < MIN_DIGITS
+    }
+
     /// Returns whether `text` can have a [`Self::PathWord`] or an [`Self::OptionName`].
     pub(crate) fn may_be_learned_from(text: &[u8]) -> bool {
         memchr::memchr(b'/', text).is_some() || memchr::memmem::find(text, b"unknown ").is_some()
@@ -74,19 +80,26 @@ impl Candidate {
 /// Returns the candidates in `text`. Only a [`Candidate::Digits`] overlaps others.
 pub(crate) fn find_candidates(text: &[u8]) -> Vec<(Range<usize>, Candidate)> {
     let mut finder = CandidateFinder { text, found: Vec::new(), label: [b"^", b"^"], is_in_path: false };
-    let mut position = 0;
+    let mut position = time_and_thread_length(text);
     for frame in FRAMES.captures_iter(text) {
         for (group, kind) in frame.iter().skip(1).zip(FRAME_KINDS) {
             let Some(group) = group else { continue };
             finder.found.extend(kind.map(|kind| (group.range(), kind)));
             if kind != Some(Candidate::Digits) {
-                finder.add_tokens(position..group.start());
+                finder.add_tokens(position.min(group.start())..group.start());
                 position = group.end();
             }
         }
     }
     finder.add_tokens(position..text.len());
     finder.found
+}
+
+/// Returns the length of the `2026-11-24  7:43:17 0 ` with which nearly all lines begin, or 0.
+fn time_and_thread_length(text: &[u8]) -> usize {
+    let start = &text[..text.iter().take_while(|byte| matches!(byte, b'0'..=b'9' | b'-' | b':' | b' ')).count()];
+    let separators = start.iter().filter(|byte| matches!(byte, b'-' | b':'));
+    if separators.eq(b"--::") && text[start.len()..].starts_with(b"[") { start.len() } else { 0 }
 }
 
 struct CandidateFinder<'a> {

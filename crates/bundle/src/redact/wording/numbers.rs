@@ -7,10 +7,10 @@ use galera_rca_log::parse::line_prefix::parse_line_prefix;
 use super::candidates::is_hexadecimal;
 
 /// The least number of digits that is replaced. Error numbers, ports and most counts have fewer.
-const MIN_DIGITS: usize = 7;
+pub(super) const MIN_DIGITS: usize = 7;
 
-/// The forms of UUIDs, of the IDs of nodes and of times, longest first. `h` is a hexadecimal digit, and `d` a decimal one.
-const HARMLESS_FORMS: [&str; 9] = [
+/// The forms of UUIDs, of times, and of the rows that list nodes and votes. `h` is a hexadecimal digit, and `d` a decimal one.
+const HARMLESS_FORMS: [&str; 10] = [
     "hhhhhhhh-hhhh-hhhh-hhhh-hhhhhhhhhhhh",
     "hhhhhhhh-hhhh",
     "dddd-dd-ddTdd",
@@ -20,34 +20,34 @@ const HARMLESS_FORMS: [&str; 9] = [
     "dddddd dd:dd",
     "dddddd d:dd",
     "hhhhhhhh,d",
+    "hhhhhhhhhhhhhhhh: ",
 ];
 
-/// Returns the numbers to replace among those in the range `numbers` of `line`. Those that `is_replaced` already do not count.
+/// Returns the numbers to replace among those in the range `numbers` of `line`. Those that `is_replaced` already do not
+/// count.
 pub(super) fn long_numbers(
     line: &[u8],
     numbers: Range<usize>,
     is_replaced: impl Fn(&Range<usize>) -> bool,
 ) -> Vec<Range<usize>> {
-    let (mut found, mut digits, mut position) = (Vec::new(), 0, numbers.start);
-    while numbers.len() >= MIN_DIGITS && position < numbers.end {
-        if let Some(form) = HARMLESS_FORMS.iter().find(|form| has_form(&line[position..], form)) {
-            position += form.len() + 1;
+    let (mut found, mut position) = (Vec::new(), numbers.start);
+    while position < numbers.end {
+        if let Some(end) = end_of_harmless_form(line, position) {
+            position = end + 1;
             continue;
         }
-        let token = line[position..numbers.end].split(|byte| matches!(byte, b' ' | b'-')).next().unwrap_or_default();
-        let range = position..position + token.len();
+        let length = memchr::memchr2(b' ', b'-', &line[position..numbers.end]).unwrap_or(numbers.end - position);
+        let range = position..position + length;
         position = range.end + 1;
-        if !is_replaced(&range) && !is_harmless(&line[..range.start], token) {
-            digits += if is_hexadecimal(token) {
-                token.len()
-            } else {
-                token.iter().filter(|byte| byte.is_ascii_digit()).count()
-            };
+        if !is_replaced(&range) && !is_harmless(line, &range) {
             found.push(range);
         }
     }
-    if digits < MIN_DIGITS {
-        return Vec::new();
+    if !is_grouped_number(line, &found) {
+        found.retain(|range| count_digits(&line[range.clone()]) >= MIN_DIGITS);
+    }
+    if found.is_empty() {
+        return found;
     }
 
     // The prefix has the ID of the thread or process.
@@ -56,22 +56,56 @@ pub(super) fn long_numbers(
     found
 }
 
-/// Recognizes the seqno after a UUID, a fraction of a second, and eight hexadecimal digits, which are an error of OpenSSL
-/// or the ID of a node.
-fn is_harmless(before: &[u8], token: &[u8]) -> bool {
-    let follows =
-        |form: &str| before.len().checked_sub(form.len()).is_some_and(|start| has_form(&before[start..], form));
-    let is_code = token.len() == 8 && is_hexadecimal(token) && !token.iter().all(u8::is_ascii_digit);
-    is_code || follows("-hhhhhhhhhhhh:") || follows("d:dd:dd.")
+fn count_digits(token: &[u8]) -> usize {
+    if is_hexadecimal(token) { token.len() } else { token.iter().filter(|byte| byte.is_ascii_digit()).count() }
+}
+
+/// Returns whether `groups` are the parts of one long number, as on a card or in a list of bytes, and no row of a table.
+fn is_grouped_number(line: &[u8], groups: &[Range<usize>]) -> bool {
+    const MIN_GROUPED_DIGITS: usize = 9;
+    let are_bytes = groups.iter().all(|group| group.len() == 2);
+    let is_part = |group: &&Range<usize>| are_bytes || group.len() > 2 || line.get(group.end) == Some(&b'-');
+    groups.iter().filter(is_part).map(|group| count_digits(&line[group.clone()])).sum::<usize>() >= MIN_GROUPED_DIGITS
+}
+
+/// Returns the end of the one of [`HARMLESS_FORMS`] that contains the number at `offset`, if there is one.
+fn end_of_harmless_form(line: &[u8], offset: usize) -> Option<usize> {
+    // The number may be any group of a UUID, or the month or the day of a date.
+    const GROUP_OFFSETS: [usize; 7] = [0, 9, 14, 19, 24, 5, 8];
+    for group_offset in GROUP_OFFSETS {
+        let start = offset.checked_sub(group_offset).filter(|_| group_offset == 0 || line[offset - 1] == b'-');
+        let Some(start) = start else { continue };
+        for form in HARMLESS_FORMS {
+            if group_offset < form.len() && has_form(&line[start..], form) {
+                return Some(start + form.len());
+            }
+        }
+    }
+    None
+}
+
+/// Recognizes the seqno after a UUID, a fraction of a second, a size, an error of OpenSSL and the ID of a node.
+fn is_harmless(line: &[u8], range: &Range<usize>) -> bool {
+    let (before, token, after) = (&line[..range.start], &line[range.clone()], &line[range.end..]);
+    let follows = |form: &str| before.len() >= form.len() && has_form(&before[before.len() - form.len()..], form);
+    let is_decimal = token.iter().all(u8::is_ascii_digit);
+    let is_code = token.len() == 8 && is_hexadecimal(token) && (!is_decimal || before.ends_with(b"error:"));
+    is_code || (is_decimal && after.starts_with(b" bytes")) || follows("-hhhhhhhhhhhh:") || follows("d:dd:dd.")
 }
 
 /// Returns whether `text` starts with this form, and does not continue its last number.
 fn has_form(text: &[u8], form: &str) -> bool {
-    let agrees = |(byte, expected): (&u8, u8)| match expected {
-        b'h' => byte.is_ascii_hexdigit(),
-        b'd' => byte.is_ascii_digit(),
-        _ => *byte == expected,
-    };
-    let continues = form.ends_with(['h', 'd']) && text.get(form.len()).is_some_and(u8::is_ascii_hexdigit);
-    text.len() >= form.len() && text.iter().zip(form.bytes()).all(agrees) && !continues
+    let (mut text, mut form) = (text, form.as_bytes());
+    loop {
+        (text, form) = match (text, form) {
+            ([b'0'..=b'9' | b'a'..=b'f' | b'A'..=b'F', ..], []) => return false,
+            (_, []) => return true,
+            ([b'0'..=b'9', text @ ..], [b'd' | b'h', form @ ..])
+            | ([b'a'..=b'f' | b'A'..=b'F', text @ ..], [b'h', form @ ..]) => (text, form),
+            ([byte, text @ ..], [expected, form @ ..]) if byte == expected && !matches!(byte, b'd' | b'h') => {
+                (text, form)
+            }
+            _ => return false,
+        };
+    }
 }

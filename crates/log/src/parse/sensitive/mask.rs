@@ -74,7 +74,7 @@ impl PasswordMask {
         Some(masked)
     }
 
-    /// Returns the next decoded lines with their passwords masked, or `None` if they have none. Only the records with a
+    /// Returns the next lines with their passwords masked, or `None` if they have none. Only the records with a
     /// hint of a password are examined.
     pub fn apply_to_lines(&mut self, text: &[u8]) -> Option<Vec<u8>> {
         let (mut masked, mut copied, mut position) = (Vec::new(), 0, 0);

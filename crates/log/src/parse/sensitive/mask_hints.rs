@@ -9,6 +9,7 @@ use regex::bytes::Regex;
 const HINTS: &[&str] = &[
     // The names of secrets, and the messages that repeat a misspelled one
     "pass",
+    "pasw",
     "pswd",
     "pwd",
     "ekey",
@@ -60,14 +61,19 @@ const HINTS: &[&str] = &[
     "notify-cmd",
 ];
 
+/// The words of frequent messages that begin like a hint.
+const ROUTINE_WORDS: [&str; 5] = ["authenticated", "authentication)", "passing ", "password: no)", "password: yes)"];
+
 /// Returns the ascending offsets of the hints in `text`.
 pub(super) fn hinted_offsets(text: &[u8]) -> Vec<usize> {
     // Ignoring case would leave too many literals for a vectorized search, which takes longer than this copy.
     static SEARCHER: LazyLock<Regex> = LazyLock::new(|| {
         Regex::new(&Vec::from_iter(HINTS.iter().map(|hint| regex::escape(hint))).join("|")).expect("escaped literals")
     });
-    let lower = text.to_ascii_lowercase();
+    let mut lower = text.to_vec();
+    lower.make_ascii_lowercase();
     let mut offsets = Vec::from_iter(SEARCHER.find_iter(&lower).map(|hint| hint.start()));
+    offsets.retain(|offset| !ROUTINE_WORDS.iter().any(|words| lower[*offset..].starts_with(words.as_bytes())));
 
     let mut word_end = 0;
     for at in memchr::memchr_iter(b'@', text) {

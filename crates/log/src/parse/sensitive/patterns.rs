@@ -37,7 +37,7 @@ const PATTERNS: &[(&str, &str)] = &[
     ("query id ", r"query id [0-9]+ (?<host>[^\s]+)(?: (?<host2>[0-9a-fA-F]*[.:][0-9a-fA-F.:]+))? (?<user>[^\s]+)"),
     (
         "event scheduler: [",
-        r"Scheduler: \[(?<user>[^\]@]+)@(?<host>[^\]]+)\]\[?(?<schema>[^\].]+)\.(?<name>[^\]\s]+)\]?",
+        r"Scheduler: \[(?<user>[^\]@]+)@(?<host>[^\]]+)\]\.?\[?(?<schema>[^\].]+)\.(?<name>[^\]\s]+)\]?",
     ),
     ("master '", r"master '(?<user>[^'@]+)@(?<host>[^':]+)"),
     (", master", r"master:? (?<host>[^\s:']+):[0-9]+"),
@@ -189,8 +189,11 @@ const PATTERNS: &[(&str, &str)] = &[
         " value: '| string: '",
         r"(?i)(?:incorrect|invalid) [^:']+ (?:value|string): '(?<value>.*?)(?:' for (?:column|function)\b|'' on query|'[,;.]? (?:error_code|internal \S+ error code|gtid )|'?$)",
     ),
+    // Error 1526 has no quotes.
+    ("no partition for value ", r"no partition for value (?<value>[^\s',;]+)"),
     // A value that continues on the next line, or whose line was truncated
     ("duplicate entry '|to use near '", r"(?i)(?:duplicate entry|to use near) '(?<value>(?:[^']|'[^ ])+)$"),
+    ("record in '", r"find record in '(?<table>[^']+)'"),
     ("column '", r"(?i)column '(?<name>[^']+)'"),
     ("key '", r"(?i)(?:key|index|constraint|field) '(?<name>[^']+)'"),
     ("on table ", r"on table (?<schema>[^\s.;,'`]+)\.(?<table>[^\s;,'`]+?)(?:[.;,]?\s|[.;,]?$)"),

@@ -16,7 +16,7 @@ use super::span::{SensitiveSpan, SpanKind};
 static OPENINGS: LazyLock<HashSet<&str>> = LazyLock::new(|| include_str!("sql_errors.txt").lines().collect());
 
 /// The words after which an error quotes a part of the server or of its configuration.
-const HARMLESS_LABELS: [&str; 12] = [
+const HARMLESS_LABELS: [&str; 13] = [
     "collation",
     "set",
     "engine",
@@ -29,6 +29,7 @@ const HARMLESS_LABELS: [&str; 12] = [
     "file",
     "dir",
     "handler",
+    "than",
 ];
 
 /// Matches what precedes the text of an error. The name of the group says what ends the text.
@@ -52,7 +53,7 @@ pub(super) fn find_spans(line: &[u8], known: &[SensitiveSpan]) -> Vec<SensitiveS
         let start = introduction.get_match().end();
         let rest = line[start..].trim_ascii_end();
         let length = match (introduction.name("quote"), introduction.name("code")) {
-            (Some(_), _) => memmem::find(rest, b"' on query"),
+            (Some(_), _) => memmem::find(rest, b"' on query").or_else(|| memmem::rfind(rest, b"' on ")),
             (_, Some(_)) => memmem::find(rest, b", Error_code: "),
             _ => None,
         };
