@@ -16,6 +16,7 @@ use galera_rca_host::probe::client::{self, ClientOptions};
 use galera_rca_host::probe::live::{ConnectOptions, LivePoller, ServerAddress};
 use galera_rca_host::probe::local_node;
 use galera_rca_host::probe::program::ProgramError;
+use galera_rca_log::parse::sensitive::PasswordMask;
 
 use super::help;
 use super::output::{FileVisibility, create_directory, write_atomically};
@@ -162,7 +163,7 @@ pub(crate) fn save_snapshots(directory: &Path, snapshots: &mut [StatusInput]) ->
             .unwrap_or_default()
             .replace(|c: char| !c.is_alphanumeric() && !"-.".contains(c), "_");
         let path = directory.join(format!("{}.txt", name.trim_start_matches('.')));
-        write_atomically(&path, snapshot.text.as_bytes(), FileVisibility::Owner)?;
+        write_atomically(&path, PasswordMask::apply_to_text(&snapshot.text).as_bytes(), FileVisibility::Owner)?;
         snapshot.input = path.display().to_string();
     }
     Ok(())

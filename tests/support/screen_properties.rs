@@ -7,6 +7,7 @@ use std::sync::LazyLock;
 
 use galera_rca_document::node_status::NodeStatus;
 use galera_rca_document::{Diagnosis, Document, EvidenceRole};
+use galera_rca_log::parse::sensitive::PasswordMask;
 use galera_rca_plan::{OutlineItem, WayOut};
 use galera_rca_report::screen;
 use galera_rca_report::text::TextOptions;
@@ -78,7 +79,10 @@ pub(crate) fn violations(directory: &str, document: &Document, screen: &str) -> 
             let text = letters(line.text.as_bytes());
             let end = Vec::from_iter(text[text.len().saturating_sub(COMPARED_CHARS)..].chars().map(String::from));
             let quotation = regex::bytes::Regex::new(&end.join("(?-u:[^[:alnum:]])*")).expect("a regex");
-            if !quotation.is_match(&input_bytes(&repo_root().join(directory))) {
+            let input = input_bytes(&repo_root().join(directory));
+            let is_masked_input =
+                || quotation.is_match(PasswordMask::apply_to_text(&String::from_utf8_lossy(&input)).as_bytes());
+            if !quotation.is_match(&input) && !is_masked_input() {
                 problems.push("the quotation is not in the input".to_owned());
             }
         }

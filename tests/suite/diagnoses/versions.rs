@@ -136,7 +136,7 @@ fn versions_are_reported() {
     let sandbox = Sandbox::new();
     let page = sandbox.path("page.html").display().to_string();
     run_on_case(&["report", "-o", &page], "unknown-collation", |log| log);
-    assert!(fs::read_to_string(page).expect("a page").contains("node2 10.5.23, node3 11.8.9."));
+    assert!(fs::read_to_string(page).expect("a page").contains("node-2 10.5.23, node-3 11.8.9."));
     for format in ["text", "markdown"] {
         let report = run_on_case(&["analyze", "--format", format], "unknown-collation", |log| log).text();
         assert!(report.contains("The nodes run different versions"), "{format}");

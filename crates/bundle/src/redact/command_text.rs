@@ -25,11 +25,12 @@ pub(super) fn mark_placeholders(text: &[u8], origin: TextOrigin, spans: &mut [Re
 /// shows itself by an option.
 fn command_start(sentence: &[u8], offset: usize) -> Option<usize> {
     let (before, after) = sentence.split_at(offset);
-    if memchr::memchr_iter(b'`', before).count() % 2 == 1 {
-        let start = memchr::memrchr(b'`', before)? + 1;
-        let end = offset + memchr::memchr(b'`', after)?;
+    if let Some(quote) = memchr::memrchr(b'`', before)
+        && matches!(before[..quote].last(), None | Some(b' ' | b'('))
+        && let Some(length) = memchr::memchr(b'`', after)
+    {
         // A single word is the name of a table or a path.
-        return sentence[start..end].contains(&b' ').then_some(start);
+        return sentence[quote + 1..offset + length].contains(&b' ').then_some(quote + 1);
     }
 
     let mut words = before.rsplit(|byte| *byte == b' ');

@@ -1,5 +1,5 @@
-//! Reads the raw lines of a log for redaction. Line endings are preserved, and lines that a terminal hard-wrapped into
-//! several rows are joined.
+//! Reads the raw lines of a log for redaction. Line endings are preserved, and lines that a terminal or a
+//! container runtime has split into several rows are joined, because a word may span the break.
 
 use std::collections::VecDeque;
 use std::io::{self, BufRead, BufReader, Read};
@@ -85,6 +85,16 @@ fn is_piece(line: &[u8]) -> bool {
     line.len() >= MAX_LINE_BYTES
 }
 
+/// The length of `stdout ` and `stderr `.
+const STREAM_BYTES: usize = 7;
+
+/// Returns the offset of the `P` in `2026-11-24T07:43:17.123456789Z stderr P …`, with which CRI marks a partial line.
+fn partial_tag_offset(row: &[u8]) -> Option<usize> {
+    let stream = memchr::memchr(b' ', row)? + 1;
+    let is_partial = row[stream..].starts_with(b"stdout P ") || row[stream..].starts_with(b"stderr P ");
+    is_partial.then_some(stream + STREAM_BYTES)
+}
+
 /// Returns `line` without its trailing line feed and carriage return.
 fn strip_line_ending(line: &[u8]) -> &[u8] {
     let line = line.trim_suffix(b"\n");
@@ -104,6 +114,8 @@ pub struct RawLineReader<R: Read> {
     error: Option<io::Error>,
     /// How a terminal hard-wrapped this log, if it did.
     hard_wrap: Option<HardWrap>,
+    /// Whether the start of the log has partial lines of a container runtime.
+    has_partial_lines: bool,
 }
 
 impl<R: Read> RawLineReader<R> {
@@ -117,6 +129,7 @@ impl<R: Read> RawLineReader<R> {
             lookahead: VecDeque::new(),
             error: None,
             hard_wrap: None,
+            has_partial_lines: false,
         };
         let mut sample = Vec::new();
         while sample.len() < HardWrap::SAMPLE_BYTES
@@ -124,7 +137,8 @@ impl<R: Read> RawLineReader<R> {
         {
             sample.extend(row.iter().take(HardWrap::SAMPLE_BYTES));
         }
-        Self { hard_wrap: HardWrap::detect(&sample), ..line_reader }
+        let has_partial_lines = line_reader.lookahead.iter().any(|row| partial_tag_offset(row).is_some());
+        Self { hard_wrap: HardWrap::detect(&sample), has_partial_lines, ..line_reader }
     }
 
     /// Reads the next line into `line`, joining the rows into which a terminal wrapped it. Returns `false` at the end
@@ -135,6 +149,8 @@ impl<R: Read> RawLineReader<R> {
         } else if !self.try_read_row(line) {
             return false;
         }
+        while self.has_partial_lines && line.len() < MAX_LINE_BYTES && self.join_partial_line(line) {}
+
         let mut last_row_start = 0;
         while let Some(hard_wrap) = self.hard_wrap.filter(|_| line.len() < MAX_LINE_BYTES) {
             if self.lookahead.is_empty() {
@@ -151,6 +167,24 @@ impl<R: Read> RawLineReader<R> {
         true
     }
 
+    /// Appends the next row to `line` if that is a partial line which the row continues. Returns whether it did.
+    fn join_partial_line(&mut self, line: &mut Vec<u8>) -> bool {
+        let Some(tag) = partial_tag_offset(line) else { return false };
+        if self.lookahead.is_empty() {
+            self.read_ahead();
+        }
+        let stream = &line[tag - STREAM_BYTES..tag];
+        let Some(next) = self.lookahead.pop_front_if(|next| {
+            next.get(tag - STREAM_BYTES..tag) == Some(stream) && matches!(next.get(tag..tag + 2), Some(b"P " | b"F "))
+        }) else {
+            return false;
+        };
+        line[tag] = next[tag];
+        line.truncate(strip_line_ending(line).len());
+        line.extend(&next[tag + 2..]);
+        true
+    }
+
     /// Reads the next lines. Returns `None` at the end of the input or after an error; see [`Self::take_error`].
     pub fn read_block(&mut self) -> Option<LineBlock> {
         let (mut block, mut line) = (LineBlock::default(), Vec::new());
@@ -159,7 +193,8 @@ impl<R: Read> RawLineReader<R> {
             self.is_inside_line = is_piece(&line) && !line.ends_with(b"\n");
             block.text.extend_from_slice(&line);
             block.line_ends.push(block.text.len());
-            if self.hard_wrap.is_none() && self.lookahead.is_empty() && self.remainder.is_empty() {
+            let joins_rows = self.hard_wrap.is_some() || self.has_partial_lines;
+            if !joins_rows && self.lookahead.is_empty() && self.remainder.is_empty() {
                 self.take_buffered_lines(&mut block);
             }
         }

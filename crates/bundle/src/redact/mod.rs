@@ -245,7 +245,9 @@ impl Redactor {
     /// Redacts one raw log line without its line ending. All other bytes are preserved exactly. Pass the same
     /// `statement` for consecutive lines of a log.
     pub fn redact_line<'a>(&self, line: &'a [u8], statement: &mut OpenStatement) -> Cow<'a, [u8]> {
-        if let Some(redacted) = self.redact_option_line(line, &mut statement.option_group) {
+        if !statement.is_open()
+            && let Some(redacted) = self.redact_option_line(line, &mut statement.option_group)
+        {
             return Cow::Owned(redacted);
         }
 

@@ -48,7 +48,7 @@ impl OptionGroup {
     fn of_heading(line: &[u8]) -> Option<Self> {
         let line = line.trim_ascii_start().starts_with(b"[").then(|| String::from_utf8_lossy(line))?;
         let name = without_comment(&line).trim_start().strip_circumfix('[', ']')?;
-        let is_name = name.starts_with(char::is_alphabetic) && !name.contains(['[', ']', ':', '=']);
+        let is_name = name.starts_with(char::is_alphabetic) && name.split(' ').all(is_option_name);
         (is_name && !UNIT_SECTIONS.contains(&name)).then(|| Self::named(name))
     }
 
@@ -67,6 +67,10 @@ impl OptionGroup {
             Self::OtherProgram => is_of_server && bare.contains('_'),
         }
     }
+}
+
+fn is_option_name(text: &str) -> bool {
+    text.chars().all(|character| character.is_ascii_alphanumeric() || "_-.".contains(character))
 }
 
 impl Redactor {
@@ -95,13 +99,13 @@ impl Redactor {
             self.redact_nested(text.as_bytes(), &mut OpenStatement::default(), super::MAX_NESTING_DEPTH).into_owned()
         };
         let (name, value) = content.split_once('=').unwrap_or((content, ""));
-        let is_name =
-            name.trim().chars().all(|character| character.is_ascii_alphanumeric() || "_-.".contains(character));
         Some(match group {
             _ if content.trim_start().starts_with(';') => Vec::new(),
             _ if heading.is_some() || content.starts_with(['!', '#']) || group.knows(name) => redact(content),
             OptionGroup::OtherProgram => Vec::new(),
-            OptionGroup::Database if !is_name => SecretTextKind::Value.placeholder(content.as_bytes()).into_bytes(),
+            OptionGroup::Database if !is_option_name(name.trim()) => {
+                SecretTextKind::Value.placeholder(content.as_bytes()).into_bytes()
+            }
             OptionGroup::Database => {
                 let name = apply_replacements(name.as_bytes(), self.finder().find(name.as_bytes(), &self.texts));
                 let separator = &content[content.len() - value.len() - usize::from(content.contains('='))..];

@@ -41,7 +41,8 @@ impl OpenStatement {
         Self { has_only_measurements: true, ..Self::default() }
     }
 
-    fn is_open(&self) -> bool {
+    /// Returns whether the next line may continue a statement.
+    pub(super) fn is_open(&self) -> bool {
         self.continuation != SqlContinuation::default()
     }
 

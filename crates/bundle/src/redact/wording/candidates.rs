@@ -20,8 +20,8 @@ const MAX_LETTER_RUNS: usize = 3;
 static FRAMES: LazyLock<Regex> = LazyLock::new(|| {
     const SOURCE_FILE: &str = r"[\w-]+\.(?:cc?|cpp|h|hpp|ic|inl|S)";
     let alternatives = [
-        // An option that the server rejects
-        r"unknown (?:variable|option) '([\w.-]+)(?:=(.*?))?'?\s*$".to_owned(),
+        // An option that the server or the provider rejects
+        r"(?:unknown variable|unknown option|Un(?:known|recognized) parameter) '([\w.-]+)(?:=(.*?))?'?\s*$".to_owned(),
         // Pages, records and memory
         r"(\blen [0-9]+; hex .*|\bTUPLE \(info_bits.*)".to_owned(),
         r"(?:^|InnoDB: |\] )\s*([0-9a-f][0-9a-f ]+|[0-9a-f]+: +[0-9a-f]+ [0-9a-f]+ .*)$".to_owned(),
@@ -73,7 +73,7 @@ impl Candidate {
 
     /// Returns whether `text` can have a [`Self::PathWord`] or an [`Self::OptionName`].
     pub(crate) fn may_be_learned_from(text: &[u8]) -> bool {
-        memchr::memchr(b'/', text).is_some() || memchr::memmem::find(text, b"unknown ").is_some()
+        ["/", "unknown ", " parameter '"].iter().any(|hint| memchr::memmem::find(text, hint.as_bytes()).is_some())
     }
 }
 

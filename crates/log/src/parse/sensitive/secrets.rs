@@ -136,7 +136,10 @@ pub(super) fn find_spans(line: &[u8]) -> Vec<SensitiveSpan> {
     let mut cursor = 0;
     while let Some((name, kind)) = next_secret_name(line, cursor) {
         cursor = name.end;
-        if is_ordinary_word(&line[name.clone()], &line[name.end..]) || is_file_name(line, &name) {
+        if is_ordinary_word(&line[name.clone()], &line[name.end..])
+            || is_file_name(line, &name)
+            || is_server_uid(line, &name)
+        {
             continue;
         }
         let Some(value) = find_value(line, name.start, cursor).or_else(|| table_cell(line, &name)) else { continue };
@@ -157,6 +160,13 @@ fn is_file_name(line: &[u8], name: &Range<usize>) -> bool {
     let has_colon = line[name.end..].starts_with(b": ") || line[name.end..].starts_with(b"': ");
     let mut word = line[..name.start].iter().rev().take_while(|byte| is_key_byte(byte) || b"./".contains(byte));
     has_colon && word.any(|byte| *byte == b'/')
+}
+
+/// Recognizes the random Base64 text in the server's first message, which ends with `=` and may spell any keyword.
+fn is_server_uid(line: &[u8], name: &Range<usize>) -> bool {
+    const MAX_UID_BYTES: usize = 28;
+    let word = line[..name.start].iter().rev().take(MAX_UID_BYTES).take_while(|byte| **byte != b' ');
+    line[..name.start - word.count()].ends_with(b"server_uid ")
 }
 
 /// Returns the value in a row of `SHOW VARIABLES` whose name is at `name`, unless the server has masked it.
@@ -293,6 +303,7 @@ mod tests {
             (r"mariadb -pone\ two shop", &[r"one\ two"]),
             ("with password: set, port: 3306", &["set"]),
             ("cannot open /run/secrets/root_password: Permission denied", &[]),
+            ("server_uid XGNlpwHsWXBi/PSf0YXGZCPsWdc= as process 46", &[]),
             ("password", &[]),
             ("password=", &[]),
             ("password='one", &["one"]),
