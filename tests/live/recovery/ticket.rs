@@ -1,7 +1,6 @@
 //! Runs a workload with marked rows and passwords on real hosts, and searches the ticket and the archive for the markers.
 
 use super::lab::{Lab, Site};
-use crate::support::assert_phrases;
 use crate::support::prerequisites::require_root;
 
 /// Each row value begins with `zqrow` or 90817, and each password with `zqpw`.
@@ -46,6 +45,13 @@ const MESSAGES: [&str; 5] = [
     "Process completed with error",
 ];
 
+#[track_caller]
+fn assert_contents(text: &str, expected: &[&str], forbidden: &[&str]) {
+    let missing = Vec::from_iter(expected.iter().filter(|part| !text.contains(**part)));
+    let leaks = Vec::from_iter(text.lines().filter(|line| forbidden.iter().any(|part| line.contains(part))));
+    assert!(missing.is_empty() && leaks.is_empty(), "missing: {missing:?}\n{}", leaks.join("\n"));
+}
+
 #[test]
 #[ignore = "needs root and systemd-nspawn"]
 fn ticket_of_a_marked_workload_has_no_marker() {
@@ -54,13 +60,13 @@ fn ticket_of_a_marked_workload_has_no_marker() {
     lab.run(WORKLOAD, &[]).expect("the workload runs");
 
     let journals = lab.run("for host in $nodes; do server_log $host; done", &[]).expect("the journals");
-    assert_phrases(&journals, &["zqrowc", "zqrowe", "zqrowf", "zqrowg", "zqpwa", "9081712345678902"], &[]);
+    assert_contents(&journals, &["zqrowc", "zqrowe", "zqrowf", "zqrowg", "zqpwa", "9081712345678902"], &[]);
 
     let collect = "galera-rca collect -o all.tar.gz db1 db2 db3 >/dev/null 2>&1; tar xOf all.tar.gz";
     let archive = lab.run_as_admin("desk", collect).expect("the archive");
-    assert_phrases(&archive, &MESSAGES, &["zqpw", "7a717077"]);
+    assert_contents(&archive, &MESSAGES, &["zqpw", "7a717077"]);
 
     let report = "galera-rca report --bundle ticket.tar all.tar.gz >/dev/null && tar xOf ticket.tar";
     let ticket = lab.run_as_admin("desk", report).expect("the ticket");
-    assert_phrases(&ticket, &MESSAGES, &["zqrow", "zqpw", "90817123", "7a71726f77", "7a717077", "393038313731"]);
+    assert_contents(&ticket, &MESSAGES, &["zqrow", "zqpw", "90817123", "7a71726f77", "7a717077", "393038313731"]);
 }
