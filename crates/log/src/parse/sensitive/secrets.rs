@@ -13,7 +13,7 @@ use super::span::{NameKind, SensitiveSpan, SpanKind};
 /// A name that contains one of these holds a secret. `_` also stands for `-`.
 ///
 /// The lists in this file are the only definition of which names are secret; see [`secret_kind`].
-const SECRET_KEYWORDS: &[&str] = &[
+pub(super) const SECRET_KEYWORDS: &[&str] = &[
     "passw",
     "passphrase",
     "pswd",
@@ -35,7 +35,7 @@ const SECRET_KEYWORDS: &[&str] = &[
 const SST_AUTH: &str = "sst_au";
 
 /// These mark a secret only as the last word of a name: `bind_root_pwd`, but not `default_authentication_plugin`.
-const LAST_WORDS: &[&str] = &["auth", "pass", "pwd"];
+pub(super) const LAST_WORDS: &[&str] = &["auth", "pass", "pwd"];
 
 /// A name with such an ending holds a location or a policy, not the secret itself.
 const HARMLESS_ENDINGS: &[&str] = &[
@@ -136,7 +136,10 @@ pub(super) fn find_spans(line: &[u8]) -> Vec<SensitiveSpan> {
     let mut cursor = 0;
     while let Some((name, kind)) = next_secret_name(line, cursor) {
         cursor = name.end;
-        if is_ordinary_word(&line[name.clone()], &line[name.end..]) || is_file_name(line, &name) {
+        if is_ordinary_word(&line[name.clone()], &line[name.end..])
+            || is_file_name(line, &name)
+            || is_server_uid(line, &name)
+        {
             continue;
         }
         let Some(value) = find_value(line, name.start, cursor).or_else(|| table_cell(line, &name)) else { continue };
@@ -157,6 +160,13 @@ fn is_file_name(line: &[u8], name: &Range<usize>) -> bool {
     let has_colon = line[name.end..].starts_with(b": ") || line[name.end..].starts_with(b"': ");
     let mut word = line[..name.start].iter().rev().take_while(|byte| is_key_byte(byte) || b"./".contains(byte));
     has_colon && word.any(|byte| *byte == b'/')
+}
+
+/// Recognizes the random Base64 text in the server's first message, which ends with `=` and may spell any keyword.
+fn is_server_uid(line: &[u8], name: &Range<usize>) -> bool {
+    const MAX_UID_BYTES: usize = 28;
+    let word = line[..name.start].iter().rev().take(MAX_UID_BYTES).take_while(|byte| **byte != b' ');
+    line[..name.start - word.count()].ends_with(b"server_uid ")
 }
 
 /// Returns the value in a row of `SHOW VARIABLES` whose name is at `name`, unless the server has masked it.
@@ -293,6 +303,7 @@ mod tests {
             (r"mariadb -pone\ two shop", &[r"one\ two"]),
             ("with password: set, port: 3306", &["set"]),
             ("cannot open /run/secrets/root_password: Permission denied", &[]),
+            ("server_uid XGNlpwHsWXBi/PSf0YXGZCPsWdc= as process 46", &[]),
             ("password", &[]),
             ("password=", &[]),
             ("password='one", &["one"]),
