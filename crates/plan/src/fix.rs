@@ -21,7 +21,10 @@ use super::numbering::{is_same_operation, number_steps};
 use super::planner::request_for_cause;
 use super::state::{ClusterState, Condition, Node};
 use super::steps::Steps;
-use super::{Action, Outline, Plan, Precondition, Question, StartGuard, Step, StoppedPeers, Subject, default_branch};
+use super::{
+    Action, ExpectedState, Outline, Plan, Precondition, Question, StartGuard, Step, StoppedPeers, Subject,
+    default_branch,
+};
 
 /// A longer command, such as one that recreates a container, is left to the runbook. So is one that lacks a value.
 const MAX_COMMAND_BYTES: usize = 220;
@@ -474,9 +477,14 @@ impl Operation<'_> {
 
         // The words of these items say what they risk.
         let risk = if step.risk == Risk::Restart && step.action != Action::Fix { Risk::Low } else { step.risk };
-        let tests_state = command_count > 0 && matches!(step.start_guard, Some(StartGuard::StateFile(_)));
-        let explanation =
-            if tests_state { "The test refuses a node that has since run alone or lost a vote." } else { "" };
+        let explanation = match &step.start_guard {
+            Some(StartGuard::StateFile(ExpectedState::Member {
+                may_be_marked_safe: false,
+                may_lack_state: false,
+                ..
+            })) if command_count > 0 => "The test refuses a node that has since run alone or lost a vote.",
+            _ => "",
+        };
         OutlineItem {
             number: step.number,
             action: step.action,

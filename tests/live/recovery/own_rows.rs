@@ -45,6 +45,7 @@ const STATES_WITH_OWN_ROWS: &[(&str, &str, Join)] = &[
     ("forced-primary", "force_primary stop; pass_seqno", Join::Refused),
     ("forced-primary-killed-beyond", "force_primary kill_server; overrun_gcache", Join::Refused),
     ("without-galera", "pass_seqno; run_without_galera; pass_seqno", Join::ByIst),
+    ("without-galera-then-ist", "run_without_galera; pass_seqno; rejoin db3; stop db3; overrun_gcache", Join::Refused),
     ("without-galera-beyond", "run_without_galera; overrun_gcache", Join::Refused),
     (
         "ahead-of-the-cluster",

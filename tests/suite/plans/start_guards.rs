@@ -63,6 +63,18 @@ fn forced_primary_is_named_from_the_end_of_its_log() {
     }
 }
 
+#[test]
+fn rows_from_a_run_without_galera_are_saved_even_after_an_ist() {
+    let archive = "tests/incidents/data-loss/standalone-writes-survive-an-ist/evidence.tar.xz";
+    let steps = document_in(repo_root(), &[archive.to_owned()]).plan.expect("a plan").steps;
+    let position = |wanted: &[Action]| steps.iter().position(|step| wanted.contains(&step.action));
+    let save = position(&[Action::CopyData, Action::MoveDataAside]).expect("a save");
+    assert!(position(&[Action::Start]).is_some_and(|start| save < start));
+
+    let check = Sandbox::new().run_at_root(&["check", archive, "--before-restart", "db3"]).text();
+    assert_phrases(&check, &["refused: db3 may have data that the others lack"], &["can be restarted."]);
+}
+
 /// A host whose server programs are scripts. `sudo` runs its arguments, and the unit is stopped.
 struct FakeHost(Sandbox);
 

@@ -683,14 +683,21 @@ impl Replay<'_, '_> {
         let is_in_main = main_view.is_some_and(|view| self.is_in(index, view)) && node.has_state;
         let is_in_main_side = history.sides.first().is_some_and(|side| side.contains(&node.name));
 
-        let standing = self.compare(index, main);
+        let kept_run = node.standalone_run.as_ref().filter(|run| !node.ran_standalone && run.may_differ());
+        let standing = match self.compare(index, main) {
+            // An IST has left the writes of that run on the node, and its next join may be an SST.
+            Standing::Contained | Standing::Unknown
+                if !is_in_main && !is_in_main_side && kept_run.is_some_and(|run| !run.is_bootstrapped) =>
+            {
+                Standing::Unique(Divergence::new(Reason::Standalone, Writes::Possible))
+            }
+            standing => standing,
+        };
         let forks = if matches!(standing, Standing::Unique(_)) {
             (0..self.nodes.len()).filter_map(|other| self.find_fork(index, other, main_view)).collect()
         } else {
             Vec::new()
         };
-
-        let kept_run = node.standalone_run.as_ref().filter(|run| !node.ran_standalone && run.may_differ());
 
         NodeData {
             name: node.name.clone(),

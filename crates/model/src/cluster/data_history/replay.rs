@@ -114,7 +114,7 @@ pub(super) struct StandaloneRun {
     /// The line at which the server was ready for connections.
     pub line: Moment,
     /// A primary component has been bootstrapped from the data since, which makes it the data of the cluster.
-    is_bootstrapped: bool,
+    pub is_bootstrapped: bool,
     /// The indexes of the nodes that have joined by IST after that bootstrap, with data from before the run.
     missed_by: BTreeSet<usize>,
 }
