@@ -162,8 +162,10 @@ fn bootstrap_after_all_nodes_were_killed_loses_no_rows() {
                     cluster.nodes[chosen].bootstrap();
                     cluster.nodes[chosen].wait_until_synced();
                 }
-                "sudo systemctl start mariadb" => {
+                _ if command.contains("sudo systemctl start mariadb") => {
                     let node = cluster.nodes.iter_mut().find(|node| step["on"] == *node.name).expect("a node");
+                    let guard = command.replace("sudo systemctl start mariadb", "true");
+                    run_printed_commands(node, directory.path(), &[&guard]);
                     node.start();
                     node.wait_until_synced();
                 }

@@ -22,8 +22,8 @@ const EXCERPTS: [&str; 2] = [
     "sudo journalctl -u mariadb | galera-rca {} --json -",
 ];
 
-/// A power cut leaves no line in the journal of the unit, so only the host shows that the server has ended.
-const ON_HOST: &str = "sudo galera-rca {} --json --local";
+/// A power cut leaves no line in the journal of the unit, so only that of the whole host shows that the server has ended.
+const HOST_JOURNAL: &str = "sudo journalctl | galera-rca {} --json -";
 
 /// What the test for an IST must say about a node with own rows.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -60,7 +60,7 @@ const STATES_WITH_OWN_ROWS: &[(&str, &str, Join)] = &[
 const STATES_WITHOUT_OWN_ROWS: &[(&str, &str, &[&str])] = &[
     ("clean-stop", "stop db3", &EXCERPTS),
     ("kill", "kill_server db3", &EXCERPTS),
-    ("power-cut", "power_cut db3; boot db3", &[ON_HOST]),
+    ("power-cut", "power_cut db3; boot db3", &[HOST_JOURNAL]),
     ("misspelled-option", "misspell_option", &EXCERPTS),
 ];
 

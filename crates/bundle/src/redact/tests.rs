@@ -41,7 +41,7 @@ fn known_messages_are_redacted_and_otherwise_unchanged() {
             "Could not execute Write_rows_v1 event on table schema-1.table-1; Duplicate entry '<value, 10 characters>' \
              for key 'PRIMARY', Error_code: 1062;",
         ),
-        ("Query (0x7f2a3c010c38): UPDATE t SET a = 1", "Query (0x7f2a3c010c38): update <SQL, 18 characters>"),
+        ("Query (0x7f2a3c010c38): UPDATE t SET a = 1", "Query (xxx): update <SQL, 18 characters>"),
         ("   SQL: delete from crm.people where id=5", "   SQL: delete <SQL, 33 characters>"),
         (
             "Running: 'wsrep_sst_xtrabackup-v2 --role 'donor' --address '10.0.0.2:4444/x' --auth 'sst:hunter22'",
@@ -97,7 +97,7 @@ fn quoted_statement_continues_until_the_next_record() {
     assert_eq!(
         output.lines().collect::<Vec<_>>(),
         [
-            "[ERROR] Slave SQL: Error 'x' on query. Query: 'insert <SQL, 32 characters>",
+            "[ERROR] Slave SQL: Error '<value, 1 characters>' on query. Query: 'insert <SQL, 32 characters>",
             "",
             "<SQL, 7 characters>",
             "<SQL, 46 characters>",

@@ -6,9 +6,10 @@
 
 use galera_rca_rules::schema::RemedyKind;
 use galera_rca_rules::tables::RunbookStage;
+use galera_rca_text::node_id::NodeId;
 
 use crate::fault::{Basis, OpenFault};
-use crate::state::ClusterState;
+use crate::state::{ClusterState, Condition};
 use crate::steps::Steps;
 use crate::{Action, NodeRole, Outline, Plan, Repairs, Step, Subject};
 
@@ -106,7 +107,8 @@ fn find_open_question(plan: &Plan, state: &ClusterState, first: &OpenFault) -> O
     let may_need_bootstrap = ends_with_collection || has(Action::ForcePrimary) || plan.has_manual_bootstrap();
     let lets_nodes_join = has(Action::Start) || has(Action::Restart);
     // Whatever has ended the process, the repair is the same guarded start, until that has failed.
-    let needs_only_start = first.is_death
+    let is_down = |id: &NodeId| state.nodes.iter().any(|node| node.id == *id && node.condition == Condition::Down);
+    let needs_only_start = (first.is_death || (first.basis == Basis::Effect && first.nodes.iter().all(is_down)))
         && has(Action::Start)
         && !has(Action::Fix)
         && !may_need_bootstrap

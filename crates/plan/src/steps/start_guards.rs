@@ -91,8 +91,10 @@ impl Steps<'_> {
     /// Puts the test of `grastate.dat` into the command of `start`, or before it if one command cannot do both.
     fn start_with_state(start: Step, node: &Node, shell: &Shell, expected: ExpectedState) -> Vec<Step> {
         let is_on_volume = shell.host.platform.needs_open_volume(Operation::SearchStateFile);
-        let is_plain = !start.run.is_empty() && !start.run.iter().any(Command::is_script);
-        if let Some(test) = expected.test(shell).filter(|_| is_plain && !is_on_volume) {
+        // FIX shows no script, but it refers to the runbook after a clearing anyway.
+        let is_short = !start.run.iter().any(Command::is_script);
+        let can_chain = !start.run.is_empty() && (is_short || expected == ExpectedState::Cleared);
+        if let Some(test) = expected.test(shell).filter(|_| can_chain && !is_on_volume) {
             let commands = [&[test], &start.run[..], &[Command::complete("echo done")]].concat();
             let text = format!(
                 "{} Unless the command prints 'done', grastate.dat is not as expected or the start has failed.",
@@ -106,11 +108,8 @@ impl Steps<'_> {
         if is_on_volume && (node.has_current_evidence() || expected == ExpectedState::Cleared) {
             return vec![start];
         }
-        // FIX refers to the runbook for a clearing, and so for its test.
-        let is_listed = expected != ExpectedState::Cleared;
         let test = Step::new(start.stage, Action::Inspect, "Check that grastate.dat is as expected.");
-        let test = test.on_node(role_of(node), node).asking(shell, Question::HasState(expected));
-        vec![if is_listed { test } else { test.omitted_from_outline() }, start]
+        vec![test.on_node(role_of(node), node).asking(shell, Question::HasState(expected)), start]
     }
 
     /// Adds to the `checked` start the ways to do the `plain` one without our program.
