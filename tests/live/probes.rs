@@ -68,6 +68,12 @@ fn run_printed_checks(node: &TestNode, port: u16) {
     assert!(commands.len() >= 4, "{commands:?}");
 
     for template in commands {
+        // The guard of a bootstrap tests only group ports, and must fail because this one is open.
+        let is_guard = template.contains("for peer in");
+        if is_guard && port != GROUP_PORT {
+            continue;
+        }
+        let template = template.replace("{command}", "HOST:4567");
         let command = host_name.replace_all(&template, node.address.to_string());
         let command = port_number.replace_all(&command, port.to_string());
         let mut shell = Command::new("bash");
@@ -76,7 +82,8 @@ fn run_printed_checks(node: &TestNode, port: u16) {
 
         // The check of a key has a closed port of its own.
         let errors = String::from_utf8_lossy(&output.stderr);
-        let is_right = if command.ends_with(":1") { errors.contains("refused") } else { output.status.success() };
+        let is_right =
+            if command.ends_with(":1") { errors.contains("refused") } else { output.status.success() != is_guard };
         assert!(is_right, "{command}: {errors}");
     }
 }

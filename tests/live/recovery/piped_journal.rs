@@ -56,7 +56,7 @@ fn a_missing_bootstrap_leads_to_collect(lab: &Lab) {
     lab.run(restart_all, &[]).expect("no node is bootstrapped");
 
     let screen = lab.run_as_admin("db1", PIPE).expect_err("the exit status of a failure");
-    assert_phrases(&screen, &["not bootstrapped", "1. Collect all nodes"], &["Do not bootstrap", "Start db1"]);
+    assert_phrases(&screen, &["not bootstrapped", "FIX Collect all nodes"], &["Do not bootstrap", "Start db1"]);
 
     let command = screen.lines().map(str::trim).find(|line| line.starts_with("galera-rca collect"));
     let next = lab.run_as_admin("desk", command.expect("the command")).expect_err("the exit status of a failure");

@@ -100,7 +100,11 @@ impl Steps<'_> {
                 "{} Unless the command prints 'done', grastate.dat is not as expected or the start has failed.",
                 start.text
             );
-            return vec![Step { text, run: vec![Command::chain(&commands)], ..start }];
+            let run = match is_short {
+                true => Command::chain(&commands),
+                false => Command::script(&Vec::from_iter(commands.into_iter().map(Line::Run))),
+            };
+            return vec![Step { text, run: vec![run], ..start }];
         }
 
         let start = Step { start_guard: Some(StartGuard::None), ..start };
@@ -203,7 +207,7 @@ pub(crate) fn require_closed_ports(shell: &Shell, addresses: Option<Vec<String>>
 
 /// Returns the host and port at which a node listens for group communication, as a shell word.
 fn group_address(node: &Node) -> Option<String> {
-    let by_name = || Some(node.id.name()).filter(|_| !node.has_placeholder_name);
+    let by_name = || (!node.has_placeholder_name).then_some(node.id.name());
     let host = node.address.as_deref().or_else(by_name)?.trim_matches(['[', ']']);
     let port = node.group_port.unwrap_or(DEFAULT_GROUP_PORT);
     let address = if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") };
