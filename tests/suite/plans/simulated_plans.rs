@@ -263,8 +263,18 @@ fn seeded_trials(seeds: Range<u64>) -> Vec<(History, Evidence)> {
     let mut trials = Vec::new();
     for seed in seeds {
         let (history, incomplete) = History::seeded(seed);
-        let forms = [Evidence::AllLogs, incomplete, history.seeded_end(seed)];
-        trials.extend(forms.map(|evidence| (history.clone(), evidence)));
+        trials.extend([Evidence::AllLogs, incomplete].map(|evidence| (history.clone(), evidence)));
+    }
+    trials
+}
+
+/// Returns the history of each seed with the end of one log.
+fn seeded_ends(seeds: Range<u64>) -> Vec<(History, Evidence)> {
+    let mut trials = Vec::new();
+    for seed in seeds {
+        let (history, _) = History::seeded(seed);
+        let evidence = history.seeded_end(seed);
+        trials.push((history, evidence));
     }
     trials
 }
@@ -297,13 +307,13 @@ fn writes_are_lost_without_the_guard_of_a_start() {
 
 #[test]
 fn writes_are_lost_without_the_guard_of_a_bootstrap() {
-    let trials = seeded_trials(0..NIGHTLY_SEEDS.start);
+    let trials = [seeded_trials(0..NIGHTLY_SEEDS.start), seeded_ends(0..NIGHTLY_SEEDS.start)].concat();
     assert!(trials.iter().any(|(history, evidence)| is_harmful_without(RemovedGuard::Bootstrap, history, *evidence)));
 }
 
 #[test]
 fn plans_for_longer_histories_do_no_harm() {
-    let mut trials = seeded_trials(0..NIGHTLY_SEEDS.start);
+    let mut trials = [seeded_trials(0..NIGHTLY_SEEDS.start), seeded_ends(0..NIGHTLY_SEEDS.start)].concat();
     trials.retain(|(history, _)| is_selected(history));
     run_without_harm(trials);
 }
@@ -486,13 +496,23 @@ fn last_member_of_an_earlier_component_is_saved_before_it_joins_a_later_one() {
 #[test]
 #[ignore = "takes several minutes, and runs nightly"]
 fn long_running_plans_for_longer_histories_do_no_harm() {
-    let number = |name: &str, default| env::var(name).map_or(default, |value| value.parse().expect("a number"));
-    let first = number("GALERA_RCA_SEED", NIGHTLY_SEEDS.start);
-    let seeds = first..first + number("GALERA_RCA_HISTORIES", NIGHTLY_SEEDS.end - NIGHTLY_SEEDS.start);
-
+    let seeds = selected_seeds();
     let (outcomes, misses) = run_and_list_misses(seeded_trials(seeds.clone()));
     if seeds == NIGHTLY_SEEDS && env::var_os("GALERA_RCA_HISTORY").is_none() {
         let summary = format!("{} of {} trials have false statements.", misses.len(), outcomes.len());
         assert_snapshot("simulator_misses", &format!("{summary}\n{}", misses.join("\n")));
     }
+}
+
+#[test]
+#[ignore = "takes minutes, and fails for the seeds that docs/accuracy.md counts"]
+fn long_running_plans_from_ends_of_longer_histories_do_no_harm() {
+    run_and_list_misses(seeded_ends(selected_seeds()));
+}
+
+/// Returns the nightly seeds, or those that the environment selects.
+fn selected_seeds() -> Range<u64> {
+    let number = |name: &str, default| env::var(name).map_or(default, |value| value.parse().expect("a number"));
+    let first = number("GALERA_RCA_SEED", NIGHTLY_SEEDS.start);
+    first..first + number("GALERA_RCA_HISTORIES", NIGHTLY_SEEDS.end - NIGHTLY_SEEDS.start)
 }

@@ -17,7 +17,10 @@ use crate::{Action, NodeRole, Step};
 impl Planner<'_> {
     /// Returns whether a person can choose the node by its seqno, and the commands are the same for every choice.
     pub(super) fn can_bootstrap_manually(&self) -> bool {
-        self.does_highest_seqno_decide() && !self.nodes.iter().any(|node| node.has_bootstrap_container)
+        // The bootstrap would pass over a node with other data, which cannot be saved without its evidence.
+        let can_save = |node| is_trusted(node) || self.state.has_evidence_of(node);
+        self.does_highest_seqno_decide()
+            && self.nodes.iter().all(|node| can_save(node) && !node.has_bootstrap_container)
     }
 
     /// Returns whether the highest seqno is all that decides: the nodes are known, none is chosen, and nothing suggests
